@@ -119,8 +119,8 @@ $(B)/lib/libhb.a: $(B)/obj/hb/bpf/object.o
 # The types of the core's state, which the next agent reads if it is of another build (agent/layout.h). They are those of this
 # machine, with its C library's headers, which clang does not read for BPF. Only its code generator for BPF writes them as BTF.
 # The state stores enums as uint8_t, so each enum of its headers gets a variable, except for those that are never stored.
-TRANSIENT_ENUMS := core_event_type core_action_type resource_result asked_result fence_order peer_state disk_reply_kind \
-                   event_id event_severity job_kind names_kind switched durability
+TRANSIENT_ENUMS := core_event_type core_action_type resource_result address_probe_result core_fence_command peer_state qdisk_reply_kind \
+                   event_id event_severity job_kind event_name_kind fence_on_outcome durability
 $(B)/obj/agent/core.btf: core/internal.h Makefile | libraries
 	$(call say,BTF,$@)mkdir -p $(@D); set -o pipefail; { printf '#include "core/internal.h"\nstruct core core;\n'; \
 	  $(BPF_CC) $(CPPFLAGS) -w -E $< | sed -n 's/^enum \([a-z0-9_]*\) {.*/enum \1 enum_\1;/p' | grep -vw $(TRANSIENT_ENUMS:%=-e %); } | \
@@ -128,7 +128,7 @@ $(B)/obj/agent/core.btf: core/internal.h Makefile | libraries
 	$(BPF_CC) -target bpf -g -Wno-override-module -x ir -c -o $@.o $@.bc && llvm-objcopy --dump-section .BTF=$@ $@.o /dev/null
 $(B)/obj/agent/core_layout.c: $(B)/obj/agent/core.btf
 	$(call say,GEN,$@){ printf '#include "agent/layout.h"\nstatic const unsigned char types[] __attribute__((aligned(8))) = {\n'; \
-	  od -An -v -tu1 $< | sed 's/\([0-9]\+\)/\1,/g'; printf '};\nconst struct layout layout_of_core = {.types = types, .bytes = sizeof(types)};\n'; } >$@
+	  od -An -v -tu1 $< | sed 's/\([0-9]\+\)/\1,/g'; printf '};\nconst struct struct_layout layout_of_core = {.types = types, .types_size = sizeof(types)};\n'; } >$@
 $(B)/obj/agent/core_layout.o: $(B)/obj/agent/core_layout.c agent/layout.h
 	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
 $(B)/lib/libagent.a: $(B)/obj/agent/core_layout.o

@@ -29,16 +29,16 @@
 /* ---- the shared memory ---- */
 
 /* Puts the answer in the place of the text. */
-static int answer(const char *text, size_t n)
+static int write_reply(const char *text, size_t n)
 {
 	if (ftruncate(STDIN_FILENO, 0) < 0 || lseek(STDIN_FILENO, 0, SEEK_SET) < 0)
 		return -errno;
 	return file_write_all(STDIN_FILENO, text, n);
 }
 
-static int fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
+static int reply_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-static int fail(const char *format, ...)
+static int reply_error(const char *format, ...)
 {
 	char text[PATH_MAX + 256];
 	va_list ap;
@@ -46,26 +46,26 @@ static int fail(const char *format, ...)
 	va_start(ap, format);
 	(void)vsnprintf(text, sizeof text, format, ap);
 	va_end(ap);
-	(void)answer(text, strlen(text)); /* if that fails, the exit code has to do */
+	(void)write_reply(text, strlen(text)); /* if that fails, the exit code has to do */
 	return 1;
 }
 
-static int join(char out[PATH_MAX], const char *directory, const char *name)
+static int join_path(char out[PATH_MAX], const char *directory, const char *name)
 {
 	return snprintf(out, PATH_MAX, "%s/%s", directory, name) >= PATH_MAX ? -ENAMETOOLONG : 0;
 }
 
-static int put(const char *directory, const char *name, const char *text)
+static int write_file_in_dir(const char *directory, const char *name, const char *text)
 {
 	char path[PATH_MAX];
-	int r = join(path, directory, name);
+	int r = join_path(path, directory, name);
 
-	return r < 0 ? r : file_put(path, text, strlen(text), NULL);
+	return r < 0 ? r : file_write_atomic(path, text, strlen(text), NULL);
 }
 
 /* ---- check ---- */
 
-static int check(char *const *, char *text)
+static int job_check_config(char *const *, char *text)
 {
 	static struct config_report report;
 	_cleanup_free_ char *lines = NULL;
@@ -74,10 +74,10 @@ static int check(char *const *, char *text)
 	if (config_load_text("the new file", text, &config, &report) >= 0)
 		(void)config_free(config);
 	lines = config_report_to_lines(&report);
-	return lines && answer(lines, strlen(lines)) >= 0 ? 0 : fail("no memory");
+	return lines && write_reply(lines, strlen(lines)) >= 0 ? 0 : reply_error("no memory");
 }
 
-static bool has_error(const char *text, char why[static CONFIG_BRIEF_SIZE])
+static bool config_text_has_error(const char *text, char errmsg[static CONFIG_BRIEF_SIZE])
 {
 	static struct config_report report;
 	struct config *config = NULL;
@@ -86,13 +86,13 @@ static bool has_error(const char *text, char why[static CONFIG_BRIEF_SIZE])
 		(void)config_free(config);
 		return false;
 	}
-	(void)config_report_brief(&report, why);
+	(void)config_report_first_error(&report, errmsg);
 	return true;
 }
 
 /* ---- keep, forget ---- */
 
-bool etcd_answers(const struct config *config, char why[static ETCD_TEXT_SIZE])
+bool etcd_is_reachable(const struct config *config, char errmsg[static ETCD_TEXT_SIZE])
 {
 	const struct etcd_round round = {.kind = ETCD_ROUND, .round = 1};
 	struct etcd_reply reply = {.result = -EPIPE, .text = "the process that asks it has failed"};
@@ -100,46 +100,46 @@ bool etcd_answers(const struct config *config, char why[static ETCD_TEXT_SIZE])
 	char program[PATH_MAX], *argv[] = {(char[]){ETCD_PROGRAM}, NULL};
 	int fds[2];
 
-	if (!config_partner(config) || program_find(ETCD_PROGRAM, program) < 0 ||
+	if (!config_get_paired_site(config) || program_find_executable(ETCD_PROGRAM, program) < 0 ||
 	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
 		return true; /* nobody asks it either; that is said elsewhere */
 	memset(settings.secret, 1, sizeof settings.secret); /* any will do for this question */
 	if (etcd_send_settings(fds[0], config, &settings) >= 0 &&
 	    send(fds[0], &round, sizeof round, MSG_NOSIGNAL) >= 0 &&
-	    shutdown(fds[0], SHUT_WR) >= 0 && program_complete(argv, fds[1], fds[1], -1) >= 0)
+	    shutdown(fds[0], SHUT_WR) >= 0 && program_run_and_wait(argv, fds[1], fds[1], -1) >= 0)
 		(void)!recv(fds[0], &reply, sizeof reply, MSG_DONTWAIT);
 	(void)close(fds[0]);
 	(void)close(fds[1]);
-	(void)snprintf(why, ETCD_TEXT_SIZE, "%.*s", ETCD_TEXT_SIZE - 1, reply.text);
+	(void)snprintf(errmsg, ETCD_TEXT_SIZE, "%.*s", ETCD_TEXT_SIZE - 1, reply.text);
 	return reply.result >= 0;
 }
 
 /* Rule C8: tries arbiters, etcd and quorum disk with the new settings, from this node. */
-static void try_deciders(const struct config *config, unsigned int deciders,
+static void probe_tiebreakers(const struct config *config, unsigned int tiebreakers,
 			 struct config_report *report)
 {
-	char why[ETCD_TEXT_SIZE];
-	size_t known;
+	char errmsg[ETCD_TEXT_SIZE];
+	size_t n_before;
 
-	config_check_probes(config, report);
-	if (deciders & DECIDER_ARBITER)
-		config_try_arbiters(config, true, report);
-	if (deciders & DECIDER_ETCD && !etcd_answers(config, why))
+	config_check_fips_probeable(config, report);
+	if (tiebreakers & TIEBREAKER_ARBITER)
+		config_ping_arbiters(config, true, report);
+	if (tiebreakers & TIEBREAKER_ETCD && !etcd_is_reachable(config, errmsg))
 		config_report_error(
 			report, 0,
 			"site: etcd does not answer this node, so this site could not be "
 			"active: %s",
-			why);
-	known = report->n;
-	resource_check_quorum_disk(config, deciders & DECIDER_DISK, report);
-	for (size_t i = known; deciders & DECIDER_DISK && i < report->n; i++) {
+			errmsg);
+	n_before = report->n;
+	resource_check_quorum_disk(config, tiebreakers & TIEBREAKER_DISK, report);
+	for (size_t i = n_before; tiebreakers & TIEBREAKER_DISK && i < report->n; i++) {
 		report->problem[i].warning = false;
 		report->errors++;
 	}
 }
 
 /* How many lines of `text` are also in `other`; the first one. */
-static unsigned int count_common(const char *text, const char *other, const char **first)
+static unsigned int count_common_lines(const char *text, const char *other, const char **first)
 {
 	unsigned int count = 0;
 
@@ -158,104 +158,104 @@ static unsigned int count_common(const char *text, const char *other, const char
 }
 
 /* What a file that people bring is compared with. */
-struct past {
-	const char *generation, *in_force, *former;
+struct config_history {
+	const char *generation, *active, *previous;
 };
 
 /* Rule C9: warns if `config` takes back something that the last change made. */
-static void check_return(const struct config *config, const struct past *past,
+static void warn_if_change_reverted(const struct config *config, const struct config_history *history,
 			 struct config_report *report)
 {
 	_cleanup_free_ struct config_report *ignored = calloc(1, sizeof *ignored);
 	_cleanup_free_ char *back = NULL, *to = NULL;
-	struct config *in_force = NULL, *former = NULL;
+	struct config *active = NULL, *previous = NULL;
 	const char *first = "";
 	unsigned int n = 0;
 
-	if (ignored && config_load_text("the file", past->in_force, &in_force, ignored) >= 0 &&
-	    config_load_text("the former file", past->former, &former, ignored) >= 0 &&
-	    former->hash != in_force->hash) {
-		back = config_differences(in_force, former);
-		to = config_differences(in_force, config);
+	if (ignored && config_load_text("the file", history->active, &active, ignored) >= 0 &&
+	    config_load_text("the former file", history->previous, &previous, ignored) >= 0 &&
+	    previous->hash != active->hash) {
+		back = config_format_differences(active, previous);
+		to = config_format_differences(active, config);
 	}
 	if (back && to)
-		n = count_common(to, back, &first);
+		n = count_common_lines(to, back, &first);
 	if (n)
 		config_report_warning(
 			report, 0,
 			"it takes back what configuration %s changed (%u of the differences, such "
 			"as: %.*s). If it is an old copy, begin with a new one: "
 			"holdfast config export",
-			past->generation, n, (int)strcspn(first, "\n"), first);
-	(void)config_free(in_force);
-	(void)config_free(former);
+			history->generation, n, (int)strcspn(first, "\n"), first);
+	(void)config_free(active);
+	(void)config_free(previous);
 }
 
 /* The warnings of a text, and what this machine lacks for it, as config_report_to_lines(). */
-static char *look_around(const char *text, const char *changes, const struct past *past)
+static char *check_config_on_this_node(const char *text, const char *changes, const struct config_history *history)
 {
-	unsigned int deciders = (unsigned int)strtoul(changes, NULL, 10);
+	unsigned int tiebreakers = (unsigned int)strtoul(changes, NULL, 10);
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	struct config *config = NULL;
 
 	if (!report)
 		return NULL;
-	if (config_take_text(text, &config, report) < 0)
+	if (config_load_validated_text(text, &config, report) < 0)
 		return strdup(""); /* the agent would not have had it kept */
-	if (past)
-		check_return(config, past, report);
-	try_deciders(config, deciders, report);
+	if (history)
+		warn_if_change_reverted(config, history, report);
+	probe_tiebreakers(config, tiebreakers, report);
 	disk_audit_changes(config, changes, report);
-	if (!(deciders & DECIDER_DISK))
+	if (!(tiebreakers & TIEBREAKER_DISK))
 		config_check_quorum_device(config, report);
-	config_check_surroundings(config, 0, report);
-	config_check(config, report); /* last: warnings must not take the place of an error */
+	config_check_local_machine(config, 0, report);
+	config_validate(config, report); /* last: warnings must not take the place of an error */
 	config_report_sort(report);
 	(void)config_free(config);
 	return config_report_to_lines(report);
 }
 
-static int keep_and_look(char *const *args, const char *text, const struct past *past)
+static int save_and_check_pending(char *const *args, const char *text, const struct config_history *history)
 {
-	char why[CONFIG_BRIEF_SIZE];
+	char errmsg[CONFIG_BRIEF_SIZE];
 	_cleanup_free_ char *found = NULL;
 	int r;
 
 	/* It was checked, but before this node's own watchdog and paths were put in. */
-	if (has_error(text, why))
-		return fail("%s", why);
-	r = put(args[0], CONFIG_PENDING, text);
+	if (config_text_has_error(text, errmsg))
+		return reply_error("%s", errmsg);
+	r = write_file_in_dir(args[0], CONFIG_PENDING, text);
 	if (r < 0)
-		return fail("cannot write %s in %s: %s", CONFIG_PENDING, args[0], strerror(-r));
-	found = look_around(text, args[1], past);
-	return found && answer(found, strlen(found)) >= 0 ? 0 : fail("no memory");
+		return reply_error("cannot write %s in %s: %s", CONFIG_PENDING, args[0], strerror(-r));
+	found = check_config_on_this_node(text, args[1], history);
+	return found && write_reply(found, strlen(found)) >= 0 ? 0 : reply_error("no memory");
 }
 
-static int keep(char *const *args, char *text)
+static int job_save_pending(char *const *args, char *text)
 {
-	return keep_and_look(args, text, NULL);
+	return save_and_check_pending(args, text, NULL);
 }
 
-static int keep_of_people(char *const *args, char *text)
+static int job_save_pending_from_admin(char *const *args, char *text)
 {
-	const char *in_force = strchr(text, '\0') + 1;
+	const char *active = strchr(text, '\0') + 1;
 
-	return keep_and_look(args, text,
-			     &(struct past){args[2], in_force, strchr(in_force, '\0') + 1});
+	return save_and_check_pending(args, text,
+			     &(struct config_history){args[2], active, strchr(active, '\0') + 1});
 }
 
-static int forget(char *const *args, char *)
+static int job_discard_pending(char *const *args, char *)
 {
 	char path[PATH_MAX];
 
-	if (join(path, args[0], CONFIG_PENDING) < 0)
-		return fail("%s: the path is too long", args[0]);
+	if (join_path(path, args[0], CONFIG_PENDING) < 0)
+		return reply_error("%s: the path is too long", args[0]);
 	if (unlink(path) < 0 && errno != ENOENT)
-		return fail("cannot remove %s: %s", path, strerror(errno));
-	return answer("", 0) < 0;
+		return reply_error("cannot remove %s: %s", path, strerror(errno));
+	return write_reply("", 0) < 0;
 }
 
-static int hash_file(char *const *args, char *text)
+static int job_hash_config_file(char *const *args, char *text)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *file = NULL, *joined = NULL;
@@ -264,15 +264,15 @@ static int hash_file(char *const *args, char *text)
 	size_t n = 0;
 
 	if (report && file_load(args[0], TEXT_MAX, &file, &n, &(mode_t){0}) >= 0)
-		joined = config_join(file, text);
+		joined = config_replace_managed_part(file, text);
 	if (!joined || config_load_text(args[0], joined, &config, report) < 0)
-		return fail("%s has errors", args[0]);
+		return reply_error("%s has errors", args[0]);
 	(void)snprintf(hash, sizeof hash, "%016" PRIx64, config->hash);
 	(void)config_free(config);
-	return answer(hash, strlen(hash)) < 0;
+	return write_reply(hash, strlen(hash)) < 0;
 }
 
-static int find_warnings(char *const *args, char *text)
+static int job_list_config_warnings(char *const *args, char *text)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *found = NULL;
@@ -282,117 +282,117 @@ static int find_warnings(char *const *args, char *text)
 	FILE *out;
 
 	if (!report || config_load_text(args[0], text, &config, report) < 0)
-		return fail("no memory");
-	config_check_surroundings(config, stat(args[0], &st) < 0 ? 0 : st.st_mode, report);
+		return reply_error("no memory");
+	config_check_local_machine(config, stat(args[0], &st) < 0 ? 0 : st.st_mode, report);
 	(void)config_free(config);
 	if (strcmp(args[1], "log") == 0)
 		config_report_log(report, args[0]);
 	out = open_memstream(&found, &n);
 	for (size_t i = 0; out && i < report->n; i++)
 		(void)fprintf(out, "%s\n", report->problem[i].text);
-	return out && fclose(out) == 0 && answer(found, n) >= 0 ? 0 : fail("no memory");
+	return out && fclose(out) == 0 && write_reply(found, n) >= 0 ? 0 : reply_error("no memory");
 }
 
-static int find_missing(char *const *, char *text)
+static int job_find_missing_prereqs(char *const *, char *text)
 {
 	_cleanup_free_ char *found = NULL;
 	size_t n = 0;
 	FILE *out = open_memstream(&found, &n);
 
 	if (!out)
-		return fail("no memory");
-	missing_find(text, out);
-	return fclose(out) == 0 && answer(found, n) >= 0 ? 0 : fail("no memory");
+		return reply_error("no memory");
+	prereq_scan_run(text, out);
+	return fclose(out) == 0 && write_reply(found, n) >= 0 ? 0 : reply_error("no memory");
 }
 
-static int save_fence_ledger(char *const *args, char *text)
+static int job_save_fence_ledger(char *const *args, char *text)
 {
-	int r = put(args[0], FENCE_LEDGER_FILE, text);
+	int r = write_file_in_dir(args[0], FENCE_LEDGER_FILE, text);
 
 	if (r < 0)
-		return fail("cannot write %s in %s: %s", FENCE_LEDGER_FILE, args[0], strerror(-r));
-	return answer("", 0) < 0;
+		return reply_error("cannot write %s in %s: %s", FENCE_LEDGER_FILE, args[0], strerror(-r));
+	return write_reply("", 0) < 0;
 }
 
 /* ---- install ---- */
 
-static int write_applied(char *const *args)
+static int write_applied_marker(char *const *args)
 {
 	char text[256];
 
 	(void)snprintf(text, sizeof text, "generation %s\nhash %s\nwall_us %s\n", args[2], args[3],
 		       args[4]);
-	return put(args[0], CONFIG_APPLIED, text);
+	return write_file_in_dir(args[0], CONFIG_APPLIED, text);
 }
 
 /* What agents write is kept here as well: it must not be lost with a file that people replace. */
-static int write_managed(const char *directory, const char *text)
+static int save_managed_section(const char *directory, const char *text)
 {
-	_cleanup_free_ char *managed = config_join("", text);
+	_cleanup_free_ char *managed = config_replace_managed_part("", text);
 
 	if (!managed)
 		return -ENOMEM;
-	return *managed ? put(directory, CONFIG_MANAGED_FILE, managed) : 0;
+	return *managed ? write_file_in_dir(directory, CONFIG_MANAGED_FILE, managed) : 0;
 }
 
 /* The file at `path` with the part of `text` that agents write. Somebody may have changed the rest
  * of the file, and not applied it yet. */
-static char *beside_people(const char *path, const char *text)
+static char *merge_with_admin_file(const char *path, const char *text)
 {
 	_cleanup_free_ char *file = NULL;
 	size_t n = 0;
 
 	if (file_load(path, TEXT_MAX, &file, &n, &(mode_t){0}) < 0)
 		return strdup(text);
-	return config_join(file, text);
+	return config_replace_managed_part(file, text);
 }
 
 /* What was applied is written first: with a new file and without it the text would look as if
  * somebody had changed it by hand. */
-static int put_in_place(char *const *args, const char *text, bool managed)
+static int install_config_file(char *const *args, const char *text, bool managed)
 {
-	_cleanup_free_ char *whole = NULL;
+	_cleanup_free_ char *contents = NULL;
 	int r;
 
 	if (!*text)
-		return fail("there is no text");
-	whole = managed ? beside_people(args[1], text) : strdup(text);
-	if (!whole)
-		return fail("no memory");
-	r = write_applied(args);
+		return reply_error("there is no text");
+	contents = managed ? merge_with_admin_file(args[1], text) : strdup(text);
+	if (!contents)
+		return reply_error("no memory");
+	r = write_applied_marker(args);
 	if (r >= 0)
-		r = write_managed(args[0], text);
+		r = save_managed_section(args[0], text);
 	if (r < 0)
-		return fail("cannot write %s in %s: %s", CONFIG_APPLIED, args[0], strerror(-r));
-	r = file_replace(args[1], whole, strlen(whole));
-	return r < 0 ? fail("cannot write %s: %s", args[1], strerror(-r)) : forget(args, NULL);
+		return reply_error("cannot write %s in %s: %s", CONFIG_APPLIED, args[0], strerror(-r));
+	r = file_replace_with_backup(args[1], contents, strlen(contents));
+	return r < 0 ? reply_error("cannot write %s: %s", args[1], strerror(-r)) : job_discard_pending(args, NULL);
 }
 
-static int install(char *const *args, char *text)
+static int job_install_config(char *const *args, char *text)
 {
-	return put_in_place(args, text, false);
+	return install_config_file(args, text, false);
 }
 
-static int change(char *const *args, char *text)
+static int job_install_managed_section(char *const *args, char *text)
 {
-	return put_in_place(args, text, true);
+	return install_config_file(args, text, true);
 }
 
 /* ---- fetch ---- */
 
-static void cleanup_client(struct ctl_client **client)
+static void free_client_ptr(struct varlink_client **client)
 {
-	*client = ctl_client_free(*client);
+	*client = varlink_client_free(*client);
 }
 
 /* One part of the text, from `at` on. 1: there is more, 0: that was all. */
-static int fetch_part(struct ctl_client *client, const char *hash, size_t at, FILE *out)
+static int fetch_config_chunk(struct varlink_client *client, const char *hash, size_t at, FILE *out)
 {
 	json_t *reply = NULL;
 	const char *text;
 	json_int_t total;
 	size_t n;
-	int r = ctl_client_call(client, "io.holdfast.Agent.ConfigGet",
+	int r = varlink_client_call(client, "io.holdfast.Agent.ConfigGet",
 				json_pack("{s:s, s:I}", "hash", hash, "offset", (json_int_t)at),
 				REPLY_TIMEOUT_US, &reply);
 
@@ -411,7 +411,7 @@ static int fetch_part(struct ctl_client *client, const char *hash, size_t at, FI
 	return r;
 }
 
-static int fetch_all(struct ctl_client *client, const char *hash, FILE *out)
+static int fetch_config_text(struct varlink_client *client, const char *hash, FILE *out)
 {
 	int r = 1;
 
@@ -420,72 +420,72 @@ static int fetch_all(struct ctl_client *client, const char *hash, FILE *out)
 
 		if (at < 0 || at > TEXT_MAX)
 			return -EFBIG;
-		r = fetch_part(client, hash, (size_t)at, out);
+		r = fetch_config_chunk(client, hash, (size_t)at, out);
 	}
 	return r;
 }
 
-static int answer_checked(const char *text, size_t n)
+static int reply_if_valid_config(const char *text, size_t n)
 {
-	char why[CONFIG_BRIEF_SIZE];
+	char errmsg[CONFIG_BRIEF_SIZE];
 
-	if (has_error(text, why))
-		return fail("%s", why);
-	return answer(text, n) < 0 ? fail("no memory") : 0;
+	if (config_text_has_error(text, errmsg))
+		return reply_error("%s", errmsg);
+	return write_reply(text, n) < 0 ? reply_error("no memory") : 0;
 }
 
-static int fetch(char *const *args, char *)
+static int job_fetch_config(char *const *args, char *)
 {
-	_cleanup_(cleanup_client) struct ctl_client *client = NULL;
-	char error[CTL_HOST_ERROR_SIZE] = "";
+	_cleanup_(free_client_ptr) struct varlink_client *client = NULL;
+	char error[VARLINK_HOST_ERROR_SIZE] = "";
 	_cleanup_free_ char *text = NULL;
 	size_t size = 0;
 	FILE *out;
-	int r = ctl_client_connect_host(args[0], args[1], error, &client);
+	int r = varlink_client_connect_host(args[0], args[1], error, &client);
 
 	if (r < 0)
-		return fail("%s", *error ? error : strerror(-r));
+		return reply_error("%s", *error ? error : strerror(-r));
 	out = open_memstream(&text, &size);
 	if (!out)
-		return fail("no memory");
-	r = fetch_all(client, args[2], out);
+		return reply_error("no memory");
+	r = fetch_config_text(client, args[2], out);
 	if (fclose(out) != 0 && r >= 0)
 		r = -ENOMEM;
 	if (r == -EREMOTEIO)
-		return fail("%s does not have it (%s)", args[1], ctl_client_error(client));
+		return reply_error("%s does not have it (%s)", args[1], varlink_client_error(client));
 	if (r < 0)
-		return fail("%s: %s", args[1], strerror(-r));
-	return answer_checked(text, size);
+		return reply_error("%s: %s", args[1], strerror(-r));
+	return reply_if_valid_config(text, size);
 }
 
 /* ---- the command line ---- */
 
-int files_main(int argc, char **argv)
+int file_jobs_main(int argc, char **argv)
 {
 	static const struct {
 		const char *verb;
 		size_t n;
 		int (*run)(char *const *args, char *text);
-	} verbs[] = {{"keep", 2, keep},
-		     {"forget", 1, forget},
-		     {"install", 5, install},
-		     {"hash", 1, hash_file},
-		     {"fetch", 3, fetch},
-		     {"missing", 0, find_missing},
-		     {"change", 5, change},
-		     {"warnings", 2, find_warnings},
-		     {"keep", 3, keep_of_people},
-		     {"check", 0, check},
-		     {"fence", 1, save_fence_ledger}};
+	} verbs[] = {{"keep", 2, job_save_pending},
+		     {"forget", 1, job_discard_pending},
+		     {"install", 5, job_install_config},
+		     {"hash", 1, job_hash_config_file},
+		     {"fetch", 3, job_fetch_config},
+		     {"missing", 0, job_find_missing_prereqs},
+		     {"change", 5, job_install_managed_section},
+		     {"warnings", 2, job_list_config_warnings},
+		     {"keep", 3, job_save_pending_from_admin},
+		     {"check", 0, job_check_config},
+		     {"fence", 1, job_save_fence_ledger}};
 	_cleanup_free_ char *text = NULL;
 	size_t n;
 
 	if (lseek(STDIN_FILENO, 0, SEEK_SET) < 0 ||
 	    file_read_all(STDIN_FILENO, INPUT_MAX, &text, &n) < 0)
-		return fail("no memory");
+		return reply_error("no memory");
 	for (size_t i = 0; argc > 1 && i < sizeof verbs / sizeof *verbs; i++)
 		if (strcmp(argv[1], verbs[i].verb) == 0 && (size_t)argc - 2 == verbs[i].n)
 			return verbs[i].run(argv + 2, text);
-	(void)fail("there is no such work on files");
+	(void)reply_error("there is no such work on files");
 	return 64;
 }

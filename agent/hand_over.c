@@ -17,11 +17,11 @@
 #include <string.h>
 #include <sys/pidfd.h>
 
-#define ASK_MS	 500
-#define LIMIT_US (60 * USEC_PER_SEC)
+#define SIGNAL_INTERVAL_MS	 500
+#define HAND_OVER_TIMEOUT_US (60 * USEC_PER_SEC)
 
 /* After a crash another program may have its number. */
-static bool is_agent(pid_t pid)
+static bool is_holdfastd_process(pid_t pid)
 {
 	char path[40], program[PATH_MAX] = "";
 
@@ -30,7 +30,7 @@ static bool is_agent(pid_t pid)
 }
 
 /* Asks the agent to end until it has: it ignores the signal while something starts or stops. */
-static int ask(pid_t pid, ha_time limit)
+static int signal_daemon_until_exit(pid_t pid, ha_time deadline)
 {
 	_cleanup_close_ int fd = pidfd_open(pid, 0);
 	struct pollfd ended = {.fd = fd, .events = POLLIN};
@@ -38,64 +38,64 @@ static int ask(pid_t pid, ha_time limit)
 	if (fd < 0)
 		return -errno;
 	while (poll(&ended, 1, 0) == 0) {
-		if (ha_time_reached(limit, clock_boot()))
+		if (ha_time_reached(deadline, clock_boottime()))
 			return -ETIMEDOUT;
 		if (pidfd_send_signal(fd, SIGUSR2, NULL, 0) < 0 && errno != ESRCH)
 			return -errno;
-		(void)poll(&ended, 1, ASK_MS);
+		(void)poll(&ended, 1, SIGNAL_INTERVAL_MS);
 	}
 	return 0;
 }
 
-enum next {
-	NEXT_NONE, /* nobody came in time */
-	NEXT_GOES_ON,
-	NEXT_BEGINS_ANEW,
+enum successor_result {
+	SUCCESSOR_NONE, /* nobody came in time */
+	SUCCESSOR_HOT_START,
+	SUCCESSOR_COLD_START,
 };
 
 /* Who comes after `former`. */
-static enum next await_next(const char *run_directory, const struct resume_left *former,
-			    ha_time limit)
+static enum successor_result wait_for_next_daemon(const char *run_directory, const struct running_daemon_info *old,
+			    ha_time deadline)
 {
-	struct resume_left now = *former;
+	struct running_daemon_info now = *old;
 
-	while (!ha_time_reached(limit, clock_boot())) {
-		const char *refused = resume_look(run_directory, &now);
+	while (!ha_time_reached(deadline, clock_boottime())) {
+		const char *blocker = hot_restart_inspect_daemon(run_directory, &now);
 
-		if ((!refused || *refused) && now.pid != former->pid)
-			return now.successors <= former->successors ? NEXT_BEGINS_ANEW
-								    : NEXT_GOES_ON;
-		(void)poll(NULL, 0, ASK_MS / 10);
+		if ((!blocker || *blocker) && now.pid != old->pid)
+			return now.n_restarts <= old->n_restarts ? SUCCESSOR_COLD_START
+								    : SUCCESSOR_HOT_START;
+		(void)poll(NULL, 0, SIGNAL_INTERVAL_MS / 10);
 	}
-	return NEXT_NONE;
+	return SUCCESSOR_NONE;
 }
 
 /* No hand-over if the file was edited: the next agent would begin anew, and the groups with it. */
-int agent_hand_over(const char *run_directory, uint64_t config)
+int hot_restart_running_daemon(const char *run_directory, uint64_t config)
 {
-	struct resume_left former = {0};
-	const char *refused = resume_look(run_directory, &former);
-	ha_time limit = ha_time_add(clock_boot(), LIMIT_US);
+	struct running_daemon_info old = {0};
+	const char *blocker = hot_restart_inspect_daemon(run_directory, &old);
+	ha_time deadline = ha_time_add(clock_boottime(), HAND_OVER_TIMEOUT_US);
 	int r;
 
-	if ((refused && !*refused) || (former.pid && !is_agent(former.pid))) {
+	if ((blocker && !*blocker) || (old.pid && !is_holdfastd_process(old.pid))) {
 		log_notice("no holdfastd runs on this node");
 		return 0;
 	}
-	if (refused && !former.stopped) {
+	if (blocker && !old.stopped) {
 		log_warning("the holdfastd that runs on this node stays, and its groups with it: "
 			    "%s. To move them and use this version: systemctl restart holdfast",
-			    refused);
+			    blocker);
 		return -EBUSY;
 	}
-	if (former.config != config && !former.stopped) {
+	if (old.config_hash != config && !old.stopped) {
 		log_warning(
 			"the holdfastd that runs on this node stays: its configuration file was "
 			"changed, and that is not in force yet. Put it in force (holdfast config "
 			"apply) or take it back, then: holdfastd --hand-over");
 		return -EBUSY;
 	}
-	if (!former.stopped && resume_needs_daemon(run_directory)) {
+	if (!old.stopped && hot_restart_lease_needs_daemon(run_directory)) {
 		log_warning(
 			"the running holdfastd stays, because a restart could interrupt its "
 			"groups: the other node is unreachable and did not stop cleanly, so "
@@ -104,13 +104,13 @@ int agent_hand_over(const char *run_directory, uint64_t config)
 			"version now: systemctl restart holdfast");
 		return -EBUSY;
 	}
-	if (program_find(WORK_PROGRAM, (char[PATH_MAX]){0}) < 0) {
+	if (program_find_executable(WORKER_PROGRAM, (char[PATH_MAX]){0}) < 0) {
 		log_warning(
 			"the holdfastd that runs on this node stays: the next one would check no "
-			"monitors, since " WORK_PROGRAM " is missing. Install Holdfast again");
+			"monitors, since " WORKER_PROGRAM " is missing. Install Holdfast again");
 		return -EBUSY;
 	}
-	r = ask(former.pid, limit);
+	r = signal_daemon_until_exit(old.pid, deadline);
 	if (r == -ETIMEDOUT)
 		log_warning("the holdfastd that runs on this node stays: groups are still starting "
 			    "or stopping. Try again later: holdfastd --hand-over");
@@ -118,19 +118,19 @@ int agent_hand_over(const char *run_directory, uint64_t config)
 		log_err("cannot end the holdfastd that runs on this node: %s", strerror(-r));
 	if (r < 0)
 		return r == -ETIMEDOUT ? -EBUSY : r;
-	enum next next = await_next(run_directory, &former, ha_time_add(clock_boot(), LIMIT_US));
-	if (next == NEXT_NONE) {
+	enum successor_result next = wait_for_next_daemon(run_directory, &old, ha_time_add(clock_boottime(), HAND_OVER_TIMEOUT_US));
+	if (next == SUCCESSOR_NONE) {
 		log_err("no holdfastd has started after the one that has ended. To see why: "
 			"systemctl status holdfast");
 		return -ECHILD;
 	}
-	if (former.stopped) {
+	if (old.stopped) {
 		log_notice("version %s of holdfastd has taken over. This node stays stopped, as "
 			   "ordered",
 			   HOLDFAST_VERSION);
 		return 0;
 	}
-	if (next == NEXT_BEGINS_ANEW) {
+	if (next == SUCCESSOR_COLD_START) {
 		log_warning("the next holdfastd did not go on where the former one was. To see "
 			    "why: holdfast events");
 		return -ECHILD;

@@ -18,45 +18,45 @@ static bool is_executable_replaced(void)
 	return readlink("/proc/self/exe", path, sizeof path - 1) > 0 && strstr(path, " (deleted)");
 }
 
-const char *host_restart_obstacle(const struct host *host)
+const char *context_restart_blocker(const struct daemon_context *ctx)
 {
 	if (!getenv("INVOCATION_ID"))
 		return "holdfastd has to restart for this, but systemd does not run it here";
 	if (is_executable_replaced())
 		return "holdfastd has to restart for this, but an upgrade is pending here. First "
 		       "run: holdfastd --hand-over";
-	if (core_lease_needs_daemon(host->core))
+	if (core_lease_needs_daemon(ctx->core))
 		return "holdfastd has to restart for this, and groups could stop while the other "
 		       "node is unreachable";
 	return NULL;
 }
 
-struct event host_event(const struct host *host, enum event_id id)
+struct event context_make_event(const struct daemon_context *ctx, enum event_id id)
 {
 	struct core_self_info self;
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 	struct event event = {
 		.at = now,
 		.id = (uint16_t)id,
-		.origin = host->self,
-		.node = host->self,
+		.origin = ctx->self,
+		.node = ctx->self,
 		.group = UINT16_MAX,
 		.resource = UINT16_MAX,
 	};
 
-	if (host->core) {
-		core_self_info(host->core, now, &self);
+	if (ctx->core) {
+		core_get_self_info(ctx->core, now, &self);
 		event.epoch = self.view.epoch;
 	}
 	return event;
 }
 
-void host_say(struct host *host, enum event_id id, uint64_t arg0, uint64_t arg1, const char *text)
+void context_log_event(struct daemon_context *ctx, enum event_id id, uint64_t arg0, uint64_t arg1, const char *text)
 {
-	struct event event = host_event(host, id);
+	struct event event = context_make_event(ctx, id);
 
 	event.arg[0] = arg0;
 	event.arg[1] = arg1;
 	(void)snprintf(event.text, sizeof event.text, "%.*s", EVENT_TEXT_SIZE - 1, text);
-	host->record(host, &event);
+	ctx->log_event(ctx, &event);
 }

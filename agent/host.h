@@ -33,36 +33,36 @@ enum agent_priority {
  * handler or `turn`. A pointer into it is therefore valid until the handler returns. The previous
  * configuration is freed at once, so whatever is needed for longer must be copied.
  */
-struct host {
+struct daemon_context {
 	struct config *config; /* in force */
-	const char *text;      /* `config` as it reads in its file */
+	const char *config_text;      /* `config` as it reads in its file */
 	uint8_t self;	       /* this node */
 	struct core *core;     /* to be asked; NULL: it has not begun */
 	sd_event *event;
 	struct proc_jobs *jobs; /* runs programs */
-	struct proc_jobs *work; /* runs what holdfast-work does (agent/work.h) */
+	struct proc_jobs *worker; /* runs what holdfast-work does (agent/work.h) */
 
 	/* Keeps an event, and tells journal, clients and peers of it at the end of the turn. */
-	void (*record)(struct host *host, const struct event *event);
+	void (*log_event)(struct daemon_context *host, const struct event *event);
 	/* Tells of the kept events at once, while there is somebody to write them down. */
-	void (*publish)(struct host *host);
+	void (*publish_events)(struct daemon_context *host);
 	/* Queues an event for the core, which is stepped with it before the loop waits again. The
 	 * text is copied; what else the event points to must be there until then. */
-	void (*post)(struct host *host, const struct core_event *event);
+	void (*post_event)(struct daemon_context *host, const struct core_event *event);
 	/* Handlers that are called by the event loop itself call this after they have posted: it
 	 * steps what is queued, unless the turn that they are part of does it anyway. */
-	void (*turn)(struct host *host);
+	void (*run_iteration)(struct daemon_context *host);
 	/* A standing warning, for the status. */
-	void (*warn)(struct host *host, const char *format, ...)
+	void (*warn)(struct daemon_context *host, const char *format, ...)
 		__attribute__((format(printf, 2, 3)));
 };
 
 /* Why holdfastd cannot restart itself now without stopping groups (static text); NULL: it can. */
-const char *host_restart_obstacle(const struct host *host);
+const char *context_restart_blocker(const struct daemon_context *ctx);
 
 /* An event of this node and about it, to be filled in. */
-struct event host_event(const struct host *host, enum event_id id);
+struct event context_make_event(const struct daemon_context *ctx, enum event_id id);
 /* Records one that has only numbers and a text, which is cut where it is too long. */
-void host_say(struct host *host, enum event_id id, uint64_t arg0, uint64_t arg1, const char *text);
+void context_log_event(struct daemon_context *ctx, enum event_id id, uint64_t arg0, uint64_t arg1, const char *text);
 
 #endif

@@ -15,21 +15,21 @@
 #define DEPTH_MAX 32
 
 /* A type of `from`, and one of `to`. */
-struct pair {
+struct type_pair {
 	__u32 from, to;
 };
 
-struct translation {
+struct migration {
 	const struct btf *from, *to;
 	/* by type of `to`: the one of `from` that it was last compared with, and whether both are
 	 * the same in memory */
-	struct known {
+	struct compare_result {
 		__u32 from;
 		bool same;
-	} * known;
+	} * cache;
 };
 
-static const struct btf_type *type_of(const struct btf *btf, __u32 *id)
+static const struct btf_type *resolve_type(const struct btf *btf, __u32 *id)
 {
 	int bare = btf__resolve_type(btf, *id);
 
@@ -37,26 +37,26 @@ static const struct btf_type *type_of(const struct btf *btf, __u32 *id)
 	return btf__type_by_id(btf, *id);
 }
 
-static size_t size_of(const struct btf *btf, __u32 id)
+static size_t type_size(const struct btf *btf, __u32 id)
 {
 	__s64 size = btf__resolve_size(btf, id);
 
 	return size < 0 ? 0 : (size_t)size;
 }
 
-static const char *name_of(const struct btf *btf, const struct btf_member *m)
+static const char *member_name(const struct btf *btf, const struct btf_member *m)
 {
 	const char *name = btf__name_by_offset(btf, m->name_off);
 
 	return name ? name : "";
 }
 
-static struct btf *open_types(const struct layout *layout, __u32 *ret_id)
+static struct btf *parse_layout_btf(const struct struct_layout *layout, __u32 *ret_id)
 {
-	struct btf *btf = btf__new(layout->types, (__u32)layout->bytes);
+	struct btf *btf = btf__new(layout->types, (__u32)layout->types_size);
 	__s32 id = btf ? btf__find_by_name_kind(btf, layout->name, BTF_KIND_STRUCT) : -EINVAL;
 
-	if (id <= 0 || size_of(btf, (__u32)id) != layout->size) {
+	if (id <= 0 || type_size(btf, (__u32)id) != layout->size) {
 		btf__free(btf);
 		return NULL;
 	}
@@ -75,16 +75,16 @@ struct field {
 	size_t offset;
 };
 
-static int describe(FILE *out, const struct btf *btf, const struct field *field);
+static int print_field_schema(FILE *out, const struct btf *btf, const struct field *field);
 
-static int describe_members(FILE *out, const struct btf *btf, const struct field *field,
+static int print_members_schema(FILE *out, const struct btf *btf, const struct field *field,
 			    const struct btf_type *type)
 {
 	const struct btf_member *m = btf_members(type);
 	int r = 0;
 
 	for (__u32 i = 0; r >= 0 && i < btf_vlen(type); i++) {
-		const char *name = name_of(btf, &m[i]);
+		const char *name = member_name(btf, &m[i]);
 		struct field member = {
 			.type = m[i].type,
 			.depth = field->depth + 1,
@@ -96,12 +96,12 @@ static int describe_members(FILE *out, const struct btf *btf, const struct field
 		    snprintf(member.path, PATH_SIZE, "%s%s%s", field->path,
 			     *field->path && *name ? "." : "", name) >= PATH_SIZE)
 			return -EINVAL;
-		r = describe(out, btf, &member);
+		r = print_field_schema(out, btf, &member);
 	}
 	return r;
 }
 
-static int describe_array(FILE *out, const struct btf *btf, const struct field *field,
+static int print_array_schema(FILE *out, const struct btf *btf, const struct field *field,
 			  const struct btf_array *array)
 {
 	struct field element = *field;
@@ -112,12 +112,12 @@ static int describe_array(FILE *out, const struct btf *btf, const struct field *
 		return -EINVAL;
 	(void)fprintf(out, "%s: array of %u", field->path, array->nelems);
 	if (field->in_union)
-		(void)fprintf(out, " in steps of %zu", size_of(btf, array->type));
+		(void)fprintf(out, " in steps of %zu", type_size(btf, array->type));
 	(void)fputc('\n', out);
-	return describe(out, btf, &element);
+	return print_field_schema(out, btf, &element);
 }
 
-static int describe_scalar(FILE *out, const struct btf *btf, const struct field *field,
+static int print_scalar_schema(FILE *out, const struct btf *btf, const struct field *field,
 			   const struct btf_type *type)
 {
 	const char *name = btf__name_by_offset(btf, type->name_off);
@@ -142,22 +142,22 @@ static int describe_scalar(FILE *out, const struct btf *btf, const struct field 
 	return 0;
 }
 
-static int describe(FILE *out, const struct btf *btf, const struct field *field)
+static int print_field_schema(FILE *out, const struct btf *btf, const struct field *field)
 {
 	__u32 id = field->type;
-	const struct btf_type *type = type_of(btf, &id);
+	const struct btf_type *type = resolve_type(btf, &id);
 
 	if (field->depth > DEPTH_MAX)
 		return -EINVAL;
 	if (btf_is_composite(type))
-		return describe_members(out, btf, field, type);
+		return print_members_schema(out, btf, field, type);
 	if (btf_is_array(type))
-		return describe_array(out, btf, field, btf_array(type));
-	return describe_scalar(out, btf, field, type);
+		return print_array_schema(out, btf, field, btf_array(type));
+	return print_scalar_schema(out, btf, field, type);
 }
 
 /* A name that ends with an underscore, such as WANTED_COUNT_, is a bound and is never stored. */
-static void describe_enum(FILE *out, const struct btf *btf, const struct btf_type *type)
+static void print_enum_schema(FILE *out, const struct btf *btf, const struct btf_type *type)
 {
 	for (__u32 i = 0; i < btf_vlen(type); i++) {
 		bool wide = btf_is_enum64(type);
@@ -172,7 +172,7 @@ static void describe_enum(FILE *out, const struct btf *btf, const struct btf_typ
 	}
 }
 
-static int schema_of(const struct btf *btf, __u32 id, char **ret)
+static int build_schema_text(const struct btf *btf, __u32 id, char **ret)
 {
 	char *text = NULL;
 	size_t size;
@@ -181,10 +181,10 @@ static int schema_of(const struct btf *btf, __u32 id, char **ret)
 
 	if (!out)
 		return -ENOMEM;
-	r = describe(out, btf, &(struct field){.type = id});
+	r = print_field_schema(out, btf, &(struct field){.type = id});
 	for (__u32 i = 1; i < btf__type_cnt(btf); i++)
 		if (btf_is_any_enum(btf__type_by_id(btf, i)))
-			describe_enum(out, btf, btf__type_by_id(btf, i));
+			print_enum_schema(out, btf, btf__type_by_id(btf, i));
 	if (ferror(out))
 		r = -ENOMEM;
 	if (fclose(out) != 0)
@@ -196,11 +196,11 @@ static int schema_of(const struct btf *btf, __u32 id, char **ret)
 	return r;
 }
 
-int layout_schema(const struct layout *layout, char **ret)
+int layout_format_schema(const struct struct_layout *layout, char **ret)
 {
 	__u32 id;
-	struct btf *btf = open_types(layout, &id);
-	int r = btf ? schema_of(btf, id, ret) : -EINVAL;
+	struct btf *btf = parse_layout_btf(layout, &id);
+	int r = btf ? build_schema_text(btf, id, ret) : -EINVAL;
 
 	btf__free(btf);
 	return r;
@@ -215,7 +215,7 @@ static const char *next_line(const char *line)
 }
 
 /* Returns the line of `schema` that starts with the `n` bytes of `start`, or NULL. */
-static const char *find_line(const char *schema, const char *start, size_t n)
+static const char *find_schema_line(const char *schema, const char *start, size_t n)
 {
 	for (const char *line = schema; *line; line = next_line(line))
 		if (strncmp(line, start, n) == 0)
@@ -223,7 +223,7 @@ static const char *find_line(const char *schema, const char *start, size_t n)
 	return NULL;
 }
 
-static bool is_dropped(const char *entry, const char *const *dropped)
+static bool is_dropped_entry(const char *entry, const char *const *dropped)
 {
 	for (; dropped && *dropped; dropped++) {
 		size_t n = strlen(*dropped);
@@ -234,7 +234,7 @@ static bool is_dropped(const char *entry, const char *const *dropped)
 	return false;
 }
 
-int layout_check(const char *from, const char *to, const char *const *dropped,
+int layout_check_compatible(const char *from, const char *to, const char *const *dropped,
 		 char error[LAYOUT_ERROR_SIZE])
 {
 	for (const char *old = from; *old; old = next_line(old)) {
@@ -243,14 +243,14 @@ int layout_check(const char *from, const char *to, const char *const *dropped,
 
 		if (n == 0 || *old == '#')
 			continue;
-		new = find_line(to, old, key + 1);
-		if (!new &&is_dropped(old, dropped))
+		new = find_schema_line(to, old, key + 1);
+		if (!new &&is_dropped_entry(old, dropped))
 			continue;
 		if (!new || key == n)
-			return say_why(error, LAYOUT_ERROR_SIZE, -ERANGE, "%.*s no longer exists",
+			return set_errmsg(error, LAYOUT_ERROR_SIZE, -ERANGE, "%.*s no longer exists",
 				       (int)key, old);
 		if (strcspn(new, "\n") != n || strncmp(old, new, n) != 0)
-			return say_why(error, LAYOUT_ERROR_SIZE, -ERANGE,
+			return set_errmsg(error, LAYOUT_ERROR_SIZE, -ERANGE,
 				       "%.*s changed from%.*s to%.*s", (int)key, old,
 				       (int)(n - key - 1), old + key + 1,
 				       (int)strcspn(new + key + 1, "\n"), new + key + 1);
@@ -258,143 +258,143 @@ int layout_check(const char *from, const char *to, const char *const *dropped,
 	return 0;
 }
 
-static int check_types(const struct translation *t, struct pair p, const char *const *dropped,
+static int check_types_compatible(const struct migration *t, struct type_pair p, const char *const *dropped,
 		       char error[LAYOUT_ERROR_SIZE])
 {
 	_cleanup_free_ char *from = NULL, *to = NULL;
-	int r = schema_of(t->from, p.from, &from);
+	int r = build_schema_text(t->from, p.from, &from);
 
 	if (r >= 0)
-		r = schema_of(t->to, p.to, &to);
-	return r < 0 ? r : layout_check(from, to, dropped, error);
+		r = build_schema_text(t->to, p.to, &to);
+	return r < 0 ? r : layout_check_compatible(from, to, dropped, error);
 }
 
 /* ---- what is as it was ---- */
 
-static bool is_same(struct translation *t, struct pair p);
+static bool has_same_layout(struct migration *t, struct type_pair p);
 
-static bool same_members(struct translation *t, const struct btf_type *from,
+static bool members_have_same_layout(struct migration *t, const struct btf_type *from,
 			 const struct btf_type *to)
 {
 	const struct btf_member *a = btf_members(from), *b = btf_members(to);
 
 	for (__u32 i = 0; i < btf_vlen(to); i++)
 		if (a[i].offset != b[i].offset ||
-		    strcmp(name_of(t->from, &a[i]), name_of(t->to, &b[i])) != 0 ||
-		    !is_same(t, (struct pair){a[i].type, b[i].type}))
+		    strcmp(member_name(t->from, &a[i]), member_name(t->to, &b[i])) != 0 ||
+		    !has_same_layout(t, (struct type_pair){a[i].type, b[i].type}))
 			return false;
 	return true;
 }
 
-static bool compare(struct translation *t, struct pair p)
+static bool compare_type_layouts(struct migration *t, struct type_pair p)
 {
-	const struct btf_type *from = type_of(t->from, &p.from), *to = type_of(t->to, &p.to);
+	const struct btf_type *from = resolve_type(t->from, &p.from), *to = resolve_type(t->to, &p.to);
 
 	if (btf_kind(from) != btf_kind(to) || btf_is_ptr(to) ||
-	    size_of(t->from, p.from) != size_of(t->to, p.to))
+	    type_size(t->from, p.from) != type_size(t->to, p.to))
 		return false;
 	if (btf_is_array(to))
-		return is_same(t, (struct pair){btf_array(from)->type, btf_array(to)->type});
+		return has_same_layout(t, (struct type_pair){btf_array(from)->type, btf_array(to)->type});
 	if (btf_is_composite(to))
-		return btf_vlen(from) == btf_vlen(to) && same_members(t, from, to);
+		return btf_vlen(from) == btf_vlen(to) && members_have_same_layout(t, from, to);
 	return true;
 }
 
-static bool is_same(struct translation *t, struct pair p)
+static bool has_same_layout(struct migration *t, struct type_pair p)
 {
-	struct known *known = &t->known[p.to];
+	struct compare_result *cached = &t->cache[p.to];
 
-	if (known->from != p.from)
-		*known = (struct known){p.from, compare(t, p)};
-	return known->same;
+	if (cached->from != p.from)
+		*cached = (struct compare_result){p.from, compare_type_layouts(t, p)};
+	return cached->same;
 }
 
 /* ---- what is not ---- */
 
-static void copy(struct translation *t, struct pair p, const uint8_t *src, uint8_t *dst);
+static void migrate_value(struct migration *t, struct type_pair p, const uint8_t *src, uint8_t *dst);
 
-static void copy_array(struct translation *t, const struct btf_array *from,
+static void migrate_array(struct migration *t, const struct btf_array *from,
 		       const struct btf_array *to, const uint8_t *src, uint8_t *dst)
 {
-	size_t old = size_of(t->from, from->type), new = size_of(t->to, to->type);
+	size_t old = type_size(t->from, from->type), new = type_size(t->to, to->type);
 
 	for (size_t i = 0; i < to->nelems && i < from->nelems; i++)
-		copy(t, (struct pair){from->type, to->type}, src + i * old, dst + i * new);
+		migrate_value(t, (struct type_pair){from->type, to->type}, src + i * old, dst + i * new);
 }
 
 /* The member of this name, also within one that has no name. NULL: there is none. */
-static const uint8_t *find(const struct btf *btf, __u32 id, const char *name, const uint8_t *at,
+static const uint8_t *find_member_by_name(const struct btf *btf, __u32 id, const char *name, const uint8_t *at,
 			   __u32 *ret_type)
 {
-	const struct btf_type *type = type_of(btf, &id);
+	const struct btf_type *type = resolve_type(btf, &id);
 	const struct btf_member *m = btf_members(type);
 
 	for (__u32 i = 0; btf_is_composite(type) && i < btf_vlen(type); i++) {
-		const char *own = name_of(btf, &m[i]);
+		const char *candidate = member_name(btf, &m[i]);
 		const uint8_t *there = at + m[i].offset / 8;
 
 		*ret_type = m[i].type;
-		if (*own && strcmp(own, name) == 0)
+		if (*candidate && strcmp(candidate, name) == 0)
 			return there;
-		there = *own ? NULL : find(btf, m[i].type, name, there, ret_type);
+		there = *candidate ? NULL : find_member_by_name(btf, m[i].type, name, there, ret_type);
 		if (there)
 			return there;
 	}
 	return NULL;
 }
 
-static void copy_members(struct translation *t, struct pair p, const uint8_t *src, uint8_t *dst)
+static void migrate_members(struct migration *t, struct type_pair p, const uint8_t *src, uint8_t *dst)
 {
-	const struct btf_type *to = type_of(t->to, &p.to);
+	const struct btf_type *to = resolve_type(t->to, &p.to);
 	const struct btf_member *m = btf_members(to);
 
 	for (__u32 i = 0; btf_is_composite(to) && i < btf_vlen(to); i++) {
-		struct pair member = {p.from, m[i].type};
-		const char *name = name_of(t->to, &m[i]);
+		struct type_pair member = {p.from, m[i].type};
+		const char *name = member_name(t->to, &m[i]);
 		uint8_t *there = dst + m[i].offset / 8;
 		const uint8_t *here;
 
 		if (!*name) {
-			copy_members(t, member, src, there);
+			migrate_members(t, member, src, there);
 			continue;
 		}
-		here = find(t->from, p.from, name, src, &member.from);
+		here = find_member_by_name(t->from, p.from, name, src, &member.from);
 		if (here)
-			copy(t, member, here, there);
+			migrate_value(t, member, here, there);
 	}
 }
 
 /* After check_types(), anything that is not copied here is a pointer or a dropped field. */
-static void copy(struct translation *t, struct pair p, const uint8_t *src, uint8_t *dst)
+static void migrate_value(struct migration *t, struct type_pair p, const uint8_t *src, uint8_t *dst)
 {
-	const struct btf_type *from = type_of(t->from, &p.from), *to = type_of(t->to, &p.to);
+	const struct btf_type *from = resolve_type(t->from, &p.from), *to = resolve_type(t->to, &p.to);
 
-	if (is_same(t, p))
-		memcpy(dst, src, size_of(t->to, p.to));
+	if (has_same_layout(t, p))
+		memcpy(dst, src, type_size(t->to, p.to));
 	else if (btf_is_composite(from) && btf_is_composite(to))
-		copy_members(t, p, src, dst);
+		migrate_members(t, p, src, dst);
 	else if (btf_is_array(from) && btf_is_array(to))
-		copy_array(t, btf_array(from), btf_array(to), src, dst);
+		migrate_array(t, btf_array(from), btf_array(to), src, dst);
 }
 
-int layout_copy(const struct layout *from, const void *src, const struct layout *to, void *dst,
+int layout_migrate_struct(const struct struct_layout *from, const void *src, const struct struct_layout *to, void *dst,
 		char error[LAYOUT_ERROR_SIZE])
 {
-	struct pair p = {0};
-	struct btf *old = open_types(from, &p.from), *new = open_types(to, &p.to);
-	struct translation t = {.from = old, .to = new};
-	int r = old && new ? check_types(&t, p, to->dropped, error) : -EINVAL;
+	struct type_pair p = {0};
+	struct btf *old = parse_layout_btf(from, &p.from), *new = parse_layout_btf(to, &p.to);
+	struct migration t = {.from = old, .to = new};
+	int r = old && new ? check_types_compatible(&t, p, to->dropped, error) : -EINVAL;
 
 	if (r >= 0) {
-		t.known = calloc(btf__type_cnt(new), sizeof *t.known);
-		r = t.known ? 0 : -ENOMEM;
+		t.cache = calloc(btf__type_cnt(new), sizeof *t.cache);
+		r = t.cache ? 0 : -ENOMEM;
 	}
 	if (r >= 0)
-		copy(&t, p, src, dst);
+		migrate_value(&t, p, src, dst);
 	else if (r != -ERANGE)
 		(void)snprintf(error, LAYOUT_ERROR_SIZE, "%s",
 			       r == -ENOMEM ? "out of memory" : "unreadable type information");
-	free(t.known);
+	free(t.cache);
 	btf__free(old);
 	btf__free(new);
 	return r;

@@ -18,10 +18,10 @@
 
 #define LAYOUT_ERROR_SIZE 256
 
-struct layout {
+struct struct_layout {
 	const char *name;  /* of the structure */
 	const void *types; /* BTF; owned by the caller */
-	size_t bytes;	   /* of `types` */
+	size_t types_size;	   /* of `types` */
 	size_t size;	   /* of the structure in memory; must agree with `types` */
 	/* Schema entries of older builds that this build discards, each with all its members and
 	 * elements. NULL-terminated; may be NULL. */
@@ -29,21 +29,21 @@ struct layout {
 };
 
 /* The types of `struct core` in this build, with only `types` and `bytes`; see the Makefile. */
-extern const struct layout layout_of_core;
+extern const struct struct_layout layout_of_core;
 
 /*
  * Returns the schema of the structure in *ret, which the caller frees: a line "PATH: TYPE" for each
  * scalar and array, and a line "enum TYPE.NAME: VALUE" for each enum value in the types.
  * -EINVAL: the types are unreadable or contain a bit field. -ENOMEM.
  */
-_must_check_ int layout_schema(const struct layout *layout, char **ret);
+_must_check_ int layout_format_schema(const struct struct_layout *layout, char **ret);
 
 /*
  * Checks that each entry of the schema `from` is unchanged in the schema `to`, or is absent there
  * and listed in `dropped`. Lines that start with '#' are ignored. -ERANGE: `error` names the first
  * entry for which that is not so.
  */
-_must_check_ int layout_check(const char *from, const char *to, const char *const *dropped,
+_must_check_ int layout_check_compatible(const char *from, const char *to, const char *const *dropped,
 			      char error[LAYOUT_ERROR_SIZE]);
 
 /*
@@ -51,7 +51,7 @@ _must_check_ int layout_check(const char *from, const char *to, const char *cons
  * must be zeroed; new fields and all pointers stay zero. Fails as layout_schema() and
  * layout_check() do, with the reason in `error` and `dst` untouched.
  */
-_must_check_ int layout_copy(const struct layout *from, const void *src, const struct layout *to,
+_must_check_ int layout_migrate_struct(const struct struct_layout *from, const void *src, const struct struct_layout *to,
 			     void *dst, char error[LAYOUT_ERROR_SIZE]);
 
 #endif

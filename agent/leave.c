@@ -4,12 +4,12 @@
 #include "include/core.h"
 #include "include/proc.h"
 
-#define KILL_US (3 * USEC_PER_SEC) /* to kill a start that does not end */
+#define KILL_START_US (3 * USEC_PER_SEC) /* to kill a start that does not end */
 /* The same for a stop, with what is left of the service (rule G19). */
-#define REST_US (PROC_REST_GRACE_US + PROC_KILL_GRACE_US + USEC_PER_SEC)
+#define KILL_STOP_US (PROC_REMAINING_GRACE_US + PROC_KILL_GRACE_US + USEC_PER_SEC)
 
 /* One resource after another at worst, each after a start that is cut short. */
-static uint64_t alone_us(const struct config *config, uint16_t group)
+static uint64_t group_stop_time_us(const struct config *config, uint16_t group)
 {
 	uint64_t sum_us = 0;
 
@@ -18,13 +18,13 @@ static uint64_t alone_us(const struct config *config, uint16_t group)
 
 		if (r->group == group)
 			sum_us +=
-				KILL_US + (r->stop_retries + 1ULL) * (r->stop_timeout_us + REST_US);
+				KILL_START_US + (r->stop_retries + 1ULL) * (r->stop_timeout_us + KILL_STOP_US);
 	}
 	return sum_us;
 }
 
 /* How long `group` waits for others until it begins to stop (rule G13). */
-static uint64_t wait_us(const struct config *config, uint16_t group, const uint64_t *limits_us)
+static uint64_t group_stop_wait_us(const struct config *config, uint16_t group, const uint64_t *limits_us)
 {
 	const struct group_config *g = &config->groups[group];
 	uint64_t longest_us = 0;
@@ -37,26 +37,26 @@ static uint64_t wait_us(const struct config *config, uint16_t group, const uint6
 	return longest_us < g->stop_wait_us ? longest_us : g->stop_wait_us;
 }
 
-uint64_t leave_limit_us(const struct config *config, const struct leave_group *groups)
+uint64_t shutdown_timeout_us(const struct config *config, const struct shutdown_group *groups)
 {
 	uint64_t stop_us[GROUPS_MAX] = {0}, limits_us[GROUPS_MAX] = {0}, longest_us = 0;
 	bool changed = true;
 
 	for (uint16_t g = 0; g < config->n_groups; g++)
-		if (groups[g].running || groups[g].here)
-			limits_us[g] = stop_us[g] = alone_us(config, g);
+		if (groups[g].active_anywhere || groups[g].active_here)
+			limits_us[g] = stop_us[g] = group_stop_time_us(config, g);
 	/* no circles: a round for each that waits for one that waits, at most */
 	for (uint16_t round = 0; changed && round < config->n_groups; round++) {
 		changed = false;
 		for (uint16_t g = 0; g < config->n_groups; g++) {
-			uint64_t us = stop_us[g] ? stop_us[g] + wait_us(config, g, limits_us) : 0;
+			uint64_t us = stop_us[g] ? stop_us[g] + group_stop_wait_us(config, g, limits_us) : 0;
 
 			changed = changed || us != limits_us[g];
 			limits_us[g] = us;
 		}
 	}
 	for (uint16_t g = 0; g < config->n_groups; g++)
-		if (groups[g].here && limits_us[g] > longest_us)
+		if (groups[g].active_here && limits_us[g] > longest_us)
 			longest_us = limits_us[g];
 	return longest_us;
 }

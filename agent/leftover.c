@@ -15,10 +15,10 @@
 
 /* A group that does not start by itself may still be served by another cluster on this node, which
  * goes on (rule G24). Our addresses are found by their mark, or without marks by this list. */
-static size_t list_addresses(struct net *net, const struct config *config,
+static size_t list_fips_to_remove(struct net *net, const struct config *config,
 			     struct net_fip_config *list)
 {
-	bool marks = net_keeps_marks(net);
+	bool marks = net_kernel_has_ifa_proto(net);
 	size_t n = 0;
 
 	for (uint16_t i = 0; i < config->n_resources; i++)
@@ -28,7 +28,7 @@ static size_t list_addresses(struct net *net, const struct config *config,
 	return n;
 }
 
-static int clean_addresses(struct net *net, const struct config *config)
+static int remove_orphaned_fips(struct net *net, const struct config *config)
 {
 	_cleanup_free_ struct net_fip_config *list = NULL;
 	size_t n;
@@ -36,21 +36,21 @@ static int clean_addresses(struct net *net, const struct config *config)
 	list = calloc(config->n_resources + 1U, sizeof *list);
 	if (!list)
 		return -ENOMEM;
-	n = list_addresses(net, config, list);
-	return net_clean(net, list, n);
+	n = list_fips_to_remove(net, config, list);
+	return net_remove_orphans(net, list, n);
 }
 
 /* Addresses that another agent would have to stop. */
-static void note_addresses(struct agent *agent)
+static void mark_fips_as_orphans(struct agent *agent)
 {
-	for (uint16_t i = 0; i < agent->host.config->n_resources; i++)
-		if (agent->host.config->resources[i].fip)
-			resources_leftovers(agent->resources)[i] = true;
+	for (uint16_t i = 0; i < agent->ctx.config->n_resources; i++)
+		if (agent->ctx.config->resources[i].fip)
+			resources_get_orphans(agent->resources)[i] = true;
 }
 
-int leftover_find(struct agent *agent)
+int orphans_clean_at_cold_start(struct agent *agent)
 {
-	int removed = clean_addresses(agent->net, agent->host.config), r;
+	int removed = remove_orphaned_fips(agent->net, agent->ctx.config), r;
 
 	if (removed > 0)
 		log_notice("removed %d floating IP%s left from before", removed,
@@ -59,47 +59,47 @@ int leftover_find(struct agent *agent)
 		log_warning("cannot remove all floating IPs left from before (%s). Trying again "
 			    "before this node joins the cluster",
 			    strerror(-removed));
-	resources_find_marked(agent->resources);
+	resources_find_orphans(agent->resources);
 	if (removed < 0)
-		note_addresses(agent);
+		mark_fips_as_orphans(agent);
 	/* rule K12: what a former agent attached protects its addresses until they are gone */
-	r = kernel_start(&agent->kernel);
+	r = datapath_start(&agent->bpf);
 	if (r >= 0 && removed >= 0)
-		kernel_prune(&agent->kernel, agent->resources);
+		datapath_prune_retired_fips(&agent->bpf, agent->resources);
 	return r;
 }
 
-void leftover_clean(struct agent *agent)
+void orphans_remove_unowned_fips(struct agent *agent)
 {
-	if (clean_addresses(agent->net, agent->host.config) < 0)
-		note_addresses(agent);
+	if (remove_orphaned_fips(agent->net, agent->ctx.config) < 0)
+		mark_fips_as_orphans(agent);
 	else
-		kernel_prune(&agent->kernel, agent->resources);
+		datapath_prune_retired_fips(&agent->bpf, agent->resources);
 }
 
 /* ---- holdfastd --cleanup ---- */
 
 /* Also one that hangs, and has a full queue. */
-static bool agent_answers(const char *socket_path)
+static bool is_daemon_listening(const char *socket_path)
 {
 	_cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	struct sockaddr_un address;
 
-	return fd >= 0 && ctl_address(socket_path, &address) >= 0 &&
+	return fd >= 0 && varlink_make_address(socket_path, &address) >= 0 &&
 	       (connect(fd, (struct sockaddr *)&address, sizeof address) == 0 || errno == EAGAIN);
 }
 
 /* `config` NULL: the mark that the kernel keeps with an address has to do. One that is not
  * `checked` could name any address of this machine, and is used only where there are no marks. */
-static int remove_addresses(const struct config *config, bool checked)
+static int remove_fips_and_log(const struct config *config, bool checked)
 {
 	struct net *net = NULL;
 	int r = net_new(&net);
 
-	if (r >= 0 && config && (checked || !net_keeps_marks(net)))
-		r = clean_addresses(net, config);
+	if (r >= 0 && config && (checked || !net_kernel_has_ifa_proto(net)))
+		r = remove_orphaned_fips(net, config);
 	else if (r >= 0)
-		r = net_clean(net, NULL, 0);
+		r = net_remove_orphans(net, NULL, 0);
 	if (r < 0)
 		log_err("cannot remove the floating IPs: %s", strerror(-r));
 	else if (r > 0)
@@ -108,7 +108,7 @@ static int remove_addresses(const struct config *config, bool checked)
 	return r;
 }
 
-int agent_cleanup(const char *config_path)
+int agent_cleanup_fips(const char *config_path)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *text = NULL;
@@ -119,14 +119,14 @@ int agent_cleanup(const char *config_path)
 	if (!report)
 		return -ENOMEM;
 	loaded = agent_load_config(config_path, false, &config, report, &text);
-	if (agent_answers(config ? config->socket_path : CTL_SOCKET_PATH)) {
+	if (is_daemon_listening(config ? config->socket_path : VARLINK_SOCKET_PATH)) {
 		log_err("holdfastd is running on this node and manages its floating IPs itself");
 		(void)config_free(config);
 		return -EBUSY;
 	}
-	resumes = config && resume_is_due(config->run_directory);
+	resumes = config && hot_restart_is_expected(config->run_directory);
 	if (config && !resumes) /* those with a mark need not wait for the check */
-		(void)remove_addresses(NULL, false);
+		(void)remove_fips_and_log(NULL, false);
 	checked = config ? agent_check_config(config_path, text, report) : 0;
 	if (checked == -EINVAL) {
 		config_report_log(report, config_path);
@@ -136,9 +136,9 @@ int agent_cleanup(const char *config_path)
 	if (resumes && checked >= 0) { /* else no next agent starts */
 		log_notice("the floating IPs stay until the next holdfastd takes them over");
 	} else {
-		r = remove_addresses(config, checked >= 0);
+		r = remove_fips_and_log(config, checked >= 0);
 		if (r >= 0)
-			kernel_forget(config && resources_left_serving(config));
+			datapath_clear_dead_daemon(config && resources_orphans_may_serve(config));
 	}
 	(void)config_free(config);
 	return r < 0 ? r : loaded < 0 ? loaded : 0;
@@ -146,7 +146,7 @@ int agent_cleanup(const char *config_path)
 
 /* ---- holdfastd --kernel-detach ---- */
 
-int kernel_detach_main(int argc, char **)
+int bpf_detach_main(int argc, char **)
 {
 	int r;
 
@@ -154,10 +154,10 @@ int kernel_detach_main(int argc, char **)
 		(void)fprintf(stderr, "Usage: holdfastd --kernel-detach\n");
 		return AGENT_EXIT_USAGE;
 	}
-	if (agent_answers(CTL_SOCKET_PATH)) {
+	if (is_daemon_listening(VARLINK_SOCKET_PATH)) {
 		log_err("holdfastd is running on this node. Stop it first");
 		return AGENT_EXIT_BUSY;
 	}
-	r = kernel_detach();
+	r = datapath_detach_all();
 	return agent_exit_code(r < 0 ? r : 0);
 }

@@ -15,7 +15,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define COMPARE_US (5 * USEC_PER_SEC)
+#define COMPARE_TIMEOUT_US (5 * USEC_PER_SEC)
 
 int agent_exit_code(int error)
 {
@@ -41,12 +41,12 @@ int agent_exit_code(int error)
 
 /* Exit status 0: a killed agent ran by the text argv[1]. Only the text itself says where the run
  * directory is, and it is not checked yet: so it is read here, in a process that may crash. */
-static int compare_text(int, char **argv)
+static int compare_with_saved_config(int, char **argv)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	struct config *config = NULL;
-	bool same = report && config_take_text(argv[1], &config, report) >= 0 &&
-		    resume_has_text(config->run_directory, argv[1]);
+	bool same = report && config_load_validated_text(argv[1], &config, report) >= 0 &&
+		    hot_restart_config_matches(config->run_directory, argv[1]);
 
 	(void)config_free(config);
 	return same ? EXIT_SUCCESS : EXIT_FAILURE;
@@ -56,28 +56,28 @@ int agent_check_config(const char *path, const char *text, struct config_report 
 {
 	char *argv[] = {(char[]){"compare"}, (char *)(uintptr_t)text, NULL};
 	const struct proc_program program = {
-		.name = "compare", .argv = argv, .here = compare_text, .limit_us = COMPARE_US};
+		.name = "compare", .argv = argv, .entry = compare_with_saved_config, .timeout_us = COMPARE_TIMEOUT_US};
 	char unused[64]; /* what is wrong with the text is said by the check */
 	struct proc_output output = {.data = unused, .size = sizeof unused};
 
-	return proc_run(&program, &output) == 0 ? 0 : files_check_now(path, text, report);
+	return proc_run_command(&program, &output) == 0 ? 0 : worker_check_config_sync(path, text, report);
 }
 
-static int take(const char *path, const char *text, bool check, struct config **ret,
+static int validate_and_parse_config(const char *path, const char *text, bool check, struct config **ret,
 		struct config_report *report)
 {
 	int r = check ? agent_check_config(path, text, report) : 0;
 
-	return r < 0 ? r : config_take_text(text, ret, report);
+	return r < 0 ? r : config_load_validated_text(text, ret, report);
 }
 
 /* Joins in what agents wrote last. A file that people have put there without that part, or with an
  * old one, must not take it back: the rows of volumes would be lost. */
-static int join_managed(const char *path, bool check, struct config **config,
+static int merge_managed_section(const char *path, bool check, struct config **config,
 			struct config_report *report, char **text)
 {
 	_cleanup_free_ char *managed = NULL, *joined = NULL;
-	struct config *whole = NULL;
+	struct config *merged = NULL;
 	char file[PATH_MAX];
 	size_t n = 0;
 	int r;
@@ -85,15 +85,15 @@ static int join_managed(const char *path, bool check, struct config **config,
 	(void)snprintf(file, sizeof file, "%s/" CONFIG_MANAGED_FILE, (*config)->state_directory);
 	if (file_load(file, CONFIG_FILE_MAX, &managed, &n, &(mode_t){0}) < 0)
 		return 0; /* nothing was ever written */
-	joined = config_join(*text, managed);
+	joined = config_replace_managed_part(*text, managed);
 	if (!joined || strcmp(joined, *text) == 0)
 		return joined ? 0 : -ENOMEM;
 	log_notice("%s lacks what Holdfast wrote there last, which is taken from %s", path, file);
-	r = take(path, joined, check, &whole, report);
+	r = validate_and_parse_config(path, joined, check, &merged, report);
 	if (r < 0)
 		return r;
 	(void)config_free(*config);
-	*config = whole;
+	*config = merged;
 	free(*text);
 	*text = TAKE_PTR(joined);
 	return 0;
@@ -105,9 +105,9 @@ int agent_load_config(const char *path, bool check, struct config **ret,
 	int r = config_text_load(path, ret_text, &(mode_t){0}, report);
 
 	if (r >= 0)
-		r = take(path, *ret_text, check, ret, report);
+		r = validate_and_parse_config(path, *ret_text, check, ret, report);
 	if (r >= 0)
-		r = join_managed(path, check, ret, report, ret_text);
+		r = merge_managed_section(path, check, ret, report, ret_text);
 	if (r == -ENOEXEC)
 		return r;
 	if (r < 0) /* holdfast-work logs the warnings of one that is used */

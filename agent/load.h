@@ -19,7 +19,7 @@ enum agent_exit {
 	AGENT_EXIT_PERMISSION = 77,
 	AGENT_EXIT_CONFIG = 78,
 	AGENT_EXIT_HOT_RESTART = 79, /* planned; the next daemon resumes from the saved state */
-	AGENT_EXIT_AGAIN = 256,	     /* never seen outside: it executes itself again */
+	AGENT_EXIT_REEXEC = 256,	     /* never seen outside: it executes itself again */
 };
 
 /* For an error of agent_new(), agent_cleanup() or the below. */

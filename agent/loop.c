@@ -46,66 +46,66 @@
 /* Deadlines of the core that are already past are served at once, so often at most. */
 #define OVERDUE_STEPS_MAX 4
 
-#define HOUSE_US       USEC_PER_SEC
-#define DRAIN_ROUNDS   8 /* batches of datagrams taken in after a stall before going on */
+#define HOUSEKEEPING_INTERVAL_US       USEC_PER_SEC
+#define DRAIN_BATCHES_MAX   8 /* batches of datagrams taken in after a stall before going on */
 #define STALL_MIN_US   (10 * USEC_PER_MSEC)
-#define STORE_ANSWERS  16 /* of one turn */
-#define LEAVE_EXTRA_US (10 * USEC_PER_SEC)
-#define WHOLE_US       (20 * USEC_PER_MSEC) /* short turns at most, one after the other */
+#define STORE_REPLIES_MAX  16 /* of one turn */
+#define SHUTDOWN_MARGIN_US (10 * USEC_PER_SEC)
+#define FULL_PASS_INTERVAL_US       (20 * USEC_PER_MSEC) /* short turns at most, one after the other */
 
 static const struct core_event tick = {.type = CORE_EVENT_TICK};
 
 /* ---- what modules call ---- */
 
-static void record(struct host *host, const struct event *event)
+static void log_local_event(struct daemon_context *ctx, const struct event *event)
 {
-	record_add(&agent_of(host)->records, event);
-	network_note_event(&agent_of(host)->network, event);
-	storage_note_event(&agent_of(host)->obstacles.storage, event);
+	event_log_append(&agent_from_context(ctx)->event_log, event);
+	network_on_local_event(&agent_from_context(ctx)->network, event);
+	path_monitor_on_local_event(&agent_from_context(ctx)->prereqs.storage, event);
 }
 
-static void post(struct host *host, const struct core_event *event)
+static void post_core_event(struct daemon_context *ctx, const struct core_event *event)
 {
-	queue_add(&agent_of(host)->queue, event);
+	event_queue_push(&agent_from_context(ctx)->queue, event);
 }
 
-static void heard(const struct event_record *record, void *userdata)
+static void on_event_published(const struct event_record *record, void *userdata)
 {
 	struct agent *agent = userdata;
 	/* An event of another node may have the indexes of another configuration. */
-	struct event event = names_now(record, agent->host.config);
+	struct event event = event_names_map_to_config(record, agent->ctx.config);
 
-	obstacles_note(&agent->obstacles, &event);
-	network_hear_event(&agent->network, &event);
-	storage_hear_event(&agent->obstacles.storage, &event);
-	board_heard(&agent->api, &event, record);
+	prereq_apply_event(&agent->prereqs, &event);
+	network_apply_event(&agent->network, &event);
+	path_monitor_apply_event(&agent->prereqs.storage, &event);
+	status_shm_apply_event(&agent->api, &event, record);
 }
 
-static void publish(struct host *host)
+static void publish_logged_events(struct daemon_context *ctx)
 {
-	struct agent *agent = agent_of(host);
+	struct agent *agent = agent_from_context(ctx);
 
-	if (record_publish(&agent->records, clock_boot(), heard, agent))
-		store_call_readers(agent->store);
+	if (event_log_publish(&agent->event_log, clock_boottime(), on_event_published, agent))
+		store_wake_event_readers(agent->store);
 }
 
-int step_init(struct agent *agent)
+int loop_init_stepping(struct agent *agent)
 {
-	agent->host.record = record;
-	agent->host.post = post;
-	agent->host.publish = publish;
+	agent->ctx.log_event = log_local_event;
+	agent->ctx.post_event = post_core_event;
+	agent->ctx.publish_events = publish_logged_events;
 	agent->actions = calloc(1, sizeof *agent->actions);
 	agent->more_actions = calloc(1, sizeof *agent->more_actions);
 	if (!agent->actions || !agent->more_actions)
 		return -ENOMEM;
-	return queue_init(&agent->queue, agent->host.config);
+	return event_queue_init(&agent->queue, agent->ctx.config);
 }
 
 /* ---- actions ---- */
 
 /* One step may order many programs, and to start each takes time: the lease may end meanwhile,
  * which the core can only see at its next step. */
-static void order_resource(struct agent *agent, const struct core_action *action)
+static void execute_resource_action(struct agent *agent, const struct core_action *action)
 {
 	const struct core_event too_late = {
 		.type = CORE_EVENT_RESOURCE_DONE,
@@ -114,38 +114,38 @@ static void order_resource(struct agent *agent, const struct core_action *action
 				  .text = "the node lost quorum before it was started"}};
 
 	if (action->type == CORE_ACTION_RESOURCE_START &&
-	    !ha_time_before(clock_boot(), agent->kernel.lease_until))
-		queue_add(&agent->queue, &too_late);
+	    !ha_time_before(clock_boottime(), agent->bpf.lease_until))
+		event_queue_push(&agent->queue, &too_late);
 	else
-		resources_action(agent->resources, action);
+		resources_execute_action(agent->resources, action);
 }
 
 /* The lease may end while hundreds of addresses are added. Those that are left are stopped by the
  * core, or added after the step in which it hears that its lease goes on. */
-static void step_add_addresses(struct agent *agent)
+static void add_pending_fips(struct agent *agent)
 {
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 
-	while (ha_time_before(now, agent->kernel.lease_until) && net_add(agent->net, now))
-		now = clock_boot();
+	while (ha_time_before(now, agent->bpf.lease_until) && net_add_pending_fips(agent->net, now))
+		now = clock_boottime();
 }
 
-static void persist(struct agent *agent)
+static void persist_core_state(struct agent *agent)
 {
 	int r;
 
-	core_durable(agent->host.core, &agent->durable);
+	core_get_durable_state(agent->ctx.core, &agent->durable);
 	r = store_write_state(agent->store, &agent->durable);
-	agent->persist_waits = r == -EBUSY; /* for the answer to the one before */
+	agent->persist_pending = r == -EBUSY; /* for the answer to the one before */
 	if (r < 0 && r != -EBUSY)
-		queue_add(
+		event_queue_push(
 			&agent->queue,
 			&(struct core_event){.type = CORE_EVENT_PERSISTED,
 					     .persisted = {.generation = agent->durable.generation,
 							   .result = r}});
 }
 
-static void step_store_answered(struct agent *agent, const struct store_answer *answer)
+static void handle_store_reply(struct agent *agent, const struct store_result *answer)
 {
 	if (answer->generation == 0) {
 		if (answer->result < 0)
@@ -153,16 +153,16 @@ static void step_store_answered(struct agent *agent, const struct store_answer *
 		return;
 	}
 	if (answer->result >= 0 && answer->generation == agent->durable.generation)
-		disk_link_persisted(agent->disk, &agent->durable);
-	queue_add(&agent->queue,
+		qdisk_client_set_local_state(agent->qdisk, &agent->durable);
+	event_queue_push(&agent->queue,
 		  &(struct core_event){.type = CORE_EVENT_PERSISTED,
 				       .persisted = {.generation = answer->generation,
 						     .result = answer->result}});
-	if (agent->persist_waits)
-		persist(agent);
+	if (agent->persist_pending)
+		persist_core_state(agent);
 }
 
-static void note_event(struct agent *agent, const struct event *event)
+static void handle_emitted_event(struct agent *agent, const struct event *event)
 {
 	/* 2xx: somebody came, went or changed */
 	if (event->id >= EVENT_NODE_HEARD && event->id < EVENT_VIEW_PROPOSED) {
@@ -172,161 +172,161 @@ static void note_event(struct agent *agent, const struct event *event)
 	if (event->id >= EVENT_RESOURCE_STARTING && event->id <= EVENT_RESOURCE_LOST)
 		agent->resources_changed = true;
 	if (event->id == EVENT_LINK_UP || event->id == EVENT_LINK_DOWN)
-		volumes_links_changed(agent->volumes, clock_boot());
+		volumes_links_changed(agent->volumes, clock_boottime());
 	if (event->id == EVENT_LEASE_VALID)
-		fencing_returned(agent->fencing);
+		fencing_on_lease_regained(agent->fencing);
 	if (event->id == EVENT_NODE_LATE)
-		fencing_late(agent->fencing, event->node);
+		fencing_on_peer_late(agent->fencing, event->node);
 	if (event->id == EVENT_FENCE_DELAYED)
-		fencing_waits(agent->fencing, event->node);
+		fencing_on_fence_delayed(agent->fencing, event->node);
 	if (event->id == EVENT_CLUSTER_RESUMED)
-		resource_look_aside(agent);
+		resource_probe_deferred(agent);
 	/* `server start` after `server stop`: a new incarnation of the same process */
 	if (event->id == EVENT_AGENT_STARTED)
-		record_life(&agent->records, event->arg[0]);
-	agent->roles.due = true;
-	record(&agent->host, event);
+		event_log_set_incarnation(&agent->event_log, event->arg[0]);
+	agent->roles.dirty = true;
+	log_local_event(&agent->ctx, event);
 }
 
 /* Asks the peers' kernels, which answer also where an agent hangs. */
-static void add_probes(struct agent *agent, ha_time now)
+static void queue_bpf_probes(struct agent *agent, ha_time now)
 {
-	struct probe probe;
+	struct bpf_probe_request probe;
 
-	if (agent->host.config->kernel_support == KERNEL_SUPPORT_OFF)
+	if (agent->ctx.config->kernel_support == KERNEL_SUPPORT_OFF)
 		return;
-	for (uint8_t n = 0; n < agent->host.config->n_nodes; n++) {
-		if (n == agent->host.self || !core_probe_is_due(agent->host.core, n))
+	for (uint8_t n = 0; n < agent->ctx.config->n_nodes; n++) {
+		if (n == agent->ctx.self || !core_probe_is_due(agent->ctx.core, n))
 			continue;
-		resume_lock(agent->resume);
-		core_probe(agent->host.core, n, now, &probe);
-		resume_unlock(agent->resume);
-		hb_lan_add_probe(agent->lan, n, &probe, now);
+		hot_restart_begin_update(agent->hot_restart);
+		core_build_probe(agent->ctx.core, n, now, &probe);
+		hot_restart_end_update(agent->hot_restart);
+		hb_udp_queue_probe(agent->lan, n, &probe, now);
 	}
 }
 
 /* Addresses with a lifetime live as long as there are beats, and the lease. */
-static void confirm_addresses(struct agent *agent, ha_time now)
+static void renew_fip_lifetimes(struct agent *agent, ha_time now)
 {
-	if (ha_time_before(now, agent->kernel.lease_until))
-		net_confirm(agent->net, now);
+	if (ha_time_before(now, agent->bpf.lease_until))
+		net_renew_lifetimes(agent->net, now);
 }
 
-static void send_probes(struct agent *agent, const struct core_action *action, ha_time now)
+static void send_bpf_probes(struct agent *agent, const struct core_action *action, ha_time now)
 {
-	add_probes(agent, now);
-	hb_lan_send_probes(agent->lan);
+	queue_bpf_probes(agent, now);
+	hb_udp_flush_probes(agent->lan);
 	if (!action->send.beat)
 		return;
-	kernel_beat(&agent->kernel, now);
-	confirm_addresses(agent, now);
+	datapath_record_progress(&agent->bpf, now);
+	renew_fip_lifetimes(agent, now);
 }
 
-static void send_vector(struct agent *agent, const struct core_action *action, ha_time now)
+static void send_heartbeat(struct agent *agent, const struct core_action *action, ha_time now)
 {
-	const struct vector *v;
+	const struct heartbeat *v;
 
-	step_add_addresses(agent); /* clients wait for them */
+	add_pending_fips(agent); /* clients wait for them */
 	if (agent->trace)
-		trace_sent(agent->trace, now);
-	resume_lock(agent->resume);
-	v = core_vector(agent->host.core, now);
-	resume_unlock(agent->resume);
-	add_probes(agent, now);
-	hb_lan_send(agent->lan, v, action->send.whole, action->send.beat, now);
-	kernel_sent(&agent->kernel, v, now);
-	confirm_addresses(agent, now);
+		trace_record_heartbeat_sent(agent->trace, now);
+	hot_restart_begin_update(agent->hot_restart);
+	v = core_build_heartbeat(agent->ctx.core, now);
+	hot_restart_end_update(agent->hot_restart);
+	queue_bpf_probes(agent, now);
+	hb_udp_send_heartbeat(agent->lan, v, action->send.full_sync, action->send.beat, now);
+	datapath_on_heartbeat_sent(&agent->bpf, v, now);
+	renew_fip_lifetimes(agent, now);
 }
 
-static void tell_answer(struct api *api, const struct core_action *action)
+static void deliver_command_result(struct api *api, const struct core_action *action)
 {
-	commands_answered(api, action->answer.token, action->answer.code, &action->answer.id);
-	trials_answered(api, action->answer.token, action->answer.code);
+	command_on_core_result(api, action->reply.token, action->reply.code, &action->reply.id);
+	fault_inject_on_core_result(api, action->reply.token, action->reply.code);
 }
 
 /* A node that has left ends when its instances have stopped. Of those, which run on all nodes, the
  * others know nothing (rule G45): they are stopped last. */
-static void end_left(struct agent *agent)
+static void exit_if_shutdown_done(struct agent *agent)
 {
-	if (agent->left && !resources_have_instances(agent->resources))
-		(void)sd_event_exit(agent->host.event,
+	if (agent->left && !resources_have_active_clones(agent->resources))
+		(void)sd_event_exit(agent->ctx.event,
 				    AGENT_EXIT_OK); /* fails only if it has ended */
 }
 
-static void allow_copy(struct agent *agent, const struct core_action *action)
+static void apply_replica_directive(struct agent *agent, const struct core_action *action)
 {
-	if (action->volume.volume < agent->host.config->n_volumes)
-		volumes_allow(agent->volumes, action);
+	if (action->volume.volume < agent->ctx.config->n_volumes)
+		volumes_apply_directive(agent->volumes, action);
 	else
-		databases_allow(agent->databases, action);
+		databases_apply_directive(agent->databases, action);
 }
 
-static void carry_out(struct agent *agent, const struct core_action *action, ha_time now)
+static void execute_core_action(struct agent *agent, const struct core_action *action, ha_time now)
 {
 	switch (action->type) {
 	case CORE_ACTION_SEND:
-		send_vector(agent, action, now);
+		send_heartbeat(agent, action, now);
 		break;
 	case CORE_ACTION_PROBE:
-		send_probes(agent, action, now);
+		send_bpf_probes(agent, action, now);
 		break;
 	case CORE_ACTION_PERSIST:
-		persist(agent);
+		persist_core_state(agent);
 		break;
 	case CORE_ACTION_RESOURCE_START:
 	case CORE_ACTION_RESOURCE_STOP:
 	case CORE_ACTION_RESOURCE_KILL:
-		order_resource(agent, action);
+		execute_resource_action(agent, action);
 		break;
-	case CORE_ACTION_ASK:
-		resources_ask(agent->resources, action);
+	case CORE_ACTION_PROBE_ADDRESS:
+		resources_probe_addresses(agent->resources, action);
 		break;
 	case CORE_ACTION_PING:
-		arbiters_ping(agent->arbiters, action->ping.operation);
+		arbiters_send_control_ping(agent->arbiters, action->ping.operation);
 		break;
 	case CORE_ACTION_DISK:
-		disk_link_round(agent->disk, action);
+		qdisk_client_start_cycle(agent->qdisk, action);
 		break;
 	case CORE_ACTION_LEASE:
-		agent->apply->lasts = kernel_lease(&agent->kernel, action);
-		resume_note_lease(agent->resume, action->lease.number, action->lease.until,
-				  agent->apply->lasts);
+		agent->config_txn->survives_restart = datapath_set_lease(&agent->bpf, action);
+		hot_restart_record_lease(agent->hot_restart, action->lease.number, action->lease.until,
+				  agent->config_txn->survives_restart);
 		break;
 	case CORE_ACTION_EVENT:
-		note_event(agent, &action->event);
+		handle_emitted_event(agent, &action->event);
 		break;
-	case CORE_ACTION_ANSWER:
-		tell_answer(&agent->api, action);
+	case CORE_ACTION_REPLY:
+		deliver_command_result(&agent->api, action);
 		break;
 	case CORE_ACTION_LEFT:
 		agent->left = true;
-		end_left(agent);
+		exit_if_shutdown_done(agent);
 		break;
 	case CORE_ACTION_POWER:
-		power_action(&agent->power, action);
+		power_execute_action(&agent->power, action);
 		break;
 	case CORE_ACTION_MONITOR:
-		monitor_order(agent->monitors, action->monitor.monitor, action->monitor.run,
+		monitor_set_running(agent->monitors, action->monitor.monitor, action->monitor.run,
 			      action->monitor.failing);
 		break;
 	case CORE_ACTION_SCRIPT:
-		stage_run(&agent->stages, action);
+		recovery_hook_run(&agent->recovery_hooks, action);
 		break;
 	case CORE_ACTION_RATIO:
-		monitor_ratio(agent->monitors, action->ratio.ratio);
+		monitor_set_timeout_ratio(agent->monitors, action->ratio.ratio);
 		break;
 	case CORE_ACTION_CONFIG:
-		apply_action(agent->apply, action);
+		config_txn_on_agreed(agent->config_txn, action);
 		break;
 	case CORE_ACTION_VOLUME:
-		allow_copy(agent, action);
+		apply_replica_directive(agent, action);
 		break;
 	case CORE_ACTION_FENCE:
 	case CORE_ACTION_FENCE_CANCEL:
-		fencing_action(agent->fencing, action);
+		fencing_execute_action(agent->fencing, action);
 		break;
 	case CORE_ACTION_SITE:
-		etcd_link_round(agent->etcd, action);
+		etcd_client_start_cycle(agent->etcd, action);
 		break;
 	case CORE_ACTION_DELEGATE: /* step_at() */
 	case CORE_ACTION_TYPE_COUNT_:
@@ -336,176 +336,176 @@ static void carry_out(struct agent *agent, const struct core_action *action, ha_
 }
 
 /* No other part of the agent has anything to do after these. */
-static bool is_of_beats(const struct core_action *action)
+static bool is_heartbeat_action(const struct core_action *action)
 {
 	return action->type == CORE_ACTION_SEND || action->type == CORE_ACTION_PROBE ||
 	       action->type == CORE_ACTION_LEASE;
 }
 
-static void ask_core(struct agent *agent, const struct core_event *event, ha_time now,
+static void step_core_locked(struct agent *agent, const struct core_event *event, ha_time now,
 		     struct core_actions *actions)
 {
 	if (agent->trace)
-		trace_event(agent->trace, now, event);
-	resume_lock(agent->resume);
-	core_step(agent->host.core, event, now, actions);
-	resume_unlock(agent->resume);
+		trace_record_event(agent->trace, now, event);
+	hot_restart_begin_update(agent->hot_restart);
+	core_step(agent->ctx.core, event, now, actions);
+	hot_restart_end_update(agent->hot_restart);
 }
 
 /*
  * What comes behind a change of delegations is carried out when the core has heard what was taken
  * back (rule K9): its answer makes actions of its own, which are carried out after these.
  */
-static void step_at(struct agent *agent, const struct core_event *event, ha_time now)
+static void step_and_execute_actions(struct agent *agent, const struct core_event *event, ha_time now)
 {
 	struct core_actions *actions = agent->actions, *more = agent->more_actions;
-	struct core_event taken_back;
+	struct core_event revoked;
 
-	ask_core(agent, event, now, actions);
+	step_core_locked(agent, event, now, actions);
 	do {
 		struct core_actions *done = actions;
 		bool answered = false;
 
 		for (size_t i = 0; i < actions->n; i++) {
-			agent->news |= !is_of_beats(&actions->action[i]);
+			agent->needs_full_pass |= !is_heartbeat_action(&actions->action[i]);
 			if (actions->action[i].type != CORE_ACTION_DELEGATE) {
-				carry_out(agent, &actions->action[i], now);
+				execute_core_action(agent, &actions->action[i], now);
 				continue;
 			}
 			assert(!answered); /* one a step */
 			answered = true;
-			kernel_delegate(&agent->kernel, &taken_back);
-			ask_core(agent, &taken_back, now, more);
+			datapath_update_delegations(&agent->bpf, &revoked);
+			step_core_locked(agent, &revoked, now, more);
 		}
 		actions = answered ? more : NULL;
 		more = done;
 	} while (actions);
-	step_add_addresses(agent);
+	add_pending_fips(agent);
 }
 
-static void step(struct agent *agent, const struct core_event *event)
+static void process_core_event(struct agent *agent, const struct core_event *event)
 {
-	ha_time now = clock_boot();
-	struct core_event news;
+	ha_time now = clock_boottime();
+	struct core_event bpf_update;
 
 	agent->stepped = true;
-	if (kernel_news(&agent->kernel, now, &news))
-		step_at(agent, &news, now);
-	step_at(agent, event, now);
+	if (datapath_poll_lease_update(&agent->bpf, now, &bpf_update))
+		step_and_execute_actions(agent, &bpf_update, now);
+	step_and_execute_actions(agent, event, now);
 }
 
 /* ---- settling ---- */
 
-static void step_queued(struct agent *agent)
+static void process_queued_events(struct agent *agent)
 {
 	struct pending_event item;
 
-	while (queue_take(&agent->queue, &item))
-		if (!resource_set_aside(agent, &item.event))
-			step(agent, &item.event);
+	while (event_queue_pop(&agent->queue, &item))
+		if (!resource_defer_loss(agent, &item.event))
+			process_core_event(agent, &item.event);
 }
 
-static void serve_overdue(struct agent *agent)
+static void serve_overdue_deadlines(struct agent *agent)
 {
 	for (int i = 0; i < OVERDUE_STEPS_MAX; i++) {
-		if (!ha_time_reached(core_deadline(agent->host.core), clock_boot()))
+		if (!ha_time_reached(core_next_deadline(agent->ctx.core), clock_boottime()))
 			return;
-		step(agent, &tick);
-		step_queued(agent);
+		process_core_event(agent, &tick);
+		process_queued_events(agent);
 	}
 }
 
-static void refresh_peers(struct agent *agent, ha_time now)
+static void update_event_sync_peers(struct agent *agent, ha_time now)
 {
 	struct core_peer_info info;
 
 	agent->peers_changed = false;
-	for (uint8_t n = 0; n < agent->host.config->n_nodes; n++) {
-		if (n == agent->host.self)
+	for (uint8_t n = 0; n < agent->ctx.config->n_nodes; n++) {
+		if (n == agent->ctx.self)
 			continue;
-		core_peer_info(agent->host.core, n, now, &info);
-		replicate_peer(agent->records.replicate, n, info.paths != 0);
+		core_get_peer_info(agent->ctx.core, n, now, &info);
+		event_sync_set_peer_reachable(agent->event_log.sync, n, info.paths != 0);
 	}
 }
 
 /* Steps one event, which may point to data of the caller, and all that is queued. */
-static void step_now(struct agent *agent, const struct core_event *event)
+static void process_event_and_queue(struct agent *agent, const struct core_event *event)
 {
-	step(agent, event);
-	step_queued(agent);
+	process_core_event(agent, event);
+	process_queued_events(agent);
 }
 
 /* This node of a pair runs without its peer (K16a). If both stop cleanly, the next start is one of
  * the whole cluster, which waits for both. */
-static bool misses_peer(const struct agent *agent, const struct core_self_info *self, ha_time now)
+static bool runs_without_peer(const struct agent *agent, const struct core_self_info *self, ha_time now)
 {
 	struct core_peer_info peer;
 
-	if (!self->alone || !self->warm)
+	if (!self->arbiter_quorum || !self->startup_done)
 		return false;
-	for (uint8_t n = 0; agent->leaving && n < agent->host.config->n_nodes; n++) {
-		core_peer_info(agent->host.core, n, now, &peer);
-		if (n != agent->host.self && peer.state == PEER_LEFT)
+	for (uint8_t n = 0; agent->leaving && n < agent->ctx.config->n_nodes; n++) {
+		core_get_peer_info(agent->ctx.core, n, now, &peer);
+		if (n != agent->ctx.self && peer.state == PEER_LEFT)
 			return false;
 	}
 	return true;
 }
 
 /* Steps everything queued, and what comes of it, until nothing is left. */
-static void step_settle(struct agent *agent)
+static void settle_pending_work(struct agent *agent)
 {
 	struct core_self_info self;
 	ha_time now;
 
-	step_queued(agent);
-	serve_overdue(agent);
-	now = clock_boot();
-	if (agent->resources_changed || agent->obstacles.storage.pause_changed)
-		resource_watch(agent);
+	process_queued_events(agent);
+	serve_overdue_deadlines(agent);
+	now = clock_boottime();
+	if (agent->resources_changed || agent->prereqs.storage.pause_changed)
+		resource_update_health_checks(agent);
 	if (agent->peers_changed)
-		refresh_peers(agent, now);
-	if (agent->roles.due) {
-		roles_update(&agent->roles);
-		resources_settle(agent->resources);
-		step_queued(agent);
-		end_left(agent);
+		update_event_sync_peers(agent, now);
+	if (agent->roles.dirty) {
+		roles_notify_changes(&agent->roles);
+		resources_advance_clones(agent->resources);
+		process_queued_events(agent);
+		exit_if_shutdown_done(agent);
 	}
-	core_self_info(agent->host.core, now, &self);
-	resume_note_stopped(agent->resume,
-			    !self.told_off || agent->comes_back || trials_stop_us(&agent->api)
-				    ? RESUME_TAKES_PART
-			    : self.mode == NODE_MODE_STOPPED ? RESUME_STOPPED
-							     : RESUME_STOPS);
+	core_get_self_info(agent->ctx.core, now, &self);
+	hot_restart_record_stopped(agent->hot_restart,
+			    !self.service_stopped || agent->restarts_for_config || fault_inject_has_stopped_node(&agent->api)
+				    ? ADMIN_STOP_NONE
+			    : self.mode == NODE_MODE_STOPPED ? ADMIN_STOP_DONE
+							     : ADMIN_STOP_IN_PROGRESS);
 	if (self.quorate) /* a view that has just lapsed says nothing about the peer */
-		resume_note_alone(agent->resume,
-				  misses_peer(agent, &self, now) ? now : HA_TIME_ZERO);
-	publish(&agent->host);
-	api_progress(&agent->api, now);
+		hot_restart_record_peerless(agent->hot_restart,
+				  runs_without_peer(agent, &self, now) ? now : HA_TIME_ZERO);
+	publish_logged_events(&agent->ctx);
+	api_run_pending_work(&agent->api, now);
 }
 
 /* ---- descriptors ---- */
 
-static void take_message(struct agent *agent, const struct hb_lan_message *m, ha_time now)
+static void handle_peer_message(struct agent *agent, const struct hb_udp_message *m, ha_time now)
 {
 	const struct hb_decoded *d = &m->decoded;
 
 	switch (d->type) {
-	case HB_MESSAGE_VECTOR:
-		step_now(agent,
-			 &(struct core_event){.type = CORE_EVENT_VECTOR,
-					      .vector = {.vector = &d->vector, .link = m->link}});
+	case HB_MESSAGE_HEARTBEAT:
+		process_event_and_queue(agent,
+			 &(struct core_event){.type = CORE_EVENT_HEARTBEAT,
+					      .heartbeat = {.heartbeat = &d->heartbeat, .link = m->link}});
 		break;
-	case HB_MESSAGE_ANSWER:
-		step_now(agent,
-			 &(struct core_event){.type = CORE_EVENT_PROBE_ANSWER,
-					      .probe = {.answer = d->answer, .link = m->link}});
+	case HB_MESSAGE_PROBE_REPLY:
+		process_event_and_queue(agent,
+			 &(struct core_event){.type = CORE_EVENT_PROBE_REPLY,
+					      .probe = {.reply = d->probe_reply, .link = m->link}});
 		break;
-	case HB_MESSAGE_BLOB:
+	case HB_MESSAGE_EVENTS:
 	default:
-		agent->news = true;
-		if (fencing_receive(agent->fencing, d->from, d->blob.data, d->blob.n))
+		agent->needs_full_pass = true;
+		if (fencing_receive_report(agent->fencing, d->from, d->event_msg.data, d->event_msg.n))
 			break;
-		if (replicate_receive(agent->records.replicate, d->from, d->blob.data, d->blob.n,
+		if (event_sync_receive(agent->event_log.sync, d->from, d->event_msg.data, d->event_msg.n,
 				      now) < 0)
 			log_debug("malformed event records from node %u, ignoring", d->from);
 		break;
@@ -513,24 +513,24 @@ static void take_message(struct agent *agent, const struct hb_lan_message *m, ha
 }
 
 /* One bounded batch. Returns how many messages there were. */
-static unsigned int receive(struct agent *agent)
+static unsigned int receive_message_batch(struct agent *agent)
 {
-	struct hb_lan_message message;
-	ha_time now = clock_boot();
+	struct hb_udp_message message;
+	ha_time now = clock_boottime();
 	unsigned int n = 0;
 
-	while (hb_lan_receive(agent->lan, now, &message) > 0) {
-		take_message(agent, &message, now);
+	while (hb_udp_receive(agent->lan, now, &message) > 0) {
+		handle_peer_message(agent, &message, now);
 		n++;
 	}
 	return n;
 }
 
-static void serve_store(struct agent *agent)
+static void read_store_replies(struct agent *agent)
 {
-	struct store_answer answer;
+	struct store_result answer;
 
-	for (int i = 0; i < STORE_ANSWERS; i++) {
+	for (int i = 0; i < STORE_REPLIES_MAX; i++) {
 		int r = store_dispatch(agent->store, &answer);
 
 		if (r == -EPIPE)
@@ -540,73 +540,73 @@ static void serve_store(struct agent *agent)
 			log_err("cannot talk to the process that writes to disk: %s", strerror(-r));
 		if (r <= 0)
 			return;
-		step_store_answered(agent, &answer);
+		handle_store_reply(agent, &answer);
 	}
 }
 
-static void serve_heartbeats(struct agent *agent)
+static void read_heartbeats(struct agent *agent)
 {
-	(void)receive(agent);
-	agent->look_at = HA_TIME_ZERO;
+	(void)receive_message_batch(agent);
+	agent->rx_batch_at = HA_TIME_ZERO;
 }
 
-static void serve_net(struct agent *agent)
+static void dispatch_net_events(struct agent *agent)
 {
-	net_dispatch(agent->net, clock_boot());
-	step_add_addresses(agent); /* those that nobody else has */
-	resources_dispatch(agent->resources);
+	net_dispatch(agent->net, clock_boottime());
+	add_pending_fips(agent); /* those that nobody else has */
+	resources_dispatch_events(agent->resources);
 	network_report_gateways(&agent->network);
 }
 
 /* ---- the timer ---- */
 
-static bool life_is_due(const struct agent *agent, ha_time now)
+static bool is_watchdog_feed_due(const struct agent *agent, ha_time now)
 {
 	return (agent->watchdog_us && ha_time_reached(agent->watchdog_at, now)) ||
 	       ha_time_reached(watchdog_deadline(&agent->watchdog), now);
 }
 
 /* Both watchdogs are fed only by a core that was stepped and has nothing overdue (rule W2). */
-static void show_life(struct agent *agent)
+static void feed_watchdogs(struct agent *agent)
 {
-	ha_time now = clock_boot();
-	bool progress = agent->stepped && !ha_time_reached(core_deadline(agent->host.core), now);
+	ha_time now = clock_boottime();
+	bool progress = agent->stepped && !ha_time_reached(core_next_deadline(agent->ctx.core), now);
 
-	watchdog_turn(&agent->watchdog, progress);
+	watchdog_feed_if_allowed(&agent->watchdog, progress);
 	if (!progress)
 		return;
 	agent->stepped = false;
 	if (!agent->watchdog_us || !ha_time_reached(agent->watchdog_at, now))
 		return;
-	notify_manager(agent->notify, "WATCHDOG=1");
+	notify_service_manager(agent->notify, "WATCHDOG=1");
 	agent->watchdog_at = ha_time_add(now, agent->watchdog_us / 2);
 }
 
-static void tell_refusals(struct agent *agent, ha_time now)
+static void log_dropped_datagrams(struct agent *agent, ha_time now)
 {
-	uint64_t counts[HB_REFUSAL_COUNT_];
-	char text[REFUSALS_TEXT_SIZE];
+	uint64_t counts[HB_DROP_REASON_COUNT_];
+	char text[DROP_LOG_TEXT_SIZE];
 
-	for (unsigned int r = 0; r < HB_REFUSAL_COUNT_; r++)
-		counts[r] = hb_lan_refused(agent->lan, (enum hb_refusal)r);
-	if (refusals_tell(&agent->refusals, counts, now, text))
+	for (unsigned int r = 0; r < HB_DROP_REASON_COUNT_; r++)
+		counts[r] = hb_udp_get_drop_count(agent->lan, (enum hb_drop_reason)r);
+	if (drop_log_format_if_due(&agent->drop_log, counts, now, text))
 		log_warning("%s. If a node is missing, holdfast status says why", text);
 }
 
-static void housekeeping(struct agent *agent, ha_time now)
+static void run_housekeeping(struct agent *agent, ha_time now)
 {
-	if (!ha_time_reached(agent->house_at, now))
+	if (!ha_time_reached(agent->housekeeping_at, now))
 		return;
-	agent->house_at = ha_time_add(now, HOUSE_US);
-	agent->peers_changed = agent->roles.due = true; /* looked at again, for it is cheap */
-	(void)hb_lan_retry(agent->lan);
-	ports_look(&agent->ports);
-	network_check(&agent->network);
-	record_housekeeping(&agent->records);
-	tell_refusals(agent, now);
+	agent->housekeeping_at = ha_time_add(now, HOUSEKEEPING_INTERVAL_US);
+	agent->peers_changed = agent->roles.dirty = true; /* looked at again, for it is cheap */
+	(void)hb_udp_reopen_links(agent->lan);
+	port_conflict_recheck(&agent->ports);
+	network_check_problems(&agent->network);
+	event_log_housekeeping(&agent->event_log);
+	log_dropped_datagrams(agent, now);
 	log_report_dropped();
-	obstacles_look(&agent->obstacles);
-	board_watch_disk(&agent->api, now);
+	prereq_check_all(&agent->prereqs);
+	status_shm_track_qdisk_absence(&agent->api, now);
 }
 
 /* ---- leaving ---- */
@@ -615,74 +615,74 @@ static void housekeeping(struct agent *agent, ha_time now)
  * What the coordinator has given to this node may be about to begin. A node that holds nothing is
  * here for the others: they may need its vote until theirs have stopped (rule O3).
  */
-static uint64_t leave_us(const struct agent *agent, ha_time now, bool for_others)
+static uint64_t compute_shutdown_time_us(const struct agent *agent, ha_time now, bool for_others)
 {
-	const struct config *config = agent->host.config;
-	struct leave_group groups[GROUPS_MAX] = {{false, false}};
+	const struct config *config = agent->ctx.config;
+	struct shutdown_group groups[GROUPS_MAX] = {{false, false}};
 
 	for (uint16_t g = 0; g < config->n_groups; g++) {
 		struct core_group_info info;
 
-		core_group_info(agent->host.core, g, now, &info);
-		groups[g].running = info.state != GROUP_OFFLINE;
-		groups[g].here =
-			info.intent.owner == agent->host.self || (for_others && groups[g].running);
+		core_get_group_info(agent->ctx.core, g, now, &info);
+		groups[g].active_anywhere = info.state != GROUP_OFFLINE;
+		groups[g].active_here =
+			info.desired.owner == agent->ctx.self || (for_others && groups[g].active_anywhere);
 	}
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		if (core_resource_state(agent->host.core, i, agent->host.self) != RESOURCE_OFFLINE)
-			groups[config->resources[i].group].here = true;
-	return leave_limit_us(config, groups) + 2 * config->timing.timeout_us + LEAVE_EXTRA_US;
+		if (core_get_resource_state(agent->ctx.core, i, agent->ctx.self) != RESOURCE_OFFLINE)
+			groups[config->resources[i].group].active_here = true;
+	return shutdown_timeout_us(config, groups) + 2 * config->timing.timeout_us + SHUTDOWN_MARGIN_US;
 }
 
-static void set_leave_deadline(struct agent *agent, ha_time now)
+static void set_shutdown_deadline(struct agent *agent, ha_time now)
 {
 	struct core_self_info self;
 	uint64_t us;
 
-	core_self_info(agent->host.core, now, &self);
-	agent->leaves_last = self.holds_nothing;
-	us = leave_us(agent, now, agent->leaves_last);
+	core_get_self_info(agent->ctx.core, now, &self);
+	agent->waits_for_peers = self.holds_nothing;
+	us = compute_shutdown_time_us(agent, now, agent->waits_for_peers);
 	agent->leave_deadline = ha_time_add(now, us);
-	notify_manager(agent->notify, "STOPPING=1\nEXTEND_TIMEOUT_USEC=%" PRIu64,
-		       (uint64_t)(us + LEAVE_EXTRA_US));
+	notify_service_manager(agent->notify, "STOPPING=1\nEXTEND_TIMEOUT_USEC=%" PRIu64,
+		       (uint64_t)(us + SHUTDOWN_MARGIN_US));
 }
 
-static void check_leave(struct agent *agent, ha_time now)
+static void enforce_shutdown_deadline(struct agent *agent, ha_time now)
 {
 	struct core_self_info self;
 
 	if (!agent->leaving || !ha_time_reached(agent->leave_deadline, now))
 		return;
-	core_self_info(agent->host.core, now, &self);
+	core_get_self_info(agent->ctx.core, now, &self);
 	if (self.holds_nothing &&
-	    !agent->leaves_last) { /* all is stopped here, but not elsewhere */
-		set_leave_deadline(agent, now);
+	    !agent->waits_for_peers) { /* all is stopped here, but not elsewhere */
+		set_shutdown_deadline(agent, now);
 		return;
 	}
 	log_err("some groups or resources did not stop in time. For details: holdfast events");
-	(void)sd_event_exit(agent->host.event, AGENT_EXIT_FAILURE); /* fails only if it has ended */
+	(void)sd_event_exit(agent->ctx.event, AGENT_EXIT_FAILURE); /* fails only if it has ended */
 	agent->leave_deadline = HA_TIME_NEVER;
 }
 
-static void serve_timers(struct agent *agent, ha_time now)
+static void dispatch_module_timers(struct agent *agent, ha_time now)
 {
 	if (ha_time_reached(net_deadline(agent->net), now))
-		serve_net(agent);
+		dispatch_net_events(agent);
 	modules_run_timers(agent, now);
-	housekeeping(agent, now);
-	if (ha_time_reached(agent->obstacles.look_at, now))
-		obstacles_look(&agent->obstacles);
-	check_leave(agent, now);
+	run_housekeeping(agent, now);
+	if (ha_time_reached(agent->prereqs.check_at, now))
+		prereq_check_all(&agent->prereqs);
+	enforce_shutdown_deadline(agent, now);
 }
 
 /* The earliest deadline of all modules but the core. */
-static ha_time others_deadline(const struct agent *agent)
+static ha_time earliest_module_deadline(const struct agent *agent)
 {
 	ha_time t = net_deadline(agent->net);
 
 	t = ha_time_min(t, modules_next_deadline(agent));
-	t = ha_time_min(t, agent->house_at);
-	t = ha_time_min(t, agent->obstacles.look_at);
+	t = ha_time_min(t, agent->housekeeping_at);
+	t = ha_time_min(t, agent->prereqs.check_at);
 	t = ha_time_min(t, watchdog_deadline(&agent->watchdog));
 	if (agent->watchdog_us)
 		t = ha_time_min(t, agent->watchdog_at);
@@ -693,169 +693,169 @@ static ha_time others_deadline(const struct agent *agent)
 
 /* ---- turns ---- */
 
-static void enter_turn(struct agent *agent, ha_time now)
+static void mark_iteration_start(struct agent *agent, ha_time now)
 {
-	agent->in_turn = true;
-	board_turn_begins(agent->api.board, now);
+	agent->in_iteration = true;
+	status_shm_lock_core(agent->api.shm, now);
 }
 
-static void leave_turn(struct agent *agent)
+static void mark_iteration_end(struct agent *agent)
 {
-	agent->in_turn = false;
-	board_turn_ends(agent->api.board, agent->armed);
+	agent->in_iteration = false;
+	status_shm_unlock_core(agent->api.shm, agent->wake_at);
 }
 
 /* What waited in the sockets while this process did not run is news of others, to be heard
  * before they are judged; but not without end, should it come faster than it is read. */
-static void drain(struct agent *agent)
+static void drain_heartbeat_sockets(struct agent *agent)
 {
-	for (int i = 0; i < DRAIN_ROUNDS; i++)
-		if (receive(agent) == 0)
+	for (int i = 0; i < DRAIN_BATCHES_MAX; i++)
+		if (receive_message_batch(agent) == 0)
 			return;
 }
 
 /* True: it is time for something. */
-static bool wake_up(struct agent *agent)
+static bool catch_up_after_wakeup(struct agent *agent)
 {
-	ha_time now = clock_boot();
-	uint64_t late_us = ha_time_since(now, agent->armed);
-	uint64_t stall_us = agent->host.config->timing.interval_us;
+	ha_time now = clock_boottime();
+	uint64_t late_us = ha_time_since(now, agent->wake_at);
+	uint64_t stall_us = agent->ctx.config->timing.interval_us;
 
-	enter_turn(agent, now);
-	if (core_sleeps(agent->host.core)) /* only the kernel knows what was meanwhile */
-		step_now(agent, &tick);
-	if (!ha_time_reached(agent->armed, now))
+	mark_iteration_start(agent, now);
+	if (core_is_offload_idle(agent->ctx.core)) /* only the kernel knows what was meanwhile */
+		process_event_and_queue(agent, &tick);
+	if (!ha_time_reached(agent->wake_at, now))
 		return false;
 	if (late_us > agent->api.late_us_max)
 		agent->api.late_us_max = late_us;
 	if (stall_us < STALL_MIN_US)
 		stall_us = STALL_MIN_US;
 	if (late_us > stall_us) {
-		step_now(agent, &tick); /* our own lease, first of all */
-		drain(agent);
+		process_event_and_queue(agent, &tick); /* our own lease, first of all */
+		drain_heartbeat_sockets(agent);
 	}
-	now = clock_boot();
-	if (ha_time_reached(core_deadline(agent->host.core), now) || life_is_due(agent, now))
-		step_now(agent, &tick);
+	now = clock_boottime();
+	if (ha_time_reached(core_next_deadline(agent->ctx.core), now) || is_watchdog_feed_due(agent, now))
+		process_event_and_queue(agent, &tick);
 	return true;
 }
 
-static void turn_begin(struct agent *agent)
+static void begin_iteration(struct agent *agent)
 {
-	if (wake_up(agent))
-		serve_timers(agent, clock_boot());
+	if (catch_up_after_wakeup(agent))
+		dispatch_module_timers(agent, clock_boottime());
 }
 
 /* Each of many nodes would wake this one with each beat: while nothing happens, the beats are read
  * together. */
-static void choose_wakes(struct agent *agent)
+static void update_rx_batching(struct agent *agent)
 {
-	ha_time look_at;
-	bool looks = core_is_calm(agent->host.core, clock_boot(), &look_at);
+	ha_time batch_at;
+	bool batching = core_is_quiescent(agent->ctx.core, clock_boottime(), &batch_at);
 
-	if (looks && (!agent->looks || !agent->look_at.us))
-		agent->look_at = look_at;
-	agent->looks = looks;
+	if (batching && (!agent->rx_batching || !agent->rx_batch_at.us))
+		agent->rx_batch_at = batch_at;
+	agent->rx_batching = batching;
 }
 
 /* Returns false if the core has more to do at once. */
-static bool choose_time(struct agent *agent)
+static bool schedule_next_wakeup(struct agent *agent)
 {
-	ha_time now = clock_boot(), at = core_deadline(agent->host.core);
+	ha_time now = clock_boottime(), at = core_next_deadline(agent->ctx.core);
 	bool done = !ha_time_reached(at, now);
 
-	at = ha_time_min(at, agent->others_at);
-	if (agent->looks)
-		at = ha_time_min(at, agent->look_at);
-	agent->armed = ha_time_max(at, now);
+	at = ha_time_min(at, agent->modules_due_at);
+	if (agent->rx_batching)
+		at = ha_time_min(at, agent->rx_batch_at);
+	agent->wake_at = ha_time_max(at, now);
 	return done;
 }
 
-static void turn_end(struct agent *agent)
+static void finish_iteration(struct agent *agent)
 {
-	step_settle(agent);
-	databases_settle(agent->databases, clock_boot());
-	show_life(agent);
-	choose_wakes(agent);
-	agent->others_at = others_deadline(agent);
-	agent->whole_at = ha_time_add(clock_boot(), WHOLE_US);
-	(void)choose_time(agent);
-	agent->news = true; /* there may be other descriptors, or timers */
-	leave_turn(agent);
+	settle_pending_work(agent);
+	databases_update_supervisors(agent->databases, clock_boottime());
+	feed_watchdogs(agent);
+	update_rx_batching(agent);
+	agent->modules_due_at = earliest_module_deadline(agent);
+	agent->full_pass_at = ha_time_add(clock_boottime(), FULL_PASS_INTERVAL_US);
+	(void)schedule_next_wakeup(agent);
+	agent->needs_full_pass = true; /* there may be other descriptors, or timers */
+	mark_iteration_end(agent);
 }
 
-void loop_beat(struct agent *agent)
+void loop_run_heartbeat_iteration(struct agent *agent)
 {
-	bool whole = ha_time_reached(ha_time_min(agent->others_at, agent->whole_at), clock_boot());
+	bool full_pass = ha_time_reached(ha_time_min(agent->modules_due_at, agent->full_pass_at), clock_boottime());
 
-	if (whole)
-		turn_begin(agent);
+	if (full_pass)
+		begin_iteration(agent);
 	else
-		(void)wake_up(agent);
-	serve_heartbeats(agent);
-	choose_wakes(agent);
-	if (whole || agent->news || !choose_time(agent))
-		turn_end(agent);
-	leave_turn(agent);
+		(void)catch_up_after_wakeup(agent);
+	read_heartbeats(agent);
+	update_rx_batching(agent);
+	if (full_pass || agent->needs_full_pass || !schedule_next_wakeup(agent))
+		finish_iteration(agent);
+	mark_iteration_end(agent);
 }
 
-void loop_turn(struct host *host)
+void loop_run_iteration(struct daemon_context *ctx)
 {
-	struct agent *agent = agent_of(host);
+	struct agent *agent = agent_from_context(ctx);
 
-	if (agent->in_turn)
+	if (agent->in_iteration)
 		return;
-	turn_begin(agent);
-	turn_end(agent);
+	begin_iteration(agent);
+	finish_iteration(agent);
 }
 
-void loop_reload(struct agent *agent)
+void loop_reload_if_due(struct agent *agent)
 {
-	if (!apply_is_due(agent->apply, clock_boot()))
+	if (!config_txn_is_due(agent->config_txn, clock_boottime()))
 		return;
 	/* no handler is on the stack, so nothing points into the configuration */
-	assert(!agent->in_turn && sd_event_get_state(agent->host.event) == SD_EVENT_INITIAL);
-	turn_begin(agent);
-	step_queued(agent);
-	serve_overdue(agent);
-	if (swap_settle(agent, clock_boot()))
-		step_now(agent, &tick);
-	turn_end(agent);
+	assert(!agent->in_iteration && sd_event_get_state(agent->ctx.event) == SD_EVENT_INITIAL);
+	begin_iteration(agent);
+	process_queued_events(agent);
+	serve_overdue_deadlines(agent);
+	if (reload_apply_if_due(agent, clock_boottime()))
+		process_event_and_queue(agent, &tick);
+	finish_iteration(agent);
 }
 
-static int on_ready(sd_event_source *, int, uint32_t, void *userdata)
+static int on_fd_readable(sd_event_source *, int, uint32_t, void *userdata)
 {
 	const struct loop_source *ready = userdata;
 
-	turn_begin(ready->agent);
-	ready->serve(ready->agent);
-	turn_end(ready->agent);
+	begin_iteration(ready->agent);
+	ready->handle(ready->agent);
+	finish_iteration(ready->agent);
 	return 0;
 }
 
 /* ---- signals ---- */
 
-static int on_leave(sd_event_source *, const struct signalfd_siginfo *si, void *userdata)
+static int on_shutdown_signal(sd_event_source *, const struct signalfd_siginfo *si, void *userdata)
 {
 	struct agent *agent = userdata;
 
 	if (agent->leaving)
 		return 0;
 	log_notice("stopping the cluster service, because of signal %" PRIu32, si->ssi_signo);
-	turn_begin(agent);
+	begin_iteration(agent);
 	agent->leaving = true;
-	set_leave_deadline(agent, clock_boot());
-	agent->host.post(&agent->host, &(struct core_event){.type = CORE_EVENT_LEAVE});
-	turn_end(agent);
+	set_shutdown_deadline(agent, clock_boottime());
+	agent->ctx.post_event(&agent->ctx, &(struct core_event){.type = CORE_EVENT_LEAVE});
+	finish_iteration(agent);
 	return 0;
 }
 
-bool loop_starts_or_stops(const struct agent *agent)
+bool loop_has_resource_in_transition(const struct agent *agent)
 {
-	const struct host *host = &agent->host;
+	const struct daemon_context *ctx = &agent->ctx;
 
-	for (uint16_t i = 0; i < host->config->n_resources; i++) {
-		enum resource_state state = core_resource_state(host->core, i, host->self);
+	for (uint16_t i = 0; i < ctx->config->n_resources; i++) {
+		enum resource_state state = core_get_resource_state(ctx->core, i, ctx->self);
 
 		if (state == RESOURCE_STARTING || state == RESOURCE_STOPPING)
 			return true;
@@ -864,39 +864,39 @@ bool loop_starts_or_stops(const struct agent *agent)
 }
 
 /* From holdfastd --hand-over, which asks again: what is only half started would begin anew. */
-static int on_hand_over(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
+static int on_hot_restart_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
 	struct agent *agent = userdata;
 
-	if (agent->leaving || loop_starts_or_stops(agent))
+	if (agent->leaving || loop_has_resource_in_transition(agent))
 		return 0;
 	log_notice("ending, so that another version of holdfastd goes on");
-	resume_hand_over(agent->resume);
+	hot_restart_exit(agent->hot_restart);
 	return 0;
 }
 
 /* The key file is read by the loop itself: it is small, and on the disk that holds /etc. */
-static int on_reload(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
+static int on_reload_keys_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
 	struct agent *agent = userdata;
 	struct hb_keys keys;
 
-	if (agent_load_keys(agent->host.config->key_file, &keys) < 0)
+	if (agent_load_keys(agent->ctx.config->key_file, &keys) < 0)
 		return 0; /* the old keys stay in force, and the reason was logged */
-	turn_begin(agent);
-	hb_lan_set_keys(agent->lan, &keys);
+	begin_iteration(agent);
+	hb_udp_set_keys(agent->lan, &keys);
 	modules_set_keys(agent, &keys);
-	log_notice("read %s again: %u key%s, signing with %08" PRIx32, agent->host.config->key_file,
+	log_notice("read %s again: %u key%s, signing with %08" PRIx32, agent->ctx.config->key_file,
 		   keys.n, keys.n == 1 ? "" : "s", keys.id[0]);
 	hb_keys_wipe(&keys);
-	turn_end(agent);
+	finish_iteration(agent);
 	return 0;
 }
 
 /* ---- life cycle ---- */
 
 /* The event loop owns `source` from now on. `r`: the result of the call that made it. */
-static int give_source(int r, sd_event_source *source, int64_t priority)
+static int attach_event_source(int r, sd_event_source *source, int64_t priority)
 {
 	if (r < 0)
 		return r;
@@ -907,15 +907,15 @@ static int give_source(int r, sd_event_source *source, int64_t priority)
 	return r < 0 ? r : 0;
 }
 
-static int add_descriptors(struct agent *agent)
+static int add_fd_sources(struct agent *agent)
 {
 	const struct {
 		int fd; /* -1: there is none */
 		int64_t priority;
 		void (*serve)(struct agent *agent);
 	} all[] = {
-		{net_fd(agent->net), AGENT_PRIORITY_NET, serve_net},
-		{store_fd(agent->store), AGENT_PRIORITY_STORE, serve_store},
+		{net_fd(agent->net), AGENT_PRIORITY_NET, dispatch_net_events},
+		{store_fd(agent->store), AGENT_PRIORITY_STORE, read_store_replies},
 	};
 	int r = 0;
 
@@ -926,33 +926,33 @@ static int add_descriptors(struct agent *agent)
 		*to = (struct loop_source){agent, all[i].serve};
 		if (all[i].fd < 0)
 			continue;
-		r = sd_event_add_io(agent->host.event, &source, all[i].fd, EPOLLIN, on_ready, to);
-		r = give_source(r, source, all[i].priority);
+		r = sd_event_add_io(agent->ctx.event, &source, all[i].fd, EPOLLIN, on_fd_readable, to);
+		r = attach_event_source(r, source, all[i].priority);
 	}
 	return r;
 }
 
-static int add_signal(struct agent *agent, int number, sd_event_signal_handler_t handler)
+static int add_signal_source(struct agent *agent, int number, sd_event_signal_handler_t handler)
 {
 	sd_event_source *source = NULL;
-	int r = sd_event_add_signal(agent->host.event, &source, number, handler, agent);
+	int r = sd_event_add_signal(agent->ctx.event, &source, number, handler, agent);
 
-	return give_source(r, source, AGENT_PRIORITY_SIGNAL);
+	return attach_event_source(r, source, AGENT_PRIORITY_SIGNAL);
 }
 
-static int add_sources(struct agent *agent)
+static int add_event_sources(struct agent *agent)
 {
 	int r;
 
-	r = add_descriptors(agent);
+	r = add_fd_sources(agent);
 	if (r >= 0)
-		r = add_signal(agent, SIGTERM, on_leave);
+		r = add_signal_source(agent, SIGTERM, on_shutdown_signal);
 	if (r >= 0)
-		r = add_signal(agent, SIGINT, on_leave);
+		r = add_signal_source(agent, SIGINT, on_shutdown_signal);
 	if (r >= 0)
-		r = add_signal(agent, SIGHUP, on_reload);
+		r = add_signal_source(agent, SIGHUP, on_reload_keys_signal);
 	if (r >= 0)
-		r = add_signal(agent, SIGUSR2, on_hand_over);
+		r = add_signal_source(agent, SIGUSR2, on_hot_restart_signal);
 	return r;
 }
 
@@ -960,24 +960,24 @@ int loop_init(struct agent *agent)
 {
 	int r;
 
-	agent->armed = agent->others_at = HA_TIME_NEVER;
-	agent->house_at = clock_boot();
-	obstacles_recall(&agent->obstacles, agent->store);
-	network_recall(&agent->network, agent->store);
+	agent->wake_at = agent->modules_due_at = HA_TIME_NEVER;
+	agent->housekeeping_at = clock_boottime();
+	prereq_replay_events(&agent->prereqs, agent->store);
+	network_replay_events(&agent->network, agent->store);
 	agent->leave_deadline = HA_TIME_NEVER;
 	r = sd_watchdog_enabled(0, &agent->watchdog_us);
 	if (r <= 0)
 		agent->watchdog_us = 0;
-	r = add_sources(agent);
+	r = add_event_sources(agent);
 	if (r < 0)
 		log_err("cannot set up the event loop: %s", strerror(-r));
 	return r;
 }
 
-void loop_begin(struct agent *agent)
+void loop_run_first_iteration(struct agent *agent)
 {
-	enter_turn(agent, clock_boot());
-	step_now(agent, &tick);
-	turn_end(agent);
-	notify_manager(agent->notify, "READY=1");
+	mark_iteration_start(agent, clock_boottime());
+	process_event_and_queue(agent, &tick);
+	finish_iteration(agent);
+	notify_service_manager(agent->notify, "READY=1");
 }

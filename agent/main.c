@@ -95,7 +95,7 @@ static const struct option options[] = {
 	{NULL, 0, NULL, 0},
 };
 
-__attribute__((format(printf, 1, 2))) static int bad_usage(const char *format, ...)
+__attribute__((format(printf, 1, 2))) static int report_usage_error(const char *format, ...)
 {
 	va_list ap;
 
@@ -108,7 +108,7 @@ __attribute__((format(printf, 1, 2))) static int bad_usage(const char *format, .
 }
 
 /* One option that has a value or chooses an action. */
-static int take_option(int option, struct arguments *a)
+static int parse_option(int option, struct arguments *a)
 {
 	switch (option) {
 	case 'c':
@@ -161,20 +161,20 @@ static int parse_arguments(int argc, char **argv, struct arguments *a)
 	int option, r;
 
 	while ((option = getopt_long(argc, argv, "c:n:Vh", options, NULL)) >= 0) {
-		r = take_option(option, a);
+		r = parse_option(option, a);
 		if (r < 0 || a->action == ACTION_HELP || a->action == ACTION_VERSION)
 			return r;
 	}
 	if (optind < argc)
-		return bad_usage("unexpected argument \"%s\"", argv[optind]);
+		return report_usage_error("unexpected argument \"%s\"", argv[optind]);
 	if (a->action == ACTION_RESET && (!a->epoch || !a->incarnation || !a->lease))
-		return bad_usage("%s", "--reset-state needs --epoch, --incarnation and --lease: "
+		return report_usage_error("%s", "--reset-state needs --epoch, --incarnation and --lease: "
 				       "holdfastd(8) says where to find them");
 	return 0;
 }
 
 /* In the place of this process, with the same arguments: what the service manager watches stays. */
-static int run_again(char *const *argv)
+static int reexec_daemon(char *const *argv)
 {
 	static const char deleted[] = " (deleted)"; /* it was replaced by another version */
 	char self[PATH_MAX] = "";
@@ -185,13 +185,13 @@ static int run_again(char *const *argv)
 	n = strlen(self);
 	if (n > sizeof deleted && strcmp(self + n - (sizeof deleted - 1), deleted) == 0)
 		self[n - (sizeof deleted - 1)] = '\0';
-	realtime_end();
+	realtime_disable();
 	(void)execv(self, argv);
 	log_err("cannot start %s again: %s", self, strerror(errno));
 	return AGENT_EXIT_FAILURE;
 }
 
-static int run(const struct arguments *a)
+static int run_daemon(const struct arguments *a)
 {
 	struct agent *agent = NULL;
 	int r, code;
@@ -199,33 +199,33 @@ static int run(const struct arguments *a)
 	r = agent_new(&a->agent, &agent);
 	if (r < 0)
 		return agent_exit_code(r);
-	code = wait_run(agent);
-	if (code == AGENT_EXIT_AGAIN)
-		watchdog_hand_over(&agent->watchdog);
+	code = poll_run_main_loop(agent);
+	if (code == AGENT_EXIT_REEXEC)
+		watchdog_keep_across_exec(&agent->watchdog);
 	(void)agent_free(agent);
-	return code == AGENT_EXIT_AGAIN ? run_again(a->argv) : code;
+	return code == AGENT_EXIT_REEXEC ? reexec_daemon(a->argv) : code;
 }
 
 /* Becomes holdfast-once (agent/once.h). Returns only if that fails. */
-static void become_once(char **argv)
+static void exec_admin_tool(char **argv)
 {
 	char path[PATH_MAX];
-	int r = program_find(ONCE_PROGRAM, path);
+	int r = program_find_executable(ADMIN_PROGRAM, path);
 
-	argv[0] = (char *)ONCE_PROGRAM;
+	argv[0] = (char *)ADMIN_PROGRAM;
 	if (r >= 0 && execv(path, argv) < 0)
 		r = -errno;
-	log_err("cannot run " ONCE_PROGRAM ": %s. Install Holdfast again", strerror(-r));
+	log_err("cannot run " ADMIN_PROGRAM ": %s. Install Holdfast again", strerror(-r));
 }
 
-static int run_once(const char *option, const struct arguments *a)
+static int exec_admin_action(const char *option, const struct arguments *a)
 {
-	char form[ONCE_FORM_SIZE];
-	char *argv[] = {NULL,	  (char *)option, form,	    (char *)a->agent.config_path,
+	char abi_hash[ABI_HASH_SIZE];
+	char *argv[] = {NULL,	  (char *)option, abi_hash,	    (char *)a->agent.config_path,
 			a->epoch, a->incarnation, a->lease, NULL};
 
-	(void)snprintf(form, sizeof form, ONCE_FORM, resume_form());
-	become_once(argv);
+	(void)snprintf(abi_hash, sizeof abi_hash, ABI_HASH_FORMAT, hot_restart_abi_hash());
+	exec_admin_tool(argv);
 	return AGENT_EXIT_FAILURE;
 }
 
@@ -235,8 +235,8 @@ static const struct {
 	int (*main)(int argc, char **argv);
 } tools[] = {
 	{"--power", power_main},
-	{"--fence", fence_tool_main},
-	{"--kernel-detach", kernel_detach_main},
+	{"--fence", fence_level_main},
+	{"--kernel-detach", bpf_detach_main},
 };
 
 int main(int argc, char **argv)
@@ -245,15 +245,15 @@ int main(int argc, char **argv)
 
 	log_set_name("holdfastd");
 	(void)signal(SIGCHLD, SIG_DFL); /* if it were ignored, no child could be waited for */
-	if (file_open_standard() < 0)
+	if (file_ensure_stdio_open() < 0)
 		return AGENT_EXIT_FAILURE;
 	/* The agent must not look for a program, since a disk may hang: this child of it does. */
 	if (argc > 1 && strcmp(argv[1], "--script") == 0) {
-		become_once(argv);
-		return SCRIPT_REFUSAL_EXEC;
+		exec_admin_tool(argv);
+		return SCRIPT_ERROR_EXEC;
 	}
 	if (argc > 1 && strcmp(argv[1], "--fence") == 0 && strcmp(argv[argc - 1], "test") == 0) {
-		become_once(argv);
+		exec_admin_tool(argv);
 		return AGENT_EXIT_FAILURE;
 	}
 	for (size_t i = 0; argc > 1 && i < sizeof tools / sizeof *tools; i++)
@@ -270,13 +270,13 @@ int main(int argc, char **argv)
 		(void)printf("holdfastd %s\n", HOLDFAST_VERSION);
 		return fflush(stdout) == 0 ? AGENT_EXIT_OK : AGENT_EXIT_FAILURE;
 	case ACTION_CLEANUP:
-		return agent_exit_code(agent_cleanup(a.agent.config_path));
+		return agent_exit_code(agent_cleanup_fips(a.agent.config_path));
 	case ACTION_HAND_OVER:
-		return run_once("--hand-over", &a);
+		return exec_admin_action("--hand-over", &a);
 	case ACTION_RESET:
-		return run_once("--reset-state", &a);
+		return exec_admin_action("--reset-state", &a);
 	case ACTION_RUN:
-		return run(&a);
+		return run_daemon(&a);
 	default:
 		return AGENT_EXIT_FAILURE;
 	}

@@ -16,25 +16,25 @@
 #include <stdio.h>
 #include <string.h>
 
-enum argument { OPTION = 1, FORM, CONFIG, EPOCH, INCARNATION, LEASE, ARGUMENTS };
+enum argument { ARG_OPTION = 1, ARG_ABI_HASH, ARG_CONFIG, ARG_EPOCH, ARG_INCARNATION, ARG_LEASE, ARG_COUNT };
 
 /* False: one of them is wrong, and that has been said. */
-static bool read_known(char *const *argv, struct state_reset_options *ret)
+static bool parse_reset_options(char *const *argv, struct state_reset_options *ret)
 {
-	if (parse_u64(argv[EPOCH], 1, EPOCH_MAX, &ret->epoch) < 0)
+	if (parse_u64(argv[ARG_EPOCH], 1, EPOCH_MAX, &ret->epoch) < 0)
 		(void)fputs("holdfastd: --epoch needs a positive number\n", stderr);
-	else if (parse_u64(argv[INCARNATION], 1, EPOCH_MAX, &ret->incarnation) < 0)
+	else if (parse_u64(argv[ARG_INCARNATION], 1, EPOCH_MAX, &ret->incarnation) < 0)
 		(void)fputs("holdfastd: --incarnation needs a positive number\n", stderr);
-	else if (parse_duration_us(argv[LEASE], &ret->lease_max_us) < 0 || ret->lease_max_us == 0)
+	else if (parse_duration_us(argv[ARG_LEASE], &ret->lease_max_us) < 0 || ret->lease_max_us == 0)
 		(void)fprintf(stderr, "holdfastd: --lease needs a duration like 2s, not \"%s\"\n",
-			      argv[LEASE]);
+			      argv[ARG_LEASE]);
 	else
 		return true;
 	(void)fputs("Try 'holdfastd --help'.\n", stderr);
 	return false;
 }
 
-static int reset_state(const struct config *config, const struct state_reset_options *known)
+static int reset_state_file(const struct config *config, const struct state_reset_options *reset)
 {
 	_cleanup_free_ struct durable_state *state = calloc(1, sizeof *state);
 	char error[STORE_ERROR_SIZE] = "";
@@ -42,7 +42,7 @@ static int reset_state(const struct config *config, const struct state_reset_opt
 
 	if (!state)
 		return AGENT_EXIT_FAILURE;
-	r = state_reset(config->state_directory, NULL, known, state, error);
+	r = state_reset(config->state_directory, NULL, reset, state, error);
 	if (r < 0) {
 		log_err("%s", error[0] ? error : strerror(-r));
 		/* a sound file: there is nothing to recover */
@@ -55,7 +55,7 @@ static int reset_state(const struct config *config, const struct state_reset_opt
 }
 
 /* `known` NULL: the hand-over. */
-static int work(const char *config_path, const struct state_reset_options *known)
+static int run_reset_or_hot_restart(const char *config_path, const struct state_reset_options *reset)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *text = NULL;
@@ -65,13 +65,13 @@ static int work(const char *config_path, const struct state_reset_options *known
 
 	if (r < 0)
 		return agent_exit_code(r);
-	code = known ? reset_state(config, known)
-		     : agent_exit_code(agent_hand_over(config->run_directory, config->hash));
+	code = reset ? reset_state_file(config, reset)
+		     : agent_exit_code(hot_restart_running_daemon(config->run_directory, config->hash));
 	(void)config_free(config);
 	return code;
 }
 
-static int check(const char *name)
+static int validate_config_from_stdin(const char *name)
 {
 	static struct config_report report;
 	_cleanup_free_ char *text = NULL, *lines = NULL;
@@ -91,9 +91,9 @@ static int check(const char *name)
 
 int main(int argc, char **argv)
 {
-	const char *option = argc > OPTION ? argv[OPTION] : "";
-	struct state_reset_options known = {0};
-	char form[ONCE_FORM_SIZE];
+	const char *option = argc > ARG_OPTION ? argv[ARG_OPTION] : "";
+	struct state_reset_options reset = {0};
+	char abi_hash[ABI_HASH_SIZE];
 
 	log_set_name("holdfastd");
 	if (strcmp(option, "--script") == 0)
@@ -101,17 +101,17 @@ int main(int argc, char **argv)
 	if (strcmp(option, "--fence") == 0)
 		return fence_test_main(argc - 1, argv + 1);
 	if (argc == 3 && strcmp(option, "--check") == 0)
-		return check(argv[2]);
-	(void)snprintf(form, sizeof form, ONCE_FORM, resume_form());
-	if (argc > CONFIG && strcmp(argv[FORM], form) != 0) {
-		log_err(ONCE_PROGRAM " is of another version than holdfastd, and changes nothing. "
+		return validate_config_from_stdin(argv[2]);
+	(void)snprintf(abi_hash, sizeof abi_hash, ABI_HASH_FORMAT, hot_restart_abi_hash());
+	if (argc > ARG_CONFIG && strcmp(argv[ARG_ABI_HASH], abi_hash) != 0) {
+		log_err(ADMIN_PROGRAM " is of another version than holdfastd, and changes nothing. "
 				     "Install Holdfast again");
 		return AGENT_EXIT_FAILURE;
 	}
-	if (argc > CONFIG && strcmp(option, "--hand-over") == 0)
-		return work(argv[CONFIG], NULL);
-	if (argc == ARGUMENTS && strcmp(option, "--reset-state") == 0)
-		return read_known(argv, &known) ? work(argv[CONFIG], &known) : AGENT_EXIT_USAGE;
-	(void)fputs(ONCE_PROGRAM " is a part of holdfastd(8), which starts it\n", stderr);
+	if (argc > ARG_CONFIG && strcmp(option, "--hand-over") == 0)
+		return run_reset_or_hot_restart(argv[ARG_CONFIG], NULL);
+	if (argc == ARG_COUNT && strcmp(option, "--reset-state") == 0)
+		return parse_reset_options(argv, &reset) ? run_reset_or_hot_restart(argv[ARG_CONFIG], &reset) : AGENT_EXIT_USAGE;
+	(void)fputs(ADMIN_PROGRAM " is a part of holdfastd(8), which starts it\n", stderr);
 	return AGENT_EXIT_USAGE;
 }

@@ -12,21 +12,21 @@
 #include <sysexits.h>
 
 static const struct {
-	const char *word;
+	const char *name;
 	int (*run)(int argc, char **argv);
-} jobs[] = {{"monitor", monitor_main}, {"files", files_main}};
+} jobs[] = {{"monitor", monitor_process_main}, {"files", file_jobs_main}};
 
-static int work(int argc, char **argv)
+static int dispatch_job(int argc, char **argv)
 {
 	for (size_t i = 0; i < sizeof jobs / sizeof *jobs; i++)
-		if (strcmp(argv[0], jobs[i].word) == 0)
+		if (strcmp(argv[0], jobs[i].name) == 0)
 			return jobs[i].run(argc, argv);
 	return EX_USAGE;
 }
 
 /* A monitor must be able to say that the disk with this program is gone, so none of the program may
  * have to be read then. The agent keeps the libraries in memory (agent/machine/realtime.c). */
-static int lock_program(struct dl_phdr_info *program, size_t, void *)
+static int mlock_executable(struct dl_phdr_info *program, size_t, void *)
 {
 	for (const ElfW(Phdr) *part = program->dlpi_phdr;
 	     part < program->dlpi_phdr + program->dlpi_phnum; part++)
@@ -37,15 +37,15 @@ static int lock_program(struct dl_phdr_info *program, size_t, void *)
 
 int main(int argc, char **argv)
 {
-	log_set_name(WORK_PROGRAM);
+	log_set_name(WORKER_PROGRAM);
 	if (argc < 2 || strcmp(argv[1], work_form) != 0) {
-		log_err(WORK_PROGRAM " works only for the holdfastd of its own version. After an "
+		log_err(WORKER_PROGRAM " works only for the holdfastd of its own version. After an "
 				     "upgrade: holdfastd --hand-over");
 		return EX_USAGE;
 	}
 	if (argc > 2)
 		log_set_level(LOG_LEVEL_DEBUG);
-	(void)prctl(PR_SET_NAME, WORK_PROGRAM); /* else it is named by a descriptor */
-	(void)dl_iterate_phdr(lock_program, NULL);
-	proc_serve(work);
+	(void)prctl(PR_SET_NAME, WORKER_PROGRAM); /* else it is named by a descriptor */
+	(void)dl_iterate_phdr(mlock_executable, NULL);
+	proc_run_fork_server(dispatch_job);
 }

@@ -31,7 +31,7 @@ static ha_time get_arbiter_deadline(const struct agent *agent)
 
 static void run_arbiter_timers(struct agent *agent, ha_time now)
 {
-	arbiters_dispatch(agent->arbiters, now);
+	arbiters_send_due_pings(agent->arbiters, now);
 }
 
 static void reload_arbiter_config(struct agent *agent)
@@ -41,88 +41,88 @@ static void reload_arbiter_config(struct agent *agent)
 
 static ha_time get_bpf_deadline(const struct agent *agent)
 {
-	return kernel_deadline(&agent->kernel);
+	return datapath_deadline(&agent->bpf);
 }
 
 static void run_bpf_timers(struct agent *agent, ha_time now)
 {
-	kernel_dispatch(&agent->kernel, now);
+	datapath_check_attachments(&agent->bpf, now);
 }
 
 static void set_bpf_keys(struct agent *agent, const struct hb_keys *keys)
 {
-	kernel_set_keys(&agent->kernel, keys);
+	datapath_set_keys(&agent->bpf, keys);
 }
 
 static ha_time get_proxy_deadline(const struct agent *agent)
 {
-	return channel_deadline(agent->channel);
+	return proxy_client_deadline(agent->proxy);
 }
 
 static void run_proxy_timers(struct agent *agent, ha_time now)
 {
-	channel_dispatch(agent->channel, now);
+	proxy_client_start_if_due(agent->proxy, now);
 }
 
 static void reload_proxy_config(struct agent *agent)
 {
-	channel_reload(agent->channel);
+	proxy_client_reload(agent->proxy);
 }
 
 static void set_proxy_keys(struct agent *agent, const struct hb_keys *keys)
 {
-	channel_keys(agent->channel, keys);
+	proxy_client_set_keys(agent->proxy, keys);
 }
 
 static ha_time get_site_deadline(const struct agent *agent)
 {
-	return sites_deadline(agent->sites);
+	return site_client_deadline(agent->sites);
 }
 
 static void run_site_timers(struct agent *agent, ha_time now)
 {
-	sites_dispatch(agent->sites, now);
+	site_client_start_if_due(agent->sites, now);
 }
 
 static void reload_site_config(struct agent *agent)
 {
-	sites_reload(agent->sites);
+	site_client_reload(agent->sites);
 }
 
 static void set_site_keys(struct agent *agent, const struct hb_keys *keys)
 {
-	sites_keys(agent->sites, keys);
+	site_client_set_keys(agent->sites, keys);
 }
 
 static ha_time get_etcd_deadline(const struct agent *agent)
 {
-	return etcd_link_deadline(agent->etcd);
+	return etcd_client_deadline(agent->etcd);
 }
 
 static void run_etcd_timers(struct agent *agent, ha_time now)
 {
-	etcd_link_dispatch(agent->etcd, now);
+	etcd_client_run_timers(agent->etcd, now);
 }
 
 static void reload_etcd_config(struct agent *agent)
 {
-	etcd_link_reload(agent->etcd);
+	etcd_client_reload(agent->etcd);
 }
 
 /* The etcd client does not use the cluster keys, but is reloaded on the same signal. */
 static void reload_etcd_credentials(struct agent *agent, const struct hb_keys *)
 {
-	etcd_link_reload(agent->etcd);
+	etcd_client_reload(agent->etcd);
 }
 
 static ha_time get_qdisk_deadline(const struct agent *agent)
 {
-	return disk_link_deadline(agent->disk);
+	return qdisk_client_deadline(agent->qdisk);
 }
 
 static void run_qdisk_timers(struct agent *agent, ha_time now)
 {
-	disk_link_dispatch(agent->disk, now);
+	qdisk_client_start_if_due(agent->qdisk, now);
 }
 
 static ha_time get_volume_deadline(const struct agent *agent)
@@ -132,7 +132,7 @@ static ha_time get_volume_deadline(const struct agent *agent)
 
 static void run_volume_timers(struct agent *agent, ha_time now)
 {
-	volumes_dispatch(agent->volumes, now);
+	volumes_run_timers(agent->volumes, now);
 }
 
 static void reload_volume_config(struct agent *agent)
@@ -142,7 +142,7 @@ static void reload_volume_config(struct agent *agent)
 
 static void set_volume_keys(struct agent *agent, const struct hb_keys *keys)
 {
-	volumes_keys(agent->volumes, keys);
+	volumes_set_keys(agent->volumes, keys);
 }
 
 static void reload_postgres_config(struct agent *agent)
@@ -152,21 +152,21 @@ static void reload_postgres_config(struct agent *agent)
 
 static void set_postgres_keys(struct agent *agent, const struct hb_keys *keys)
 {
-	databases_keys(agent->databases, keys);
+	databases_set_keys(agent->databases, keys);
 }
 
 static ha_time get_config_deadline(const struct agent *agent)
 {
-	return apply_deadline(agent->apply);
+	return config_txn_deadline(agent->config_txn);
 }
 
 static void run_config_timers(struct agent *agent, ha_time now)
 {
-	if (!apply_dispatch(agent->apply, now))
+	if (!config_txn_run_timers(agent->config_txn, now))
 		return;
-	agent->comes_back = true;
+	agent->restarts_for_config = true;
 	/* This fails only if the event loop has already ended. */
-	(void)sd_event_exit(agent->host.event, AGENT_EXIT_AGAIN);
+	(void)sd_event_exit(agent->ctx.event, AGENT_EXIT_REEXEC);
 }
 
 static ha_time get_fencing_deadline(const struct agent *agent)
@@ -176,7 +176,7 @@ static ha_time get_fencing_deadline(const struct agent *agent)
 
 static void run_fencing_timers(struct agent *agent, ha_time now)
 {
-	fencing_dispatch(agent->fencing, now);
+	fencing_run_timers(agent->fencing, now);
 }
 
 static void reload_fencing_config(struct agent *agent)
@@ -191,7 +191,7 @@ static ha_time get_power_deadline(const struct agent *agent)
 
 static void run_power_timers(struct agent *agent, ha_time now)
 {
-	power_dispatch(&agent->power, now);
+	power_retry_if_due(&agent->power, now);
 }
 
 static ha_time get_monitor_deadline(const struct agent *agent)
@@ -202,18 +202,18 @@ static ha_time get_monitor_deadline(const struct agent *agent)
 static void run_monitor_timers(struct agent *agent, ha_time now)
 {
 	if (ha_time_reached(monitor_deadline(agent->monitors), now))
-		monitor_dispatch(agent->monitors, now);
+		monitor_run_timers(agent->monitors, now);
 }
 
 static ha_time get_event_sync_deadline(const struct agent *agent)
 {
-	return replicate_deadline(agent->records.replicate);
+	return event_sync_deadline(agent->event_log.sync);
 }
 
 static void run_event_sync_timers(struct agent *agent, ha_time now)
 {
-	if (ha_time_reached(replicate_deadline(agent->records.replicate), now))
-		replicate_dispatch(agent->records.replicate, now);
+	if (ha_time_reached(event_sync_deadline(agent->event_log.sync), now))
+		event_sync_run_timers(agent->event_log.sync, now);
 }
 
 static ha_time get_api_deadline(const struct agent *agent)

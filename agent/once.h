@@ -20,12 +20,12 @@
 
 #include <inttypes.h>
 
-#define ONCE_PROGRAM   "holdfast-once"
-#define ONCE_FORM      "%016" PRIx64
-#define ONCE_FORM_SIZE 17
+#define ADMIN_PROGRAM   "holdfast-once"
+#define ABI_HASH_FORMAT      "%016" PRIx64
+#define ABI_HASH_SIZE 17
 
 /* The agent that runs here ends for one of this build, which goes on where it was: the groups keep
  * running. `config`: the hash of the file, which that one will read. -errno. */
-int agent_hand_over(const char *run_directory, uint64_t config);
+int hot_restart_running_daemon(const char *run_directory, uint64_t config);
 
 #endif

@@ -11,27 +11,27 @@
 
 /* Answers that may wait: each resource has one operation to answer and one loss to report, each
  * monitor one program; a node may be fenced, switched on and checked; and a batch of verdicts. */
-#define QUEUE_EXTRA (64 + MONITOR_VERDICTS_MAX + 6 * NODES_MAX)
+#define QUEUE_EXTRA (64 + MONITOR_RESULTS_MAX + 6 * NODES_MAX)
 
-int queue_init(struct queue *queue, const struct config *config)
+int event_queue_init(struct event_queue *queue, const struct config *config)
 {
 	size_t size = 2 * (size_t)config->n_resources + config->n_monitors + config->n_groups +
 		      QUEUE_EXTRA;
 
-	*queue = (struct queue){.items = calloc(size, sizeof *queue->items), .size = size};
+	*queue = (struct event_queue){.items = calloc(size, sizeof *queue->items), .size = size};
 	return queue->items ? 0 : -ENOMEM;
 }
 
-void queue_done(struct queue *queue)
+void event_queue_destroy(struct event_queue *queue)
 {
 	free(queue->items);
-	*queue = (struct queue){0};
+	*queue = (struct event_queue){0};
 }
 
 /* The text that the event has goes into its own place. */
-static void keep_text(struct pending_event *item)
+static void copy_event_text(struct pending_event *item)
 {
-	const char **text = trace_event_text(&item->event);
+	const char **text = trace_event_text_field(&item->event);
 
 	if (!text || !*text)
 		return;
@@ -41,25 +41,25 @@ static void keep_text(struct pending_event *item)
 	*text = item->text;
 }
 
-void queue_add(struct queue *queue, const struct core_event *event)
+void event_queue_push(struct event_queue *queue, const struct core_event *event)
 {
 	struct pending_event *item = &queue->items[(queue->head + queue->n) % queue->size];
 
 	/* Bounded by the operations that the core has ordered, and by the commands in hand. */
 	assert(queue->n < queue->size);
-	assert(event->type != CORE_EVENT_VECTOR);
+	assert(event->type != CORE_EVENT_HEARTBEAT);
 	item->event = *event;
-	keep_text(item);
+	copy_event_text(item);
 	queue->n++;
 }
 
-bool queue_take(struct queue *queue, struct pending_event *ret)
+bool event_queue_pop(struct event_queue *queue, struct pending_event *ret)
 {
 	if (!queue->n)
 		return false;
 	/* Copied out: what comes of it may reuse the place. */
 	ret->event = queue->items[queue->head].event;
-	keep_text(ret);
+	copy_event_text(ret);
 	queue->head = (queue->head + 1) % queue->size;
 	queue->n--;
 	return true;

@@ -14,18 +14,18 @@ struct pending_event {
 };
 
 /* A ring. */
-struct queue {
+struct event_queue {
 	struct pending_event *items;
 	size_t size, head, n;
 };
 
 /* Empty, with room for all that can wait with this configuration. -ENOMEM. */
-_must_check_ int queue_init(struct queue *queue, const struct config *config);
-void queue_done(struct queue *queue);
+_must_check_ int event_queue_init(struct event_queue *queue, const struct config *config);
+void event_queue_destroy(struct event_queue *queue);
 
 /* The text is copied; what else it points to stays the caller's. */
-void queue_add(struct queue *queue, const struct core_event *event);
+void event_queue_push(struct event_queue *queue, const struct core_event *event);
 /* False: it is empty. *ret points to itself. */
-bool queue_take(struct queue *queue, struct pending_event *ret);
+bool event_queue_pop(struct event_queue *queue, struct pending_event *ret);
 
 #endif

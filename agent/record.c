@@ -18,49 +18,49 @@
 /* Message ids of the journal: this with the event's id as last four digits. */
 #define MESSAGE_ID_FORMAT "5c7a0c7e4f0b4c6f9a5ad1f3b0e1%04x"
 
-void record_life(struct records *r, uint64_t incarnation)
+void event_log_set_incarnation(struct event_log *r, uint64_t incarnation)
 {
 	r->incarnation = incarnation;
-	if (r->own_number < STORE_NUMBERS_PER_RUN * incarnation)
-		r->own_number = STORE_NUMBERS_PER_RUN * incarnation;
+	if (r->local_number < STORE_NUMBERS_PER_RUN * incarnation)
+		r->local_number = STORE_NUMBERS_PER_RUN * incarnation;
 }
 
 /* Reports a step of the wall clock: nothing in the cluster depends on it, but logged times jump. */
-static void look_at_clock(struct records *r)
+static void detect_wall_clock_step(struct event_log *r)
 {
-	int64_t ahead = (int64_t)clock_wall_us() - (int64_t)clock_boot().us;
+	int64_t ahead = (int64_t)clock_wall_us() - (int64_t)clock_boottime().us;
 	int64_t step = ahead - r->wall_ahead_us;
 	bool set = r->wall_ahead_us && llabs(step) >= CLOCK_STEP_US;
 
 	r->wall_ahead_us = ahead;
 	if (set)
-		host_say(r->host, EVENT_CLOCK_SET, step < 0, (uint64_t)llabs(step), "");
+		context_log_event(r->ctx, EVENT_CLOCK_SET, step < 0, (uint64_t)llabs(step), "");
 }
 
-void record_add(struct records *r, const struct event *event)
+void event_log_append(struct event_log *r, const struct event *event)
 {
-	uint64_t floor = replicate_own_floor(r->replicate);
-	const struct event_names names = names_of(r->host->config);
+	uint64_t floor = event_sync_highest_at_peers(r->sync);
+	const struct event_names names = config_event_names(r->ctx->config);
 	struct event_record record = {.event = *event,
 				      .origin_incarnation = r->incarnation,
 				      .wall_us = clock_wall_us(),
-				      .here_us = (int64_t)event->at.us,
-				      .here_incarnation = r->incarnation};
+				      .local_us = (int64_t)event->at.us,
+				      .local_incarnation = r->incarnation};
 
-	look_at_clock(r);
+	detect_wall_clock_step(r);
 	/* Never a number again that a peer knows already, should the event file have been lost. */
-	if (r->own_number < floor)
-		r->own_number = floor;
-	record.origin_number = ++r->own_number;
-	met_note(&r->met, event, r->own_number);
-	record.here_wall_us = record.wall_us;
-	names_keep(&record, &names);
+	if (r->local_number < floor)
+		r->local_number = floor;
+	record.origin_number = ++r->local_number;
+	event_filter_record(&r->filter, event, r->local_number);
+	record.local_wall_us = record.wall_us;
+	event_names_store(&record, &names);
 	(void)store_append_event(r->store, &record);
 }
 
 /* ---- journal ---- */
 
-static int journal_priority(enum event_severity severity)
+static int severity_to_log_level(enum event_severity severity)
 {
 	switch (severity) {
 	case EVENT_ERROR:
@@ -76,16 +76,16 @@ static int journal_priority(enum event_severity severity)
 	}
 }
 
-static void to_journal(struct records *r, const struct event_record *record)
+static void write_event_to_journal(struct event_log *r, const struct event_record *record)
 {
 	const struct event *event = &record->event;
-	const struct event_info *info = event_info(event->id);
-	const struct event_names names = names_of(r->host->config);
+	const struct event_info *info = event_lookup_info(event->id);
+	const struct event_names names = config_event_names(r->ctx->config);
 	char message[MESSAGE_SIZE], priority[NUMBER_SIZE], id[NUMBER_SIZE], number[NUMBER_SIZE],
 		epoch[NUMBER_SIZE], message_id[40];
-	int level = journal_priority(event_severity(event));
+	int level = severity_to_log_level(event_get_severity(event));
 
-	(void)event_format(event, &names, message, sizeof message);
+	(void)event_format_message(event, &names, message, sizeof message);
 	(void)snprintf(priority, sizeof priority, "%d", level);
 	(void)snprintf(id, sizeof id, "%u", event->id);
 	(void)snprintf(number, sizeof number, "%" PRIu64, record->number);
@@ -100,121 +100,121 @@ static void to_journal(struct records *r, const struct event_record *record)
 		{"HOLDFAST_EVENT_ID", id},
 		{"HOLDFAST_NUMBER", number},
 		{"HOLDFAST_EPOCH", event->epoch ? epoch : NULL},
-		{"HOLDFAST_CLUSTER", r->host->config->cluster_name},
-		{"HOLDFAST_NODE", names_node(r->host->config, event->node)},
-		{"HOLDFAST_GROUP", event_name(&names, NAMED_GROUP, event->group)},
-		{"HOLDFAST_RESOURCE", event_name(&names, NAMED_RESOURCE, event->resource)},
-		{"HOLDFAST_MONITOR", event_name(&names, NAMED_MONITOR, event_monitor(event))},
+		{"HOLDFAST_CLUSTER", r->ctx->config->cluster_name},
+		{"HOLDFAST_NODE", config_node_name(r->ctx->config, event->node)},
+		{"HOLDFAST_GROUP", event_resolve_object_name(&names, NAMED_GROUP, event->group)},
+		{"HOLDFAST_RESOURCE", event_resolve_object_name(&names, NAMED_RESOURCE, event->resource)},
+		{"HOLDFAST_MONITOR", event_resolve_object_name(&names, NAMED_MONITOR, event_monitor_index(event))},
 		{"HOLDFAST_TEXT", event->text[0] ? event->text : NULL},
 	};
 	int k = notify_journal(r->notify, fields, sizeof fields / sizeof fields[0]);
 
 	if (k == -ENOTCONN)
-		log_at((enum log_level)level, "%s", message);
+		log_at_level((enum log_level)level, "%s", message);
 	else if (k < 0)
 		r->dropped++;
 }
 
-bool record_publish(struct records *r, ha_time now,
-		    void (*heard)(const struct event_record *, void *), void *userdata)
+bool event_log_publish(struct event_log *r, ha_time now,
+		    void (*on_record)(const struct event_record *, void *), void *userdata)
 {
 	const struct event_record *record;
-	bool any = false, own = false;
+	bool any = false, any_local = false;
 
 	while ((record = store_event_after(r->store, r->published))) {
 		r->published = record->number;
 		any = true;
-		heard(record, userdata);
+		on_record(record, userdata);
 		/* Other nodes' events are in their own journals. */
-		if (record->event.origin != r->host->self)
+		if (record->event.origin != r->ctx->self)
 			continue;
-		to_journal(r, record);
-		own = true;
+		write_event_to_journal(r, record);
+		any_local = true;
 	}
-	if (own)
-		replicate_appended(r->replicate, now);
+	if (any_local)
+		event_sync_on_local_event(r->sync, now);
 	return any;
 }
 
-void record_housekeeping(struct records *r)
+void event_log_housekeeping(struct event_log *r)
 {
 	if (r->dropped)
 		log_warning("the journal was too slow and misses %llu events. "
 			    "To see them: holdfast events",
 			    r->dropped);
 	r->dropped = 0;
-	look_at_clock(r);
+	detect_wall_clock_step(r);
 }
 
 /* ---- the store as the journal of replicate.c ---- */
 
-static uint64_t journal_newest(void *userdata, uint8_t origin)
+static uint64_t get_newest_event_number(void *userdata, uint8_t origin)
 {
-	const struct records *r = userdata;
+	const struct event_log *r = userdata;
 
-	return store_origin_newest(r->store, origin);
+	return store_newest_from_origin(r->store, origin);
 }
 
-static const struct event_record *journal_next(void *userdata, uint8_t origin, uint64_t after)
+static const struct event_record *get_next_event_to_sync(void *userdata, uint8_t origin, uint64_t after)
 {
-	const struct records *r = userdata;
-	const struct event_record *record = store_origin_next(r->store, origin, after);
+	const struct event_log *r = userdata;
+	const struct event_record *record = store_next_from_origin(r->store, origin, after);
 
-	if (origin != r->host->self || r->host->config->n_nodes <= MET_NODES)
+	if (origin != r->ctx->self || r->ctx->config->n_nodes <= EVENT_FILTER_NODES)
 		return record;
-	while (record && met_keeps(&r->met, record, r->incarnation))
-		record = store_origin_next(r->store, origin, record->origin_number);
+	while (record && event_filter_is_local_only(&r->filter, record, r->incarnation))
+		record = store_next_from_origin(r->store, origin, record->origin_number);
 	return record;
 }
 
 /* A copy for a peer carries the event's age, which gives the right moment on the peer's clock. */
-static void journal_leave(void *userdata, struct event_record *copy)
+static void prepare_event_for_peer(void *userdata, struct event_record *copy)
 {
-	const struct records *r = userdata;
-	int64_t age = copy->here_incarnation == r->incarnation
-			      ? (int64_t)clock_boot().us - copy->here_us
-			      : (int64_t)clock_wall_us() - (int64_t)copy->here_wall_us;
+	const struct event_log *r = userdata;
+	int64_t age = copy->local_incarnation == r->incarnation
+			      ? (int64_t)clock_boottime().us - copy->local_us
+			      : (int64_t)clock_wall_us() - (int64_t)copy->local_wall_us;
 
-	copy->here_us = age > 0 ? age : 0;
-	copy->here_wall_us = copy->here_incarnation = 0;
+	copy->local_us = age > 0 ? age : 0;
+	copy->local_wall_us = copy->local_incarnation = 0;
 }
 
-static void journal_append(void *userdata, const struct event_record *record)
+static void append_peer_event(void *userdata, const struct event_record *record)
 {
-	struct records *r = userdata;
+	struct event_log *r = userdata;
 	struct event_record here = *record;
-	int64_t age = here.here_us, wall = (int64_t)clock_wall_us() - age;
+	int64_t age = here.local_us, wall = (int64_t)clock_wall_us() - age;
 
-	here.here_us = (int64_t)clock_boot().us - age;
-	here.here_wall_us = wall > 0 ? (uint64_t)wall : 0;
-	here.here_incarnation = r->incarnation;
+	here.local_us = (int64_t)clock_boottime().us - age;
+	here.local_wall_us = wall > 0 ? (uint64_t)wall : 0;
+	here.local_incarnation = r->incarnation;
 	(void)store_append_event(r->store, &here);
 }
 
-static void send_blob(void *userdata, uint8_t peer, const void *data, size_t n)
+static void send_event_message(void *userdata, uint8_t peer, const void *data, size_t n)
 {
-	struct records *r = userdata;
+	struct event_log *r = userdata;
 
-	hb_lan_send_blob(r->lan, peer, data, n, clock_boot());
+	hb_udp_send_event_msg(r->lan, peer, data, n, clock_boottime());
 }
 
-int record_begin(struct records *r)
+int event_log_init(struct event_log *r)
 {
-	const struct replicate_config config = {
-		.self = r->host->self,
-		.n_nodes = r->host->config->n_nodes,
-		.blob_max = HB_BLOB_MAX,
-		.journal = {.newest = journal_newest,
-			    .next = journal_next,
-			    .leave = journal_leave,
-			    .append = journal_append},
-		.send = send_blob,
+	const struct event_sync_config config = {
+		.self = r->ctx->self,
+		.n_nodes = r->ctx->config->n_nodes,
+		.message_max = HB_EVENT_MSG_MAX,
+		.storage = {.newest = get_newest_event_number,
+			    .next = get_next_event_to_sync,
+			    .prepare_copy = prepare_event_for_peer,
+			    .append = append_peer_event},
+		.send = send_event_message,
 		.userdata = r,
 	};
 
 	/* Peers may know records that were lost here, with a crash or with the event file: their
 	 * numbers are not used again, as the store does not use its own again. */
-	r->own_number = store_origin_newest(r->store, r->host->self) + STORE_NUMBER_GAP;
-	r->published = store_next_number(r->store) - 1;
-	return replicate_new(&config, clock_boot(), &r->replicate);
+	r->local_number = store_newest_from_origin(r->store, r->ctx->self) + STORE_NUMBER_GAP;
+	r->published = store_next_event_number(r->store) - 1;
+	return event_sync_new(&config, clock_boottime(), &r->sync);
 }

@@ -11,14 +11,14 @@
 #include "include/store.h"
 #include "include/hb.h"
 
-struct records {
-	struct host *host;
+struct event_log {
+	struct daemon_context *ctx;
 	struct store *store;
 	struct notify *notify;
-	struct hb_lan *lan;
-	struct replicate *replicate; /* copies for the peers */
-	struct met met;		     /* which of ours stay here */
-	uint64_t own_number;	     /* origin_number of the newest own event */
+	struct hb_udp *lan;
+	struct event_sync *sync; /* copies for the peers */
+	struct event_filter filter;		     /* which of ours stay here */
+	uint64_t local_number;	     /* origin_number of the newest own event */
 	uint64_t incarnation;	     /* of this node when it happened */
 	uint64_t published;	     /* number up to which records were published */
 	unsigned long long dropped;  /* that the journal did not take */
@@ -26,15 +26,15 @@ struct records {
 };
 
 /* The pointers but `replicate` are given. -errno. */
-_must_check_ int record_begin(struct records *records);
+_must_check_ int event_log_init(struct event_log *records);
 /* Numbers of events of a life that this node does not remember are not used again. */
-void record_life(struct records *records, uint64_t incarnation);
-void record_add(struct records *records, const struct event *event);
+void event_log_set_incarnation(struct event_log *records, uint64_t incarnation);
+void event_log_append(struct event_log *records, const struct event *event);
 /* Tells the journal and the peers of what is new since the last call, and each record, of whatever
  * node, to `heard`. True: there was one. */
-bool record_publish(struct records *records, ha_time now,
-		    void (*heard)(const struct event_record *record, void *userdata),
+bool event_log_publish(struct event_log *records, ha_time now,
+		    void (*on_record)(const struct event_record *record, void *userdata),
 		    void *userdata);
-void record_housekeeping(struct records *records);
+void event_log_housekeeping(struct event_log *records);
 
 #endif

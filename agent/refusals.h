@@ -8,16 +8,16 @@
 #include "include/hb.h"
 #include "util/time.h"
 
-#define REFUSALS_EVERY_US  (60 * USEC_PER_SEC)
-#define REFUSALS_TEXT_SIZE 448
+#define DROP_LOG_INTERVAL_US  (60 * USEC_PER_SEC)
+#define DROP_LOG_TEXT_SIZE 448
 
-struct refusals {
-	uint64_t told[HB_REFUSAL_COUNT_]; /* all zero: nothing yet */
-	ha_time next;			  /* no line before */
+struct drop_log {
+	uint64_t logged[HB_DROP_REASON_COUNT_]; /* all zero: nothing yet */
+	ha_time next_at;			  /* no line before */
 };
 
 /* `counts`: since the start of the agent, by reason. True, and the line, if one is due. */
-bool refusals_tell(struct refusals *refusals, const uint64_t counts[HB_REFUSAL_COUNT_], ha_time now,
-		   char text[REFUSALS_TEXT_SIZE]);
+bool drop_log_format_if_due(struct drop_log *drop_log, const uint64_t counts[HB_DROP_REASON_COUNT_], ha_time now,
+		   char text[DROP_LOG_TEXT_SIZE]);
 
 #endif

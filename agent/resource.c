@@ -10,266 +10,266 @@
 #include <stdio.h>
 #include <string.h>
 
-static void post(const struct core_event *event, void *userdata)
+static void post_resource_event(const struct core_event *event, void *userdata)
 {
 	struct agent *agent = userdata;
 
-	if (!conflicts_answered(&agent->obstacles.conflicts, event))
-		queue_add(&agent->queue, event);
+	if (!conflicts_on_probe_result(&agent->prereqs.conflicts, event))
+		event_queue_push(&agent->queue, event);
 }
 
-static void turn(void *userdata)
+static void on_resource_progress(void *userdata)
 {
 	struct agent *agent = userdata;
 
-	agent->roles.due = true; /* and instances may have more to do */
-	agent->host.turn(&agent->host);
+	agent->roles.dirty = true; /* and instances may have more to do */
+	agent->ctx.run_iteration(&agent->ctx);
 }
 
-static void say(enum event_id id, uint16_t resource, const char *text, void *userdata)
+static void log_resource_event(enum event_id id, uint16_t resource, const char *text, void *userdata)
 {
 	struct agent *agent = userdata;
-	struct event event = host_event(&agent->host, id);
+	struct event event = context_make_event(&agent->ctx, id);
 
 	event.resource = resource;
-	event.group = agent->host.config->resources[resource].group;
+	event.group = agent->ctx.config->resources[resource].group;
 	(void)snprintf(event.text, sizeof event.text, "%s", text);
-	agent->host.record(&agent->host, &event);
+	agent->ctx.log_event(&agent->ctx, &event);
 }
 
-static void describe(uint16_t resource, struct exec_context *context, void *userdata)
+static void fill_exec_context(uint16_t resource, struct exec_context *context, void *userdata)
 {
 	struct agent *agent = userdata;
-	uint16_t g = agent->host.config->resources[resource].group;
-	const struct group_config *group = &agent->host.config->groups[g];
+	uint16_t g = agent->ctx.config->resources[resource].group;
+	const struct group_config *group = &agent->ctx.config->groups[g];
 	struct core_group_info info;
 	struct core_self_info self;
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 
-	core_group_info(agent->host.core, g, now, &info);
-	core_self_info(agent->host.core, now, &self);
+	core_get_group_info(agent->ctx.core, g, now, &info);
+	core_get_self_info(agent->ctx.core, now, &self);
 	for (uint8_t i = 0; i < group->n_nodes; i++)
-		if (group->nodes[i] == agent->host.self)
+		if (group->nodes[i] == agent->ctx.self)
 			context->priority = (uint8_t)(i + 1);
-	context->node = agent->host.self;
-	context->epoch = info.intent.version.epoch;
-	context->off = node_bit(agent->host.self);
-	for (uint8_t n = 0; n < agent->host.config->n_nodes; n++) {
+	context->node = agent->ctx.self;
+	context->epoch = info.desired.version.epoch;
+	context->fenced_nodes = node_bit(agent->ctx.self);
+	for (uint8_t n = 0; n < agent->ctx.config->n_nodes; n++) {
 		struct core_peer_info peer;
 
-		core_peer_info(agent->host.core, n, now, &peer);
-		context->off |= peer.proof == PROOF_FENCED ? node_bit(n) : 0;
+		core_get_peer_info(agent->ctx.core, n, now, &peer);
+		context->fenced_nodes |= peer.down_confirmation == DOWN_FENCED ? node_bit(n) : 0;
 	}
-	context->must_stop = core_resource_must_stop(agent->host.core, resource);
-	context->unconfirmed = core_resource_unconfirmed(agent->host.core, resource);
+	context->must_stop = core_resource_must_stop(agent->ctx.core, resource);
+	context->unconfirmed = core_nodes_not_confirmed_stopped(agent->ctx.core, resource);
 	context->leaving = agent->leaving || self.mode == NODE_MODE_STOPPING;
-	context->wanted_online = info.intent.wanted == WANTED_ONLINE;
+	context->wanted_online = info.desired.target_state == TARGET_ONLINE;
 	context->restart =
-		context->wanted_online && info.intent.owner == agent->host.self && self.lease_valid;
+		context->wanted_online && info.desired.owner == agent->ctx.self && self.lease_valid;
 }
 
 /* The lease may have ended since the core was last stepped. */
-static void instance(uint16_t resource, struct instance_facts *ret, void *userdata)
+static void get_clone_instance_input(uint16_t resource, struct clone_input *ret, void *userdata)
 {
 	struct agent *agent = userdata;
 
-	core_instance_facts(agent->host.core, resource, ret);
-	ret->leased = ha_time_before(clock_boot(), agent->kernel.lease_until);
+	core_get_clone_input(agent->ctx.core, resource, ret);
+	ret->lease_valid = ha_time_before(clock_boottime(), agent->bpf.lease_until);
 }
 
-static void protect_addresses(struct net_guarded *list, size_t n, void *userdata)
+static void protect_fips(struct net_guard_request *list, size_t n, void *userdata)
 {
 	struct agent *agent = userdata;
 
-	kernel_protect(&agent->kernel, list, n);
+	datapath_protect_fips(&agent->bpf, list, n);
 }
 
-static void unprotect_address(const struct net_fip_config *fip, void *userdata)
+static void unprotect_fip(const struct net_fip_config *fip, void *userdata)
 {
 	struct agent *agent = userdata;
 
-	if (resources_may_serve(agent->resources, fip->family, &fip->address))
-		kernel_retire(&agent->kernel, fip);
+	if (resources_fip_may_be_served(agent->resources, fip->family, &fip->address))
+		datapath_retire_fip(&agent->bpf, fip);
 	else
-		kernel_unprotect(&agent->kernel, fip);
+		datapath_unprotect_fip(&agent->bpf, fip);
 }
 
-static int offer(char ret_path[static PATH_MAX], char why[static EVENT_TEXT_SIZE], void *userdata)
+static int offer_lease_filter(char ret_path[static PATH_MAX], char errmsg[static EVENT_TEXT_SIZE], void *userdata)
 {
 	const struct agent *agent = userdata;
 	char error[HB_ERROR_SIZE] = "";
-	int r = kernel_offer(&agent->kernel, ret_path, error);
+	int r = datapath_pin_unit_filter(&agent->bpf, ret_path, error);
 
-	(void)snprintf(why, EVENT_TEXT_SIZE, "%.*s", EVENT_TEXT_SIZE - 1, error);
+	(void)snprintf(errmsg, EVENT_TEXT_SIZE, "%.*s", EVENT_TEXT_SIZE - 1, error);
 	return r;
 }
 
-static bool holds(pid_t process, char why[static EVENT_TEXT_SIZE], void *userdata)
+static bool is_process_lease_filtered(pid_t process, char errmsg[static EVENT_TEXT_SIZE], void *userdata)
 {
 	const struct agent *agent = userdata;
 	char error[HB_ERROR_SIZE] = "";
-	bool held = kernel_holds(&agent->kernel, process, error);
+	bool held = datapath_enforces_process(&agent->bpf, process, error);
 
-	(void)snprintf(why, EVENT_TEXT_SIZE, "%.*s", EVENT_TEXT_SIZE - 1, error);
+	(void)snprintf(errmsg, EVENT_TEXT_SIZE, "%.*s", EVENT_TEXT_SIZE - 1, error);
 	return held;
 }
 
 /* Whether groups can run here may have changed (rule G16). */
 void resource_report_macs(struct agent *agent)
 {
-	const struct config *config = agent->host.config;
+	const struct config *config = agent->ctx.config;
 	struct core_event event = {.type = CORE_EVENT_MACS};
 	bool complete = config_has_arbiter(config);
 
 	for (uint16_t i = 0; complete && i < config->n_resources; i++)
 		if (config->resources[i].fip)
 			complete =
-				net_fip_add_mac(agent->net, config->resources[i].fip, &event.macs);
+				net_fip_collect_mac(agent->net, config->resources[i].fip, &event.macs);
 	if (!complete) /* with a part of them, the peer would take this node for a third machine */
 		event.macs = (struct mac_list){0};
 	if (memcmp(&event.macs, &agent->macs, sizeof agent->macs) == 0)
 		return;
 	agent->macs = event.macs;
-	agent->host.post(&agent->host, &event);
+	agent->ctx.post_event(&agent->ctx, &event);
 }
 
-static void network_changed(bool addresses, void *userdata)
+static void on_network_changed(bool addresses, void *userdata)
 {
 	struct agent *agent = userdata;
 
 	if (addresses) {
-		(void)hb_lan_retry(agent->lan);
-		conflicts_look(&agent->obstacles.conflicts); /* one more may be ours */
+		(void)hb_udp_reopen_links(agent->lan);
+		conflicts_scan_local(&agent->prereqs.conflicts); /* one more may be ours */
 	}
-	obstacles_changed(&agent->obstacles, clock_boot());
+	prereq_schedule_check(&agent->prereqs, clock_boottime());
 	resource_report_macs(agent);
 }
 
-int resource_new(struct agent *agent)
+int resource_ops_init(struct agent *agent)
 {
-	const struct resource_host host = {
+	const struct resource_context callbacks = {
 		.types = resource_types,
-		.config = agent->host.config,
-		.event = agent->host.event,
+		.config = agent->ctx.config,
+		.event = agent->ctx.event,
 		.priority = AGENT_PRIORITY_EXEC,
 		.net = agent->net,
-		.jobs = agent->host.jobs,
+		.jobs = agent->ctx.jobs,
 		.userdata = agent,
-		.post = post,
-		.turn = turn,
-		.say = say,
-		.describe = describe,
-		.instance = instance,
-		.unprotect = unprotect_address,
-		.offer = offer,
-		.holds = holds,
-		.network_changed = network_changed,
+		.post = post_resource_event,
+		.process_events = on_resource_progress,
+		.log_event = log_resource_event,
+		.describe = fill_exec_context,
+		.instance = get_clone_instance_input,
+		.unprotect = unprotect_fip,
+		.get_lease_filter = offer_lease_filter,
+		.is_filter_attached = is_process_lease_filtered,
+		.network_changed = on_network_changed,
 	};
-	int r = resources_new(&host, agent->host.config->run_directory, &agent->resources);
+	int r = resources_new(&callbacks, agent->ctx.config->run_directory, &agent->resources);
 
-	net_set_guard(agent->net, protect_addresses, agent);
+	net_set_guard(agent->net, protect_fips, agent);
 	if (r < 0)
-		log_err("cannot use the run directory %s: %s", agent->host.config->run_directory,
+		log_err("cannot use the run directory %s: %s", agent->ctx.config->run_directory,
 			strerror(-r));
-	agent->obstacles.conflicts.resources = agent->resources;
+	agent->prereqs.conflicts.resources = agent->resources;
 	return r;
 }
 
-void resource_watch(struct agent *agent)
+void resource_update_health_checks(struct agent *agent)
 {
-	const struct config *config = agent->host.config;
+	const struct config *config = agent->ctx.config;
 
-	agent->resources_changed = agent->obstacles.storage.pause_changed = false;
-	if (agent->kernel.retains)
-		kernel_prune(&agent->kernel, agent->resources);
+	agent->resources_changed = agent->prereqs.storage.pause_changed = false;
+	if (agent->bpf.retains)
+		datapath_prune_retired_fips(&agent->bpf, agent->resources);
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
-		uint8_t state = core_resource_state(agent->host.core, i, agent->host.self);
+		uint8_t state = core_get_resource_state(agent->ctx.core, i, agent->ctx.self);
 
 		/* A check that waits for a path would time out, and cause a restart (rule E21). */
-		if (r->type->asked && !r->everywhere)
-			monitor_order(agent->monitors, monitor_of_resource(config, i),
+		if (r->type->has_monitor && !r->everywhere)
+			monitor_set_running(agent->monitors, monitor_index_of_resource(config, i),
 				      state == RESOURCE_ONLINE &&
-					      !agent->obstacles.storage.paused[r->group],
+					      !agent->prereqs.storage.paused[r->group],
 				      false);
 	}
 }
 
-static bool is_listed(const struct agent *agent, uint16_t group)
+static bool can_host_group(const struct agent *agent, uint16_t group)
 {
-	const struct group_config *g = &agent->host.config->groups[group];
+	const struct group_config *g = &agent->ctx.config->groups[group];
 
-	return memchr(g->nodes, agent->host.self, g->n_nodes) != NULL;
+	return memchr(g->nodes, agent->ctx.self, g->n_nodes) != NULL;
 }
 
 /* Rule G22: what runs here and should not is stopped by the core's next step. A look at an address
  * puts it back: only one that is to be here is looked at. */
-void resource_look(struct agent *agent)
+void resource_probe_all(struct agent *agent)
 {
-	const struct config *config = agent->host.config;
+	const struct config *config = agent->ctx.config;
 
 	for (uint16_t i = 0; i < config->n_resources; i++) {
-		uint8_t state = core_resource_state(agent->host.core, i, agent->host.self);
+		uint8_t state = core_get_resource_state(agent->ctx.core, i, agent->ctx.self);
 
 		if (state == RESOURCE_ONLINE ||
 		    ((state == RESOURCE_OFFLINE || state == RESOURCE_STANDBY) &&
-		     !config->resources[i].type->address &&
-		     is_listed(agent, config->resources[i].group)))
-			resources_look(agent->resources, i);
+		     !config->resources[i].type->is_address &&
+		     can_host_group(agent, config->resources[i].group)))
+			resources_probe(agent->resources, i);
 	}
 }
 
-bool resource_set_aside(struct agent *agent, const struct core_event *event)
+bool resource_defer_loss(struct agent *agent, const struct core_event *event)
 {
-	const struct config *config = agent->host.config;
+	const struct config *config = agent->ctx.config;
 	uint16_t i = event->resource_lost.resource;
 	struct core_cluster_info info;
-	const char *why = event->resource_lost.text;
+	const char *reason = event->resource_lost.text;
 	char text[EVENT_TEXT_SIZE];
 
 	if (event->type != CORE_EVENT_RESOURCE_LOST || i >= config->n_resources ||
-	    config->resources[i].type->address || !config->resources[i].type->look)
+	    config->resources[i].type->is_address || !config->resources[i].type->probe)
 		return false;
-	core_cluster_info(agent->host.core, clock_boot(), &info);
-	if (info.intent.mode != CLUSTER_SUSPENDED)
+	core_get_cluster_info(agent->ctx.core, clock_boottime(), &info);
+	if (info.desired.mode != CLUSTER_SUSPENDED)
 		return false;
 	(void)snprintf(text, sizeof text, "%.45s. Nothing is done until maintenance mode ends",
-		       why && *why ? why : "unknown reason");
-	if (!agent->aside[i])
-		say(EVENT_RESOURCE_LOST, i, text, agent);
-	agent->aside[i] = true;
+		       reason && *reason ? reason : "unknown reason");
+	if (!agent->loss_deferred[i])
+		log_resource_event(EVENT_RESOURCE_LOST, i, text, agent);
+	agent->loss_deferred[i] = true;
 	return true;
 }
 
-void resource_look_aside(struct agent *agent)
+void resource_probe_deferred(struct agent *agent)
 {
 	bool any = false;
 
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
-		any |= agent->aside[i];
-	memset(agent->aside, 0, sizeof agent->aside);
+		any |= agent->loss_deferred[i];
+	memset(agent->loss_deferred, 0, sizeof agent->loss_deferred);
 	if (any)
-		resource_look(agent);
+		resource_probe_all(agent);
 }
 
-void resource_look_new(struct agent *agent, const struct config *old)
+void resource_probe_changed(struct agent *agent, const struct config *old)
 {
-	const struct config *config = agent->host.config;
+	const struct config *config = agent->ctx.config;
 
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		if (!config->resources[i].type->address &&
-		    is_listed(agent, config->resources[i].group) &&
-		    config_fate(config, old, i) != CONFIG_KEEPS)
-			resources_look(agent->resources, i);
-	resource_look_aside(agent); /* resources have other indexes now */
+		if (!config->resources[i].type->is_address &&
+		    can_host_group(agent, config->resources[i].group) &&
+		    config_classify_change(config, old, i) != CONFIG_RESOURCE_UNCHANGED)
+			resources_probe(agent->resources, i);
+	resource_probe_deferred(agent); /* resources have other indexes now */
 }
 
-void resource_resume(struct agent *agent)
+void resource_adopt_after_restart(struct agent *agent)
 {
-	resource_look(agent);
+	resource_probe_all(agent);
 	agent->resources_changed = true;
-	while (net_add(agent->net, clock_boot())) { /* the kernel's lease is valid (rule K16) */
+	while (net_add_pending_fips(agent->net, clock_boottime())) { /* the kernel's lease is valid (rule K16) */
 	}
-	resources_dispatch(agent->resources);
-	leftover_clean(agent); /* of all that is not held by now */
+	resources_dispatch_events(agent->resources);
+	orphans_remove_unowned_fips(agent); /* of all that is not held by now */
 }

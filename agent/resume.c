@@ -18,105 +18,105 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 
-#define MAGIC	  0x68664d656d6f727bULL /* grows whenever a field of struct head changes */
-#define HEAD_SIZE MANAGER_CORE_AT	/* the core begins behind it */
-#define FORM_MAX  (64U << 20)
-#define TIMES_MAX 3 /* so many successors in a row */
-#define TIMES_US  (600 * USEC_PER_SEC)
+#define STATE_MAGIC	  0x68664d656d6f727bULL /* grows whenever a field of struct head changes */
+#define STATE_HEADER_SIZE MANAGER_CORE_OFFSET	/* the core begins behind it */
+#define STATE_PART_SIZE_MAX  (64U << 20)
+#define RESTARTS_MAX 3 /* so many successors in a row */
+#define RESTARTS_WINDOW_US  (600 * USEC_PER_SEC)
 /* A start so soon after a clean stop is a restart of this node, not one of the whole cluster. */
-#define RESTART_US (5 * USEC_PER_SEC)
+#define QUICK_RESTART_US (5 * USEC_PER_SEC)
 /* The version of what the core's fields mean, where their names do not tell: no agent goes on with
  * a core of another version. A new field must mean with 0 what was so without it. */
-#define MEANING 2
+#define STATE_VERSION 3
 
 /*
  * Fields and enum values of earlier builds that a hot restart may discard, spelled as in
  * tests/golden/core-state.txt, for example "node.gap_us". List one only if the core is safe
- * without its value; a renamed field never is. Empty the list when MEANING is raised.
+ * without its value; a renamed field never is. Empty the list when STATE_VERSION is raised.
  */
-static const char *const dropped[] = {NULL};
+static const char *const dropped_fields[] = {NULL};
 
-enum life {
-	LIFE_ENDED,	/* by itself */
-	LIFE_RUNS,	/* or it was killed */
-	LIFE_DEFECTIVE, /* by a fault of its own: what it wrote is not to be trusted */
+enum daemon_status {
+	DAEMON_EXITED,	/* by itself */
+	DAEMON_RUNNING,	/* or it was killed */
+	DAEMON_CRASHED, /* by a fault of its own: what it wrote is not to be trusted */
 };
 
 /* The beginning of the file, in every version. Behind it the core, then its types. */
-struct head {
-	uint64_t magic, meaning, boot;
-	uint64_t core_size, types_size, types; /* the last one is a hash */
-	uint64_t kernel;		       /* hb_kernel_form() */
-	uint64_t config;		       /* hash of the configuration in force */
+struct state_header {
+	uint64_t magic, version, boot_id;
+	uint64_t core_size, types_size, types_hash; /* the last one is a hash */
+	uint64_t bpf_abi_hash;		       /* hb_kernel_form() */
+	uint64_t config_hash;		       /* hash of the configuration in force */
 	uint64_t lease_number;		       /* of the lease that the kernel was told of */
 	ha_time lease_until;
-	ha_time times[TIMES_MAX]; /* when successors went on; the oldest is next */
-	uint32_t next;
+	ha_time restarted_at[RESTARTS_MAX]; /* when successors went on; the oldest is next */
+	uint32_t n_restarts;
 	pid_t pid;
-	uint8_t life;	  /* enum life */
+	uint8_t status;	  /* enum life */
 	uint8_t locked;	  /* the core is being changed */
 	uint8_t enforced; /* the kernel keeps the floating IPs */
-	uint8_t handed;	  /* its agent has ended for the next one */
+	uint8_t handed_over;	  /* its agent has ended for the next one */
 	uint8_t stopped;  /* enum resume_stopped */
-	uint64_t text;	  /* text_hash() of the configuration in force; 0: not known */
+	uint64_t text_hash;	  /* text_hash() of the configuration in force; 0: not known */
 	ha_time alone_at; /* last seen without the peer of a pair; ZERO: not, or an older build */
 };
 
-struct resume {
-	struct head *head;
+struct hot_restart {
+	struct state_header *header;
 	void *core;    /* behind it */
 	bool in_place; /* the agent's core is there */
-	bool lasts;    /* it is a file, which the next agent finds */
+	bool persistent;    /* it is a file, which the next agent finds */
 	int fd;
-	char mismatch[RESUME_REASON_SIZE]; /* see read_other() */
+	char mismatch[HOT_RESTART_REASON_SIZE]; /* see read_other() */
 };
 
 /* For the handler of faults, which knows nothing else. */
 static struct {
-	struct head *head;
+	struct state_header *header;
 	pid_t pid; /* children inherit the handler */
-	struct sigaction former[NSIG];
-} on_fault;
+	struct sigaction old_action[NSIG];
+} crash_handler_state;
 
 /* ---- who may go on ---- */
 
 /* The fields of the head that depend on the build. */
-static struct head head_of_build(void)
+static struct state_header header_for_this_build(void)
 {
-	const struct layout *core = &layout_of_core;
+	const struct struct_layout *core = &layout_of_core;
 
-	return (struct head){.magic = MAGIC,
-			     .meaning = MEANING,
-			     .core_size = core_size(),
-			     .types_size = core->bytes,
-			     .types = hash64(HASH64_INIT, core->types, core->bytes),
-			     .kernel = hb_kernel_form()};
+	return (struct state_header){.magic = STATE_MAGIC,
+			     .version = STATE_VERSION,
+			     .core_size = core_state_size(),
+			     .types_size = core->types_size,
+			     .types_hash = hash64(HASH64_INIT, core->types, core->types_size),
+			     .bpf_abi_hash = hb_bpf_map_abi()};
 }
 
-uint64_t resume_form(void)
+uint64_t hot_restart_abi_hash(void)
 {
-	const struct head build = head_of_build();
+	const struct state_header build = header_for_this_build();
 
-	return hash64(HASH64_INIT, &build, offsetof(struct head, config));
+	return hash64(HASH64_INIT, &build, offsetof(struct state_header, config_hash));
 }
 
-uint64_t resume_meaning(void)
+uint64_t hot_restart_state_version(void)
 {
-	return MEANING;
+	return STATE_VERSION;
 }
 
-struct layout resume_layout(void)
+struct struct_layout hot_restart_core_layout(void)
 {
-	struct layout layout = layout_of_core;
+	struct struct_layout layout = layout_of_core;
 
 	layout.name = "core";
-	layout.size = core_size();
-	layout.dropped = dropped;
+	layout.size = core_state_size();
+	layout.dropped = dropped_fields;
 	return layout;
 }
 
 /* 0: not known. */
-static uint64_t boot_id(void)
+static uint64_t read_boot_id_hash(void)
 {
 	_cleanup_close_ int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
 	char text[64];
@@ -125,40 +125,40 @@ static uint64_t boot_id(void)
 	return n <= 0 ? 0 : hash64(HASH64_INIT, text, (size_t)n);
 }
 
-static bool too_often(const struct head *head)
+static bool restarted_too_often(const struct state_header *header)
 {
-	ha_time oldest = head->times[head->next % TIMES_MAX];
+	ha_time oldest = header->restarted_at[header->n_restarts % RESTARTS_MAX];
 
-	return oldest.us && ha_time_since(clock_boot(), oldest) < TIMES_US;
+	return oldest.us && ha_time_since(clock_boottime(), oldest) < RESTARTS_WINDOW_US;
 }
 
 /* refusal(): why no agent can go on with this memory. NULL: one can; "": nobody was killed. */
 static const char other_version[] =
 	"this version of holdfastd cannot go on where the former one was";
 
-static const char *refusal(const struct head *head, const char *mismatch)
+static const char *find_restart_blocker(const struct state_header *header, const char *mismatch)
 {
-	const struct head build = head_of_build();
+	const struct state_header build = header_for_this_build();
 
-	if (head->magic != MAGIC || head->life == LIFE_ENDED || head->boot != boot_id() ||
-	    !head->boot)
+	if (header->magic != STATE_MAGIC || header->status == DAEMON_EXITED || header->boot_id != read_boot_id_hash() ||
+	    !header->boot_id)
 		return "";
-	if (head->types != build.types || head->core_size != build.core_size ||
-	    head->meaning != build.meaning || head->kernel != build.kernel)
+	if (header->types_hash != build.types_hash || header->core_size != build.core_size ||
+	    header->version != build.version || header->bpf_abi_hash != build.bpf_abi_hash)
 		return *mismatch ? mismatch : other_version;
-	if (head->life == LIFE_DEFECTIVE)
+	if (header->status == DAEMON_CRASHED)
 		return "holdfastd ended because of an internal error";
-	if (head->locked)
+	if (header->locked)
 		return "holdfastd was killed in the middle of a decision";
-	if (!head->enforced)
+	if (!header->enforced)
 		return "kernel support does not protect all floating IPs";
-	if (too_often(head))
+	if (restarted_too_often(header))
 		return "holdfastd was killed several times within 10 minutes";
 	return NULL;
 }
 
 /* With the file of this program: another build may have other checks. 0: that is not known. */
-static uint64_t text_hash(const char *text)
+static uint64_t hash_config_and_executable(const char *text)
 {
 	uint64_t hash = hash64(HASH64_INIT, text, strlen(text));
 	struct stat st;
@@ -170,7 +170,7 @@ static uint64_t text_hash(const char *text)
 
 /* ---- the file ---- */
 
-static bool read_all(int fd, void *to, size_t n, off_t at)
+static bool pread_exact(int fd, void *to, size_t n, off_t at)
 {
 	return pread(fd, to, n, at) == (ssize_t)n;
 }
@@ -179,51 +179,51 @@ static bool read_all(int fd, void *to, size_t n, off_t at)
  * Returns the core of another build in the layout of this one, and updates `head` to match. NULL:
  * the core is of this build or cannot be mapped; in the latter case `mismatch` may say why.
  */
-static void *read_other(int fd, struct head *head, char mismatch[RESUME_REASON_SIZE])
+static void *read_and_migrate_core(int fd, struct state_header *header, char mismatch[HOT_RESTART_REASON_SIZE])
 {
-	const struct head build = head_of_build();
-	_cleanup_free_ uint8_t *former = NULL, *core = NULL;
-	struct layout types = {.name = "core", .bytes = head->types_size, .size = head->core_size};
-	const struct layout own = resume_layout();
+	const struct state_header build = header_for_this_build();
+	_cleanup_free_ uint8_t *saved = NULL, *core = NULL;
+	struct struct_layout types = {.name = "core", .types_size = header->types_size, .size = header->core_size};
+	const struct struct_layout current = hot_restart_core_layout();
 	char error[LAYOUT_ERROR_SIZE];
 
 	mismatch[0] = '\0';
-	if (head->magic != MAGIC || head->types == build.types || head->core_size > FORM_MAX ||
-	    head->types_size > FORM_MAX)
+	if (header->magic != STATE_MAGIC || header->types_hash == build.types_hash || header->core_size > STATE_PART_SIZE_MAX ||
+	    header->types_size > STATE_PART_SIZE_MAX)
 		return NULL;
-	former = malloc(head->core_size + head->types_size);
+	saved = malloc(header->core_size + header->types_size);
 	core = calloc(1, build.core_size);
-	if (!former || !core ||
-	    !read_all(fd, former, head->core_size + head->types_size, HEAD_SIZE))
+	if (!saved || !core ||
+	    !pread_exact(fd, saved, header->core_size + header->types_size, STATE_HEADER_SIZE))
 		return NULL;
-	types.types = former + head->core_size;
-	if (hash64(HASH64_INIT, types.types, types.bytes) != head->types)
+	types.types = saved + header->core_size;
+	if (hash64(HASH64_INIT, types.types, types.types_size) != header->types_hash)
 		return NULL;
-	if (layout_copy(&types, former, &own, core, error) < 0) {
-		(void)snprintf(mismatch, RESUME_REASON_SIZE,
+	if (layout_migrate_struct(&types, saved, &current, core, error) < 0) {
+		(void)snprintf(mismatch, HOT_RESTART_REASON_SIZE,
 			       "this version cannot map the saved state: %s", error);
 		return NULL;
 	}
-	head->core_size = build.core_size;
-	head->types_size = build.types_size;
-	head->types = build.types;
+	header->core_size = build.core_size;
+	header->types_size = build.types_size;
+	header->types_hash = build.types_hash;
 	return TAKE_PTR(core);
 }
 
 /* Makes the memory as if this build had left it. Who dies within that leaves a damaged core. */
-static void translate(int fd, char mismatch[RESUME_REASON_SIZE])
+static void migrate_state_file(int fd, char mismatch[HOT_RESTART_REASON_SIZE])
 {
-	struct head head;
+	struct state_header header;
 	_cleanup_free_ void *core =
-		read_all(fd, &head, sizeof head, 0) ? read_other(fd, &head, mismatch) : NULL;
-	const struct head nothing = {0};
+		pread_exact(fd, &header, sizeof header, 0) ? read_and_migrate_core(fd, &header, mismatch) : NULL;
+	const struct state_header nothing = {0};
 
 	if (core && pwrite(fd, &nothing, sizeof nothing, 0) == sizeof nothing &&
-	    pwrite(fd, core, head.core_size, HEAD_SIZE) == (ssize_t)head.core_size)
-		(void)!pwrite(fd, &head, sizeof head, 0);
+	    pwrite(fd, core, header.core_size, STATE_HEADER_SIZE) == (ssize_t)header.core_size)
+		(void)!pwrite(fd, &header, sizeof header, 0);
 }
 
-static int open_file(const char *run_directory, int flags)
+static int open_state_file(const char *run_directory, int flags)
 {
 	_cleanup_close_ int run = -1, fd = -1;
 	struct stat st;
@@ -231,7 +231,7 @@ static int open_file(const char *run_directory, int flags)
 	run = open(run_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (run < 0)
 		return -errno;
-	fd = openat(run, RESUME_FILE, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
+	fd = openat(run, HOT_RESTART_FILE, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return -errno;
 	if (!S_ISREG(st.st_mode) || st.st_uid != geteuid() || st.st_mode & 077)
@@ -240,87 +240,87 @@ static int open_file(const char *run_directory, int flags)
 }
 
 /* Takes over `file`, which may be -errno. */
-static int map_file(struct resume *resume, int file)
+static int map_state_file(struct hot_restart *restart, int file)
 {
-	const struct layout *types = &layout_of_core;
-	size_t size = HEAD_SIZE + core_size();
+	const struct struct_layout *types = &layout_of_core;
+	size_t size = STATE_HEADER_SIZE + core_state_size();
 	_cleanup_close_ int fd = file;
 	int r;
 	void *at;
 
 	if (fd < 0)
 		return fd;
-	translate(fd, resume->mismatch);
+	migrate_state_file(fd, restart->mismatch);
 	/* all of it now: a page that cannot be had later would kill the agent */
 	r = posix_fallocate(fd, 0, (off_t)size);
 	if (r > 0)
 		return -r;
-	if (pwrite(fd, types->types, types->bytes, (off_t)size) != (ssize_t)types->bytes)
+	if (pwrite(fd, types->types, types->types_size, (off_t)size) != (ssize_t)types->types_size)
 		return -EIO;
 	at = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	if (at == MAP_FAILED)
 		return -errno;
 	(void)madvise(at, size, MADV_DONTFORK);
-	resume->fd = TAKE_FD(fd);
-	resume->head = at;
-	resume->core = (char *)at + HEAD_SIZE;
+	restart->fd = TAKE_FD(fd);
+	restart->header = at;
+	restart->core = (char *)at + STATE_HEADER_SIZE;
 	return 0;
 }
 
 /* ---- faults of this process ---- */
 
-static void fault(int number, siginfo_t *info, void *)
+static void on_fatal_signal(int number, siginfo_t *info, void *)
 {
-	if (on_fault.head && getpid() == on_fault.pid)
-		on_fault.head->life = LIFE_DEFECTIVE;
-	(void)sigaction(number, &on_fault.former[number], NULL);
+	if (crash_handler_state.header && getpid() == crash_handler_state.pid)
+		crash_handler_state.header->status = DAEMON_CRASHED;
+	(void)sigaction(number, &crash_handler_state.old_action[number], NULL);
 	if (info->si_code <= 0) /* sent, not raised by an instruction that is now repeated */
 		(void)raise(number);
 }
 
-static void watch_faults(struct head *head)
+static void install_crash_handlers(struct state_header *header)
 {
 	static const int signals[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT, SIGSYS, SIGTRAP};
-	struct sigaction action = {.sa_sigaction = fault, .sa_flags = SA_SIGINFO | SA_ONSTACK};
+	struct sigaction action = {.sa_sigaction = on_fatal_signal, .sa_flags = SA_SIGINFO | SA_ONSTACK};
 
-	on_fault.head = head;
-	on_fault.pid = getpid();
+	crash_handler_state.header = header;
+	crash_handler_state.pid = getpid();
 	for (size_t i = 0; i < sizeof signals / sizeof *signals; i++)
-		(void)sigaction(signals[i], &action, &on_fault.former[signals[i]]);
+		(void)sigaction(signals[i], &action, &crash_handler_state.old_action[signals[i]]);
 }
 
-static void ignore_faults(void)
+static void disable_crash_marking(void)
 {
-	on_fault.head = NULL;
+	crash_handler_state.header = NULL;
 }
 
 /* ---- life cycle ---- */
 
-struct resume *resume_open(const char *run_directory)
+struct hot_restart *hot_restart_open(const char *run_directory)
 {
-	_cleanup_free_ struct resume *resume = calloc(1, sizeof *resume);
+	_cleanup_free_ struct hot_restart *restart = calloc(1, sizeof *restart);
 	int r;
 
-	if (!resume)
+	if (!restart)
 		return NULL;
-	r = map_file(resume, open_file(run_directory, O_RDWR | O_CREAT));
-	resume->lasts = r >= 0;
-	if (resume->lasts)
-		return TAKE_PTR(resume);
+	r = map_state_file(restart, open_state_file(run_directory, O_RDWR | O_CREAT));
+	restart->persistent = r >= 0;
+	if (restart->persistent)
+		return TAKE_PTR(restart);
 	log_warning(
 		"cannot save the state of holdfastd in %s: %s. If holdfastd is killed, the groups "
 		"of this node are restarted",
 		run_directory, strerror(-r));
-	r = map_file(resume, memfd_create("holdfast-core", MFD_CLOEXEC));
-	return r < 0 ? NULL : TAKE_PTR(resume);
+	r = map_state_file(restart, memfd_create("holdfast-core", MFD_CLOEXEC));
+	return r < 0 ? NULL : TAKE_PTR(restart);
 }
 
-int resume_fd(const struct resume *resume)
+int hot_restart_state_fd(const struct hot_restart *restart)
 {
-	return resume->fd;
+	return restart->fd;
 }
 
-static const char *core_refusal(int r)
+static const char *core_resume_error_text(int r)
 {
 	switch (-r) {
 	case EINVAL:
@@ -334,209 +334,209 @@ static const char *core_refusal(int r)
 	}
 }
 
-const char *resume_begin(struct resume *resume, const struct core_config *config,
-			 const struct durable_state *state, struct resume_lease *ret)
+const char *hot_restart_try_restore(struct hot_restart *restart, const struct core_config *config,
+			 const struct durable_state *state, struct hot_restart_lease *ret)
 {
-	const char *refused = refusal(resume->head, resume->mismatch);
+	const char *blocker = find_restart_blocker(restart->header, restart->mismatch);
 	struct core_self_info self;
 	int r;
 
-	if (refused)
-		return refused;
-	core_self_info(resume->core, clock_boot(), &self);
-	resume_lock(resume);
-	r = core_resume(resume->core, config, state);
-	resume_unlock(resume);
+	if (blocker)
+		return blocker;
+	core_get_self_info(restart->core, clock_boottime(), &self);
+	hot_restart_begin_update(restart);
+	r = core_resume_after_restart(restart->core, config, state);
+	hot_restart_end_update(restart);
 	if (r < 0)
-		return core_refusal(r);
-	*ret = (struct resume_lease){.incarnation = self.incarnation,
-				     .number = resume->head->lease_number,
-				     .until = resume->head->lease_until,
-				     .handed_over = resume->head->handed};
+		return core_resume_error_text(r);
+	*ret = (struct hot_restart_lease){.incarnation = self.incarnation,
+				     .number = restart->header->lease_number,
+				     .until = restart->header->lease_until,
+				     .handed_over = restart->header->handed_over};
 	return NULL;
 }
 
-struct core *resume_go_on(struct resume *resume)
+struct core *hot_restart_adopt_core(struct hot_restart *restart)
 {
-	struct head *head = resume->head;
+	struct state_header *header = restart->header;
 
-	head->times[head->next++ % TIMES_MAX] = head->handed ? HA_TIME_ZERO : clock_boot();
-	head->pid = getpid();
-	head->handed = 0;
-	resume->in_place = true;
-	watch_faults(head);
-	return resume->core;
+	header->restarted_at[header->n_restarts++ % RESTARTS_MAX] = header->handed_over ? HA_TIME_ZERO : clock_boottime();
+	header->pid = getpid();
+	header->handed_over = 0;
+	restart->in_place = true;
+	install_crash_handlers(header);
+	return restart->core;
 }
 
-static void begin_anew(struct resume *resume)
+static void init_header_for_cold_start(struct hot_restart *restart)
 {
-	*resume->head = head_of_build();
-	resume->head->boot = boot_id();
-	resume->head->pid = getpid();
-	resume->head->life = LIFE_RUNS;
-	resume->in_place = true;
-	watch_faults(resume->head);
+	*restart->header = header_for_this_build();
+	restart->header->boot_id = read_boot_id_hash();
+	restart->header->pid = getpid();
+	restart->header->status = DAEMON_RUNNING;
+	restart->in_place = true;
+	install_crash_handlers(restart->header);
 }
 
-struct core *resume_place(struct resume *resume, struct core *core, uint64_t config)
+struct core *hot_restart_store_core(struct hot_restart *restart, struct core *core, uint64_t config)
 {
-	resume_lock(resume);
-	core = core_place(core, resume->core);
-	if (!resume->in_place)
-		begin_anew(resume);
-	resume->head->config = config;
-	resume_unlock(resume);
+	hot_restart_begin_update(restart);
+	core = core_move_to_memory(core, restart->core);
+	if (!restart->in_place)
+		init_header_for_cold_start(restart);
+	restart->header->config_hash = config;
+	hot_restart_end_update(restart);
 	return core;
 }
 
-void resume_note_text(struct resume *resume, const char *text)
+void hot_restart_record_config(struct hot_restart *restart, const char *text)
 {
-	resume->head->text = text_hash(text);
+	restart->header->text_hash = hash_config_and_executable(text);
 }
 
-void resume_hand_over(struct resume *resume)
+void hot_restart_exit(struct hot_restart *restart)
 {
-	if (!resume->lasts)
+	if (!restart->persistent)
 		return;
-	resume->head->handed = 1;
+	restart->header->handed_over = 1;
 	_exit(AGENT_EXIT_HOT_RESTART); /* no cleanup: everything stays as after a kill */
 }
 
-void resume_note_stopped(struct resume *resume, enum resume_stopped stopped)
+void hot_restart_record_stopped(struct hot_restart *restart, enum admin_stop_state stopped)
 {
-	resume->head->stopped = (uint8_t)stopped;
+	restart->header->stopped = (uint8_t)stopped;
 }
 
-bool resume_was_stopped(const struct resume *resume)
+bool hot_restart_was_stopped(const struct hot_restart *restart)
 {
-	const struct head *head = resume->head;
+	const struct state_header *header = restart->header;
 
-	return head->magic == MAGIC && head->boot && head->boot == boot_id() && head->stopped;
+	return header->magic == STATE_MAGIC && header->boot_id && header->boot_id == read_boot_id_hash() && header->stopped;
 }
 
-void resume_note_alone(struct resume *resume, ha_time at)
+void hot_restart_record_peerless(struct hot_restart *restart, ha_time at)
 {
-	resume->head->alone_at = at;
+	restart->header->alone_at = at;
 }
 
-bool resume_was_alone(const struct resume *resume)
+bool hot_restart_was_peerless(const struct hot_restart *restart)
 {
-	const struct head *head = resume->head;
+	const struct state_header *header = restart->header;
 
-	return head->magic == MAGIC && head->boot && head->boot == boot_id() && head->alone_at.us &&
-	       (head->life != LIFE_ENDED ||
-		ha_time_since(clock_boot(), head->alone_at) < RESTART_US);
+	return header->magic == STATE_MAGIC && header->boot_id && header->boot_id == read_boot_id_hash() && header->alone_at.us &&
+	       (header->status != DAEMON_EXITED ||
+		ha_time_since(clock_boottime(), header->alone_at) < QUICK_RESTART_US);
 }
 
-void resume_end(struct resume *resume)
+void hot_restart_invalidate(struct hot_restart *restart)
 {
-	if (resume)
-		resume->head->life = LIFE_ENDED;
+	if (restart)
+		restart->header->status = DAEMON_EXITED;
 }
 
-struct resume *resume_free(struct resume *resume)
+struct hot_restart *hot_restart_free(struct hot_restart *restart)
 {
-	if (!resume)
+	if (!restart)
 		return NULL;
-	ignore_faults();
-	(void)munmap(resume->head, HEAD_SIZE + core_size());
-	(void)close(resume->fd);
-	free(resume);
+	disable_crash_marking();
+	(void)munmap(restart->header, STATE_HEADER_SIZE + core_state_size());
+	(void)close(restart->fd);
+	free(restart);
 	return NULL;
 }
 
-void resume_lock(struct resume *resume)
+void hot_restart_begin_update(struct hot_restart *restart)
 {
-	__atomic_store_n(&resume->head->locked, 1, __ATOMIC_SEQ_CST);
+	__atomic_store_n(&restart->header->locked, 1, __ATOMIC_SEQ_CST);
 }
 
-void resume_unlock(struct resume *resume)
+void hot_restart_end_update(struct hot_restart *restart)
 {
-	__atomic_store_n(&resume->head->locked, 0, __ATOMIC_SEQ_CST);
+	__atomic_store_n(&restart->header->locked, 0, __ATOMIC_SEQ_CST);
 }
 
-void resume_note_lease(struct resume *resume, uint64_t number, ha_time until, bool enforced)
+void hot_restart_record_lease(struct hot_restart *restart, uint64_t number, ha_time until, bool enforced)
 {
-	resume->head->lease_number = number;
-	resume->head->lease_until = until;
-	resume->head->enforced = enforced;
+	restart->header->lease_number = number;
+	restart->header->lease_until = until;
+	restart->header->enforced = enforced;
 }
 
 /* ---- a look without a mapping: before a start, --cleanup, --hand-over ---- */
 
 /* systemd starts a daemon that can resume after a kill or a planned hot restart (systemd.exec(5)).
  * An administrator who runs --cleanup by hand wants the addresses removed. */
-static bool successor_follows(const struct head *head)
+static bool systemd_will_restart_daemon(const struct state_header *header)
 {
 	const char *result = getenv("SERVICE_RESULT");
 
 	return result &&
-	       (head->handed || strcmp(result, "signal") == 0 || strcmp(result, "oom-kill") == 0);
+	       (header->handed_over || strcmp(result, "signal") == 0 || strcmp(result, "oom-kill") == 0);
 }
 
 /* Reads the head as resume_open() would find it. */
-static bool look(int fd, struct head *ret, char mismatch[RESUME_REASON_SIZE])
+static bool read_state_header(int fd, struct state_header *ret, char mismatch[HOT_RESTART_REASON_SIZE])
 {
-	if (!read_all(fd, ret, sizeof *ret, 0))
+	if (!pread_exact(fd, ret, sizeof *ret, 0))
 		return false;
-	free(read_other(fd, ret, mismatch));
+	free(read_and_migrate_core(fd, ret, mismatch));
 	return true;
 }
 
-bool resume_is_due(const char *run_directory)
+bool hot_restart_is_expected(const char *run_directory)
 {
-	_cleanup_close_ int fd = open_file(run_directory, O_RDONLY);
-	char mismatch[RESUME_REASON_SIZE];
-	struct head head;
+	_cleanup_close_ int fd = open_state_file(run_directory, O_RDONLY);
+	char mismatch[HOT_RESTART_REASON_SIZE];
+	struct state_header header;
 
-	return fd >= 0 && look(fd, &head, mismatch) && successor_follows(&head) &&
-	       !refusal(&head, mismatch);
+	return fd >= 0 && read_state_header(fd, &header, mismatch) && systemd_will_restart_daemon(&header) &&
+	       !find_restart_blocker(&header, mismatch);
 }
 
-bool resume_has_text(const char *run_directory, const char *text)
+bool hot_restart_config_matches(const char *run_directory, const char *text)
 {
-	_cleanup_close_ int fd = open_file(run_directory, O_RDONLY);
-	char mismatch[RESUME_REASON_SIZE];
-	struct head head;
+	_cleanup_close_ int fd = open_state_file(run_directory, O_RDONLY);
+	char mismatch[HOT_RESTART_REASON_SIZE];
+	struct state_header header;
 
-	return fd >= 0 && look(fd, &head, mismatch) && !refusal(&head, mismatch) && head.text &&
-	       head.text == text_hash(text);
+	return fd >= 0 && read_state_header(fd, &header, mismatch) && !find_restart_blocker(&header, mismatch) && header.text_hash &&
+	       header.text_hash == hash_config_and_executable(text);
 }
 
-const char *resume_look(const char *run_directory, struct resume_left *ret)
+const char *hot_restart_inspect_daemon(const char *run_directory, struct running_daemon_info *ret)
 {
-	_cleanup_close_ int fd = open_file(run_directory, O_RDONLY);
-	char mismatch[RESUME_REASON_SIZE];
-	struct head head;
+	_cleanup_close_ int fd = open_state_file(run_directory, O_RDONLY);
+	char mismatch[HOT_RESTART_REASON_SIZE];
+	struct state_header header;
 
-	if (fd < 0 || !look(fd, &head, mismatch))
+	if (fd < 0 || !read_state_header(fd, &header, mismatch))
 		return "";
-	if (head.magic != MAGIC && head.magic >> 8 == MAGIC >> 8) {
-		*ret = (struct resume_left){0}; /* nobody knows where its numbers are */
+	if (header.magic != STATE_MAGIC && header.magic >> 8 == STATE_MAGIC >> 8) {
+		*ret = (struct running_daemon_info){0}; /* nobody knows where its numbers are */
 		return other_version;
 	}
-	head.locked = 0; /* that agent lives: its lock is no damage */
-	*ret = (struct resume_left){.pid = head.pid,
-				    .config = head.config,
-				    .successors = head.next,
-				    .stopped = head.stopped == RESUME_STOPPED};
+	header.locked = 0; /* that agent lives: its lock is no damage */
+	*ret = (struct running_daemon_info){.pid = header.pid,
+				    .config_hash = header.config_hash,
+				    .n_restarts = header.n_restarts,
+				    .stopped = header.stopped == ADMIN_STOP_DONE};
 	memcpy(ret->mismatch, mismatch, strlen(mismatch) + 1);
-	return refusal(&head, ret->mismatch);
+	return find_restart_blocker(&header, ret->mismatch);
 }
 
-bool resume_needs_daemon(const char *run_directory)
+bool hot_restart_lease_needs_daemon(const char *run_directory)
 {
-	_cleanup_close_ int fd = open_file(run_directory, O_RDONLY);
+	_cleanup_close_ int fd = open_state_file(run_directory, O_RDONLY);
 	_cleanup_free_ struct core *core = NULL;
-	char mismatch[RESUME_REASON_SIZE];
-	struct head head;
+	char mismatch[HOT_RESTART_REASON_SIZE];
+	struct state_header header;
 
-	if (fd < 0 || !read_all(fd, &head, sizeof head, 0))
+	if (fd < 0 || !pread_exact(fd, &header, sizeof header, 0))
 		return false;
-	if (head.types != head_of_build().types) {
-		core = read_other(fd, &head, mismatch);
+	if (header.types_hash != header_for_this_build().types_hash) {
+		core = read_and_migrate_core(fd, &header, mismatch);
 		return core && core_lease_needs_daemon(core);
 	}
-	core = malloc(core_size());
-	return core && read_all(fd, core, core_size(), HEAD_SIZE) && core_lease_needs_daemon(core);
+	core = malloc(core_state_size());
+	return core && pread_exact(fd, core, core_state_size(), STATE_HEADER_SIZE) && core_lease_needs_daemon(core);
 }

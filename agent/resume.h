@@ -14,20 +14,20 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-struct resume;
+struct hot_restart;
 
-#define RESUME_FILE "memory" /* in the run directory */
+#define HOT_RESTART_FILE "memory" /* in the run directory */
 
-#define RESUME_REASON_SIZE (LAYOUT_ERROR_SIZE + 64)
+#define HOT_RESTART_REASON_SIZE (LAYOUT_ERROR_SIZE + 64)
 
 /* Maps the file, and makes it if there is none. Where that fails there is a warning, and the core
  * is in memory that ends with this agent. NULL: not even that can be had. */
-struct resume *resume_open(const char *run_directory);
+struct hot_restart *hot_restart_open(const char *run_directory);
 /* The file or memory, from which the manager copies the core. It stays ours. */
-int resume_fd(const struct resume *resume);
+int hot_restart_state_fd(const struct hot_restart *restart);
 
 /* What the kernel was told last by the agent that was killed. */
-struct resume_lease {
+struct hot_restart_lease {
 	uint64_t incarnation, number;
 	ha_time until;
 	bool handed_over; /* that agent has ended for this one */
@@ -38,68 +38,68 @@ struct resume_lease {
  * other agent can run on this node any more, and before anything that the former one left is
  * touched.
  */
-_must_check_ const char *resume_begin(struct resume *resume, const struct core_config *config,
-				      const struct durable_state *state, struct resume_lease *ret);
+_must_check_ const char *hot_restart_try_restore(struct hot_restart *restart, const struct core_config *config,
+				      const struct durable_state *state, struct hot_restart_lease *ret);
 /* After resume_begin() has returned NULL: the core of the killed agent. */
-struct core *resume_go_on(struct resume *resume);
+struct core *hot_restart_adopt_core(struct hot_restart *restart);
 /* Moves `core` into the file, in the place of the former one, and returns where it is from now on.
  * `config`: the hash of its configuration. */
-struct core *resume_place(struct resume *resume, struct core *core, uint64_t config);
+struct core *hot_restart_store_core(struct hot_restart *restart, struct core *core, uint64_t config);
 /* The text of the configuration in force, for resume_has_text(). */
-void resume_note_text(struct resume *resume, const char *text);
+void hot_restart_record_config(struct hot_restart *restart, const char *text);
 /* This agent ends as if it was killed, for one of another build. To be called between two steps.
  * Returns if nothing could be left behind. */
-void resume_hand_over(struct resume *resume);
+void hot_restart_exit(struct hot_restart *restart);
 /* Whether an order has stopped the node's service: the next agent leaves it so (rule O4). */
-enum resume_stopped {
-	RESUME_TAKES_PART, /* or this agent was told to end */
-	RESUME_STOPS,
-	RESUME_STOPPED, /* nothing runs any more */
+enum admin_stop_state {
+	ADMIN_STOP_NONE, /* or this agent was told to end */
+	ADMIN_STOP_IN_PROGRESS,
+	ADMIN_STOP_DONE, /* nothing runs any more */
 };
-void resume_note_stopped(struct resume *resume, enum resume_stopped stopped);
+void hot_restart_record_stopped(struct hot_restart *restart, enum admin_stop_state stopped);
 /* Since the machine has started: the last agent had stopped everything when it ended, and nobody
  * had told it to. */
-bool resume_was_stopped(const struct resume *resume);
+bool hot_restart_was_stopped(const struct hot_restart *restart);
 /* At `at` this node of a pair had a view without its peer. HA_TIME_ZERO: it has none now. */
-void resume_note_alone(struct resume *resume, ha_time at);
+void hot_restart_record_peerless(struct hot_restart *restart, ha_time at);
 /* The previous daemon died in that state, or has just stopped in it (K16a). Call this before
  * resume_end(). */
-bool resume_was_alone(const struct resume *resume);
+bool hot_restart_was_peerless(const struct hot_restart *restart);
 /* This agent ends by itself: nothing is left behind. */
-void resume_end(struct resume *resume);
+void hot_restart_invalidate(struct hot_restart *restart);
 /* The core goes with it. */
-struct resume *resume_free(struct resume *resume);
+struct hot_restart *hot_restart_free(struct hot_restart *restart);
 
 /* Around each call that changes the core: who dies in between leaves nothing to go on with. */
-void resume_lock(struct resume *resume);
-void resume_unlock(struct resume *resume);
+void hot_restart_begin_update(struct hot_restart *restart);
+void hot_restart_end_update(struct hot_restart *restart);
 /* The kernel was told of a lease. `enforced`: it keeps all floating IPs by itself. */
-void resume_note_lease(struct resume *resume, uint64_t number, ha_time until, bool enforced);
+void hot_restart_record_lease(struct hot_restart *restart, uint64_t number, ha_time until, bool enforced);
 
 /* For `holdfastd --cleanup` after an end: an agent is about to come that will go on. */
-bool resume_is_due(const char *run_directory);
+bool hot_restart_is_expected(const char *run_directory);
 /* There is memory to go on with, and its agent was this program and ran by this very text. */
-bool resume_has_text(const char *run_directory, const char *text);
+bool hot_restart_config_matches(const char *run_directory, const char *text);
 
 /* ---- holdfastd --hand-over ---- */
 
 /* A hash of all by which a build decides whether it can go on with the memory of another one. */
-uint64_t resume_form(void);
+uint64_t hot_restart_abi_hash(void);
 /* The version of the state. A daemon never resumes from a state of another version. */
-uint64_t resume_meaning(void);
+uint64_t hot_restart_state_version(void);
 /* The complete layout of `struct core` in this build. Its pointers refer to static data. */
-struct layout resume_layout(void);
+struct struct_layout hot_restart_core_layout(void);
 
-struct resume_left {
+struct running_daemon_info {
 	pid_t pid;	     /* of the agent that runs */
-	uint64_t config;     /* hash of what is in force there */
-	uint32_t successors; /* that went on here */
+	uint64_t config_hash;     /* hash of what is in force there */
+	uint32_t n_restarts; /* that went on here */
 	bool stopped;	     /* the node's service, by an order: nothing runs that could suffer */
-	char mismatch[RESUME_REASON_SIZE]; /* storage for the result of resume_look() */
+	char mismatch[HOT_RESTART_REASON_SIZE]; /* storage for the result of resume_look() */
 };
 /* NULL: an agent of this build could go on where that one is. Else why not; "": none runs. */
-_must_check_ const char *resume_look(const char *run_directory, struct resume_left *ret);
+_must_check_ const char *hot_restart_inspect_daemon(const char *run_directory, struct running_daemon_info *ret);
 /* core_lease_needs_daemon() of the running daemon; false if its state cannot be read. */
-bool resume_needs_daemon(const char *run_directory);
+bool hot_restart_lease_needs_daemon(const char *run_directory);
 
 #endif

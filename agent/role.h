@@ -30,13 +30,13 @@ struct group_role {
 };
 
 struct roles {
-	struct host *host;
-	bool due; /* something may have changed */
-	struct group_role of[GROUPS_MAX];
+	struct daemon_context *ctx;
+	bool dirty; /* something may have changed */
+	struct group_role groups[GROUPS_MAX];
 };
 
 /* Tells what has changed, without waiting for anybody. */
-void roles_update(struct roles *roles);
+void roles_notify_changes(struct roles *roles);
 /* Another configuration than `old` is in force. */
 void roles_reload(struct roles *roles, const struct config *old);
 

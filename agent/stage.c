@@ -14,60 +14,60 @@
 /* ---- verdicts ---- */
 
 /* A verdict of a resource's own check, not of a configured monitor. */
-static void resource_verdict(struct host *host, uint16_t resource, uint8_t status, const char *text)
+static void handle_resource_check_result(struct daemon_context *ctx, uint16_t resource, uint8_t status, const char *text)
 {
-	struct event event = host_event(host, EVENT_RESOURCE_CHECK);
+	struct event event = context_make_event(ctx, EVENT_RESOURCE_CHECK);
 
 	if (status == MONITOR_ERROR) {
-		host->post(host, &(struct core_event){
+		ctx->post_event(ctx, &(struct core_event){
 					 .type = CORE_EVENT_RESOURCE_LOST,
 					 .resource_lost = {.resource = resource, .text = text}});
 	} else if (status == MONITOR_CAUTION) {
 		event.resource = resource;
-		event.group = host->config->resources[resource].group;
+		event.group = ctx->config->resources[resource].group;
 		(void)snprintf(event.text, sizeof event.text, "%s", text);
-		host->record(host, &event);
+		ctx->log_event(ctx, &event);
 	}
 }
 
-static void on_verdict(uint16_t monitor, uint8_t status, const char *text, void *userdata)
+static void on_monitor_result(uint16_t monitor, uint8_t status, const char *text, void *userdata)
 {
-	struct host *host = userdata;
-	uint16_t n = host->config->n_monitors;
+	struct daemon_context *ctx = userdata;
+	uint16_t n = ctx->config->n_monitors;
 
 	if (monitor >= n) {
-		resource_verdict(host, (uint16_t)(monitor - n), status, text);
+		handle_resource_check_result(ctx, (uint16_t)(monitor - n), status, text);
 		return;
 	}
-	host->post(host, &(struct core_event){
+	ctx->post_event(ctx, &(struct core_event){
 				 .type = CORE_EVENT_MONITOR,
 				 .monitor = {.monitor = monitor, .status = status, .text = text}});
 }
 
-static void on_settled(void *userdata)
+static void on_monitor_batch_done(void *userdata)
 {
-	struct host *host = userdata;
+	struct daemon_context *ctx = userdata;
 
-	host->turn(host);
+	ctx->run_iteration(ctx);
 }
 
-static void on_died(const char *text, uint64_t again_us, void *userdata)
+static void on_monitor_process_died(const char *text, uint64_t again_us, void *userdata)
 {
-	host_say(userdata, EVENT_MONITORS_DIED, again_us, 0, text);
+	context_log_event(userdata, EVENT_MONITORS_DIED, again_us, 0, text);
 }
 
-int stage_new(struct host *host, struct monitors **ret)
+int recovery_hook_start_monitors(struct daemon_context *ctx, struct monitors **ret)
 {
 	const struct monitors_config config = {
-		.event = host->event,
+		.event = ctx->event,
 		.priority = AGENT_PRIORITY_EXEC,
-		.jobs = host->work,
-		.config = host->config,
-		.text = host->text,
-		.verdict = on_verdict,
-		.settled = on_settled,
-		.died = on_died,
-		.userdata = host,
+		.jobs = ctx->worker,
+		.config = ctx->config,
+		.text = ctx->config_text,
+		.on_result = on_monitor_result,
+		.on_batch_end = on_monitor_batch_done,
+		.on_process_died = on_monitor_process_died,
+		.userdata = ctx,
 	};
 
 	return monitor_new(&config, ret);
@@ -75,96 +75,96 @@ int stage_new(struct host *host, struct monitors **ret)
 
 /* ---- programs ---- */
 
-static void answer(struct host *host, uint32_t operation, bool ok, const char *text)
+static void post_hook_result(struct daemon_context *ctx, uint32_t operation, bool ok, const char *text)
 {
-	host->post(host, &(struct core_event){
+	ctx->post_event(ctx, &(struct core_event){
 				 .type = CORE_EVENT_SCRIPT_DONE,
 				 .script_done = {.operation = operation, .ok = ok, .text = text}});
 }
 
-static char **argv_of(const struct monitor_config *m, uint8_t stage, const char **ret_action)
+static char **get_hook_argv(const struct monitor_config *m, uint8_t stage, const char **ret_action)
 {
-	switch ((enum recovery_stage)stage) {
-	case STAGE_RESTART:
+	switch ((enum recovery_step)stage) {
+	case RECOVERY_RESTART:
 		*ret_action = "RESTART";
 		return m->before_restart;
-	case STAGE_FAILOVER:
+	case RECOVERY_FAILOVER:
 		*ret_action = "FAILOVER";
 		return m->before_failover;
-	case STAGE_FINAL:
+	case RECOVERY_FINAL:
 		*ret_action = "FINALACTION";
 		return m->before_final;
-	case STAGE_COUNT_:
+	case RECOVERY_STEP_COUNT_:
 	default:
 		*ret_action = "";
 		return NULL;
 	}
 }
 
-static void program_done(uint32_t job, const struct proc_end *end, void *userdata)
+static void on_hook_exit(uint32_t job, const struct proc_result *end, void *userdata)
 {
-	struct stages *stages = userdata;
-	struct stage *stage = stages->of;
-	char cut[EVENT_TEXT_SIZE], limit[DURATION_STRLEN];
+	struct recovery_hooks *hooks = userdata;
+	struct recovery_hook *hook = hooks->slots;
+	char timeout_text[EVENT_TEXT_SIZE], limit[DURATION_STRLEN];
 
-	while (stage->job != job)
-		stage++;
-	(void)snprintf(cut, sizeof cut, "stopped, because it took longer than %s",
-		       format_duration(limit, stage->limit_us));
-	answer(stages->host, stage->operation, proc_is_good(end), end->cut ? cut : end->text);
-	stage->job = 0;
-	stages->host->turn(stages->host);
+	while (hook->job != job)
+		hook++;
+	(void)snprintf(timeout_text, sizeof timeout_text, "stopped, because it took longer than %s",
+		       format_duration(limit, hook->limit_us));
+	post_hook_result(hooks->ctx, hook->operation, proc_succeeded(end), end->aborted ? timeout_text : end->text);
+	hook->job = 0;
+	hooks->ctx->run_iteration(hooks->ctx);
 }
 
-static int run_program(struct stages *stages, const struct core_action *action)
+static int spawn_hook_program(struct recovery_hooks *hooks, const struct core_action *action)
 {
-	const struct monitor_config *m = &stages->host->config->monitors[action->script.monitor];
+	const struct monitor_config *m = &hooks->ctx->config->monitors[action->script.monitor];
 	char path[] = PATH_VARIABLE, user[] = "USER=root", logname[] = "LOGNAME=root";
 	char name[VARIABLE_SIZE], step[VARIABLE_SIZE], restarts[VARIABLE_SIZE],
 		failovers[VARIABLE_SIZE];
 	char *env[] = {path, user, logname, name, step, restarts, failovers, NULL};
 	struct core_monitor_info info;
-	const char *word;
+	const char *action_name;
 	const struct proc_program program = {
 		.name = m->name,
-		.argv = argv_of(m, action->script.stage, &word),
+		.argv = get_hook_argv(m, action->script.step, &action_name),
 		.env = env,
-		.limit_us = m->script_timeout_us,
+		.timeout_us = m->script_timeout_us,
 	};
 
 	if (!program.argv)
 		return -ENOENT;
 	(void)snprintf(name, sizeof name, "CLP_MONITORNAME=%s", m->name);
-	(void)snprintf(step, sizeof step, "CLP_ACTION=%s", word);
-	core_monitor_info(stages->host->core, action->script.monitor, &info);
+	(void)snprintf(step, sizeof step, "CLP_ACTION=%s", action_name);
+	core_get_monitor_info(hooks->ctx->core, action->script.monitor, &info);
 	(void)snprintf(restarts, sizeof restarts, "CLP_RESTARTCOUNT=%u",
-		       info.on[stages->host->self].restarts);
+		       info.on[hooks->ctx->self].restarts);
 	(void)snprintf(failovers, sizeof failovers, "CLP_FAILOVERCOUNT=%u",
-		       info.on[stages->host->self].failovers);
-	return proc_job_run(stages->host->jobs, &program, program_done, stages);
+		       info.on[hooks->ctx->self].failovers);
+	return proc_job_start(hooks->ctx->jobs, &program, on_hook_exit, hooks);
 }
 
-static struct stage *free_place(struct stages *stages)
+static struct recovery_hook *find_free_hook_slot(struct recovery_hooks *hooks)
 {
 	for (unsigned int i = 0; i < MONITORS_MAX; i++)
-		if (!stages->of[i].job)
-			return &stages->of[i];
+		if (!hooks->slots[i].job)
+			return &hooks->slots[i];
 	return NULL;
 }
 
-void stage_run(struct stages *stages, const struct core_action *action)
+void recovery_hook_run(struct recovery_hooks *hooks, const struct core_action *action)
 {
-	const struct monitor_config *m = &stages->host->config->monitors[action->script.monitor];
-	struct stage *stage = free_place(stages);
+	const struct monitor_config *m = &hooks->ctx->config->monitors[action->script.monitor];
+	struct recovery_hook *hook = find_free_hook_slot(hooks);
 	char text[EVENT_TEXT_SIZE];
-	int r = stage ? run_program(stages, action) : -EAGAIN;
+	int r = hook ? spawn_hook_program(hooks, action) : -EAGAIN;
 
 	if (r < 0) {
 		(void)snprintf(text, sizeof text, "cannot start a process: %s", strerror(-r));
-		answer(stages->host, action->script.operation, false, text);
+		post_hook_result(hooks->ctx, action->script.operation, false, text);
 		return;
 	}
-	*stage = (struct stage){.job = (uint32_t)r,
+	*hook = (struct recovery_hook){.job = (uint32_t)r,
 				.operation = action->script.operation,
 				.limit_us = m->script_timeout_us};
 }

@@ -9,21 +9,21 @@
 #include "include/monitor.h"
 
 /* Starts the monitor process, whose verdicts go to the core. */
-_must_check_ int stage_new(struct host *host, struct monitors **ret);
+_must_check_ int recovery_hook_start_monitors(struct daemon_context *ctx, struct monitors **ret);
 
 /* A program that runs. The core has one at a time for each monitor. */
-struct stage {
+struct recovery_hook {
 	uint32_t job;	    /* 0: none */
 	uint32_t operation; /* of the core */
 	uint64_t limit_us;
 };
 
-struct stages {
-	struct host *host;
-	struct stage of[MONITORS_MAX]; /* in no order */
+struct recovery_hooks {
+	struct daemon_context *ctx;
+	struct recovery_hook slots[MONITORS_MAX]; /* in no order */
 };
 
 /* CORE_ACTION_SCRIPT: runs it, for its time at most; SCRIPT_DONE follows. */
-void stage_run(struct stages *stages, const struct core_action *action);
+void recovery_hook_run(struct recovery_hooks *hooks, const struct core_action *action);
 
 #endif

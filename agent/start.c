@@ -34,24 +34,24 @@
 
 /* ---- configuration ---- */
 
-static int find_self(struct agent *agent)
+static int find_local_node(struct agent *agent)
 {
-	char host[HOST_NAME_SIZE];
+	char hostname[HOST_NAME_SIZE];
 	const char *name = agent->options->node;
 	int n;
 
 	if (!name) {
-		if (gethostname(host, sizeof host) < 0)
+		if (gethostname(hostname, sizeof hostname) < 0)
 			return -errno;
-		host[sizeof host - 1] = '\0';
-		name = host;
+		hostname[sizeof hostname - 1] = '\0';
+		name = hostname;
 	}
-	n = config_find_node(agent->host.config, name);
-	if (n < 0 && config_find_place(agent->host.config, name) >= 0) {
+	n = config_find_node(agent->ctx.config, name);
+	if (n < 0 && config_find_node_slot(agent->ctx.config, name) >= 0) {
 		log_err("this node, %s, was removed from cluster %s, so holdfastd does not run "
 			"here. To let it in again, run on a node of that cluster: holdfast node "
 			"add",
-			name, agent->host.config->cluster_name);
+			name, agent->ctx.config->cluster_name);
 		return -EINVAL;
 	}
 	if (n < 0) {
@@ -61,39 +61,39 @@ static int find_self(struct agent *agent)
 				: " (the host name). Give its name with --node, or rename it");
 		return -EINVAL;
 	}
-	agent->host.self = (uint8_t)n;
+	agent->ctx.self = (uint8_t)n;
 	return 0;
 }
 
-static int read_config(struct agent *agent)
+static int load_startup_config(struct agent *agent)
 {
-	struct apply_config apply = {.host = &agent->host, .path = agent->options->config_path};
+	struct config_txn_params apply = {.ctx = &agent->ctx, .path = agent->options->config_path};
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *text = NULL;
 	int r;
 
 	if (!report)
 		return -ENOMEM;
-	r = agent_load_config(agent->options->config_path, true, &agent->host.config, report,
+	r = agent_load_config(agent->options->config_path, true, &agent->ctx.config, report,
 			      &text);
 	if (r < 0)
 		return r;
-	r = find_self(agent);
+	r = find_local_node(agent);
 	if (r >= 0)
-		r = files_new(&agent->host, &agent->files);
-	agent->obstacles.missing.files = apply.files = agent->files;
-	return r < 0 ? r : apply_new(&apply, TAKE_PTR(text), &agent->apply);
+		r = worker_client_new(&agent->ctx, &agent->files);
+	agent->prereqs.scan.files = apply.files = agent->files;
+	return r < 0 ? r : config_txn_new(&apply, TAKE_PTR(text), &agent->config_txn);
 }
 
 /* ---- files ---- */
 
-static int open_files(struct agent *agent, struct durable_state *ret_state, bool *ret_first)
+static int open_state_store(struct agent *agent, struct durable_state *ret_state, bool *ret_first)
 {
-	const struct config *config = agent->host.config;
+	const struct config *config = agent->ctx.config;
 	char error[STORE_ERROR_SIZE] = "";
 	int r;
 
-	r = places_check(config, agent->options->config_path);
+	r = path_perms_check_all(config, agent->options->config_path);
 	if (r < 0)
 		return r;
 	r = store_new(&(struct store_config){.directory = config->state_directory,
@@ -107,44 +107,44 @@ static int open_files(struct agent *agent, struct durable_state *ret_state, bool
 	return 0;
 }
 
-static int start_processes(struct agent *agent)
+static int start_helper_processes(struct agent *agent)
 {
-	const struct proc_resident work = {
-		.argv = {WORK_PROGRAM, work_form, agent->options->debug ? "--debug" : NULL}};
-	int r = proc_jobs_new(agent->host.event, AGENT_PRIORITY_EXEC,
-			      agent->host.config->run_directory, &agent->host.jobs);
+	const struct proc_fork_server work = {
+		.argv = {WORKER_PROGRAM, work_form, agent->options->debug ? "--debug" : NULL}};
+	int r = proc_jobs_new(agent->ctx.event, AGENT_PRIORITY_EXEC,
+			      agent->ctx.config->run_directory, &agent->ctx.jobs);
 
 	if (r >= 0)
-		r = proc_jobs_new_resident(agent->host.event, AGENT_PRIORITY_EXEC, &work,
-					   &agent->host.work);
+		r = proc_jobs_new_fork_server(agent->ctx.event, AGENT_PRIORITY_EXEC, &work,
+					   &agent->ctx.worker);
 	if (r < 0)
 		log_err("cannot start the process that starts programs: %s", strerror(-r));
 	else
-		r = stage_new(&agent->host, &agent->monitors);
+		r = recovery_hook_start_monitors(&agent->ctx, &agent->monitors);
 	if (r >= 0)
-		r = fencing_new(&agent->host, &agent->fencing);
+		r = fencing_new(&agent->ctx, &agent->fencing);
 	return r;
 }
 
 /* ---- network ---- */
 
-static int open_net(struct agent *agent)
+static int open_netlink(struct agent *agent)
 {
 	int r = net_new(&agent->net);
 
-	agent->kernel.net = agent->obstacles.net = agent->obstacles.conflicts.net = agent->net;
-	agent->apply->net = agent->net;
+	agent->bpf.net = agent->prereqs.net = agent->prereqs.conflicts.net = agent->net;
+	agent->config_txn->net = agent->net;
 	if (r < 0)
 		log_err("cannot open netlink for floating IPs: %s", strerror(-r));
 	else
-		network_init(&agent->network, &agent->host, agent->net, &agent->kernel);
+		network_init(&agent->network, &agent->ctx, agent->net, &agent->bpf);
 	return r;
 }
 
-static int open_heartbeat(struct agent *agent)
+static int start_cluster_transports(struct agent *agent)
 {
-	_cleanup_free_ struct hb_lan_config *lan = calloc(1, sizeof *lan);
-	const struct config *config = agent->host.config;
+	_cleanup_free_ struct hb_udp_config *lan = calloc(1, sizeof *lan);
+	const struct config *config = agent->ctx.config;
 	char error[HB_ERROR_SIZE] = "";
 	int r;
 
@@ -157,10 +157,10 @@ static int open_heartbeat(struct agent *agent)
 		.n_groups = config->n_groups,
 		.n_resources = config->n_resources,
 		.n_monitors = config->n_monitors,
-		.n_volumes = config_core_volumes(config),
+		.n_volumes = config_count_core_volumes(config),
 		.objects_hash = config->objects_hash,
 	};
-	lan->self = agent->host.self;
+	lan->self = agent->ctx.self;
 	lan->n_links = config->n_links;
 	lan->port = config->port;
 	lan->timeout_us = config->timing.timeout_us;
@@ -170,29 +170,29 @@ static int open_heartbeat(struct agent *agent)
 	r = agent_load_keys(config->key_file, &lan->keys);
 	if (r < 0)
 		return r;
-	r = hb_lan_new(lan, &agent->lan, error);
+	r = hb_udp_new(lan, &agent->lan, error);
 	if (r < 0)
 		log_err("%s", error[0] ? error : strerror(-r));
 	agent->ports.lan = agent->lan;
 	if (r >= 0)
-		r = ports_check(&agent->ports);
+		r = port_conflict_detect(&agent->ports);
 	if (r >= 0)
-		r = channel_new(&agent->host, &lan->keys, &agent->channel);
+		r = proxy_client_new(&agent->ctx, &lan->keys, &agent->proxy);
 	if (r >= 0)
-		r = sites_new(&agent->host, &lan->keys, &agent->sites);
+		r = site_client_new(&agent->ctx, &lan->keys, &agent->sites);
 	if (r >= 0)
-		r = etcd_link_new(&agent->host, agent->sites, &agent->etcd);
+		r = etcd_client_process_new(&agent->ctx, agent->sites, &agent->etcd);
 	if (r >= 0)
-		r = volumes_new(&agent->host, &lan->keys, &agent->volumes);
+		r = volumes_new(&agent->ctx, &lan->keys, &agent->volumes);
 	if (r >= 0)
-		r = databases_new(&agent->host, &lan->keys, &agent->databases);
+		r = databases_new(&agent->ctx, &lan->keys, &agent->databases);
 	hb_keys_wipe(&lan->keys);
 	return r;
 }
 
 /* ---- core ---- */
 
-static int make_trace(struct agent *agent, const struct core_config *config,
+static int open_trace_file(struct agent *agent, const struct core_config *config,
 		      const struct durable_state *durable, ha_time now)
 {
 	_cleanup_free_ struct trace_start *start = calloc(1, sizeof *start);
@@ -205,7 +205,7 @@ static int make_trace(struct agent *agent, const struct core_config *config,
 	start->has_durable = durable != NULL;
 	if (durable)
 		start->durable = *durable;
-	memcpy(start->leftovers, resources_leftovers(agent->resources),
+	memcpy(start->orphans, resources_get_orphans(agent->resources),
 	       config->n_resources * sizeof(bool));
 	r = trace_new(agent->options->trace_path, start, &agent->trace);
 	if (r < 0)
@@ -213,34 +213,34 @@ static int make_trace(struct agent *agent, const struct core_config *config,
 	return r;
 }
 
-static int make_core(struct agent *agent, struct core_config *config,
+static int create_core(struct agent *agent, struct core_config *config,
 		     const struct durable_state *durable)
 {
 	struct core *core = NULL;
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 	int r;
 
-	config->kernel = agent->kernel.programs != NULL;
-	r = core_new(config, durable, resources_leftovers(agent->resources), now, &core);
+	config->kernel = agent->bpf.programs != NULL;
+	r = core_new(config, durable, resources_get_orphans(agent->resources), now, &core);
 	if (r < 0) {
 		log_err("the configuration cannot be used: %s", strerror(-r));
 		return r;
 	}
-	agent->host.core = resume_place(agent->resume, core, config->config_hash);
+	agent->ctx.core = hot_restart_store_core(agent->hot_restart, core, config->config_hash);
 	if (agent->stays_stopped) /* also if this start fails */
-		resume_note_stopped(agent->resume, RESUME_STOPS);
-	return agent->options->trace_path ? make_trace(agent, config, durable, now) : 0;
+		hot_restart_record_stopped(agent->hot_restart, ADMIN_STOP_IN_PROGRESS);
+	return agent->options->trace_path ? open_trace_file(agent, config, durable, now) : 0;
 }
 
 static int start_api(struct agent *agent)
 {
 	agent->api = (struct api){
-		.host = &agent->host,
-		.apply = agent->apply,
+		.ctx = &agent->ctx,
+		.config_txn = agent->config_txn,
 		.fencing = agent->fencing,
 		.lan = agent->lan,
 		.arbiters = agent->arbiters,
-		.disk = agent->disk,
+		.qdisk = agent->qdisk,
 		.monitors = agent->monitors,
 		.volumes = agent->volumes,
 		.databases = agent->databases,
@@ -248,85 +248,85 @@ static int start_api(struct agent *agent)
 		.etcd = agent->etcd,
 		.notify = agent->notify,
 		.store = agent->store,
-		.kernel = &agent->kernel,
-		.obstacles = &agent->obstacles,
+		.bpf = &agent->bpf,
+		.prereqs = &agent->prereqs,
 		.network = &agent->network,
 		.watchdog = &agent->watchdog,
 		.resources = agent->resources,
 		.warnings = &agent->warnings,
 	};
-	return ctl_start(&agent->api);
+	return api_start(&agent->api);
 }
 
-static int make_parts(struct agent *agent)
+static int init_event_log_and_queue(struct agent *agent)
 {
 	int r;
 
-	agent->records.store = agent->store;
-	agent->records.notify = agent->notify;
-	agent->records.lan = agent->lan;
-	r = record_begin(&agent->records);
-	return r < 0 ? r : step_init(agent);
+	agent->event_log.store = agent->store;
+	agent->event_log.notify = agent->notify;
+	agent->event_log.lan = agent->lan;
+	r = event_log_init(&agent->event_log);
+	return r < 0 ? r : loop_init_stepping(agent);
 }
 
 /* ---- standing risks ---- */
 
-static void protect(struct agent *agent)
+static void enable_realtime(struct agent *agent)
 {
 	int r = 0;
 
-	if (agent->host.config->realtime)
-		r = realtime_schedule();
-	agent->api.realtime = agent->host.config->realtime && r >= 0;
+	if (agent->ctx.config->realtime)
+		r = realtime_enable_scheduling();
+	agent->api.realtime = agent->ctx.config->realtime && r >= 0;
 	if (r < 0) {
-		host_say(&agent->host, EVENT_NO_REALTIME, (uint64_t)-r, 0, strerror(-r));
-		agent->host.warn(&agent->host,
+		context_log_event(&agent->ctx, EVENT_NO_REALTIME, (uint64_t)-r, 0, strerror(-r));
+		agent->ctx.warn(&agent->ctx,
 				 "no real-time priority (%s): heartbeats may be late under load",
 				 strerror(-r));
 	}
-	r = agent->host.config->realtime ? realtime_lock_memory() : 0;
-	agent->api.memory_locked = agent->host.config->realtime && r >= 0;
+	r = agent->ctx.config->realtime ? realtime_lock_memory() : 0;
+	agent->api.memory_locked = agent->ctx.config->realtime && r >= 0;
 	if (r < 0) {
-		host_say(&agent->host, EVENT_NO_MEMLOCK, (uint64_t)-r, 0, strerror(-r));
-		agent->host.warn(
-			&agent->host,
+		context_log_event(&agent->ctx, EVENT_NO_MEMLOCK, (uint64_t)-r, 0, strerror(-r));
+		agent->ctx.warn(
+			&agent->ctx,
 			"memory is not locked (%s): heartbeats may be late when the node swaps",
 			strerror(-r));
 	}
 }
 
-static void say_started(struct agent *agent)
+static void log_daemon_started(struct agent *agent)
 {
-	struct event event = host_event(&agent->host,
-					agent->resumed ? EVENT_AGENT_RESUMED : EVENT_AGENT_STARTED);
+	struct event event = context_make_event(&agent->ctx,
+					agent->hot_restarted ? EVENT_AGENT_RESUMED : EVENT_AGENT_STARTED);
 
-	if (agent->not_resumed[0])
-		host_say(&agent->host, EVENT_AGENT_NOT_RESUMED, 0, 0, agent->not_resumed);
+	if (agent->cold_start_reason[0])
+		context_log_event(&agent->ctx, EVENT_AGENT_NOT_RESUMED, 0, 0, agent->cold_start_reason);
 
-	event.node = agent->host.self;
-	event.arg[0] = agent->records.incarnation;
+	event.node = agent->ctx.self;
+	event.arg[0] = agent->event_log.incarnation;
 	event.arg[1] = (uint64_t)getpid();
 	(void)snprintf(event.text, sizeof event.text, "%sversion %s",
 		       agent->stays_stopped ? "the node stays stopped, as ordered; "
-		       : !agent->resumed    ? ""
-		       : agent->replaces    ? "replaced by "
+		       : !agent->hot_restarted    ? ""
+		       : agent->handed_over    ? "replaced by "
 					    : "it was killed; ",
 		       HOLDFAST_VERSION);
-	agent->host.record(&agent->host, &event);
+	agent->ctx.log_event(&agent->ctx, &event);
 }
 
-static void say_risks(struct host *host)
+static void log_unsafe_groups(struct daemon_context *ctx)
 {
-	for (uint16_t g = 0; g < host->config->n_groups; g++) {
-		const char *name = host->config->groups[g].name;
-		struct event event = host_event(host, EVENT_UNSAFE_CONFIG);
+	for (uint16_t g = 0; g < ctx->config->n_groups; g++) {
+		const char *name = ctx->config->groups[g].name;
+		struct event event = context_make_event(ctx, EVENT_UNSAFE_CONFIG);
 
-		if (!config_group_unenforced(host->config, g))
+		if (!config_is_group_unenforced(ctx->config, g))
 			continue;
 		event.group = g;
 		(void)snprintf(event.text, sizeof event.text,
 			       "group %s could run on two nodes after a failure", name);
-		host->record(host, &event);
+		ctx->log_event(ctx, &event);
 	}
 }
 
@@ -346,33 +346,33 @@ static void block_signals(void)
 }
 
 /* Goes on with the core of a killed agent (rule K16). False: this is a cold start. */
-static bool go_on(struct agent *agent, const struct core_config *config,
+static bool try_hot_restart(struct agent *agent, const struct core_config *config,
 		  const struct durable_state *state)
 {
-	struct resume_lease lease;
-	bool stopped = resume_was_stopped(agent->resume);
-	const char *refused = resume_begin(agent->resume, config, state, &lease);
+	struct hot_restart_lease lease;
+	bool stopped = hot_restart_was_stopped(agent->hot_restart);
+	const char *blocker = hot_restart_try_restore(agent->hot_restart, config, state, &lease);
 
-	if (!refused && agent->options->trace_path)
-		refused = "a trace begins with a start";
-	if (!refused &&
-	    kernel_resume(&agent->kernel, lease.incarnation, lease.until, lease.number) < 0)
-		refused = "the node had lost quorum, or its kernel support";
-	if (refused) {
-		resume_end(agent->resume);
+	if (!blocker && agent->options->trace_path)
+		blocker = "a trace begins with a start";
+	if (!blocker &&
+	    datapath_resume_lease(&agent->bpf, lease.incarnation, lease.until, lease.number) < 0)
+		blocker = "the node had lost quorum, or its kernel support";
+	if (blocker) {
+		hot_restart_invalidate(agent->hot_restart);
 		agent->stays_stopped = stopped;
 		if (!stopped)
-			(void)snprintf(agent->not_resumed, sizeof agent->not_resumed, "%s",
-				       refused);
+			(void)snprintf(agent->cold_start_reason, sizeof agent->cold_start_reason, "%s",
+				       blocker);
 		return false;
 	}
-	agent->host.core = resume_go_on(agent->resume);
-	agent->replaces = lease.handed_over;
+	agent->ctx.core = hot_restart_adopt_core(agent->hot_restart);
+	agent->handed_over = lease.handed_over;
 	return true;
 }
 
 /* Begins with a core: where a killed agent was, or anew. */
-static int begin(struct agent *agent, const struct durable_state *state)
+static int restore_or_create_core(struct agent *agent, const struct durable_state *state)
 {
 	_cleanup_free_ struct core_config *config = calloc(1, sizeof *config);
 	struct core_self_info info;
@@ -381,33 +381,33 @@ static int begin(struct agent *agent, const struct durable_state *state)
 
 	if (!config)
 		return -ENOMEM;
-	config_to_core(agent->host.config, agent->host.self, config);
-	config->config_generation = agent->apply->generation;
+	config_to_core(agent->ctx.config, agent->ctx.self, config);
+	config->config_generation = agent->config_txn->generation;
 	config->kernel = true; /* no core is resumed without the kernel path */
-	agent->resume = resume_open(agent->host.config->run_directory);
-	if (!agent->resume)
+	agent->hot_restart = hot_restart_open(agent->ctx.config->run_directory);
+	if (!agent->hot_restart)
 		return -ENOMEM;
-	agent->api.core_fd = resume_fd(agent->resume);
-	was_alone = resume_was_alone(agent->resume);
-	agent->resumed = go_on(agent, config, state);
-	r = agent->resumed ? 0 : leftover_find(agent);
+	agent->api.core_fd = hot_restart_state_fd(agent->hot_restart);
+	was_alone = hot_restart_was_peerless(agent->hot_restart);
+	agent->hot_restarted = try_hot_restart(agent, config, state);
+	r = agent->hot_restarted ? 0 : orphans_clean_at_cold_start(agent);
 	if (r >= 0)
-		r = make_parts(agent);
-	if (r >= 0 && !agent->resumed)
-		r = make_core(agent, config, state);
+		r = init_event_log_and_queue(agent);
+	if (r >= 0 && !agent->hot_restarted)
+		r = create_core(agent, config, state);
 	if (r < 0)
 		return r;
-	resume_note_text(agent->resume, agent->host.text);
-	core_self_info(agent->host.core, clock_boot(), &info);
-	record_life(&agent->records, info.incarnation);
-	if (agent->resumed)
-		resource_resume(agent);
+	hot_restart_record_config(agent->hot_restart, agent->ctx.config_text);
+	core_get_self_info(agent->ctx.core, clock_boottime(), &info);
+	event_log_set_incarnation(&agent->event_log, info.incarnation);
+	if (agent->hot_restarted)
+		resource_adopt_after_restart(agent);
 	else
-		resource_look(agent);
-	if (was_alone && !agent->resumed && !agent->stays_stopped)
-		agent->host.post(&agent->host, &(struct core_event){.type = CORE_EVENT_WAS_ALONE});
+		resource_probe_all(agent);
+	if (was_alone && !agent->hot_restarted && !agent->stays_stopped)
+		agent->ctx.post_event(&agent->ctx, &(struct core_event){.type = CORE_EVENT_PEER_WAS_ABSENT});
 	if (agent->stays_stopped)
-		agent->host.post(&agent->host,
+		agent->ctx.post_event(&agent->ctx,
 				 &(struct core_event){.type = CORE_EVENT_STAY_STOPPED});
 	fencing_start(agent->fencing, agent->lan, agent->files);
 	resource_report_macs(agent);
@@ -416,7 +416,7 @@ static int begin(struct agent *agent, const struct durable_state *state)
 
 /* The processes for disk and programs first, while little is open. Real-time priority last: they
  * must not inherit it, and nothing slow may run with it. */
-static int start(struct agent *agent)
+static int start_all_modules(struct agent *agent)
 {
 	_cleanup_free_ struct durable_state *state = calloc(1, sizeof *state);
 	bool first = false;
@@ -424,34 +424,34 @@ static int start(struct agent *agent)
 
 	if (!state)
 		return -ENOMEM;
-	r = read_config(agent);
+	r = load_startup_config(agent);
 	if (r >= 0)
-		r = open_files(agent, state, &first);
+		r = open_state_store(agent, state, &first);
 	if (r >= 0)
-		r = sd_event_new(&agent->host.event);
+		r = sd_event_new(&agent->ctx.event);
 	if (r >= 0)
-		r = start_processes(agent);
+		r = start_helper_processes(agent);
 	if (r >= 0)
 		r = notify_new(&agent->notify);
 	agent->watchdog.notify = agent->notify;
 	agent->power.fencing = agent->fencing;
 	if (r >= 0)
-		r = open_net(agent);
+		r = open_netlink(agent);
 	if (r >= 0)
-		r = arbiters_new(&agent->host, agent->net, &agent->arbiters);
+		r = arbiters_new(&agent->ctx, agent->net, &agent->arbiters);
 	if (r >= 0)
-		r = disk_link_new(&agent->host, &agent->disk);
-	disk_link_persisted(agent->disk, state);
+		r = qdisk_client_new(&agent->ctx, &agent->qdisk);
+	qdisk_client_set_local_state(agent->qdisk, state);
 	if (r >= 0)
-		r = resource_new(agent);
+		r = resource_ops_init(agent);
 	if (r >= 0)
-		r = open_heartbeat(agent);
+		r = start_cluster_transports(agent);
 	if (r >= 0)
 		r = start_api(agent);
 	/* From here on no other agent runs on this node: its kernel path and its addresses would
 	 * be taken away. */
 	if (r >= 0)
-		r = begin(agent, first ? NULL : state);
+		r = restore_or_create_core(agent, first ? NULL : state);
 	if (r >= 0)
 		r = loop_init(agent);
 	/* the last step that may fail: a later failure would leave the watchdog ticking */
@@ -459,40 +459,40 @@ static int start(struct agent *agent)
 		r = watchdog_start(&agent->watchdog);
 	if (r < 0)
 		return r;
-	apply_started(agent->apply);
-	swap_find_warnings(agent, true);
-	say_started(agent);
-	ports_say(&agent->ports);
-	kernel_say(&agent->kernel);
-	say_risks(&agent->host);
-	protect(agent);
+	config_txn_start(agent->config_txn);
+	reload_collect_warnings(agent, true);
+	log_daemon_started(agent);
+	port_conflict_log(&agent->ports);
+	datapath_log_start_result(&agent->bpf);
+	log_unsafe_groups(&agent->ctx);
+	enable_realtime(agent);
 	return 0;
 }
 
-static void warn(struct host *host, const char *format, ...)
+static void add_status_warning(struct daemon_context *ctx, const char *format, ...)
 {
 	va_list ap;
 
 	va_start(ap, format);
-	warnings_add(&agent_of(host)->warnings, format, ap);
+	warnings_add(&agent_from_context(ctx)->warnings, format, ap);
 	va_end(ap);
 }
 
 /* Hands the host to the modules that need no more than that to begin with. */
-static void give_host(struct agent *agent)
+static void connect_modules_to_context(struct agent *agent)
 {
-	struct host *host = &agent->host;
+	struct daemon_context *ctx = &agent->ctx;
 
-	host->turn = loop_turn;
-	host->warn = warn;
-	agent->kernel.host = agent->ports.host = agent->stages.host = agent->roles.host = host;
-	agent->obstacles.host = agent->obstacles.missing.host = agent->obstacles.conflicts.host =
-		host;
-	storage_init(&agent->obstacles.storage, host, &agent->obstacles.look_at);
-	agent->obstacles.kernel = agent->obstacles.conflicts.kernel = &agent->kernel;
-	agent->watchdog.host = agent->power.host = agent->records.host = host;
+	ctx->run_iteration = loop_run_iteration;
+	ctx->warn = add_status_warning;
+	agent->bpf.ctx = agent->ports.ctx = agent->recovery_hooks.ctx = agent->roles.ctx = ctx;
+	agent->prereqs.ctx = agent->prereqs.scan.ctx = agent->prereqs.conflicts.ctx =
+		ctx;
+	path_monitor_init(&agent->prereqs.storage, ctx, &agent->prereqs.check_at);
+	agent->prereqs.bpf = agent->prereqs.conflicts.bpf = &agent->bpf;
+	agent->watchdog.ctx = agent->power.ctx = agent->event_log.ctx = ctx;
 	agent->power.watchdog = &agent->watchdog;
-	agent->obstacles.watchdog_error = agent->watchdog.error;
+	agent->prereqs.watchdog_error = agent->watchdog.error;
 }
 
 int agent_new(const struct agent_options *options, struct agent **ret)
@@ -505,10 +505,10 @@ int agent_new(const struct agent_options *options, struct agent **ret)
 		return -ENOMEM;
 	}
 	agent->options = options;
-	give_host(agent);
-	agent->kernel.lease_until = HA_TIME_ZERO;
+	connect_modules_to_context(agent);
+	agent->bpf.lease_until = HA_TIME_ZERO;
 	block_signals();
-	r = start(agent);
+	r = start_all_modules(agent);
 	if (r < 0) {
 		if (r == -ENOMEM)
 			log_err("no memory");
@@ -519,12 +519,12 @@ int agent_new(const struct agent_options *options, struct agent **ret)
 	return 0;
 }
 
-static bool holds_nothing(const struct agent *agent)
+static bool node_runs_nothing(const struct agent *agent)
 {
 	struct core_self_info self = {0};
 
-	if (agent->host.core)
-		core_self_info(agent->host.core, clock_boot(), &self);
+	if (agent->ctx.core)
+		core_get_self_info(agent->ctx.core, clock_boottime(), &self);
 	return self.holds_nothing;
 }
 
@@ -532,44 +532,44 @@ struct agent *agent_free(struct agent *agent)
 {
 	if (!agent)
 		return NULL;
-	resume_end(agent->resume);
-	if (agent->host.core)
-		resources_stop_addresses(agent->resources);
-	watchdog_end(&agent->watchdog, agent->left);
-	if (agent->left && holds_nothing(agent))
-		kernel_release(&agent->kernel);
-	if (agent->store && agent->host.core && agent->records.replicate)
-		agent->host.publish(&agent->host);
-	ctl_stop(&agent->api);
+	hot_restart_invalidate(agent->hot_restart);
+	if (agent->ctx.core)
+		resources_stop_all_fips(agent->resources);
+	watchdog_shutdown(&agent->watchdog, agent->left);
+	if (agent->left && node_runs_nothing(agent))
+		datapath_release_units(&agent->bpf);
+	if (agent->store && agent->ctx.core && agent->event_log.sync)
+		agent->ctx.publish_events(&agent->ctx);
+	api_stop(&agent->api);
 	agent->monitors = monitor_free(agent->monitors);
 	agent->fencing = fencing_free(agent->fencing);
-	agent->channel = channel_free(agent->channel);
-	agent->sites = sites_free(agent->sites);
-	agent->etcd = etcd_link_free(agent->etcd);
+	agent->proxy = proxy_client_free(agent->proxy);
+	agent->sites = site_client_free(agent->sites);
+	agent->etcd = etcd_client_process_free(agent->etcd);
 	agent->arbiters = arbiters_free(agent->arbiters);
-	agent->disk = disk_link_free(agent->disk);
-	storage_done(&agent->obstacles.storage);
+	agent->qdisk = qdisk_client_free(agent->qdisk);
+	path_monitor_destroy(&agent->prereqs.storage);
 	agent->volumes = volumes_free(agent->volumes, agent->left);
 	agent->databases = databases_free(agent->databases);
 	agent->resources = resources_free(agent->resources);
-	agent->host.jobs = proc_jobs_free(agent->host.jobs);
-	agent->host.work = proc_jobs_free(agent->host.work);
-	kernel_stop(&agent->kernel);
-	agent->lan = hb_lan_free(agent->lan);
+	agent->ctx.jobs = proc_jobs_free(agent->ctx.jobs);
+	agent->ctx.worker = proc_jobs_free(agent->ctx.worker);
+	datapath_stop(&agent->bpf);
+	agent->lan = hb_udp_free(agent->lan);
 	agent->net = net_free(agent->net);
-	agent->records.replicate = replicate_free(agent->records.replicate);
+	agent->event_log.sync = event_sync_free(agent->event_log.sync);
 	agent->store = store_free(agent->store, STORE_WAIT_US);
 	agent->trace = trace_free(agent->trace);
-	agent->resume = resume_free(agent->resume);
+	agent->hot_restart = hot_restart_free(agent->hot_restart);
 	agent->notify = notify_free(agent->notify);
-	agent->apply = apply_free(agent->apply);
-	agent->files = files_free(agent->files);
-	sd_event_unref(agent->host.event);
-	warnings_done(&agent->warnings);
-	queue_done(&agent->queue);
+	agent->config_txn = config_txn_free(agent->config_txn);
+	agent->files = worker_client_free(agent->files);
+	sd_event_unref(agent->ctx.event);
+	warnings_cleanup(&agent->warnings);
+	event_queue_destroy(&agent->queue);
 	free(agent->actions);
 	free(agent->more_actions);
-	agent->host.config = config_free(agent->host.config);
+	agent->ctx.config = config_free(agent->ctx.config);
 	free(agent);
 	return NULL;
 }

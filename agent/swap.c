@@ -18,122 +18,122 @@
 #include <stdio.h>
 #include <string.h>
 
-#define AGAIN_US (100 * USEC_PER_MSEC)
+#define RETRY_INTERVAL_US (100 * USEC_PER_MSEC)
 
 /* What is made before the change. */
-struct fresh {
+struct prepared_reload {
 	struct core_config *core_config;
 	struct core *core;
-	struct queue queue;
+	struct event_queue queue;
 };
 
-static void fresh_done(struct fresh *fresh)
+static void free_prepared_reload(struct prepared_reload *prepared)
 {
-	free(fresh->core_config);
-	fresh->core = core_free(fresh->core);
-	queue_done(&fresh->queue);
+	free(prepared->core_config);
+	prepared->core = core_free(prepared->core);
+	event_queue_destroy(&prepared->queue);
 }
 
 /* ---- what forbids it ---- */
 
 /* Rule C4. A stop that goes on is that of the old configuration: it is ended first. */
-static int check_stopped(struct agent *agent, const struct config *config, char why[APPLY_PROBLEM])
+static int check_changed_are_stopped(struct agent *agent, const struct config *config, char errmsg[CONFIG_TXN_ERROR_SIZE])
 {
-	const struct host *host = &agent->host;
+	const struct daemon_context *ctx = &agent->ctx;
 
-	if (!apply_can_take(host, config, host->self, true, why))
+	if (!config_txn_node_can_apply(ctx, config, ctx->self, true, errmsg))
 		return -EBUSY;
-	for (uint16_t i = 0; i < host->config->n_resources; i++) {
-		if (core_resource_state(host->core, i, host->self) != RESOURCE_STOPPING ||
-		    config_fate(host->config, config, i) == CONFIG_KEEPS)
+	for (uint16_t i = 0; i < ctx->config->n_resources; i++) {
+		if (core_get_resource_state(ctx->core, i, ctx->self) != RESOURCE_STOPPING ||
+		    config_classify_change(ctx->config, config, i) == CONFIG_RESOURCE_UNCHANGED)
 			continue;
-		resources_end_stop(agent->resources, i);
-		(void)snprintf(why, APPLY_PROBLEM,
+		resources_abort_stop(agent->resources, i);
+		(void)snprintf(errmsg, CONFIG_TXN_ERROR_SIZE,
 			       "resource %s is changed or removed, but still stopping. Its stop "
 			       "is being aborted",
-			       host->config->resources[i].name);
+			       ctx->config->resources[i].name);
 		return -EBUSY;
 	}
 	return 0;
 }
 
-static int make(struct agent *agent, const struct config *config, uint64_t generation,
-		struct fresh *fresh)
+static int prepare_new_core(struct agent *agent, const struct config *config, uint64_t generation,
+		struct prepared_reload *prepared)
 {
-	fresh->core_config = calloc(1, sizeof *fresh->core_config);
-	if (queue_init(&fresh->queue, config) < 0 || !fresh->core_config)
+	prepared->core_config = calloc(1, sizeof *prepared->core_config);
+	if (event_queue_init(&prepared->queue, config) < 0 || !prepared->core_config)
 		return -ENOMEM;
-	config_to_core(config, agent->host.self, fresh->core_config);
-	fresh->core_config->config_generation = generation;
-	fresh->core_config->kernel = agent->kernel.programs != NULL;
-	return core_reconfigure(agent->host.core, fresh->core_config, &fresh->core);
+	config_to_core(config, agent->ctx.self, prepared->core_config);
+	prepared->core_config->config_generation = generation;
+	prepared->core_config->kernel = agent->bpf.programs != NULL;
+	return core_reconfigure(agent->ctx.core, prepared->core_config, &prepared->core);
 }
 
 /* ---- the change ---- */
 
-static void change_heartbeat(struct agent *agent)
+static void reconfigure_heartbeat(struct agent *agent)
 {
-	const struct config *config = agent->host.config;
+	const struct config *config = agent->ctx.config;
 	const struct hb_limits limits = {
 		.n_nodes = config->n_nodes,
 		.n_groups = config->n_groups,
 		.n_resources = config->n_resources,
 		.n_monitors = config->n_monitors,
-		.n_volumes = config_core_volumes(config),
+		.n_volumes = config_count_core_volumes(config),
 		.objects_hash = config->objects_hash,
 	};
 
-	hb_lan_set_objects(agent->lan, &limits);
-	hb_lan_set_timing(agent->lan, config->timing.timeout_us, config->timing.late_percent);
+	hb_udp_set_object_limits(agent->lan, &limits);
+	hb_udp_set_timing(agent->lan, config->timing.timeout_us, config->timing.late_percent);
 }
 
-static void change_core(struct agent *agent, struct fresh *fresh)
+static void switch_to_new_core(struct agent *agent, struct prepared_reload *prepared)
 {
 	if (agent->trace)
-		trace_reconfigure(agent->trace, clock_boot(), fresh->core_config);
-	agent->host.core =
-		resume_place(agent->resume, TAKE_PTR(fresh->core), fresh->core_config->config_hash);
-	resume_note_text(agent->resume, agent->apply->pending_text);
-	queue_done(&agent->queue);
-	agent->queue = fresh->queue;
-	fresh->queue = (struct queue){0};
+		trace_record_reconfigure(agent->trace, clock_boottime(), prepared->core_config);
+	agent->ctx.core =
+		hot_restart_store_core(agent->hot_restart, TAKE_PTR(prepared->core), prepared->core_config->config_hash);
+	hot_restart_record_config(agent->hot_restart, agent->config_txn->pending_text);
+	event_queue_destroy(&agent->queue);
+	agent->queue = prepared->queue;
+	prepared->queue = (struct event_queue){0};
 	agent->peers_changed = agent->resources_changed = true;
 }
 
-static int swap(struct agent *agent, uint64_t generation, char why[APPLY_PROBLEM])
+static int activate_pending_config(struct agent *agent, uint64_t generation, char errmsg[CONFIG_TXN_ERROR_SIZE])
 {
-	_cleanup_(fresh_done) struct fresh fresh = {0};
-	struct config *config = agent->apply->pending, *old = agent->host.config;
-	int r = check_stopped(agent, config, why);
+	_cleanup_(free_prepared_reload) struct prepared_reload prepared = {0};
+	struct config *config = agent->config_txn->pending, *old = agent->ctx.config;
+	int r = check_changed_are_stopped(agent, config, errmsg);
 
 	if (r < 0)
 		return r;
-	r = make(agent, config, generation, &fresh);
+	r = prepare_new_core(agent, config, generation, &prepared);
 	if (r < 0) {
-		(void)snprintf(why, APPLY_PROBLEM, "%s",
+		(void)snprintf(errmsg, CONFIG_TXN_ERROR_SIZE, "%s",
 			       r == -EBUSY ? "a group that loses a resource must be stopped first"
-			       : r == -EADDRINUSE ? APPLY_MAY_STILL_RUN
+			       : r == -EADDRINUSE ? CONFIG_TXN_MAY_STILL_RUN
 						  : strerror(-r));
 		return r;
 	}
-	agent->host.publish(&agent->host); /* while numbers mean what they did */
-	agent->host.config = config;
-	r = monitor_reconfigure(agent->monitors, config, agent->apply->pending_text);
+	agent->ctx.publish_events(&agent->ctx); /* while numbers mean what they did */
+	agent->ctx.config = config;
+	r = monitor_reconfigure(agent->monitors, config, agent->config_txn->pending_text);
 	if (r < 0) {
-		agent->host.config = old;
-		(void)snprintf(why, APPLY_PROBLEM, "%s", strerror(-r));
+		agent->ctx.config = old;
+		(void)snprintf(errmsg, CONFIG_TXN_ERROR_SIZE, "%s", strerror(-r));
 		return r;
 	}
-	agent->apply->pending = NULL;
-	agent->host.config = old;
-	ctl_config_changed(&agent->api);
-	obstacles_reload(&agent->obstacles);
-	agent->host.config = config;
+	agent->config_txn->pending = NULL;
+	agent->ctx.config = old;
+	api_on_config_change(&agent->api);
+	prereq_reset_for_reload(&agent->prereqs);
+	agent->ctx.config = config;
 	resources_reload(agent->resources, config);
-	change_core(agent, &fresh);
-	resource_look_new(agent, old);
-	obstacles_changed(&agent->obstacles, clock_boot()); /* before a new group is placed */
-	change_heartbeat(agent);
+	switch_to_new_core(agent, &prepared);
+	resource_probe_changed(agent, old);
+	prereq_schedule_check(&agent->prereqs, clock_boottime()); /* before a new group is placed */
+	reconfigure_heartbeat(agent);
 	modules_reload_config(agent);
 	roles_reload(&agent->roles, old);
 	(void)config_free(old);
@@ -145,76 +145,76 @@ static int swap(struct agent *agent, uint64_t generation, char why[APPLY_PROBLEM
  * makes them, and goes on with this core (K16). What is only half started would begin anew, and
  * whoever has ordered it would not be answered.
  */
-static void hand_on(struct agent *agent, ha_time now)
+static void reload_by_hot_restart(struct agent *agent, ha_time now)
 {
-	_cleanup_(fresh_done) struct fresh fresh = {0};
-	struct apply *apply = agent->apply;
+	_cleanup_(free_prepared_reload) struct prepared_reload prepared = {0};
+	struct config_txn *apply = agent->config_txn;
 	int r;
 
-	if (loop_starts_or_stops(agent) || ctl_config_is_awaited(&agent->api)) {
-		apply->due_at = ha_time_add(now, AGAIN_US);
+	if (loop_has_resource_in_transition(agent) || config_txn_has_waiting_client(&agent->api)) {
+		apply->due_at = ha_time_add(now, RETRY_INTERVAL_US);
 		return;
 	}
-	if (!apply_hand_on(apply, now))
+	if (!config_txn_prepare_restart(apply, now))
 		return;
-	r = make(agent, apply->pending, apply->due_generation, &fresh);
+	r = prepare_new_core(agent, apply->pending, apply->due_generation, &prepared);
 	if (r < 0) {
-		apply_failed(apply, now,
+		config_txn_retry_later(apply, now,
 			     r == -EBUSY ? "a change of the cluster's members is under way"
 					 : strerror(-r));
 		return;
 	}
 	log_notice("holdfastd restarts, because nodes or links have changed in the configuration");
-	agent->host.publish(&agent->host);
-	change_core(agent, &fresh);
-	resume_hand_over(agent->resume);
+	agent->ctx.publish_events(&agent->ctx);
+	switch_to_new_core(agent, &prepared);
+	hot_restart_exit(agent->hot_restart);
 	/* without a memory that it could go on with, it begins anew */
-	(void)sd_event_exit(agent->host.event, AGENT_EXIT_AGAIN);
+	(void)sd_event_exit(agent->ctx.event, AGENT_EXIT_REEXEC);
 }
 
-static void on_warnings(void *userdata, bool ok, const char *answer, size_t)
+static void on_config_warnings(void *userdata, bool ok, const char *reply, size_t)
 {
 	if (ok)
-		warnings_config(userdata, answer);
+		warnings_set_from_config(userdata, reply);
 	else
-		log_warning("cannot find the warnings of the configuration: %s", answer);
+		log_warning("cannot find the warnings of the configuration: %s", reply);
 }
 
-void swap_find_warnings(struct agent *agent, bool log)
+void reload_collect_warnings(struct agent *agent, bool log)
 {
-	const struct files_job job = {
-		.lane = FILES_NETWORK, /* nothing that starts a group waits there */
+	const struct worker_job job = {
+		.queue = WORKER_QUEUE_NETWORK, /* nothing that starts a group waits there */
 		.limit_us = 30 * USEC_PER_SEC,
-		.args = {"warnings", agent->apply->path, log ? "log" : "quiet"},
-		.text = agent->apply->text,
-		.n = strlen(agent->apply->text),
-		.done = on_warnings,
+		.args = {"warnings", agent->config_txn->path, log ? "log" : "quiet"},
+		.text = agent->config_txn->text,
+		.n = strlen(agent->config_txn->text),
+		.done = on_config_warnings,
 		.userdata = &agent->warnings,
 	};
-	int r = files_run(agent->files, &job);
+	int r = worker_submit_job(agent->files, &job);
 
 	if (r < 0)
-		on_warnings(NULL, false, strerror(-r), 0);
+		on_config_warnings(NULL, false, strerror(-r), 0);
 }
 
-bool swap_settle(struct agent *agent, ha_time now)
+bool reload_apply_if_due(struct agent *agent, ha_time now)
 {
-	struct apply *apply = agent->apply;
-	char why[APPLY_PROBLEM] = "";
+	struct config_txn *apply = agent->config_txn;
+	char errmsg[CONFIG_TXN_ERROR_SIZE] = "";
 	int r;
 
-	if (!apply_is_due(apply, now))
+	if (!config_txn_is_due(apply, now))
 		return false;
-	if (apply->pending_successor) {
-		hand_on(agent, now);
+	if (apply->pending_hot_restart) {
+		reload_by_hot_restart(agent, now);
 		return false;
 	}
-	r = swap(agent, apply->due_generation, why);
+	r = activate_pending_config(agent, apply->due_generation, errmsg);
 	if (r < 0) {
-		apply_failed(apply, now, why);
+		config_txn_retry_later(apply, now, errmsg);
 		return false;
 	}
-	apply_done(apply, now);
-	swap_find_warnings(agent, false);
+	config_txn_complete(apply, now);
+	reload_collect_warnings(agent, false);
 	return true;
 }

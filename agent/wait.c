@@ -14,27 +14,27 @@
 #include <string.h>
 #include <systemd/sd-event.h>
 
-#define WAIT_US		  USEC_PER_SEC /* at most */
+#define POLL_TIMEOUT_MAX_US		  USEC_PER_SEC /* at most */
 #define TIMER_ACCURACY_US 1	       /* 0 would mean sd-event's default, a quarter of a second */
 
 /* ---- sleep ---- */
 
-static int on_timer(sd_event_source *source, uint64_t, void *userdata)
+static int on_boottime_timer(sd_event_source *source, uint64_t, void *userdata)
 {
-	struct host *host = userdata;
-	int r = sd_event_source_set_time(source, clock_boot().us + 2 * WAIT_US);
+	struct daemon_context *ctx = userdata;
+	int r = sd_event_source_set_time(source, clock_boottime().us + 2 * POLL_TIMEOUT_MAX_US);
 
-	host->turn(host);
+	ctx->run_iteration(ctx);
 	return r;
 }
 
 /* The time that poll() waits for stands still while the machine sleeps. This timer does not: it is
  * due at once when the machine wakes up. */
-static int add_timer(struct agent *agent)
+static int add_suspend_wakeup_timer(struct agent *agent)
 {
 	sd_event_source *timer = NULL;
-	int r = sd_event_add_time(agent->host.event, &timer, CLOCK_BOOTTIME, 0, TIMER_ACCURACY_US,
-				  on_timer, agent);
+	int r = sd_event_add_time(agent->ctx.event, &timer, CLOCK_BOOTTIME, 0, TIMER_ACCURACY_US,
+				  on_boottime_timer, agent);
 
 	if (r >= 0)
 		r = sd_event_source_set_enabled(timer, SD_EVENT_ON);
@@ -52,68 +52,68 @@ static int add_timer(struct agent *agent)
  * Heartbeats come before all else. Returns when the event loop may have something to do: at once if
  * it `has` already.
  */
-static int serve_beats(struct agent *agent, bool has)
+static int poll_heartbeats(struct agent *agent, bool event_pending)
 {
 	struct pollfd fds[2 + LINKS_MAX] = {
-		{.fd = sd_event_get_fd(agent->host.event), .events = POLLIN}, {.events = POLLIN}};
+		{.fd = sd_event_get_fd(agent->ctx.event), .events = POLLIN}, {.events = POLLIN}};
 
-	agent->news = has;
+	agent->needs_full_pass = event_pending;
 	do {
-		uint64_t us = has ? 0 : ha_time_since(agent->armed, clock_boot());
-		struct timespec wait = {.tv_sec = us >= WAIT_US,
-					.tv_nsec = us >= WAIT_US ? 0 : 1000 * (long)us};
-		nfds_t links = agent->looks ? 0 : hb_lan_poll(agent->lan, fds + 2);
+		uint64_t us = event_pending ? 0 : ha_time_since(agent->wake_at, clock_boottime());
+		struct timespec wait = {.tv_sec = us >= POLL_TIMEOUT_MAX_US,
+					.tv_nsec = us >= POLL_TIMEOUT_MAX_US ? 0 : 1000 * (long)us};
+		nfds_t links = agent->rx_batching ? 0 : hb_udp_get_pollfds(agent->lan, fds + 2);
 		int ready;
 
-		fds[1].fd = kernel_bell_fd(&agent->kernel);
+		fds[1].fd = datapath_wakeup_fd(&agent->bpf);
 		ready = ppoll(fds, 2 + links, &wait, NULL);
 		if (ready < 0)
 			return errno == EINTR ? 0 : -errno;
 		if (fds[1].revents)
-			kernel_bell_heard(&agent->kernel);
-		if (ready > (fds[0].revents ? 1 : 0) || ha_time_reached(agent->armed, clock_boot()))
-			loop_beat(agent);
-	} while (!agent->news && !fds[0].revents);
+			datapath_ack_wakeup(&agent->bpf);
+		if (ready > (fds[0].revents ? 1 : 0) || ha_time_reached(agent->wake_at, clock_boottime()))
+			loop_run_heartbeat_iteration(agent);
+	} while (!agent->needs_full_pass && !fds[0].revents);
 	return 0;
 }
 
 /* ---- all ---- */
 
-static int turn_once(struct agent *agent)
+static int poll_and_dispatch_once(struct agent *agent)
 {
-	sd_event *event = agent->host.event;
+	sd_event *event = agent->ctx.event;
 	int ready, r;
 
-	loop_reload(agent);
+	loop_reload_if_due(agent);
 	ready = sd_event_prepare(event);
 	if (ready < 0)
 		return ready;
-	r = serve_beats(agent, ready > 0);
+	r = poll_heartbeats(agent, ready > 0);
 	if (r >= 0 && !ready)
 		ready = sd_event_wait(event, 0);
 	if (r < 0 || ready <= 0)
 		return r < 0 ? r : ready;
-	if (core_sleeps(agent->host.core)) /* whoever is served now may ask about its lease */
-		loop_turn(&agent->host);
-	agent->whole_at = HA_TIME_ZERO; /* whoever is served now may change anything */
-	board_spoil(agent->api.board);
+	if (core_is_offload_idle(agent->ctx.core)) /* whoever is served now may ask about its lease */
+		loop_run_iteration(&agent->ctx);
+	agent->full_pass_at = HA_TIME_ZERO; /* whoever is served now may change anything */
+	status_shm_invalidate(agent->api.shm);
 	r = sd_event_dispatch(event);
 	/* a question may have been handed to the manager outside of a turn */
-	agent->others_at = ha_time_min(agent->others_at, api_deadline(&agent->api));
-	agent->armed = ha_time_min(agent->armed, ha_time_max(agent->others_at, clock_boot()));
+	agent->modules_due_at = ha_time_min(agent->modules_due_at, api_deadline(&agent->api));
+	agent->wake_at = ha_time_min(agent->wake_at, ha_time_max(agent->modules_due_at, clock_boottime()));
 	return r;
 }
 
-int wait_run(struct agent *agent)
+int poll_run_main_loop(struct agent *agent)
 {
-	int r = add_timer(agent), code = AGENT_EXIT_FAILURE;
+	int r = add_suspend_wakeup_timer(agent), code = AGENT_EXIT_FAILURE;
 
 	if (r >= 0)
-		loop_begin(agent);
-	while (r >= 0 && sd_event_get_state(agent->host.event) != SD_EVENT_FINISHED)
-		r = turn_once(agent);
+		loop_run_first_iteration(agent);
+	while (r >= 0 && sd_event_get_state(agent->ctx.event) != SD_EVENT_FINISHED)
+		r = poll_and_dispatch_once(agent);
 	if (r >= 0)
-		r = sd_event_get_exit_code(agent->host.event, &code);
+		r = sd_event_get_exit_code(agent->ctx.event, &code);
 	if (r < 0)
 		log_err("the event loop failed: %s", strerror(-r));
 	return code;

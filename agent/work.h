@@ -3,7 +3,7 @@
 #define HF_AGENT_WORK_H
 
 /* The resident program (include/proc.h) that checks monitors and works on files for the agent. */
-#define WORK_PROGRAM "holdfast-work"
+#define WORKER_PROGRAM "holdfast-work"
 
 /* Its first argument: a checksum of the headers with the messages between the two, made by the
  * Makefile. They differ if the agent has started in the middle of an upgrade. */

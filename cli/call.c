@@ -13,14 +13,14 @@ void call_cleanup_json(json_t **json)
 	json_decref(*json);
 }
 
-void call_cleanup_client(struct ctl_client **client)
+void call_cleanup_client(struct varlink_client **client)
 {
-	*client = ctl_client_free(*client);
+	*client = varlink_client_free(*client);
 }
 
 /* ---- errors of the connection ---- */
 
-static enum cli_exit no_connection(struct cli *cli, int r)
+static enum cli_exit report_connect_error(struct cli *cli, int r)
 {
 	const char *hint =
 		r == -ENOENT || r == -ECONNREFUSED
@@ -29,46 +29,46 @@ static enum cli_exit no_connection(struct cli *cli, int r)
 			: "";
 
 	if (r == -EACCES || r == -EPERM)
-		return cli_trouble(cli, CLI_DENIED, "PermissionDenied",
+		return cli_report_error(cli, CLI_DENIED, "PermissionDenied",
 				   "permission denied: cannot open %s%s%s",
-				   cli->host ? CTL_PEER_SOCKET " beside " : "the socket ",
+				   cli->host ? VARLINK_PEER_SOCKET " beside " : "the socket ",
 				   cli->socket, cli->host ? "" : " of holdfastd");
-	return cli_trouble(cli, CLI_NO_AGENT, "NoAgent", "%s %s: %s%s",
-			   cli->host ? "cannot reach other nodes through " CTL_PEER_SOCKET " beside"
+	return cli_report_error(cli, CLI_NO_AGENT, "NoAgent", "%s %s: %s%s",
+			   cli->host ? "cannot reach other nodes through " VARLINK_PEER_SOCKET " beside"
 				     : "holdfastd not reachable at",
 			   cli->socket, strerror(-r), hint);
 }
 
-struct ctl_client *call_connect(struct cli *cli)
+struct varlink_client *call_connect_agent(struct cli *cli)
 {
-	char error[CTL_HOST_ERROR_SIZE] = "";
-	struct ctl_client *client = NULL;
-	int r = cli->host ? ctl_client_connect_host(cli->socket, cli->host, error, &client)
-			  : ctl_client_connect(cli->socket, &client);
+	char error[VARLINK_HOST_ERROR_SIZE] = "";
+	struct varlink_client *client = NULL;
+	int r = cli->host ? varlink_client_connect_host(cli->socket, cli->host, error, &client)
+			  : varlink_client_connect(cli->socket, &client);
 
 	if (*error)
-		(void)cli_trouble(cli, CLI_NO_AGENT, "NoAgent", "%s", error);
+		(void)cli_report_error(cli, CLI_NO_AGENT, "NoAgent", "%s", error);
 	else if (r < 0)
-		(void)no_connection(cli, r);
+		(void)report_connect_error(cli, r);
 	return client;
 }
 
-void call_member(struct cli *cli, FILE *say)
+void call_select_member(struct cli *cli, FILE *notice)
 {
-	struct ctl_member *member = &cli->member;
+	struct varlink_member *member = &cli->member;
 	int r;
 
 	if (cli->host == member->name) /* a picture is drawn again: it may have come back */
 		cli->host = NULL;
 	if (cli->host)
 		return;
-	r = ctl_find_member(cli->socket, member);
+	r = varlink_find_member(cli->socket, member);
 	if (r > 0) {
 		cli->host = member->name;
-		text_print(say, "asked node %s, since %s is not in the cluster\n", member->name,
+		text_printf(notice, "asked node %s, since %s is not in the cluster\n", member->name,
 			   member->self);
 	} else if (r == -EHOSTUNREACH) {
-		text_print(cli->err, /* what follows begins as ever */
+		text_printf(cli->err, /* what follows begins as ever */
 			   "%s is not in the cluster, and no node that is can be reached: this is "
 			   "what %s knows\n",
 			   member->self, member->self);
@@ -77,17 +77,17 @@ void call_member(struct cli *cli, FILE *say)
 
 /* ---- errors the agent replied ---- */
 
-static enum cli_exit fail_denied(struct cli *cli, const json_t *p)
+static enum cli_exit report_permission_denied(struct cli *cli, const json_t *p)
 {
-	static const char *const rights[CTL_ACCESS_COUNT_] = {
-		[CTL_ACCESS_NONE] = "act for others",
-		[CTL_ACCESS_VIEW] = "read the status",
-		[CTL_ACCESS_OPERATE] = "give commands",
-		[CTL_ACCESS_ADMIN] = "change the configuration"};
-	const char *right = rights[ctl_access_from_string(field_string(p, "needs"))];
-	const char *group = field_string(p, "group");
+	static const char *const rights[VARLINK_ACCESS_COUNT_] = {
+		[VARLINK_ACCESS_NONE] = "act for others",
+		[VARLINK_ACCESS_VIEW] = "read the status",
+		[VARLINK_ACCESS_OPERATE] = "give commands",
+		[VARLINK_ACCESS_ADMIN] = "change the configuration"};
+	const char *right = rights[varlink_access_from_string(field_get_string(p, "needs"))];
+	const char *group = field_get_string(p, "group");
 
-	return cli_trouble(cli, CLI_DENIED, "PermissionDenied",
+	return cli_report_error(cli, CLI_DENIED, "PermissionDenied",
 			   "permission denied: '%s' needs the right to %s, which %s%s%s",
 			   cli->command, right,
 			   *group ? "root and the members of group '" : "only root has", group,
@@ -95,11 +95,11 @@ static enum cli_exit fail_denied(struct cli *cli, const json_t *p)
 }
 
 /* NoSuchGroup and its like: their only parameter is the name that there is not. */
-static enum cli_exit fail_name(struct cli *cli, const char *error, const json_t *p)
+static enum cli_exit report_unknown_object(struct cli *cli, const char *error, const json_t *p)
 {
 	static const struct {
 		const char *error, *parameter, *kind, *shown_by;
-	} rows[] = {
+	} entries[] = {
 		{"NoSuchGroup", "group", "group", "group list"},
 		{"NoSuchServer", "server", "node", "server list"},
 		{"NoSuchResource", "resource", "resource", "resource list"},
@@ -109,20 +109,20 @@ static enum cli_exit fail_name(struct cli *cli, const char *error, const json_t 
 		{"NoSuchSite", "site", "site", "site list"},
 	};
 
-	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
-		if (strcmp(error, rows[i].error) == 0)
-			return cli_trouble(cli, CLI_FAILED, error,
+	for (size_t i = 0; i < sizeof(entries) / sizeof(*entries); i++)
+		if (strcmp(error, entries[i].error) == 0)
+			return cli_report_error(cli, CLI_FAILED, error,
 					   "there is no %s '%s'. To list them: holdfast %s",
-					   rows[i].kind, field_string(p, rows[i].parameter),
-					   rows[i].shown_by);
+					   entries[i].kind, field_get_string(p, entries[i].parameter),
+					   entries[i].shown_by);
 	return CLI_OK; /* it is another error */
 }
 
-static enum cli_exit fail_key(struct cli *cli, const json_t *p)
+static enum cli_exit report_rejected_key(struct cli *cli, const json_t *p)
 {
 	static const struct {
 		const char *reason, *text;
-	} rows[] = {
+	} entries[] = {
 		{"damaged", "it is damaged. Copy it again, as one line"},
 		{"used", "it was used already, or removed. To make a new one, at the other "
 			 "cluster: holdfast site pair"},
@@ -132,93 +132,93 @@ static enum cli_exit fail_key(struct cli *cli, const json_t *p)
 		{"other", "it is for something else: sites and volumes have keys of their own"},
 	};
 
-	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-		if (field_is(p, "reason", rows[i].reason))
-			return cli_trouble(cli, CLI_FAILED, "KeyRefused",
-					   "this key cannot be used: %s", rows[i].text);
-	return cli_trouble(cli, CLI_FAILED, "KeyRefused", "this key cannot be used");
+	for (size_t i = 0; i < sizeof entries / sizeof *entries; i++)
+		if (field_equals(p, "reason", entries[i].reason))
+			return cli_report_error(cli, CLI_FAILED, "KeyRefused",
+					   "this key cannot be used: %s", entries[i].text);
+	return cli_report_error(cli, CLI_FAILED, "KeyRefused", "this key cannot be used");
 }
 
-static enum cli_exit fail_refused(struct cli *cli, const json_t *p)
+static enum cli_exit report_rejected_request(struct cli *cli, const json_t *p)
 {
-	const char *message = field_string(p, "message"), *answer = field_string(p, "answer");
+	const char *message = field_get_string(p, "message"), *answer = field_get_string(p, "answer");
 	enum cli_exit code = CLI_FAILED;
 
 	if (strcmp(answer, "timeout") == 0)
 		code = CLI_TIMEOUT;
 	else if (strcmp(answer, "no-quorum") == 0)
 		code = CLI_UNSAFE;
-	return cli_trouble(cli, code, *answer ? answer : "Refused", "refused: %s",
+	return cli_report_error(cli, code, *answer ? answer : "Refused", "refused: %s",
 			   *message ? message : answer);
 }
 
 /* The name of an error of this interface; "": it is of another one. */
-static const char *behind(const char *error, const char *interface)
+static const char *strip_interface_prefix(const char *error, const char *interface)
 {
 	return strncmp(error, interface, strlen(interface)) == 0 ? error + strlen(interface) : "";
 }
 
-static enum cli_exit fail_reply(struct cli *cli, const char *error, const json_t *p)
+static enum cli_exit report_error_reply(struct cli *cli, const char *error, const json_t *p)
 {
-	const char *own = behind(error, CTL_INTERFACE),
-		   *other = behind(error, "org.varlink.service.");
+	const char *agent_error = strip_interface_prefix(error, VARLINK_INTERFACE),
+		   *other = strip_interface_prefix(error, "org.varlink.service.");
 
-	if (strcmp(own, "PermissionDenied") == 0)
-		return fail_denied(cli, p);
-	if (strcmp(own, "Refused") == 0)
-		return fail_refused(cli, p);
-	if (strcmp(own, "KeyRefused") == 0)
-		return fail_key(cli, p);
-	if (strcmp(own, "NoSuchEvent") == 0)
-		return cli_trouble(
-			cli, CLI_FAILED, own,
+	if (strcmp(agent_error, "PermissionDenied") == 0)
+		return report_permission_denied(cli, p);
+	if (strcmp(agent_error, "Refused") == 0)
+		return report_rejected_request(cli, p);
+	if (strcmp(agent_error, "KeyRefused") == 0)
+		return report_rejected_key(cli, p);
+	if (strcmp(agent_error, "NoSuchEvent") == 0)
+		return cli_report_error(
+			cli, CLI_FAILED, agent_error,
 			"there is no event %lld in this node's journal. To list them: holdfast "
 			"events",
-			field_integer(p, "number"));
-	if (strcmp(own, "TooMany") == 0)
-		return cli_trouble(cli, CLI_FAILED, own,
+			field_get_int(p, "number"));
+	if (strcmp(agent_error, "TooMany") == 0)
+		return cli_report_error(cli, CLI_FAILED, agent_error,
 				   "there are %lld already, which is the limit",
-				   field_integer(p, "limit"));
-	if (strcmp(own, "Busy") == 0)
-		return cli_trouble(
-			cli, CLI_NO_AGENT, own,
+				   field_get_int(p, "limit"));
+	if (strcmp(agent_error, "Busy") == 0)
+		return cli_report_error(
+			cli, CLI_NO_AGENT, agent_error,
 			"too many connections of this user to holdfastd. End a command that waits"
 			" or follows events");
 	if (strcmp(other, "InvalidParameter") == 0)
-		return cli_trouble(cli, CLI_FAILED, other, "holdfastd does not accept this '%s'",
-				   field_string(p, "parameter"));
+		return cli_report_error(cli, CLI_FAILED, other, "holdfastd does not accept this '%s'",
+				   field_get_string(p, "parameter"));
 	if (strcmp(other, "MethodNotFound") == 0 || strcmp(other, "MethodNotImplemented") == 0 ||
 	    strcmp(other, "InterfaceNotFound") == 0)
-		return cli_trouble(
+		return cli_report_error(
 			cli, CLI_FAILED, "NotImplemented",
 			"holdfastd does not know '%s': it has another version than this command "
 			"(%s)",
 			cli->command, HOLDFAST_VERSION);
-	if (fail_name(cli, own, p) != CLI_OK)
+	if (report_unknown_object(cli, agent_error, p) != CLI_OK)
 		return CLI_FAILED;
-	return cli_trouble(cli, CLI_FAILED, "AgentError", "holdfastd answered with the error %s",
+	return cli_report_error(cli, CLI_FAILED, "AgentError", "holdfastd answered with the error %s",
 			   error);
 }
 
-enum cli_exit call_failed(struct cli *cli, const struct ctl_client *client, int r)
+enum cli_exit call_report_error(struct cli *cli, const struct varlink_client *client, int r)
 {
 	switch (-r) {
 	case EREMOTEIO:
-		return fail_reply(cli, ctl_client_error(client),
-				  ctl_client_error_parameters(client));
+		return report_error_reply(cli, varlink_client_error(client),
+				  varlink_client_error_parameters(client));
 	case ETIMEDOUT:
-		return cli_trouble(cli, CLI_TIMEOUT, "Timeout", "no answer from holdfastd in time");
+		return cli_report_error(cli, CLI_TIMEOUT, "Timeout", "no answer from holdfastd in time");
 	case ECONNRESET:
-		return cli_trouble(cli, CLI_NO_AGENT, "NoAgent",
+		return cli_report_error(cli, CLI_NO_AGENT, "NoAgent",
 				   "holdfastd closed the connection (it may have been stopped)");
 	case EBADMSG:
-		return cli_trouble(cli, CLI_NO_AGENT, "BadMessage",
+		return cli_report_error(cli, CLI_NO_AGENT, "BadMessage",
 				   "the program at %s is not holdfastd: it does not speak Varlink",
 				   cli->socket);
 	case EMSGSIZE:
-		return cli_trouble(cli, CLI_USAGE, "TooLong", "the request is too long");
+		return cli_report_error(cli, CLI_USAGE, "TooLong", "the request is too long");
 	default:
-		return cli_trouble(cli, CLI_FAILED, "Error", "cannot ask holdfastd: %s",
+		return cli_report_error(cli, CLI_FAILED, "Error", "cannot ask holdfastd: %s",
 				   strerror(-r));
 	}
 }
@@ -227,73 +227,73 @@ enum cli_exit call_failed(struct cli *cli, const struct ctl_client *client, int 
 
 json_t *call_agent(struct cli *cli, const char *method, json_t *parameters, uint64_t timeout_us)
 {
-	_cleanup_client_ struct ctl_client *client = call_connect(cli);
+	_cleanup_client_ struct varlink_client *client = call_connect_agent(cli);
 	json_t *reply = NULL;
-	int r = client ? ctl_client_call(client, method, parameters, timeout_us, &reply) : 0;
+	int r = client ? varlink_client_call(client, method, parameters, timeout_us, &reply) : 0;
 
 	if (r < 0)
-		(void)call_failed(cli, client, r);
+		(void)call_report_error(cli, client, r);
 	return reply;
 }
 
-json_t *call_for_state(struct cli *cli, const char *method)
+json_t *call_query_state(struct cli *cli, const char *method)
 {
-	struct cli trying = cli_trying(cli);
+	struct cli trying = cli_copy_nonfatal(cli);
 	json_t *reply = call_agent(&trying, method, NULL, CALL_TIMEOUT_US);
 
 	if (!reply)
-		(void)cli_give_up(cli,
+		(void)cli_exit_or_return(cli,
 				  trying.failure == CLI_TIMEOUT ? CLI_NO_AGENT : trying.failure);
 	return reply;
 }
 
-json_t *call_status(struct cli *cli)
+json_t *call_get_status(struct cli *cli)
 {
-	_cleanup_json_ json_t *reply = call_for_state(cli, "GetStatus");
+	_cleanup_json_ json_t *reply = call_query_state(cli, "GetStatus");
 	json_t *status = json_object_get(reply, "status");
 
 	if (reply && !json_is_object(status))
-		(void)cli_trouble(cli, CLI_FAILED, "BadMessage",
+		(void)cli_report_error(cli, CLI_FAILED, "BadMessage",
 				  "the answer of holdfastd has no status");
 	return json_is_object(status) ? json_incref(status) : NULL;
 }
 
-json_t *call_status_to_show(struct cli *cli, FILE *say)
+json_t *call_get_display_status(struct cli *cli, FILE *notice)
 {
 	json_t *status =
-		cli->host ? NULL : json_object_get(ctl_client_shortcut(cli->socket), "status");
+		cli->host ? NULL : json_object_get(varlink_read_cached_status(cli->socket), "status");
 
-	if (json_is_object(status) && (!say || field_bool(status, "quorate")))
+	if (json_is_object(status) && (!notice || field_get_bool(status, "quorate")))
 		return status;
-	if (say)
-		call_member(cli, say);
-	return call_status(cli);
+	if (notice)
+		call_select_member(cli, notice);
+	return call_get_status(cli);
 }
 
-enum cli_exit call_for_key(struct cli *cli, const char *method, json_t *parameters,
+enum cli_exit call_and_print_key(struct cli *cli, const char *method, json_t *parameters,
 			   uint64_t timeout_us, const char *next)
 {
 	json_t *reply = call_agent(cli, method, parameters, timeout_us);
 
 	if (cli->json)
 		return cli_print_json(cli, reply);
-	text_print(cli->out, "%s\n", field_string(reply, "key"));
+	text_printf(cli->out, "%s\n", field_get_string(reply, "key"));
 	if (cli->interactive)
-		text_print(cli->err, "%s\n", next);
+		text_printf(cli->err, "%s\n", next);
 	return CLI_OK;
 }
 
 /* ---- keys of other sites ---- */
 
-void key_read(struct cli *cli, const struct cli_args *args, char ret[KEY_SIZE])
+void cli_read_pairing_key(struct cli *cli, const struct cli_args *args, char ret[KEY_SIZE])
 {
-	const char *path = cli_value(args, "key");
+	const char *path = cli_option_value(args, "key");
 	FILE *f = *path ? fopen(path, "re") : cli->in;
 
 	if (!f)
-		cli_fail(cli, CLI_FAILED, "NoKey", "cannot read %s: %s", path, strerror(errno));
+		cli_fail_exit(cli, CLI_FAILED, "NoKey", "cannot read %s: %s", path, strerror(errno));
 	if (!*path && cli->interactive) {
-		text_print(cli->err, "Key of the other site: ");
+		text_printf(cli->err, "Key of the other site: ");
 		fflush(cli->err);
 	}
 	if (!fgets(ret, KEY_SIZE, f))
@@ -302,12 +302,12 @@ void key_read(struct cli *cli, const struct cli_args *args, char ret[KEY_SIZE])
 		(void)fclose(f);
 	ret[strcspn(ret, "\r\n")] = '\0';
 	if (!*ret)
-		cli_fail(cli, CLI_USAGE, "NoKey", "no key was given");
+		cli_fail_exit(cli, CLI_USAGE, "NoKey", "no key was given");
 }
 
-void key_refuse(struct cli *cli, const char *option)
+void cli_reject_key_argument(struct cli *cli, const char *option)
 {
-	cli_usage(cli,
+	cli_usage_error(cli,
 		  "a secret is no part of a command, where every user of this machine can "
 		  "read it. Have a new one made, and use %s",
 		  option);

@@ -16,72 +16,72 @@
 
 /* ---- what a stop of nodes does to what runs: said before it is done ---- */
 
-static size_t count_running(const json_t *status, const char *server)
+static size_t count_running_groups(const json_t *status, const char *server)
 {
 	const json_t *group;
 	size_t n = 0;
 
 	field_each (group, status, "groups")
-		n += server ? field_is(group, "current", server) : !field_is(group, "current", "");
+		n += server ? field_equals(group, "current", server) : !field_equals(group, "current", "");
 	return n;
 }
 
-size_t confirm_groups(struct cli *cli, const json_t *status, const char *server, const char *fault)
+size_t confirm_print_group_impact(struct cli *cli, const json_t *status, const char *server, const char *fault)
 {
-	size_t n = count_running(status, server);
-	const json_t *future = NULL;
-	struct cli quiet = cli_quietly(cli);
+	size_t n = count_running_groups(status, server);
+	const json_t *prediction = NULL;
+	struct cli quiet = cli_copy_quiet(cli);
 	const json_t *group;
 
 	if (n && server) /* if that cannot be told, the question is asked all the same */
-		future = tool_foresee(&quiet, fault, server);
+		prediction = tool_simulate_fault(&quiet, fault, server);
 	field_each (group, status, "groups") {
-		const char *name = field_string(group, "name");
-		const char *current = field_string(group, "current");
-		const json_t *row = field_find(future, "groups", name);
+		const char *name = field_get_string(group, "name");
+		const char *current = field_get_string(group, "current");
+		const json_t *row = field_find_by_name(prediction, "groups", name);
 
 		if (!*current)
 			continue;
 		if (!server)
-			text_print(cli->err, "  group %s will stop\n", name);
-		else if (*field_string(row, "text")) /* also of one that runs on another node */
-			text_print(cli->err, "  %s\n", field_string(row, "text"));
+			text_printf(cli->err, "  group %s will stop\n", name);
+		else if (*field_get_string(row, "text")) /* also of one that runs on another node */
+			text_printf(cli->err, "  %s\n", field_get_string(row, "text"));
 		else if (strcmp(current, server) == 0)
-			text_print(cli->err,
+			text_printf(cli->err,
 				   "  group %s will move, or stop if no other node can run it\n",
 				   name);
 	}
 	return n;
 }
 
-static void print_machines(struct cli *cli, const json_t *status, const char *only,
+static void print_power_actions(struct cli *cli, const json_t *status, const char *only,
 			   const char *power)
 {
 	const json_t *server;
 
 	field_each (server, status, "servers")
-		if (!field_is(server, "status", "Offline") &&
-		    (!only || field_is(server, "name", only)))
-			text_print(cli->err, "  node %s will be %s\n", field_string(server, "name"),
+		if (!field_equals(server, "status", "Offline") &&
+		    (!only || field_equals(server, "name", only)))
+			text_printf(cli->err, "  node %s will be %s\n", field_get_string(server, "name"),
 				   power);
 }
 
-enum cli_exit confirm_ask(struct cli *cli, const char *option, const char *question)
+enum cli_exit confirm_prompt(struct cli *cli, const char *option, const char *question)
 {
 	char line[16];
 
 	if (!cli->interactive)
-		return cli_trouble(cli, CLI_USAGE, "NotConfirmed",
+		return cli_report_error(cli, CLI_USAGE, "NotConfirmed",
 				   "'%s' was not confirmed. To do this without a terminal: %s",
 				   cli->command, option);
-	text_print(cli->err, "%s? [y/N] ", question);
+	text_printf(cli->err, "%s? [y/N] ", question);
 	fflush(cli->err);
 	if (fgets(line, sizeof(line), cli->in) && (line[0] == 'y' || line[0] == 'Y'))
 		return CLI_OK;
-	return cli_trouble(cli, CLI_FAILED, "NotConfirmed", "nothing was changed");
+	return cli_report_error(cli, CLI_FAILED, "NotConfirmed", "nothing was changed");
 }
 
-enum cli_exit confirm(struct cli *cli, const struct cli_args *args, const char *format, ...)
+enum cli_exit confirm_unless_yes(struct cli *cli, const struct cli_args *args, const char *format, ...)
 {
 	char question[256];
 	va_list ap;
@@ -89,31 +89,31 @@ enum cli_exit confirm(struct cli *cli, const struct cli_args *args, const char *
 	va_start(ap, format);
 	(void)vsnprintf(question, sizeof question, format, ap);
 	va_end(ap);
-	return cli_has(args, "yes") ? CLI_OK : confirm_ask(cli, "--yes", question);
+	return cli_has_option(args, "yes") ? CLI_OK : confirm_prompt(cli, "--yes", question);
 }
 
 /* Says what will stop on the server that is named (none: on all of them) and where groups go, and
  * asks. Does not ask where nothing that runs is touched. */
-static void confirm_change(struct cli *cli, const struct cli_args *args)
+static void confirm_disruptive_change(struct cli *cli, const struct cli_args *args)
 {
-	const struct change *change = args->with;
+	const struct change *change = args->userdata;
 	const char *server = args->arg[0];
-	const json_t *status = call_status(cli);
+	const json_t *status = call_get_status(cli);
 
-	if (server && !field_find(status, "servers", server))
+	if (server && !field_find_by_name(status, "servers", server))
 		return; /* the agent says so */
-	if (confirm_groups(cli, status, server, "leave") == 0 && server && !change->power)
+	if (confirm_print_group_impact(cli, status, server, "leave") == 0 && server && !change->power)
 		return;
 	if (change->power)
-		print_machines(cli, status, server, change->power);
-	confirm(cli, args, "%s %s%s", change->verb, server ? "node " : "the cluster",
+		print_power_actions(cli, status, server, change->power);
+	confirm_unless_yes(cli, args, "%s %s%s", change->verb, server ? "node " : "the cluster",
 		server ? server : "");
 }
 
 #define ACCEPT_TIMEOUT_US (60 * USEC_PER_SEC)
 #define WAIT_TIMEOUT_US	  (300 * USEC_PER_SEC)
 
-struct run {
+struct change_request {
 	struct cli *cli;
 	const struct change *change;
 	const char *name; /* "": it is about no single object */
@@ -123,185 +123,185 @@ struct run {
 
 /* ---- the answer ---- */
 
-static const char *answer_text(const char *answer)
+static const char *describe_request_result(const char *result)
 {
-	if (strcmp(answer, "accepted") == 0)
+	if (strcmp(result, "accepted") == 0)
 		return "accepted by the cluster";
-	return strcmp(answer, "nothing-to-do") == 0 ? "nothing to do" : answer;
+	return strcmp(result, "nothing-to-do") == 0 ? "nothing to do" : result;
 }
 
-static void progress_line(const struct run *run, const char *text)
+static void print_progress_line(const struct change_request *req, const char *text)
 {
-	FILE *f = cli_progress(run->cli);
-	char about[128];
+	FILE *f = cli_progress_stream(req->cli);
+	char subject[128];
 
-	snprintf(about, sizeof(about), "%s%s%s", run->change->kind, *run->name ? " " : "",
-		 run->name);
-	if (*run->name && strncmp(text, about, strlen(about)) == 0 && text[strlen(about)] == ' ')
-		text_print(f, "%s\n", text); /* the sentence begins with "group web" */
+	snprintf(subject, sizeof(subject), "%s%s%s", req->change->kind, *req->name ? " " : "",
+		 req->name);
+	if (*req->name && strncmp(text, subject, strlen(subject)) == 0 && text[strlen(subject)] == ' ')
+		text_printf(f, "%s\n", text); /* the sentence begins with "group web" */
 	else
-		text_print(f, "%s: %s\n", about, text);
+		text_printf(f, "%s: %s\n", subject, text);
 	fflush(f);
 }
 
 /* With how it is: nothing to do, or what keeps it from beginning. */
-static void say_answer(const struct run *run, const char *answer, const char *now)
+static void print_request_result(const struct change_request *req, const char *result, const char *now)
 {
-	bool nothing = strcmp(answer, "nothing-to-do") == 0;
+	bool nothing = strcmp(result, "nothing-to-do") == 0;
 	char text[256];
 
 	(void)snprintf(text, sizeof text, "%s%s%s", nothing ? now : "", nothing && *now ? ": " : "",
-		       answer_text(answer));
-	progress_line(run, text);
+		       describe_request_result(result));
+	print_progress_line(req, text);
 	if (!nothing && *now)
-		progress_line(run, now);
+		print_progress_line(req, now);
 }
 
-static enum cli_exit finish(const struct run *run, const json_t *reply)
+static enum cli_exit print_final_result(const struct change_request *req, const json_t *reply)
 {
-	const char *answer = field_string(reply, "answer"), *command = run->cli->command;
-	const char *now = field_string(reply, "progress");
-	bool nothing = strcmp(answer, "nothing-to-do") == 0, bad = field_bool(reply, "failed");
-	bool done = !run->wait || nothing || field_bool(reply, "done");
+	const char *result = field_get_string(reply, "answer"), *command = req->cli->command;
+	const char *now = field_get_string(reply, "progress");
+	bool nothing = strcmp(result, "nothing-to-do") == 0, bad = field_get_bool(reply, "failed");
+	bool done = !req->wait || nothing || field_get_bool(reply, "done");
 	enum cli_exit code = !bad && done ? CLI_OK : CLI_FAILED;
 
-	if (run->cli->json) {
+	if (req->cli->json) {
 		json_t *json = json_pack("{s:s, s:s, s:b, s:b, s:s*}", "command", command, "answer",
-					 answer, "done", run->wait && done, "failed", bad, "reason",
+					 result, "done", req->wait && done, "failed", bad, "reason",
 					 bad ? now : NULL);
 
-		if (run->change->parameter)
-			(void)json_object_set_new(json, run->change->parameter,
-						  json_string(run->name));
-		cli_print_json(run->cli, json);
+		if (req->change->parameter)
+			(void)json_object_set_new(json, req->change->parameter,
+						  json_string(req->name));
+		cli_print_json(req->cli, json);
 		return code;
 	}
-	if (!run->wait)
-		say_answer(run, answer, now);
+	if (!req->wait)
+		print_request_result(req, result, now);
 	else if (done && !bad && !nothing)
-		progress_line(run, "done");
+		print_progress_line(req, "done");
 	if (bad)
-		text_print(run->cli->err, "holdfast: %s failed%s%s\n", command, *now ? ": " : "",
+		text_printf(req->cli->err, "holdfast: %s failed%s%s\n", command, *now ? ": " : "",
 			   *now ? now : ". For the reason: holdfast events");
 	else if (!done)
-		fprintf(run->cli->err,
+		fprintf(req->cli->err,
 			"holdfast: %s: holdfastd stopped reporting before the command was done\n",
 			command);
 	return code;
 }
 
-static enum cli_exit failed(const struct run *run, const struct ctl_client *client, int r)
+static enum cli_exit report_call_failure(const struct change_request *req, const struct varlink_client *client, int r)
 {
-	const char *quote = *run->name ? "'" : "";
+	const char *quote = *req->name ? "'" : "";
 
 	if (r != -ETIMEDOUT)
-		return call_failed(run->cli, client, r);
-	cli_fail(run->cli, CLI_TIMEOUT, "Timeout",
+		return call_report_error(req->cli, client, r);
+	cli_fail_exit(req->cli, CLI_TIMEOUT, "Timeout",
 		 "%s%s%s%s%s: not %s in time. The command may still be carried out. Check: "
 		 "holdfast status",
-		 run->change->kind, *run->name ? " " : "", quote, run->name, quote,
-		 run->wait ? "finished" : "answered");
+		 req->change->kind, *req->name ? " " : "", quote, req->name, quote,
+		 req->wait ? "finished" : "answered");
 }
 
 /* With --wait progress as it comes; the last reply says how it ended. */
-static enum cli_exit follow(const struct run *run, struct ctl_client *client, json_t *parameters)
+static enum cli_exit call_and_follow_progress(const struct change_request *req, struct varlink_client *client, json_t *parameters)
 {
 	_cleanup_json_ json_t *last = NULL;
-	const char *said = NULL; /* in `last` */
-	int r = ctl_client_call_more(client, run->change->method, parameters);
+	const char *last_progress = NULL; /* in `last` */
+	int r = varlink_client_call_more(client, req->change->method, parameters);
 
 	while (r >= 0) {
 		json_t *reply = NULL;
 		const char *progress;
 
-		r = ctl_client_next(client, ha_time_since(run->deadline, clock_boot()), &reply);
+		r = varlink_client_next_reply(client, ha_time_since(req->deadline, clock_boottime()), &reply);
 		if (r <= 0)
 			break;
-		progress = field_string(reply, "progress");
-		if (!*progress && !said)
-			progress = answer_text(field_string(reply, "answer"));
-		if (run->wait && *progress && !field_bool(reply, "failed") &&
-		    (!said || strcmp(said, progress) != 0))
-			progress_line(run, progress);
+		progress = field_get_string(reply, "progress");
+		if (!*progress && !last_progress)
+			progress = describe_request_result(field_get_string(reply, "answer"));
+		if (req->wait && *progress && !field_get_bool(reply, "failed") &&
+		    (!last_progress || strcmp(last_progress, progress) != 0))
+			print_progress_line(req, progress);
 		json_decref(last);
 		last = reply;
-		said = progress;
-		if (!run->wait || field_bool(reply, "done") || field_bool(reply, "failed"))
+		last_progress = progress;
+		if (!req->wait || field_get_bool(reply, "done") || field_get_bool(reply, "failed"))
 			break;
 	}
-	return r < 0 ? failed(run, client, r) : finish(run, last);
+	return r < 0 ? report_call_failure(req, client, r) : print_final_result(req, last);
 }
 
 /* ---- the command ---- */
 
-static json_t *parameters_of(const struct run *run, const struct cli_args *args, json_t *more)
+static json_t *build_call_parameters(const struct change_request *req, const struct cli_args *args, json_t *more)
 {
 	json_t *p = more ? more : json_object();
-	const char *server = run->change->parameter ? args->arg[1] : NULL;
+	const char *server = req->change->parameter ? args->arg[1] : NULL;
 
 	for (const struct cli_option *o = args->options; o->name; o++)
 		if (strcmp(o->name, "server") == 0 && !server)
-			server = cli_value(args, "server");
-		else if (strcmp(o->name, "force") == 0 && cli_has(args, "force"))
+			server = cli_option_value(args, "server");
+		else if (strcmp(o->name, "force") == 0 && cli_has_option(args, "force"))
 			(void)json_object_set_new(p, "force", json_true());
-	if (run->change->parameter)
-		(void)json_object_set_new(p, run->change->parameter, json_string(run->name));
+	if (req->change->parameter)
+		(void)json_object_set_new(p, req->change->parameter, json_string(req->name));
 	if (server)
 		(void)json_object_set_new(p, "server", json_string(server));
-	if (run->wait)
+	if (req->wait)
 		(void)json_object_set_new(p, "wait", json_true());
 	return p;
 }
 
 /* A start can be what brings this node back; who confirms that a node is off does it here. */
-static bool is_for_member(const struct change *change)
+static bool needs_cluster_member(const struct change *change)
 {
 	return strcmp(change->method, "ServerStart") != 0 &&
 	       strcmp(change->method, "ClusterStart") != 0 &&
 	       strcmp(change->method, "FenceConfirm") != 0;
 }
 
-enum cli_exit change_run(struct cli *cli, const struct cli_args *args, json_t *more)
+enum cli_exit change_execute(struct cli *cli, const struct cli_args *args, json_t *more)
 {
-	struct run run = {.cli = cli, .change = args->with, .wait = cli_has(args, "wait")};
+	struct change_request req = {.cli = cli, .change = args->userdata, .wait = cli_has_option(args, "wait")};
 	uint64_t timeout_us =
-		cli_time(cli, args, "timeout", run.wait ? WAIT_TIMEOUT_US : ACCEPT_TIMEOUT_US);
+		cli_option_duration_us(cli, args, "timeout", req.wait ? WAIT_TIMEOUT_US : ACCEPT_TIMEOUT_US);
 
-	run.name = run.change->parameter ? args->arg[0] : "";
-	run.deadline = ha_time_add(clock_boot(), timeout_us);
-	return follow(&run, call_connect(cli), parameters_of(&run, args, more));
+	req.name = req.change->parameter ? args->arg[0] : "";
+	req.deadline = ha_time_add(clock_boottime(), timeout_us);
+	return call_and_follow_progress(&req, call_connect_agent(cli), build_call_parameters(&req, args, more));
 }
 
-enum cli_exit cli_change(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_run_change_command(struct cli *cli, const struct cli_args *args)
 {
-	const struct change *change = args->with;
+	const struct change *change = args->userdata;
 
-	if (is_for_member(change))
-		call_member(cli, cli->err);
-	if (change->verb && !cli_has(args, "yes"))
-		confirm_change(cli, args);
-	return change_run(cli, args, NULL);
+	if (needs_cluster_member(change))
+		call_select_member(cli, cli->err);
+	if (change->verb && !cli_has_option(args, "yes"))
+		confirm_disruptive_change(cli, args);
+	return change_execute(cli, args, NULL);
 }
 
 /* ---- toratio: the factor on timeouts that holds for a limited time ---- */
 
 enum cli_exit cli_toratio_set(struct cli *cli, const struct cli_args *args)
 {
-	const char *word = args->arg[0], *time = args->arg[1];
+	const char *text = args->arg[0], *time = args->arg[1];
 	uint64_t ratio, us = 0;
 
-	if (parse_u64(word, 1, RATIO_MAX, &ratio) < 0)
-		cli_usage(cli, "'%s' is not a ratio from 1 to %d", word, RATIO_MAX);
+	if (parse_u64(text, 1, RATIO_MAX, &ratio) < 0)
+		cli_usage_error(cli, "'%s' is not a ratio from 1 to %d", text, RATIO_MAX);
 	if (ratio == 1 && time)
-		cli_usage(cli, "ratio 1 restores the timeouts at once and takes no time");
+		cli_usage_error(cli, "ratio 1 restores the timeouts at once and takes no time");
 	if (ratio > 1 && !time)
-		cli_usage(cli,
+		cli_usage_error(cli,
 			  "a ratio above 1 must end again: say after how long, as in 'toratio set "
 			  "%s 2m'",
-			  word);
+			  text);
 	if (time && (parse_duration_us(time, &us) < 0 || us == 0 || us > RATIO_TIME_MAX_US))
-		cli_usage(cli, "'%s' is not a time of up to 30 days: give 2m, 3h or 4d", time);
-	return change_run(cli, args,
+		cli_usage_error(cli, "'%s' is not a time of up to 30 days: give 2m, 3h or 4d", time);
+	return change_execute(cli, args,
 			  json_pack("{s:I, s:o*}", "ratio", (json_int_t)ratio, "time_us",
 				    time ? json_integer((json_int_t)us) : NULL));
 }
@@ -310,16 +310,16 @@ enum cli_exit cli_toratio_show(struct cli *cli, const struct cli_args *)
 {
 	json_t *reply;
 
-	call_member(cli, cli->err);
+	call_select_member(cli, cli->err);
 	reply = call_agent(cli, "RatioGet", NULL, CALL_TIMEOUT_US);
 	if (cli->json)
 		return cli_print_json(cli, reply);
-	fprintf(cli->out, "present toratio : %lld\n", field_integer(reply, "ratio"));
-	if (field_integer(reply, "left_us") > 0)
+	fprintf(cli->out, "present toratio : %lld\n", field_get_int(reply, "ratio"));
+	if (field_get_int(reply, "left_us") > 0)
 		fprintf(cli->out, "time left       : %s\n",
-			text_time(field_integer(reply, "left_us")));
+			text_duration(field_get_int(reply, "left_us")));
 	fprintf(cli->out, "timeout         : %g ms\nlease           : %g ms\n",
-		field_number(reply, "timeout_us") / 1000, field_number(reply, "lease_us") / 1000);
+		field_get_double(reply, "timeout_us") / 1000, field_get_double(reply, "lease_us") / 1000);
 	return CLI_OK;
 }
 
@@ -330,25 +330,25 @@ enum cli_exit cli_toratio_show(struct cli *cli, const struct cli_args *)
 
 enum cli_exit cli_script_run(struct cli *cli, const struct cli_args *args)
 {
-	uint64_t timeout_us = cli_time(cli, args, "timeout", SCRIPT_TIMEOUT_US);
+	uint64_t timeout_us = cli_option_duration_us(cli, args, "timeout", SCRIPT_TIMEOUT_US);
 	const char *script = args->arg[0];
 	const json_t *reply;
 	json_int_t code;
 	bool timed_out;
 
 	if (timeout_us < USEC_PER_SEC || timeout_us % USEC_PER_SEC)
-		cli_usage(cli, "--timeout needs whole seconds, at least one");
+		cli_usage_error(cli, "--timeout needs whole seconds, at least one");
 	reply = call_agent(cli, "ScriptRun",
 			   json_pack("{s:s, s:I, s:s*}", "script", script, "timeout_s",
 				     (json_int_t)(timeout_us / USEC_PER_SEC), "log",
-				     cli_value(args, "log")),
+				     cli_option_value(args, "log")),
 			   timeout_us + SCRIPT_GRACE_US);
-	timed_out = field_bool(reply, "timed_out");
-	code = field_integer(reply, "exit_code");
+	timed_out = field_get_bool(reply, "timed_out");
+	code = field_get_int(reply, "exit_code");
 	if (cli->json)
 		cli_print_json(cli, json_pack("{s:s, s:I, s:b, s:I}", "script", script, "exit_code",
 					      code, "timed_out", timed_out, "took_us",
-					      field_integer(reply, "took_us")));
+					      field_get_int(reply, "took_us")));
 	else if (timed_out)
 		fprintf(cli->err, "holdfast: script %s took too long and was killed\n", script);
 	return timed_out ? CLI_TIMEOUT : (enum cli_exit)(code & 0xff);

@@ -19,7 +19,7 @@
 
 /* ---- the end ---- */
 
-void cli_end(struct cli *cli, enum cli_exit code)
+void cli_flush_and_exit(struct cli *cli, enum cli_exit code)
 {
 	if (fflush(cli->out) != 0 || ferror(cli->out)) {
 		fprintf(cli->err, "holdfast: cannot write: %s\n", strerror(errno));
@@ -32,25 +32,25 @@ void cli_end(struct cli *cli, enum cli_exit code)
 	_exit((int)code);
 }
 
-enum cli_exit cli_give_up(struct cli *cli, enum cli_exit code)
+enum cli_exit cli_exit_or_return(struct cli *cli, enum cli_exit code)
 {
-	if (!cli->goes_on)
-		cli_end(cli, code);
+	if (!cli->keep_going)
+		cli_flush_and_exit(cli, code);
 	return cli->failure = code;
 }
 
-struct cli cli_trying(const struct cli *cli)
+struct cli cli_copy_nonfatal(const struct cli *cli)
 {
-	struct cli trying = *cli;
+	struct cli nonfatal = *cli;
 
-	trying.goes_on = true;
-	return trying;
+	nonfatal.keep_going = true;
+	return nonfatal;
 }
 
-struct cli cli_quietly(const struct cli *cli)
+struct cli cli_copy_quiet(const struct cli *cli)
 {
 	static FILE *nowhere;
-	struct cli quiet = cli_trying(cli);
+	struct cli quiet = cli_copy_nonfatal(cli);
 
 	if (!nowhere)
 		nowhere = fopen("/dev/null", "we");
@@ -75,11 +75,11 @@ static bool write_json(const struct cli *cli, json_t *object)
 
 enum cli_exit cli_print_json(struct cli *cli, json_t *object)
 {
-	return write_json(cli, object) ? CLI_OK : cli_give_up(cli, CLI_FAILED);
+	return write_json(cli, object) ? CLI_OK : cli_exit_or_return(cli, CLI_FAILED);
 }
 
 /* As it may be shown: what a user or the agent wrote need not even be UTF-8. */
-static char *shown(const char *message)
+static char *escape_message(const char *message)
 {
 	char *text = NULL;
 	size_t n = 0;
@@ -87,54 +87,54 @@ static char *shown(const char *message)
 
 	if (!f)
 		return NULL;
-	text_put(f, message);
+	text_put_escaped(f, message);
 	return fclose(f) == 0 ? text : NULL;
 }
 
 static void __attribute__((format(printf, 3, 0)))
-complain(const struct cli *cli, const char *word, const char *format, va_list args)
+print_error_message(const struct cli *cli, const char *error_id, const char *format, va_list args)
 {
 	_cleanup_free_ char *message = NULL, *text = NULL;
 
 	if (vasprintf(&message, format, args) < 0)
 		message = NULL;
-	text = shown(message ? message : "out of memory");
+	text = escape_message(message ? message : "out of memory");
 	fprintf(cli->err, "holdfast: %s\n", text ? text : "out of memory");
 	if (cli->json && text)
 		(void)write_json(
-			cli, json_pack("{s:{s:s, s:s}}", "error", "name", word, "message", text));
+			cli, json_pack("{s:{s:s, s:s}}", "error", "name", error_id, "message", text));
 }
 
-enum cli_exit cli_trouble(struct cli *cli, enum cli_exit code, const char *word, const char *format,
+enum cli_exit cli_report_error(struct cli *cli, enum cli_exit code, const char *error_id, const char *format,
 			  ...)
 {
 	va_list args;
 
 	va_start(args, format);
-	complain(cli, word, format, args);
+	print_error_message(cli, error_id, format, args);
 	va_end(args);
-	return cli_give_up(cli, code);
+	return cli_exit_or_return(cli, code);
 }
 
-void cli_fail(struct cli *cli, enum cli_exit code, const char *word, const char *format, ...)
+void cli_fail_exit(struct cli *cli, enum cli_exit code, const char *error_id, const char *format, ...)
 {
 	va_list args;
 
 	va_start(args, format);
-	complain(cli, word, format, args);
+	print_error_message(cli, error_id, format, args);
 	va_end(args);
-	cli_end(cli, code);
+	cli_flush_and_exit(cli, code);
 }
 
-void cli_usage(struct cli *cli, const char *format, ...)
+void cli_usage_error(struct cli *cli, const char *format, ...)
 {
 	va_list args;
 
 	va_start(args, format);
-	complain(cli, "Usage", format, args);
+	print_error_message(cli, "Usage", format, args);
 	va_end(args);
 	fprintf(cli->err, "Try 'holdfast%s%s --help'.\n", *cli->command ? " " : "", cli->command);
-	cli_end(cli, CLI_USAGE);
+	cli_flush_and_exit(cli, CLI_USAGE);
 }
 
 /* ---- a command within a command ---- */
@@ -156,11 +156,11 @@ static int wait_for_child(pid_t pid, const sigset_t *blocked, int *ret_status)
 	return last;
 }
 
-enum cli_exit cli_apart(struct cli *cli, cli_function *run, const struct cli_args *args, bool tells)
+enum cli_exit cli_call_in_child(struct cli *cli, cli_function *run, const struct cli_args *args, bool return_on_failure)
 {
 	static const int signals[] = {SIGCHLD, SIGINT, SIGTERM, SIGHUP};
 	pid_t parent = getpid(), pid;
-	sigset_t blocked, former;
+	sigset_t blocked, old;
 	int status = W_EXITCODE(CLI_FAILED, 0), last; /* stays if waitpid() fails */
 
 	(void)fflush(NULL);
@@ -168,31 +168,31 @@ enum cli_exit cli_apart(struct cli *cli, cli_function *run, const struct cli_arg
 	(void)sigemptyset(&blocked);
 	for (size_t i = 0; i < sizeof signals / sizeof *signals; i++)
 		(void)sigaddset(&blocked, signals[i]);
-	(void)sigprocmask(SIG_BLOCK, &blocked, &former);
+	(void)sigprocmask(SIG_BLOCK, &blocked, &old);
 	pid = fork();
 	if (pid == 0) {
-		(void)sigprocmask(SIG_SETMASK, &former, NULL);
+		(void)sigprocmask(SIG_SETMASK, &old, NULL);
 		if (prctl(PR_SET_PDEATHSIG, SIGTERM) < 0 || getppid() != parent)
 			_exit(CLI_FAILED);
-		cli_end(cli, run(cli, args));
+		cli_flush_and_exit(cli, run(cli, args));
 	}
 	if (pid < 0)
 		fprintf(cli->err, "holdfast: cannot start a process: %s\n", strerror(errno));
 	last = pid < 0 ? 0 : wait_for_child(pid, &blocked, &status);
-	(void)sigprocmask(SIG_SETMASK, &former, NULL);
+	(void)sigprocmask(SIG_SETMASK, &old, NULL);
 	if (WIFSIGNALED(status))
 		(void)raise(WTERMSIG(status));
-	else if (last && (!tells || WEXITSTATUS(status) == CLI_OK))
+	else if (last && (!return_on_failure || WEXITSTATUS(status) == CLI_OK))
 		(void)raise(last);
 	return pid > 0 && WIFEXITED(status) ? (enum cli_exit)WEXITSTATUS(status) : CLI_FAILED;
 }
 
-FILE *cli_capture(void)
+FILE *cli_capture_open(void)
 {
 	return fdopen(memfd_create("holdfast-output", MFD_CLOEXEC), "w");
 }
 
-char *cli_captured(FILE *f)
+char *cli_capture_finish(FILE *f)
 {
 	off_t size = fflush(f) == 0 ? lseek(fileno(f), 0, SEEK_END) : -1;
 	char *text = NULL;
@@ -207,7 +207,7 @@ char *cli_captured(FILE *f)
 
 /* ---- options ---- */
 
-const char *cli_value(const struct cli_args *args, const char *name)
+const char *cli_option_value(const struct cli_args *args, const char *name)
 {
 	for (size_t i = 0; args->options && args->options[i].name; i++)
 		if (strcmp(args->options[i].name, name) == 0)
@@ -216,20 +216,20 @@ const char *cli_value(const struct cli_args *args, const char *name)
 	return NULL;
 }
 
-uint64_t cli_number(struct cli *cli, const struct cli_args *args, const char *name)
+uint64_t cli_option_number(struct cli *cli, const struct cli_args *args, const char *name)
 {
-	const char *text = cli_value(args, name);
+	const char *text = cli_option_value(args, name);
 	uint64_t value = 0;
 
 	if (text && parse_u64(text, 0, INT64_MAX, &value) < 0)
-		cli_usage(cli, "--%s: '%s' is not a number", name, text);
+		cli_usage_error(cli, "--%s: '%s' is not a number", name, text);
 	return value;
 }
 
-uint64_t cli_time(struct cli *cli, const struct cli_args *args, const char *name,
+uint64_t cli_option_duration_us(struct cli *cli, const struct cli_args *args, const char *name,
 		  uint64_t default_us)
 {
-	const char *text = cli_value(args, name);
+	const char *text = cli_option_value(args, name);
 	char with_unit[64];
 	uint64_t us;
 
@@ -237,9 +237,9 @@ uint64_t cli_time(struct cli *cli, const struct cli_args *args, const char *name
 		return default_us;
 	snprintf(with_unit, sizeof(with_unit), "%ss", text);
 	if (parse_duration_us(text, &us) < 0 && parse_duration_us(with_unit, &us) < 0)
-		cli_usage(cli, "--%s: '%s' is not a time; give seconds, or 500ms, 2m, ...", name,
+		cli_usage_error(cli, "--%s: '%s' is not a time; give seconds, or 500ms, 2m, ...", name,
 			  text);
 	if (us == 0)
-		cli_usage(cli, "--%s: the time must be longer than 0", name);
+		cli_usage_error(cli, "--%s: the time must be longer than 0", name);
 	return us;
 }

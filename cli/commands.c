@@ -6,7 +6,7 @@
 const struct cli_option cli_common_options[] = {
 	{"json", 0, NULL, "print JSON for programs (\"schema\": 1)"},
 	{"socket", 0, "PATH",
-	 "socket of holdfastd (default $HOLDFAST_SOCKET or " CTL_SOCKET_PATH ")"},
+	 "socket of holdfastd (default $HOLDFAST_SOCKET or " VARLINK_SOCKET_PATH ")"},
 	{"host", 'h', "NODE", "ask another node, by its name or address"},
 	{"no-color", 0, NULL, "no colours, not even on a terminal ($NO_COLOR does the same)"},
 	{"help", 0, NULL, "show this help"},
@@ -334,9 +334,9 @@ static const struct cli_option keygen_options[] = {
 	"It is carried out even if a node fails then."
 
 /* clang-format off */
-#define ORDER(method, kind, parameter) &(const struct change){method, kind, parameter, NULL, NULL}
-#define STOPS(...) &(const struct change){__VA_ARGS__} /* is confirmed: with what it does */
-#define FENCE(...) &(const struct fence_order){__VA_ARGS__}
+#define CHANGE(method, kind, parameter) &(const struct change){method, kind, parameter, NULL, NULL}
+#define CONFIRMED_CHANGE(...) &(const struct change){__VA_ARGS__} /* is confirmed: with what it does */
+#define FENCE(...) &(const struct fence_command){__VA_ARGS__}
 /* clang-format on */
 
 const struct cli_command cli_commands[] = {
@@ -345,20 +345,20 @@ const struct cli_command cli_commands[] = {
 	 "degraded,\n"
 	 "2 a service is down, 3 unprotected or no quorum, 4 holdfastd not reachable.\n"
 	 "NAME: with --sv, --grp, --rsc, --mon, --xcl or --vol, the one to show.",
-	 status_options, cli_status, NULL},
+	 status_options, cli_show_status, NULL},
 	{"setup", "", 0, 0, "make a cluster of machines that are in none",
 	 "Asks a few questions, prints the command that the other node needs, tests the "
 	 "connections\n"
 	 "between them, and starts both. Nothing is changed before.",
-	 setup_options, cli_setup, "setup"},
+	 setup_options, cli_run_setup_tool, "setup"},
 	{"join", "ADDRESS", 1, 2, "make this machine a node of the cluster that is set up",
 	 "'holdfast setup' prints this command and a code on the first machine. The code is "
 	 "asked for,\n"
 	 "or read from standard input. It can be used once, within 10 minutes.",
-	 join_options, cli_setup, "join"},
+	 join_options, cli_run_setup_tool, "join"},
 	{"node add", "", 0, 0, "make a new machine another node of the cluster",
 	 "Prints the command that the new machine needs, and brings it in while all groups run.",
-	 NULL, cli_setup, "add"},
+	 NULL, cli_run_setup_tool, "add"},
 	{"node remove", "NAME", 1, 1, "take a node out of the cluster",
 	 "Its groups move to other nodes first, and all groups keep running. A node that is\n"
 	 "unreachable must be confirmed off before.",
@@ -367,29 +367,29 @@ const struct cli_command cli_commands[] = {
 	 "Prints the command that the new machine needs. It must have the name and the "
 	 "addresses\n"
 	 "of the old one, which must stay off. The cluster keeps running.",
-	 NULL, cli_setup, "replace"},
+	 NULL, cli_run_setup_tool, "replace"},
 	{"group start", "NAME [NODE]", 1, 2, "start a group, on NODE or on the best node", ACCEPTED,
-	 wait_options, cli_change, ORDER("GroupStart", "group", "group")},
-	{"group stop", "NAME", 1, 1, "stop a group", ACCEPTED, wait_options, cli_change,
-	 ORDER("GroupStop", "group", "group")},
+	 wait_options, cli_run_change_command, CHANGE("GroupStart", "group", "group")},
+	{"group stop", "NAME", 1, 1, "stop a group", ACCEPTED, wait_options, cli_run_change_command,
+	 CHANGE("GroupStop", "group", "group")},
 	{"group move", "NAME [NODE]", 1, 2, "move a group to NODE or to the next best node",
-	 ACCEPTED, wait_options, cli_change, ORDER("GroupMove", "group", "group")},
-	{"group list", "[NAME]", 0, 1, "list the groups", NULL, NULL, cli_list, NULL},
+	 ACCEPTED, wait_options, cli_run_change_command, CHANGE("GroupMove", "group", "group")},
+	{"group list", "[NAME]", 0, 1, "list the groups", NULL, NULL, cli_list_objects, NULL},
 	{"resource start", "NAME", 1, 1, "start a resource and the resources it depends on",
-	 ACCEPTED, server_options, cli_change, ORDER("ResourceStart", "resource", "resource")},
+	 ACCEPTED, server_options, cli_run_change_command, CHANGE("ResourceStart", "resource", "resource")},
 	{"resource stop", "NAME", 1, 1, "stop a resource and the resources that depend on it",
-	 ACCEPTED, wait_options, cli_change, ORDER("ResourceStop", "resource", "resource")},
-	{"resource list", "[NAME]", 0, 1, "list the resources", NULL, NULL, cli_list, NULL},
-	{"monitor suspend", "NAME", 1, 1, "pause a monitor", ACCEPTED, server_options, cli_change,
-	 ORDER("MonitorSuspend", "monitor", "monitor")},
+	 ACCEPTED, wait_options, cli_run_change_command, CHANGE("ResourceStop", "resource", "resource")},
+	{"resource list", "[NAME]", 0, 1, "list the resources", NULL, NULL, cli_list_objects, NULL},
+	{"monitor suspend", "NAME", 1, 1, "pause a monitor", ACCEPTED, server_options, cli_run_change_command,
+	 CHANGE("MonitorSuspend", "monitor", "monitor")},
 	{"monitor resume", "NAME", 1, 1, "end the pause of a monitor", ACCEPTED, server_options,
-	 cli_change, ORDER("MonitorResume", "monitor", "monitor")},
+	 cli_run_change_command, CHANGE("MonitorResume", "monitor", "monitor")},
 	{"monitor fail", "NAME", 1, 1, "test failure: every check counts as failed",
-	 "The recovery that follows is real. " ACCEPTED, server_options, cli_change,
-	 ORDER("MonitorFail", "monitor", "monitor")},
-	{"monitor unfail", "NAME", 1, 1, "end a test failure", ACCEPTED, server_options, cli_change,
-	 ORDER("MonitorUnfail", "monitor", "monitor")},
-	{"monitor list", "[NAME]", 0, 1, "list the monitors", NULL, NULL, cli_list, NULL},
+	 "The recovery that follows is real. " ACCEPTED, server_options, cli_run_change_command,
+	 CHANGE("MonitorFail", "monitor", "monitor")},
+	{"monitor unfail", "NAME", 1, 1, "end a test failure", ACCEPTED, server_options, cli_run_change_command,
+	 CHANGE("MonitorUnfail", "monitor", "monitor")},
+	{"monitor list", "[NAME]", 0, 1, "list the monitors", NULL, NULL, cli_list_objects, NULL},
 	{"volume create", "NAME SIZE", 2, 2,
 	 "create a replicated volume, with a copy on each of two nodes",
 	 "SIZE is 100G, 1.5T, ... The volume is /dev/holdfast/volume/NAME on the node that uses "
@@ -397,7 +397,7 @@ const struct cli_command cli_commands[] = {
 	 "group of the same name starts it, unless a group of holdfast.conf names the volume.",
 	 create_options, cli_volume_create, NULL},
 	{"volume list", "[NAME]", 0, 1, "list the volumes, and whether their copies are complete",
-	 NULL, NULL, cli_list, NULL},
+	 NULL, NULL, cli_list_objects, NULL},
 	{"volume resize", "NAME SIZE", 2, 2, "enlarge a volume while it is in use",
 	 "A file system on it has to be enlarged afterwards, with resize2fs or xfs_growfs.",
 	 wait_options, cli_volume_resize, NULL},
@@ -413,7 +413,7 @@ const struct cli_command cli_commands[] = {
 	 snapshot_options, cli_volume_snapshot, NULL},
 	{"volume snapshots", "[NAME]", 0, 1, "list the snapshots of a volume, or of all",
 	 "With their time, the size of the volume then, and the nodes that have them.", NULL,
-	 cli_volume_snapshots, NULL},
+	 cli_volume_list_snapshots, NULL},
 	{"volume delete", "NAME", 1, 1, "stop and delete a volume; it can be restored for 8 hours",
 	 NULL, delete_options, cli_volume_delete, NULL},
 	{"volume restore", "NAME [SNAPSHOT]", 1, 2,
@@ -424,11 +424,11 @@ const struct cli_command cli_commands[] = {
 	{"volume promote", "NAME NODE", 2, 2,
 	 "use the old copy of NODE, because the newest copy is lost for good",
 	 "Without the option it says what would be lost.", promote_options, cli_volume_promote,
-	 ORDER("VolumePromote", "volume", "volume")},
+	 CHANGE("VolumePromote", "volume", "volume")},
 	{"volume heal", "NAME", 1, 1,
 	 "choose the data that stay after both copies were written (split brain)",
 	 "The data that are overwritten are kept as a snapshot 'lost-...' if possible.",
-	 heal_options, cli_volume_heal, NULL},
+	 heal_options, cli_volume_heal_split_brain, NULL},
 	{"volume pair", "NAME", 1, 2, "copy a volume to one at another site",
 	 "Without --key it prints a key. With it, at the other site, volume NAME becomes the copy: "
 	 "all\n"
@@ -441,33 +441,33 @@ const struct cli_command cli_commands[] = {
 	{"volume switch", "NAME", 1, 1,
 	 "use a volume at its other site, and copy it back from there",
 	 "At either site. What uses the volume is stopped at one site and started at the other.",
-	 switch_options, cli_volume_switch, NULL},
+	 switch_options, cli_volume_switch_site, NULL},
 	{"volume unpair", "NAME", 1, 1, "end the copying of a volume to another site",
 	 "Both volumes stay. A copy is not used before you do this at its site, too.",
 	 unpair_options, cli_volume_unpair, NULL},
 	{"cluster start", "", 0, 0, "start the cluster service on all nodes where it was stopped",
-	 ACCEPTED, wait_options, cli_change, ORDER("ClusterStart", "cluster", NULL)},
+	 ACCEPTED, wait_options, cli_run_change_command, CHANGE("ClusterStart", "cluster", NULL)},
 	{"cluster stop", "", 0, 0, "stop all groups and the cluster service on all nodes", ACCEPTED,
-	 stop_options, cli_change, STOPS("ClusterStop", "cluster", NULL, "Stop", NULL)},
+	 stop_options, cli_run_change_command, CONFIRMED_CHANGE("ClusterStop", "cluster", NULL, "Stop", NULL)},
 	{"cluster suspend", "", 0, 0,
 	 "turn on maintenance mode (no automatic start, stop or failover)",
 	 "Monitors still check. Groups of a node that fails meanwhile stay down until\n"
 	 "'cluster resume'. Maintenance mode outlasts restarts.",
-	 wait_options, cli_change, ORDER("ClusterSuspend", "cluster", NULL)},
+	 wait_options, cli_run_change_command, CHANGE("ClusterSuspend", "cluster", NULL)},
 	{"cluster resume", "", 0, 0, "turn off maintenance mode", ACCEPTED, wait_options,
-	 cli_change, ORDER("ClusterResume", "cluster", NULL)},
+	 cli_run_change_command, CHANGE("ClusterResume", "cluster", NULL)},
 	{"cluster shutdown", "", 0, 0, "stop all groups, then power all nodes off", ACCEPTED,
-	 stop_options, cli_change,
-	 STOPS("ClusterShutdown", "cluster", NULL, "Shut down", "powered off")},
+	 stop_options, cli_run_change_command,
+	 CONFIRMED_CHANGE("ClusterShutdown", "cluster", NULL, "Shut down", "powered off")},
 	{"cluster reboot", "", 0, 0, "stop all groups, then reboot all nodes", ACCEPTED,
-	 stop_options, cli_change, STOPS("ClusterReboot", "cluster", NULL, "Reboot", "rebooted")},
+	 stop_options, cli_run_change_command, CONFIRMED_CHANGE("ClusterReboot", "cluster", NULL, "Reboot", "rebooted")},
 	{"toratio set", "RATIO [TIME]", 1, 2, "multiply all timeouts for a time, as in 'set 3 2h'",
 	 "RATIO is 1 to 10000, TIME up to 30 days: 2m, 3h, 4d. Ratio 1 restores the "
 	 "timeouts at\n"
 	 "once and takes no time. For timeouts of heartbeats and monitors on all nodes.",
-	 wait_options, cli_toratio_set, ORDER("RatioSet", "timeout ratio", NULL)},
-	{"toratio reset", "", 0, 0, "restore the timeouts", ACCEPTED, wait_options, cli_change,
-	 ORDER("RatioReset", "timeout ratio", NULL)},
+	 wait_options, cli_toratio_set, CHANGE("RatioSet", "timeout ratio", NULL)},
+	{"toratio reset", "", 0, 0, "restore the timeouts", ACCEPTED, wait_options, cli_run_change_command,
+	 CHANGE("RatioReset", "timeout ratio", NULL)},
 	{"toratio show", "", 0, 0, "show the present ratio, and for how long", NULL, NULL,
 	 cli_toratio_show, NULL},
 	{"site pair", "", 0, 1, "pair this cluster with one at another site",
@@ -478,11 +478,11 @@ const struct cli_command cli_commands[] = {
 	{"site status", "", 0, 0, "which of the two sites is active", NULL, NULL, cli_site_status,
 	 NULL},
 	{"site switch", "", 0, 0, "the passive site becomes active, and the active one passive",
-	 ACCEPTED, wait_options, cli_change, ORDER("SiteSwitch", "site", NULL)},
+	 ACCEPTED, wait_options, cli_run_change_command, CHANGE("SiteSwitch", "site", NULL)},
 	{"site promote", "", 0, 0, "make this site the active one", ACCEPTED, site_promote_options,
-	 cli_site_promote, ORDER("SitePromote", "site", NULL)},
+	 cli_site_promote, CHANGE("SitePromote", "site", NULL)},
 	{"site demote", "", 0, 0, "make the other site the active one", ACCEPTED, wait_options,
-	 cli_change, ORDER("SiteDemote", "site", NULL)},
+	 cli_run_change_command, CHANGE("SiteDemote", "site", NULL)},
 	{"site failover", "on|off", 1, 1,
 	 "whether a lost site is replaced by itself, for both sites", NULL, NULL, cli_site_failover,
 	 NULL},
@@ -492,20 +492,20 @@ const struct cli_command cli_commands[] = {
 	 "Refused while volumes are paired. Do it at both clusters.", site_remove_options,
 	 cli_site_remove, NULL},
 	{"server start", "NAME", 1, 1, "start the cluster service on a node", ACCEPTED,
-	 wait_options, cli_change, ORDER("ServerStart", "node", "server")},
+	 wait_options, cli_run_change_command, CHANGE("ServerStart", "node", "server")},
 	{"server stop", "NAME", 1, 1, "stop the cluster service on a node: its groups move or stop",
-	 ACCEPTED, leave_options, cli_change, STOPS("ServerStop", "node", "server", "Stop", NULL)},
+	 ACCEPTED, leave_options, cli_run_change_command, CONFIRMED_CHANGE("ServerStop", "node", "server", "Stop", NULL)},
 	{"server shutdown", "NAME", 1, 1, "stop the cluster service on a node, then power it off",
-	 ACCEPTED, leave_options, cli_change,
-	 STOPS("ServerShutdown", "node", "server", "Shut down", "powered off")},
+	 ACCEPTED, leave_options, cli_run_change_command,
+	 CONFIRMED_CHANGE("ServerShutdown", "node", "server", "Shut down", "powered off")},
 	{"server reboot", "NAME", 1, 1, "stop the cluster service on a node, then reboot it",
-	 ACCEPTED, leave_options, cli_change,
-	 STOPS("ServerReboot", "node", "server", "Reboot", "rebooted")},
-	{"server list", "[NAME]", 0, 1, "list the nodes", NULL, NULL, cli_list, NULL},
-	{"events", "", 0, 0, "show the events of all nodes", NULL, events_options, cli_events,
+	 ACCEPTED, leave_options, cli_run_change_command,
+	 CONFIRMED_CHANGE("ServerReboot", "node", "server", "Reboot", "rebooted")},
+	{"server list", "[NAME]", 0, 1, "list the nodes", NULL, NULL, cli_list_objects, NULL},
+	{"events", "", 0, 0, "show the events of all nodes", NULL, events_options, cli_show_events,
 	 NULL},
 	{"explain", "[GROUP]", 0, 1, "what happened in the last failover, and why", NULL,
-	 explain_options, cli_explain, NULL},
+	 explain_options, cli_explain_failover, NULL},
 	{"fence status", "[NODE]", 0, 1, "fencing devices, their checks, and fencing under way",
 	 "Exit status 0: no fencing device fails or is unverified, and no node is being\n"
 	 "fenced; 1: not so; 4: holdfastd not reachable.",
@@ -520,15 +520,15 @@ const struct cli_command cli_commands[] = {
 	 "Exit status 0 only if its devices confirm that; then its groups can be "
 	 "taken over.\n"
 	 "To stop the node cleanly instead: holdfast server shutdown.",
-	 fence_order_options, cli_fence_order,
+	 fence_order_options, cli_fence_power_command,
 	 FENCE("FenceOff", "is off, confirmed", "Switch off", "switched off")},
-	{"fence on", "NODE", 1, 1, "switch a node on", NULL, fence_options, cli_fence_order,
+	{"fence on", "NODE", 1, 1, "switch a node on", NULL, fence_options, cli_fence_power_command,
 	 FENCE("FenceOn", "was switched on", NULL, NULL)},
 	{"fence reset", "NODE", 1, 1, "reset a node; its groups are not taken over by that", NULL,
-	 fence_order_options, cli_fence_order, FENCE("FenceReset", "was reset", "Reset", "reset")},
+	 fence_order_options, cli_fence_power_command, FENCE("FenceReset", "was reset", "Reset", "reset")},
 	{"fence cycle", "NODE", 1, 1,
 	 "switch a node off and on; its groups are not taken over by that", NULL,
-	 fence_order_options, cli_fence_order,
+	 fence_order_options, cli_fence_power_command,
 	 FENCE("FenceCycle", "was switched off and on again", "Cycle the power of",
 	       "switched off and on again")},
 	{"fence history", "[NODE]", 0, 1, "fencing commands of this node, or of the one asked",
@@ -543,7 +543,7 @@ const struct cli_command cli_commands[] = {
 	 "Checks the cluster, says what will happen, causes the failover, checks "
 	 "the result and\n"
 	 "restores the cluster. Exit status 0: every step succeeded; 1: one did not.",
-	 drill_options, cli_drill, NULL},
+	 drill_options, cli_failover_drill, NULL},
 	{"may reboot", "[NODE]", 0, 1, "whether this node may reboot now, or why not",
 	 "Exit status 0: it may; 1: it has to stay. The cluster has one permit: of nodes that ask\n"
 	 "with --take at the same time one goes.",
@@ -579,7 +579,7 @@ const struct cli_command cli_commands[] = {
 	 "not converted or works differently. Exit status 0: the result can be used; 1: it "
 	 "must be\n"
 	 "completed by hand, as listed.",
-	 import_options, cli_import, NULL},
+	 import_options, cli_import_config, NULL},
 	{"beside", "[FILE...]", 0, CLI_ARGS_MAX,
 	 "follow the other cluster that runs on this node, without touching it",
 	 "Tells when nobody and when two machines had a floating IP, how long each failover "
@@ -588,7 +588,7 @@ const struct cli_command cli_commands[] = {
 	 "Exit status 0: nothing of this was seen; 1: something was; 2: the configuration of "
 	 "the\n"
 	 "other cluster cannot be used; 66: it cannot be read.",
-	 beside_options, cli_beside, NULL},
+	 beside_options, cli_observe_other_cluster, NULL},
 	{"changeover", "[GROUP...]", 0, CLI_ARGS_MAX,
 	 "from the other cluster that runs on this node to Holdfast, or back",
 	 "For keepalived and Pacemaker, after 'holdfast import --stopped'. Says first what will be "
@@ -603,11 +603,11 @@ const struct cli_command cli_commands[] = {
 	 "Shows progress until the standby is complete. If it is interrupted, run it again.",
 	 postgres_options, cli_postgres_create, NULL},
 	{"postgres list", "[NAME]", 0, 1, "list the databases, their primaries and standbys", NULL,
-	 NULL, cli_list, &cli_databases},
+	 NULL, cli_list_objects, &cli_databases},
 	{"postgres promote", "NAME NODE", 2, 2,
 	 "use the old data of NODE, because the newest data are lost for good",
 	 "Without the option it says what would be lost. For a planned switch: holdfast group move",
-	 promote_options, cli_postgres_promote, ORDER("VolumePromote", "database", "volume")},
+	 promote_options, cli_postgres_promote, CHANGE("VolumePromote", "database", "volume")},
 	{"disk init", "DEVICE", 1, 1,
 	 "make a quorum disk of a disk or partition that all nodes share",
 	 "It needs 16 MiB. A disk that is in use or contains anything is refused. "
@@ -624,8 +624,8 @@ const struct cli_command cli_commands[] = {
 	 "Copy the file to every node. With --rotate the old key is still accepted, "
 	 "so that the\n"
 	 "nodes can be changed one by one.",
-	 keygen_options, cli_keygen, NULL},
-	{"version", "", 0, 0, "print the version", NULL, NULL, cli_version, NULL},
-	{"help", "[COMMAND]", 0, 2, "show help", NULL, NULL, cli_help, NULL},
+	 keygen_options, cli_generate_cluster_key, NULL},
+	{"version", "", 0, 0, "print the version", NULL, NULL, cli_print_version, NULL},
+	{"help", "[COMMAND]", 0, 2, "show help", NULL, NULL, cli_print_help, NULL},
 	{0},
 };

@@ -16,99 +16,99 @@
 #define ARGUMENT (PATH_MAX + 16)
 
 /* `more`: NAME=VALUE, ended by NULL. */
-static json_t *ask(struct cli *cli, const char *action, const char *device,
+static json_t *run_disk_helper(struct cli *cli, const char *action, const char *device,
 		   const char *const more[])
 {
 	char which[ARGUMENT];
 	char *argv[8] = {(char *)DISK_PROGRAM, (char *)action, which};
 
 	if (cli->host)
-		cli_usage(cli, "--host: disks are prepared on the node itself");
+		cli_usage_error(cli, "--host: disks are prepared on the node itself");
 	if (geteuid() != 0)
-		cli_fail(cli, CLI_DENIED, "Denied", "only root may read and write disks");
+		cli_fail_exit(cli, CLI_DENIED, "Denied", "only root may read and write disks");
 	(void)snprintf(which, sizeof which, "device=%s", device);
 	for (size_t i = 0; more && more[i]; i++)
 		argv[3 + i] = (char *)more[i];
-	return tool_ask(cli, argv, NULL);
+	return tool_run_json(cli, argv, NULL);
 }
 
 /* ---- init, wipe ---- */
 
 /* As "option=NAME". */
-static void read_name(struct cli *cli, const struct cli_args *args, const char *option,
-		      const char *fallback, char ret[64])
+static void format_name_argument(struct cli *cli, const struct cli_args *args, const char *option,
+		      const char *default_name, char ret[64])
 {
-	const char *name = cli_value(args, option);
+	const char *name = cli_option_value(args, option);
 
-	if (name && parse_name(name) < 0)
-		cli_usage(cli, "--%s: '%s' is not a name: up to 31 letters, digits, _ - .", option,
+	if (name && parse_object_name(name) < 0)
+		cli_usage_error(cli, "--%s: '%s' is not a name: up to 31 letters, digits, _ - .", option,
 			  name);
-	(void)snprintf(ret, 64, "%s=%s", option, name ? name : fallback);
+	(void)snprintf(ret, 64, "%s=%s", option, name ? name : default_name);
 }
 
 enum cli_exit cli_disk_init(struct cli *cli, const struct cli_args *args)
 {
 	char name[64], cluster[64];
-	const char *more[] = {name, cluster, cli_has(args, "force") ? "force=true" : NULL, NULL};
+	const char *more[] = {name, cluster, cli_has_option(args, "force") ? "force=true" : NULL, NULL};
 	const char *device = args->arg[0];
 	json_t *made, *warning;
 
-	read_name(cli, args, "name", NAME, name);
-	read_name(cli, args, "cluster", "", cluster);
-	made = ask(cli, "init", device, more);
+	format_name_argument(cli, args, "name", NAME, name);
+	format_name_argument(cli, args, "cluster", "", cluster);
+	made = run_disk_helper(cli, "init", device, more);
 	if (cli->json) {
 		(void)json_object_set_new(made, "device", json_string(device));
 		return cli_print_json(cli, made);
 	}
 	field_each (warning, made, "warnings")
-		text_print(stderr, "warning: %s\n", json_string_value(warning));
-	text_print(cli->out,
+		text_printf(stderr, "warning: %s\n", json_string_value(warning));
+	text_printf(cli->out,
 		   "%s is the quorum disk of cluster %s now. Its line for holdfast.conf, on all "
 		   "nodes:\n\n"
 		   "quorum_disk = { device = \"" LINKS
 		   "/%s\"; id = \"%s\"; timeout = \"%us\"; };\n",
-		   device, field_string(made, "cluster"), field_string(made, "name"),
-		   field_string(made, "id"),
-		   (unsigned int)(field_integer(made, "timeout_us") / 1000000));
+		   device, field_get_string(made, "cluster"), field_get_string(made, "name"),
+		   field_get_string(made, "id"),
+		   (unsigned int)(field_get_int(made, "timeout_us") / 1000000));
 	return CLI_OK;
 }
 
 enum cli_exit cli_disk_wipe(struct cli *cli, const struct cli_args *args)
 {
-	(void)ask(cli, "wipe", args->arg[0], NULL);
+	(void)run_disk_helper(cli, "wipe", args->arg[0], NULL);
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:s}", "device", args->arg[0]));
-	text_print(cli->out, "%s is no quorum disk any more\n", args->arg[0]);
+	text_printf(cli->out, "%s is no quorum disk any more\n", args->arg[0]);
 	return CLI_OK;
 }
 
 /* ---- status, dump ---- */
 
-static void show_one(struct cli *cli, const char *action, const char *device, json_t *disks)
+static void show_quorum_disk(struct cli *cli, const char *action, const char *device, json_t *disks)
 {
 	const struct render render = {.out = cli->out, .color = cli->color};
-	json_t *disk = ask(cli, action, device, NULL);
+	json_t *disk = run_disk_helper(cli, action, device, NULL);
 
 	if (!disk)
 		return;
 	(void)json_object_set_new(disk, "device", json_string(device));
 	if (!cli->json)
-		render_disk(&render, disk);
+		render_quorum_disk(&render, disk);
 	(void)json_array_append_new(disks, disk);
 }
 
 /* The quorum disks that udev has found. */
-static void show_all(struct cli *cli, const char *action, json_t *disks)
+static void show_all_quorum_disks(struct cli *cli, const char *action, json_t *disks)
 {
 	glob_t links;
 
 	if (glob(LINKS "/*", 0, NULL, &links) != 0)
-		cli_fail(cli, CLI_FAILED, "NoDisk",
+		cli_fail_exit(cli, CLI_FAILED, "NoDisk",
 			 "there is no quorum disk in " LINKS
 			 ". Name the device, as in 'holdfast disk status /dev/sdb1'");
-	cli->goes_on = true;
+	cli->keep_going = true;
 	for (size_t i = 0; i < links.gl_pathc; i++)
-		show_one(cli, action, links.gl_pathv[i], disks);
+		show_quorum_disk(cli, action, links.gl_pathv[i], disks);
 }
 
 enum cli_exit cli_disk_show(struct cli *cli, const struct cli_args *args)
@@ -116,9 +116,9 @@ enum cli_exit cli_disk_show(struct cli *cli, const struct cli_args *args)
 	json_t *disks = json_array();
 
 	if (args->arg[0])
-		show_one(cli, args->with, args->arg[0], disks);
+		show_quorum_disk(cli, args->userdata, args->arg[0], disks);
 	else
-		show_all(cli, args->with, disks);
+		show_all_quorum_disks(cli, args->userdata, disks);
 	if (cli->json && json_array_size(disks) > 0)
 		cli_print_json(cli, json_pack("{s:O}", "disks", disks));
 	return cli->failure;

@@ -12,11 +12,11 @@
 #define PAGE	    1000 /* events of one answer; as many are shown if nothing else is said */
 #define FOLLOW_BACK 10
 #define TIMEOUT_US  (30 * USEC_PER_SEC)
-#define AGAIN_MS    100 /* to follow again, */
+#define RECONNECT_MS    100 /* to follow again, */
 #define TRIES_MAX   50	/* so often */
 #define ORIGINS_MAX 64	/* nodes whose clocks are looked at, former ones among them */
 /* Of a clock that does not matter to who reads. */
-#define CLOCK_WRONG_US ((int64_t)(2 * USEC_PER_SEC))
+#define CLOCK_SKEW_US ((int64_t)(2 * USEC_PER_SEC))
 
 static const struct severity {
 	const char *name;
@@ -35,7 +35,7 @@ struct filter {
 };
 
 /* An unknown one, of a newer agent, counts as the worst: rather shown than hidden. */
-static size_t severity_of(const char *name)
+static size_t parse_severity(const char *name)
 {
 	size_t i = 0;
 
@@ -46,24 +46,24 @@ static size_t severity_of(const char *name)
 
 static void print_event(struct cli *cli, const json_t *event)
 {
-	const char *severity = field_string(event, "severity");
-	size_t level = severity_of(severity);
+	const char *severity = field_get_string(event, "severity");
+	size_t level = parse_severity(severity);
 	enum text_color color = level < SEVERITIES ? severities[level].color : TEXT_BAD;
 
-	fprintf(cli->out, "%6lld  %s  ", field_integer(event, "number"),
-		text_clock_ms(field_integer(event, "here_wall_us")));
-	text_print_color(cli->out, cli->color, color, "%-7s", severity);
-	text_print(cli->out, "  %-10s  %s\n", field_string(event, "origin"),
-		   field_string(event, "message"));
+	fprintf(cli->out, "%6lld  %s  ", field_get_int(event, "number"),
+		text_timestamp_ms(field_get_int(event, "here_wall_us")));
+	text_printf_color(cli->out, cli->color, color, "%-7s", severity);
+	text_printf(cli->out, "  %-10s  %s\n", field_get_string(event, "origin"),
+		   field_get_string(event, "message"));
 }
 
 /* The events that pass the filter. */
-static json_t *select_events(const json_t *reply, const struct filter *filter)
+static json_t *filter_events(const json_t *reply, const struct filter *filter)
 {
 	json_t *chosen = json_array(), *event;
 
 	field_each (event, reply, "events")
-		if (severity_of(field_string(event, "severity")) >= filter->severity)
+		if (parse_severity(field_get_string(event, "severity")) >= filter->severity)
 			(void)json_array_append(chosen, event);
 	return chosen;
 }
@@ -71,7 +71,7 @@ static json_t *select_events(const json_t *reply, const struct filter *filter)
 /* ---- in the order in which they happened ---- */
 
 /* Events of nodes that were away come later than others that are newer. */
-struct dated {
+struct timed_event {
 	json_t *event;
 	json_int_t wall_us; /* not before what its node did earlier */
 	size_t i;
@@ -84,18 +84,18 @@ struct origin {
 	int64_t ahead_us; /* its own clock */
 };
 
-static int compare_dated(const void *a, const void *b)
+static int compare_event_times(const void *a, const void *b)
 {
-	const struct dated *x = a, *y = b;
+	const struct timed_event *x = a, *y = b;
 
 	if (x->wall_us != y->wall_us)
 		return x->wall_us < y->wall_us ? -1 : 1;
 	return x->i < y->i ? -1 : x->i > y->i;
 }
 
-static void note_origin(struct origin origins[ORIGINS_MAX], struct dated *dated)
+static void track_origin_clock(struct origin origins[ORIGINS_MAX], struct timed_event *dated)
 {
-	const char *name = field_string(dated->event, "origin");
+	const char *name = field_get_string(dated->event, "origin");
 	size_t i = 0;
 
 	while (i < ORIGINS_MAX && origins[i].name && strcmp(origins[i].name, name) != 0)
@@ -107,52 +107,52 @@ static void note_origin(struct origin origins[ORIGINS_MAX], struct dated *dated)
 	origins[i] = (struct origin){
 		.name = name,
 		.wall_us = dated->wall_us,
-		.ahead_us = us_between(field_integer(dated->event, "here_wall_us"),
-				       field_integer(dated->event, "wall_us")),
+		.ahead_us = time_diff_saturated_us(field_get_int(dated->event, "here_wall_us"),
+				       field_get_int(dated->event, "wall_us")),
 	};
 }
 
-static void tell_clocks(struct cli *cli, const struct origin origins[ORIGINS_MAX])
+static void warn_about_clock_skew(struct cli *cli, const struct origin origins[ORIGINS_MAX])
 {
 	for (size_t i = 0; i < ORIGINS_MAX && origins[i].name; i++) {
 		int64_t us = origins[i].ahead_us;
 
-		if (us > -CLOCK_WRONG_US && us < CLOCK_WRONG_US)
+		if (us > -CLOCK_SKEW_US && us < CLOCK_SKEW_US)
 			continue;
-		text_print(cli->err,
+		text_printf(cli->err,
 			   "holdfast: the clock of node %s is %s %s. The times shown are by the "
 			   "clock of this node\n",
-			   origins[i].name, text_time(us < 0 ? us_between(us, 0) : us),
+			   origins[i].name, text_duration(us < 0 ? time_diff_saturated_us(us, 0) : us),
 			   us < 0 ? "behind" : "ahead");
 	}
 }
 
-static void print_in_order(struct cli *cli, const json_t *events)
+static void print_events_by_time(struct cli *cli, const json_t *events)
 {
 	size_t n = json_array_size(events);
-	struct dated *dated = calloc(n + 1, sizeof *dated);
+	struct timed_event *dated = calloc(n + 1, sizeof *dated);
 	struct origin origins[ORIGINS_MAX] = {{0}};
 
 	for (size_t i = 0; dated && i < n; i++) {
 		dated[i].event = json_array_get(events, i);
-		dated[i].wall_us = field_integer(dated[i].event, "here_wall_us");
+		dated[i].wall_us = field_get_int(dated[i].event, "here_wall_us");
 		dated[i].i = i;
-		note_origin(origins, &dated[i]);
+		track_origin_clock(origins, &dated[i]);
 	}
 	if (dated)
-		qsort(dated, n, sizeof *dated, compare_dated);
+		qsort(dated, n, sizeof *dated, compare_event_times);
 	for (size_t i = 0; i < n; i++)
 		print_event(cli, dated ? dated[i].event : json_array_get(events, i));
 	free(dated);
 	if (fflush(cli->out) == 0)
-		tell_clocks(cli, origins);
+		warn_about_clock_skew(cli, origins);
 }
 
 /* As they come, or `past`: those that there were. */
 static void print_events(struct cli *cli, const json_t *events, bool past)
 {
 	if (past && !cli->json)
-		print_in_order(cli, events);
+		print_events_by_time(cli, events);
 	for (size_t i = 0; i < json_array_size(events); i++) {
 		json_t *event = json_array_get(events, i);
 
@@ -162,34 +162,34 @@ static void print_events(struct cli *cli, const json_t *events, bool past)
 			print_event(cli, event);
 	}
 	if (fflush(cli->out) != 0)
-		cli_end(cli, CLI_FAILED); /* nobody reads any more */
+		cli_flush_and_exit(cli, CLI_FAILED); /* nobody reads any more */
 }
 
 /* What was found so far, page by page. */
-struct past {
+struct event_backlog {
 	json_t *events;
 	uint64_t newest; /* number seen */
-	bool left_out;	 /* there are others, which were not asked for */
+	bool has_more;	 /* there are others, which were not asked for */
 };
 
 /* The number of an event of a reply. */
-static uint64_t number_at(const json_t *events, size_t i)
+static uint64_t get_event_number(const json_t *events, size_t i)
 {
-	json_int_t number = field_integer(json_array_get(events, i), "number");
+	json_int_t number = field_get_int(json_array_get(events, i), "number");
 
 	return number > 0 ? (uint64_t)number : 0;
 }
 
 /* The number of the last event of a reply; `none` if it has none. */
-static uint64_t last_number(const json_t *reply, uint64_t none)
+static uint64_t get_last_event_number(const json_t *reply, uint64_t none)
 {
-	const json_t *events = field_array(reply, "events");
+	const json_t *events = field_get_array(reply, "events");
 	size_t n = json_array_size(events);
 
-	return n ? number_at(events, n - 1) : none;
+	return n ? get_event_number(events, n - 1) : none;
 }
 
-static json_t *get_page(struct cli *cli, const char *from, uint64_t number, uint64_t limit)
+static json_t *fetch_event_page(struct cli *cli, const char *from, uint64_t number, uint64_t limit)
 {
 	json_t *parameters = json_pack("{s:I}", "limit", (json_int_t)(limit < PAGE ? limit : PAGE));
 
@@ -199,22 +199,22 @@ static json_t *get_page(struct cli *cli, const char *from, uint64_t number, uint
 }
 
 /* From number filter->since on, upwards. */
-static void read_since(struct cli *cli, const struct filter *filter, struct past *past)
+static void fetch_events_since(struct cli *cli, const struct filter *filter, struct event_backlog *past)
 {
 	past->newest = filter->since;
 	do {
-		_cleanup_json_ json_t *reply = get_page(cli, "since", past->newest, PAGE);
-		_cleanup_json_ json_t *chosen = select_events(reply, filter);
+		_cleanup_json_ json_t *reply = fetch_event_page(cli, "since", past->newest, PAGE);
+		_cleanup_json_ json_t *chosen = filter_events(reply, filter);
 
 		(void)json_array_extend(past->events, chosen);
-		past->left_out = json_array_size(field_array(reply, "events")) > 0 &&
-				 field_bool(reply, "left_out");
-		past->newest = last_number(reply, past->newest);
-	} while (past->left_out);
+		past->has_more = json_array_size(field_get_array(reply, "events")) > 0 &&
+				 field_get_bool(reply, "left_out");
+		past->newest = get_last_event_number(reply, past->newest);
+	} while (past->has_more);
 }
 
 /* From the newest one down, until there are as many as are wanted. */
-static void read_newest(struct cli *cli, const struct filter *filter, struct past *past)
+static void fetch_newest_events(struct cli *cli, const struct filter *filter, struct event_backlog *past)
 {
 	/* Who looks for errors wants to hear of all that there are. */
 	uint64_t wanted = filter->has_lines ? filter->lines : filter->severity ? UINT64_MAX : PAGE;
@@ -223,32 +223,32 @@ static void read_newest(struct cli *cli, const struct filter *filter, struct pas
 	do {
 		uint64_t left = filter->severity ? PAGE : wanted - json_array_size(past->events);
 		_cleanup_json_ json_t *reply =
-			get_page(cli, before ? "before" : NULL, before, left ? left : 1);
-		json_t *chosen = select_events(reply, filter);
+			fetch_event_page(cli, before ? "before" : NULL, before, left ? left : 1);
+		json_t *chosen = filter_events(reply, filter);
 
 		if (!before)
-			past->newest = last_number(reply, 0);
-		before = number_at(field_array(reply, "events"), 0);
+			past->newest = get_last_event_number(reply, 0);
+		before = get_event_number(field_get_array(reply, "events"), 0);
 		(void)json_array_extend(chosen, past->events);
 		json_decref(past->events);
 		past->events = chosen;
-		past->left_out = before > 0 && field_bool(reply, "left_out");
-	} while (past->left_out && json_array_size(past->events) < wanted);
+		past->has_more = before > 0 && field_get_bool(reply, "left_out");
+	} while (past->has_more && json_array_size(past->events) < wanted);
 }
 
 /* Prints what there is. Returns the newest number that has been seen. */
-static uint64_t show_past(struct cli *cli, const struct filter *filter, bool stream)
+static uint64_t print_past_events(struct cli *cli, const struct filter *filter, bool stream)
 {
-	struct past past = {.events = json_array()};
+	struct event_backlog past = {.events = json_array()};
 
-	(filter->has_since ? read_since : read_newest)(cli, filter, &past);
+	(filter->has_since ? fetch_events_since : fetch_newest_events)(cli, filter, &past);
 	while (filter->has_lines && json_array_size(past.events) > filter->lines)
 		(void)json_array_remove(past.events, 0);
 	if (cli->json && !stream)
 		cli_print_json(cli, json_pack("{s:O}", "events", past.events));
 	else
 		print_events(cli, past.events, true);
-	if (past.left_out && !filter->has_lines && !cli->json)
+	if (past.has_more && !filter->has_lines && !cli->json)
 		fprintf(cli->err,
 			"holdfast: these are the newest %zu events. For more: holdfast "
 			"events --lines N\n",
@@ -258,63 +258,63 @@ static uint64_t show_past(struct cli *cli, const struct filter *filter, bool str
 }
 
 /* What comes behind *since, as long as the connection lasts. 0: that was all; -errno. */
-static int follow_once(struct cli *cli, struct ctl_client *client, const struct filter *filter,
+static int stream_new_events(struct cli *cli, struct varlink_client *client, const struct filter *filter,
 		       uint64_t *since)
 {
-	int r = ctl_client_call_more(
+	int r = varlink_client_call_more(
 		client, "GetEvents",
 		json_pack("{s:I, s:b}", "since", (json_int_t)*since, "follow", 1));
 
 	while (r >= 0) {
 		_cleanup_json_ json_t *reply = NULL, *chosen = NULL;
 
-		r = ctl_client_next(client, UINT64_MAX, &reply);
+		r = varlink_client_next_reply(client, UINT64_MAX, &reply);
 		if (r <= 0)
 			break;
-		*since = last_number(reply, *since);
-		chosen = select_events(reply, filter);
+		*since = get_last_event_number(reply, *since);
+		chosen = filter_events(reply, filter);
 		print_events(cli, chosen, false);
 	}
 	return r;
 }
 
 /* A manager that dies is started again within a moment, and then tells what is missing. */
-static enum cli_exit follow(struct cli *cli, const struct filter *filter, uint64_t since)
+static enum cli_exit follow_with_reconnect(struct cli *cli, const struct filter *filter, uint64_t since)
 {
 	for (unsigned int tries = 0;; tries++) {
-		_cleanup_client_ struct ctl_client *client = call_connect(cli);
+		_cleanup_client_ struct varlink_client *client = call_connect_agent(cli);
 		uint64_t from = since;
-		int r = follow_once(cli, client, filter, &since);
+		int r = stream_new_events(cli, client, filter, &since);
 
 		if (r >= 0)
 			return CLI_OK;
 		if (since != from)
 			tries = 0;
 		if ((r != -ECONNRESET && r != -EREMOTEIO) || tries >= TRIES_MAX)
-			return call_failed(cli, client, r);
-		(void)poll(NULL, 0, AGAIN_MS);
+			return call_report_error(cli, client, r);
+		(void)poll(NULL, 0, RECONNECT_MS);
 	}
 }
 
-enum cli_exit cli_events(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_show_events(struct cli *cli, const struct cli_args *args)
 {
-	struct filter filter = {.has_since = cli_has(args, "since"),
-				.has_lines = cli_has(args, "lines")};
-	const char *severity = cli_value(args, "severity");
-	bool stream = cli_has(args, "follow");
+	struct filter filter = {.has_since = cli_has_option(args, "since"),
+				.has_lines = cli_has_option(args, "lines")};
+	const char *severity = cli_option_value(args, "severity");
+	bool stream = cli_has_option(args, "follow");
 	uint64_t newest;
 
-	filter.since = cli_number(cli, args, "since");
-	filter.lines = cli_number(cli, args, "lines");
-	filter.severity = severity ? severity_of(severity) : 0;
+	filter.since = cli_option_number(cli, args, "since");
+	filter.lines = cli_option_number(cli, args, "lines");
+	filter.severity = severity ? parse_severity(severity) : 0;
 	if (filter.severity == SEVERITIES)
-		cli_usage(cli, "--severity: '%s' is none of info, notice, warning, error",
+		cli_usage_error(cli, "--severity: '%s' is none of info, notice, warning, error",
 			  severity);
 	cli->json_lines = stream;
 	if (stream && !filter.has_since && !filter.has_lines) {
 		filter.has_lines = true;
 		filter.lines = FOLLOW_BACK;
 	}
-	newest = show_past(cli, &filter, stream);
-	return stream ? follow(cli, &filter, newest) : CLI_OK;
+	newest = print_past_events(cli, &filter, stream);
+	return stream ? follow_with_reconnect(cli, &filter, newest) : CLI_OK;
 }

@@ -9,88 +9,88 @@
 
 #define TIMEOUT_US (30 * USEC_PER_SEC)
 
-static void print_steps(FILE *out, const json_t *reply)
+static void print_timeline_steps(FILE *out, const json_t *reply)
 {
-	int width = text_widest(field_array(reply, "steps"), "origin", "node");
+	int width = text_max_field_width(field_get_array(reply, "steps"), "origin", "node");
 	const json_t *step;
 
-	text_print(out, "\n       at ms    step ms  %-*s  what\n", width, "node");
+	text_printf(out, "\n       at ms    step ms  %-*s  what\n", width, "node");
 	field_each (step, reply, "steps")
-		text_print(out, "%12.3f %+10.3f  %-*s  %s\n", field_number(step, "at_ms"),
-			   field_number(step, "step_ms"), width, field_string(step, "origin"),
-			   field_string(step, "what"));
+		text_printf(out, "%12.3f %+10.3f  %-*s  %s\n", field_get_double(step, "at_ms"),
+			   field_get_double(step, "step_ms"), width, field_get_string(step, "origin"),
+			   field_get_string(step, "what"));
 }
 
 /* When it began, by the clock of the node that is asked. */
-static void print_begin(FILE *out, const json_t *reply)
+static void print_start_time(FILE *out, const json_t *reply)
 {
-	const json_t *steps = field_array(reply, "steps");
+	const json_t *steps = field_get_array(reply, "steps");
 	size_t n = json_array_size(steps);
 	const json_t *last = n ? json_array_get(steps, n - 1) : NULL;
-	double ms = field_number(last, "at_ms");
-	int64_t wall_us = field_integer(field_object(last, "event"), "here_wall_us");
+	double ms = field_get_double(last, "at_ms");
+	int64_t wall_us = field_get_int(field_get_object(last, "event"), "here_wall_us");
 
 	if (wall_us > 0 && ms >= 0 && ms < 1e12)
-		fprintf(out, "%s  ", text_clock(us_between((int64_t)(ms * 1000), wall_us)));
+		fprintf(out, "%s  ", text_timestamp(time_diff_saturated_us((int64_t)(ms * 1000), wall_us)));
 }
 
-static void print_list(FILE *out, const json_t *reply, const char *name)
+static void print_bullet_list(FILE *out, const json_t *reply, const char *name)
 {
 	const json_t *line;
 
 	field_each (line, reply, name)
-		text_print(out, "  - %s\n", json_string_value(line));
+		text_printf(out, "  - %s\n", json_string_value(line));
 }
 
 /* Newest last, as in other lists of what happened. */
-static enum cli_exit list(struct cli *cli, const char *group)
+static enum cli_exit list_failovers(struct cli *cli, const char *group)
 {
 	json_t *reply = call_agent(cli, "GetFailovers", NULL, TIMEOUT_US);
-	const json_t *rows = field_array(reply, "failovers");
+	const json_t *rows = field_get_array(reply, "failovers");
 
 	if (cli->json)
 		return cli_print_json(cli, reply);
 	for (size_t i = json_array_size(rows); i-- > 0;) {
 		const json_t *row = json_array_get(rows, i);
 
-		if (!group || field_is(row, "group", group))
-			text_print(cli->out, "%6lld  %s  %s\n", field_integer(row, "number"),
-				   text_clock(field_integer(row, "began_wall_us")),
-				   field_string(row, "title"));
+		if (!group || field_equals(row, "group", group))
+			text_printf(cli->out, "%6lld  %s  %s\n", field_get_int(row, "number"),
+				   text_timestamp(field_get_int(row, "began_wall_us")),
+				   field_get_string(row, "title"));
 	}
 	return CLI_OK;
 }
 
-enum cli_exit cli_explain(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_explain_failover(struct cli *cli, const struct cli_args *args)
 {
-	json_int_t number = (json_int_t)cli_number(cli, args, "event");
-	bool by_number = cli_has(args, "event");
+	json_int_t number = (json_int_t)cli_option_number(cli, args, "event");
+	bool by_number = cli_has_option(args, "event");
 	const char *title;
 	json_t *reply;
 
 	if (by_number && args->arg[0])
-		cli_usage(cli, "give either a group or --event, not both");
-	if (by_number && cli_has(args, "list"))
-		cli_usage(cli, "give either --list or --event, not both");
-	if (cli_has(args, "list"))
-		return list(cli, args->arg[0]);
+		cli_usage_error(cli, "give either a group or --event, not both");
+	if (by_number && cli_has_option(args, "list"))
+		cli_usage_error(cli, "give either --list or --event, not both");
+	if (cli_has_option(args, "list"))
+		return list_failovers(cli, args->arg[0]);
 	if (!by_number) /* numbers are those of a node's own journal */
-		call_member(cli, cli->err);
+		call_select_member(cli, cli->err);
 	reply = call_agent(cli, "Explain",
 			   json_pack("{s:s*, s:o*}", "group", args->arg[0], "number",
 				     by_number ? json_integer(number) : NULL),
 			   TIMEOUT_US);
 	if (cli->json)
 		return cli_print_json(cli, reply);
-	title = field_string(reply, "title");
-	print_begin(cli->out, reply);
-	text_print_color(cli->out, cli->color, TEXT_BOLD, "%s", *title ? title : "(no title)");
+	title = field_get_string(reply, "title");
+	print_start_time(cli->out, reply);
+	text_printf_color(cli->out, cli->color, TEXT_BOLD, "%s", *title ? title : "(no title)");
 	fputc('\n', cli->out);
-	print_list(cli->out, reply, "evidence");
-	if (json_array_size(field_array(reply, "steps")) > 0 && cli_has(args, "detail"))
-		print_steps(cli->out, reply);
-	if (json_array_size(field_array(reply, "waits")) > 0)
+	print_bullet_list(cli->out, reply, "evidence");
+	if (json_array_size(field_get_array(reply, "steps")) > 0 && cli_has_option(args, "detail"))
+		print_timeline_steps(cli->out, reply);
+	if (json_array_size(field_get_array(reply, "waits")) > 0)
 		fputs("\nNow:\n", cli->out);
-	print_list(cli->out, reply, "waits");
+	print_bullet_list(cli->out, reply, "waits");
 	return CLI_OK;
 }

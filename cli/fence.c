@@ -9,57 +9,57 @@
 #include <errno.h>
 #include <string.h>
 
-#define ORDER_TIMEOUT_US      (300 * USEC_PER_SEC)
+#define COMMAND_TIMEOUT_US      (300 * USEC_PER_SEC)
 #define POWER_TEST_TIMEOUT_US (1200 * USEC_PER_SEC) /* the node has to boot */
 #define CONFIRM_OPTION	      "i-checked-that-it-is-off"
 
 /* ---- status ---- */
 
 /* `name` NULL: of all servers; else there is this one. */
-static json_t *fence_status(struct cli *cli, const char *name)
+static json_t *fetch_fence_status(struct cli *cli, const char *name)
 {
-	json_t *fencing = call_for_state(cli, "FenceStatus");
+	json_t *fencing = call_query_state(cli, "FenceStatus");
 
-	if (name && !field_find(fencing, "servers", name))
-		cli_fail(cli, CLI_FAILED, "NoSuchServer",
+	if (name && !field_find_by_name(fencing, "servers", name))
+		cli_fail_exit(cli, CLI_FAILED, "NoSuchServer",
 			 "there is no node '%s'. To list them: holdfast server list", name);
 	return fencing;
 }
 
 /* One that could not be fenced, or is being. */
-static bool is_bad(const json_t *row)
+static bool has_fencing_problem(const json_t *row)
 {
-	return field_is(row, "check", "Error") || *field_string(row, "fault") ||
-	       (field_is(row, "check", "Unknown") && field_is(row, "verification", "unverified") &&
-		!field_bool(row, "self")) ||
-	       field_is(row, "state", "delayed") || field_is(row, "state", "running") ||
-	       field_is(row, "state", "failed");
+	return field_equals(row, "check", "Error") || *field_get_string(row, "fault") ||
+	       (field_equals(row, "check", "Unknown") && field_equals(row, "verification", "unverified") &&
+		!field_get_bool(row, "self")) ||
+	       field_equals(row, "state", "delayed") || field_equals(row, "state", "running") ||
+	       field_equals(row, "state", "failed");
 }
 
-static enum cli_exit show_status(struct cli *cli, const struct cli_args *args)
+static enum cli_exit show_fence_status(struct cli *cli, const struct cli_args *args)
 {
 	const char *name = args->arg[0];
 	const struct render render = {
-		.out = cli->out, .color = cli->color, .long_names = cli_has(args, "long")};
-	json_t *fencing = fence_status(cli, name);
+		.out = cli->out, .color = cli->color, .long_names = cli_has_option(args, "long")};
+	json_t *fencing = fetch_fence_status(cli, name);
 	enum cli_exit code = CLI_OK;
 	const json_t *row;
 
 	if (name) /* of a reply of ours alone */
 		(void)json_object_set_new(fencing, "servers",
-					  json_pack("[O]", field_find(fencing, "servers", name)));
+					  json_pack("[O]", field_find_by_name(fencing, "servers", name)));
 	field_each (row, fencing, "servers")
-		code = is_bad(row) ? CLI_FAILED : code;
+		code = has_fencing_problem(row) ? CLI_FAILED : code;
 	if (cli->json)
 		cli_print_json(cli, fencing);
 	else
-		render_fence(&render, fencing);
+		render_fence_status(&render, fencing);
 	return code;
 }
 
 enum cli_exit cli_fence_status(struct cli *cli, const struct cli_args *args)
 {
-	return watch_show(cli, args, show_status);
+	return cli_show_or_watch(cli, args, show_fence_status);
 }
 
 /* ---- history ---- */
@@ -67,10 +67,10 @@ enum cli_exit cli_fence_status(struct cli *cli, const struct cli_args *args)
 enum cli_exit cli_fence_history(struct cli *cli, const struct cli_args *args)
 {
 	const struct render render = {
-		.out = cli->out, .color = cli->color, .detail = cli_has(args, "detail")};
-	json_int_t lines = (json_int_t)cli_number(cli, args, "lines");
+		.out = cli->out, .color = cli->color, .detail = cli_has_option(args, "detail")};
+	json_int_t lines = (json_int_t)cli_option_number(cli, args, "lines");
 	json_t *parameters = json_pack("{s:s*, s:o*}", "server", args->arg[0], "limit",
-				       cli_has(args, "lines") ? json_integer(lines) : NULL);
+				       cli_has_option(args, "lines") ? json_integer(lines) : NULL);
 	json_t *reply = call_agent(cli, "FenceHistory", parameters, CALL_TIMEOUT_US);
 
 	if (cli->json)
@@ -81,122 +81,122 @@ enum cli_exit cli_fence_history(struct cli *cli, const struct cli_args *args)
 
 /* ---- orders ---- */
 
-static const struct fence_order power_test = {"FencePowerTest", "passed the power-cycle test",
+static const struct fence_command power_test = {"FencePowerTest", "passed the power-cycle test",
 					      "Test by cutting the power of",
 					      "switched off and on again"};
 
 /* "n2: level 1: bmc2: off: ok, powered off (0.21 s)" */
-static void step_line(struct cli *cli, const char *server, const json_t *step)
+static void print_fence_step(struct cli *cli, const char *server, const json_t *step)
 {
-	FILE *f = cli_progress(cli);
-	const char *text = field_string(step, "text");
+	FILE *f = cli_progress_stream(cli);
+	const char *text = field_get_string(step, "text");
 
-	text_print(f, "%s: level %lld: %s: %s: %s%s%s (%.2f s)\n", server,
-		   field_integer(step, "level"), field_string(step, "device"),
-		   field_string(step, "step"), field_bool(step, "ok") ? "ok" : "FAILED",
-		   *text ? ", " : "", text, field_number(step, "took_us") / 1e6);
+	text_printf(f, "%s: level %lld: %s: %s: %s%s%s (%.2f s)\n", server,
+		   field_get_int(step, "level"), field_get_string(step, "device"),
+		   field_get_string(step, "step"), field_get_bool(step, "ok") ? "ok" : "FAILED",
+		   *text ? ", " : "", text, field_get_double(step, "took_us") / 1e6);
 	fflush(f);
 }
 
 /* Says how it ended; to programs in a list of their own, if there are several. */
-static enum cli_exit order_ended(struct cli *cli, const struct fence_order *order,
+static enum cli_exit report_fence_result(struct cli *cli, const struct fence_command *command,
 				 const char *server, const json_t *reply)
 {
-	const char *text = field_string(reply, "text");
+	const char *text = field_get_string(reply, "text");
 
-	if (!field_is(reply, "result", "confirmed") && !field_is(reply, "result", "done")) {
-		text_print(cli->err, "holdfast: %s: %s: %s\n", server,
-			   field_is(reply, "result", "failed") ? "failed" : "no result",
+	if (!field_equals(reply, "result", "confirmed") && !field_equals(reply, "result", "done")) {
+		text_printf(cli->err, "holdfast: %s: %s: %s\n", server,
+			   field_equals(reply, "result", "failed") ? "failed" : "no result",
 			   *text ? text : "holdfastd stopped reporting");
 		return CLI_FAILED;
 	}
 	if (!cli->json)
-		text_print(cli->out, "%s: %s (%.2f s)\n", server, order->done,
-			   field_number(reply, "took_us") / 1e6);
-	if (!cli->json && *text && strcmp(order->method, "FenceReset") == 0)
-		text_print(cli->out, "%s: %s\n", server, text);
+		text_printf(cli->out, "%s: %s (%.2f s)\n", server, command->done,
+			   field_get_double(reply, "took_us") / 1e6);
+	if (!cli->json && *text && strcmp(command->method, "FenceReset") == 0)
+		text_printf(cli->out, "%s: %s\n", server, text);
 	return CLI_OK;
 }
 
 /* Steps as they come. *ret_last (NULL: it came to no result) is the caller's. */
-static enum cli_exit order_run(struct cli *cli, const struct cli_args *args, const char *server,
+static enum cli_exit execute_fence_command(struct cli *cli, const struct cli_args *args, const char *server,
 			       json_t **ret_last)
 {
-	const struct fence_order *order = args->with;
-	uint64_t usual_us = order == &power_test ? POWER_TEST_TIMEOUT_US : ORDER_TIMEOUT_US;
-	ha_time deadline = ha_time_add(clock_boot(), cli_time(cli, args, "timeout", usual_us));
-	json_t *level = order == &power_test && cli_has(args, "level")
-				? json_integer((json_int_t)cli_number(cli, args, "level"))
+	const struct fence_command *command = args->userdata;
+	uint64_t usual_us = command == &power_test ? POWER_TEST_TIMEOUT_US : COMMAND_TIMEOUT_US;
+	ha_time deadline = ha_time_add(clock_boottime(), cli_option_duration_us(cli, args, "timeout", usual_us));
+	json_t *level = command == &power_test && cli_has_option(args, "level")
+				? json_integer((json_int_t)cli_option_number(cli, args, "level"))
 				: NULL;
-	_cleanup_client_ struct ctl_client *client = call_connect(cli);
+	_cleanup_client_ struct varlink_client *client = call_connect_agent(cli);
 	json_t *last = NULL, *reply = NULL;
 	int r;
 
 	if (!client)
 		return cli->failure;
-	r = ctl_client_call_more(client, order->method,
+	r = varlink_client_call_more(client, command->method,
 				 json_pack("{s:s, s:o*}", "server", server, "level", level));
-	while (r >= 0 && !*field_string(last, "result")) {
-		r = ctl_client_next(client, ha_time_since(deadline, clock_boot()), &reply);
+	while (r >= 0 && !*field_get_string(last, "result")) {
+		r = varlink_client_next_reply(client, ha_time_since(deadline, clock_boottime()), &reply);
 		if (r <= 0)
 			break;
-		if (field_object(reply, "step"))
-			step_line(cli, server, field_object(reply, "step"));
+		if (field_get_object(reply, "step"))
+			print_fence_step(cli, server, field_get_object(reply, "step"));
 		last = reply;
 	}
 	if (r == -ETIMEDOUT)
-		return cli_trouble(
+		return cli_report_error(
 			cli, CLI_TIMEOUT, "Timeout",
 			"node '%s': not finished in time. The command may still be carried out. "
 			"Check: holdfast fence history",
 			server);
 	if (r < 0)
-		return call_failed(cli, client, r);
+		return call_report_error(cli, client, r);
 	*ret_last = last;
-	return order_ended(cli, order, server, last);
+	return report_fence_result(cli, command, server, last);
 }
 
-static json_t *result_json(const char *server, const json_t *last)
+static json_t *fence_result_to_json(const char *server, const json_t *last)
 {
 	return json_pack("{s:s, s:s, s:s, s:I, s:s}", "server", server, "result",
-			 field_string(last, "result"), "power", field_string(last, "power"),
-			 "took_us", field_integer(last, "took_us"), "text",
-			 field_string(last, "text"));
+			 field_get_string(last, "result"), "power", field_get_string(last, "power"),
+			 "took_us", field_get_int(last, "took_us"), "text",
+			 field_get_string(last, "text"));
 }
 
-static enum cli_exit order_one(struct cli *cli, const struct cli_args *args)
+static enum cli_exit fence_named_node(struct cli *cli, const struct cli_args *args)
 {
 	json_t *last = NULL;
-	enum cli_exit code = order_run(cli, args, args->arg[0], &last);
+	enum cli_exit code = execute_fence_command(cli, args, args->arg[0], &last);
 
 	if (cli->json && last)
-		cli_print_json(cli, result_json(args->arg[0], last));
+		cli_print_json(cli, fence_result_to_json(args->arg[0], last));
 	return code;
 }
 
 /* All others that have devices: whoever is asked would not fence itself. */
-static enum cli_exit test_all(struct cli *cli, const struct cli_args *args)
+static enum cli_exit test_all_nodes(struct cli *cli, const struct cli_args *args)
 {
-	json_t *fencing = fence_status(cli, NULL), *results = json_array();
-	struct cli trying = cli_trying(cli);
+	json_t *fencing = fetch_fence_status(cli, NULL), *results = json_array();
+	struct cli nonfatal = cli_copy_nonfatal(cli);
 	enum cli_exit code = CLI_OK, one;
 	const json_t *row;
 	size_t n = 0;
 
 	field_each (row, fencing, "servers") {
-		const char *server = field_string(row, "name");
+		const char *server = field_get_string(row, "name");
 		json_t *last = NULL;
 
-		if (json_array_size(field_array(row, "levels")) == 0 || field_bool(row, "self"))
+		if (json_array_size(field_get_array(row, "levels")) == 0 || field_get_bool(row, "self"))
 			continue;
 		n++;
-		one = order_run(&trying, args, server, &last);
+		one = execute_fence_command(&nonfatal, args, server, &last);
 		code = code == CLI_OK ? one : code;
 		if (last)
-			(void)json_array_append_new(results, result_json(server, last));
+			(void)json_array_append_new(results, fence_result_to_json(server, last));
 	}
 	if (n == 0)
-		cli_fail(cli, CLI_FAILED, "NoDevice",
+		cli_fail_exit(cli, CLI_FAILED, "NoDevice",
 			 "no other node has a fencing device in the configuration");
 	if (cli->json)
 		cli_print_json(cli, json_pack("{s:O}", "tests", results));
@@ -205,44 +205,44 @@ static enum cli_exit test_all(struct cli *cli, const struct cli_args *args)
 
 /* ---- off, on, reset, cycle ---- */
 
-static void print_devices(struct cli *cli, const json_t *target)
+static void print_fence_devices(struct cli *cli, const json_t *target)
 {
 	const json_t *level, *device;
 
 	field_each (level, target, "levels") {
 		fputs(level_i > 0 ? ", else " : "  by ", cli->err);
 		field_each (device, level, "devices")
-			text_print(cli->err, "%s%s", device_i > 0 ? " + " : "",
-				   field_string(device, "name"));
+			text_printf(cli->err, "%s%s", device_i > 0 ? " + " : "",
+				   field_get_string(device, "name"));
 	}
-	fputs(json_array_size(field_array(target, "levels")) > 0 ? "\n" : "", cli->err);
+	fputs(json_array_size(field_get_array(target, "levels")) > 0 ? "\n" : "", cli->err);
 }
 
 /* What will happen, and the question. */
-static void order_confirm(struct cli *cli, const struct cli_args *args)
+static void confirm_fence_command(struct cli *cli, const struct cli_args *args)
 {
-	const struct fence_order *order = args->with;
+	const struct fence_command *command = args->userdata;
 	const char *server = args->arg[0];
-	const json_t *target = field_find(fence_status(cli, server), "servers", server);
-	const json_t *status = call_status(cli);
+	const json_t *target = field_find_by_name(fetch_fence_status(cli, server), "servers", server);
+	const json_t *status = call_get_status(cli);
 
-	text_print(cli->err, "  node %s will be %s at once; its programs are not stopped before\n",
-		   server, order->power);
-	print_devices(cli, target);
-	if (field_bool(target, "member"))
-		text_print(cli->err, "  To stop it cleanly instead: holdfast server shutdown %s\n",
+	text_printf(cli->err, "  node %s will be %s at once; its programs are not stopped before\n",
+		   server, command->power);
+	print_fence_devices(cli, target);
+	if (field_get_bool(target, "member"))
+		text_printf(cli->err, "  To stop it cleanly instead: holdfast server shutdown %s\n",
 			   server);
-	(void)confirm_groups(cli, status, server, "down");
-	confirm(cli, args, "%s node %s", order->verb, server);
+	(void)confirm_print_group_impact(cli, status, server, "down");
+	confirm_unless_yes(cli, args, "%s node %s", command->verb, server);
 }
 
-enum cli_exit cli_fence_order(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_fence_power_command(struct cli *cli, const struct cli_args *args)
 {
-	const struct fence_order *order = args->with;
+	const struct fence_command *command = args->userdata;
 
-	if (order->verb && !cli_has(args, "yes"))
-		order_confirm(cli, args);
-	return order_one(cli, args);
+	if (command->verb && !cli_has_option(args, "yes"))
+		confirm_fence_command(cli, args);
+	return fence_named_node(cli, args);
 }
 
 static enum cli_exit test_by_power_cycle(struct cli *cli, const struct cli_args *args)
@@ -250,31 +250,31 @@ static enum cli_exit test_by_power_cycle(struct cli *cli, const struct cli_args 
 	struct cli_args test = *args;
 
 	if (!args->arg[0])
-		cli_fail(cli, CLI_USAGE, "Usage",
+		cli_fail_exit(cli, CLI_USAGE, "Usage",
 			 "--power-cycle needs the name of a standby node: holdfast fence test NODE "
 			 "--power-cycle");
-	test.with = &power_test;
-	if (!cli_has(args, "yes"))
+	test.userdata = &power_test;
+	if (!cli_has_option(args, "yes"))
 		fputs("  If the devices are wired wrongly, another machine loses its power\n"
 		      "  instead, possibly one that runs a service.\n",
 		      cli->err);
-	return cli_fence_order(cli, &test);
+	return cli_fence_power_command(cli, &test);
 }
 
 enum cli_exit cli_fence_test(struct cli *cli, const struct cli_args *args)
 {
-	if (cli_has(args, "power-cycle"))
+	if (cli_has_option(args, "power-cycle"))
 		return test_by_power_cycle(cli, args);
-	if (cli_has(args, "level"))
-		cli_fail(cli, CLI_USAGE, "Usage", "--level needs --power-cycle");
-	return args->arg[0] ? order_one(cli, args) : test_all(cli, args);
+	if (cli_has_option(args, "level"))
+		cli_fail_exit(cli, CLI_USAGE, "Usage", "--level needs --power-cycle");
+	return args->arg[0] ? fence_named_node(cli, args) : test_all_nodes(cli, args);
 }
 
 /* ---- confirm ---- */
 
-static _Noreturn void not_checked(struct cli *cli, const char *server)
+static _Noreturn void fail_with_power_checklist(struct cli *cli, const char *server)
 {
-	text_print(cli->err,
+	text_printf(cli->err,
 		   "You are about to confirm that %s is off. Nothing will check that. If the node "
 		   "runs, its groups\n"
 		   "will run twice and destroy their data. Check at the machine itself that:\n"
@@ -286,7 +286,7 @@ static _Noreturn void not_checked(struct cli *cli, const char *server)
 		   "  - nobody will switch it on without knowing\n"
 		   "Commands that it accepted since it lost contact with this node will be lost.\n",
 		   server);
-	cli_fail(cli, CLI_USAGE, "NotConfirmed",
+	cli_fail_exit(cli, CLI_USAGE, "NotConfirmed",
 		 "'fence confirm' needs --" CONFIRM_OPTION
 		 ": holdfast fence confirm %s --" CONFIRM_OPTION,
 		 server);
@@ -295,27 +295,27 @@ static _Noreturn void not_checked(struct cli *cli, const char *server)
 enum cli_exit cli_fence_confirm(struct cli *cli, const struct cli_args *args)
 {
 	const char *server = args->arg[0];
-	bool alive = field_bool(field_find(fence_status(cli, NULL), "servers", server), "alive");
+	bool alive = field_get_bool(field_find_by_name(fetch_fence_status(cli, NULL), "servers", server), "alive");
 	const json_t *reply;
 
 	if (alive) /* whoever is about to say that it is off should know what speaks against it */
-		text_print(cli->err,
+		text_printf(cli->err,
 			   "Node %s answers on the network, so it probably has power. For the "
 			   "reason why it is missing: holdfast status\n",
 			   server);
-	if (!cli_has(args, CONFIRM_OPTION))
-		not_checked(cli, server);
+	if (!cli_has_option(args, CONFIRM_OPTION))
+		fail_with_power_checklist(cli, server);
 	if (alive && cli->interactive) /* it may be forged: no more than a question */
-		confirm_ask(cli, "--" CONFIRM_OPTION, "Confirm all the same that it is off");
+		confirm_prompt(cli, "--" CONFIRM_OPTION, "Confirm all the same that it is off");
 	reply = call_agent(cli, "FenceConfirm", json_pack("{s:s}", "server", server),
 			   60 * USEC_PER_SEC);
-	text_print(cli->err,
+	text_printf(cli->err,
 		   "holdfast: commands that %s accepted since it lost contact with this node are "
 		   "lost\n",
 		   server);
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:s, s:s}", "server", server, "answer",
-						     field_string(reply, "answer")));
-	text_print(cli->out, "%s: confirmed off by you\n", server);
+						     field_get_string(reply, "answer")));
+	text_printf(cli->out, "%s: confirmed off by you\n", server);
 	return CLI_OK;
 }

@@ -12,12 +12,12 @@ static const json_t *find_link(const json_t *server, unsigned int link)
 	const json_t *row;
 
 	field_each (row, server, "links")
-		if (field_integer(row, "link") == (json_int_t)link)
+		if (field_get_int(row, "link") == (json_int_t)link)
 			break;
 	return row;
 }
 
-unsigned int heartbeat_count(const json_t *status)
+unsigned int heartbeat_link_count(const json_t *status)
 {
 	const json_t *server;
 	unsigned int n = 0;
@@ -29,21 +29,21 @@ unsigned int heartbeat_count(const json_t *status)
 	return n;
 }
 
-static bool is_offline(const json_t *server)
+static bool is_node_offline(const json_t *server)
 {
-	return field_is(server, "status", "Offline") || field_is(server, "status", "Unknown");
+	return field_equals(server, "status", "Offline") || field_equals(server, "status", "Unknown");
 }
 
-static const char *pair_status(const json_t *peer, unsigned int link)
+static const char *get_peer_link_status(const json_t *peer, unsigned int link)
 {
 	const json_t *row = find_link(peer, link);
 
-	return row ? field_string(row, "status") : "Unused";
+	return row ? field_get_string(row, "status") : "Unused";
 }
 
-static bool pair_is(const json_t *peer, unsigned int link, const char *word)
+static bool peer_link_has_status(const json_t *peer, unsigned int link, const char *state)
 {
-	return strcmp(pair_status(peer, link), word) == 0;
+	return strcmp(get_peer_link_status(peer, link), state) == 0;
 }
 
 /* How the link works with the peers that are up, but for one of them. */
@@ -51,31 +51,31 @@ struct links {
 	size_t peers, good, bad;
 };
 
-static struct links count_links(const json_t *status, const json_t *but, unsigned int link)
+static struct links count_peer_link_states(const json_t *status, const json_t *except, unsigned int link)
 {
 	struct links n = {0};
 	const json_t *peer;
 
 	field_each (peer, status, "servers") {
-		if (peer == but || field_bool(peer, "self") || is_offline(peer))
+		if (peer == except || field_get_bool(peer, "self") || is_node_offline(peer))
 			continue;
 		n.peers++;
-		n.good += pair_is(peer, link, "Normal");
-		n.bad += pair_is(peer, link, "Error");
+		n.good += peer_link_has_status(peer, link, "Normal");
+		n.bad += peer_link_has_status(peer, link, "Error");
 	}
 	return n;
 }
 
 /* When nobody is up to be heard, the socket still tells whether the link works at this end. */
-static const char *socket_status(const json_t *status, unsigned int link)
+static const char *get_link_socket_status(const json_t *status, unsigned int link)
 {
 	const json_t *server;
 	bool used = false;
 
 	field_each (server, status, "servers") {
-		if (pair_is(server, link, "Unused"))
+		if (peer_link_has_status(server, link, "Unused"))
 			continue;
-		if (field_bool(find_link(server, link), "open"))
+		if (field_get_bool(find_link(server, link), "open"))
 			return "Normal";
 		used = true;
 	}
@@ -83,85 +83,85 @@ static const char *socket_status(const json_t *status, unsigned int link)
 }
 
 /* This node's own end. */
-static const char *own_status(const json_t *status, unsigned int link)
+static const char *get_local_link_status(const json_t *status, unsigned int link)
 {
-	struct links n = count_links(status, NULL, link);
+	struct links n = count_peer_link_states(status, NULL, link);
 
 	if (n.good > 0)
 		return n.bad > 0 ? "Caution" : "Normal";
-	return n.bad > 0 ? "Error" : socket_status(status, link);
+	return n.bad > 0 ? "Error" : get_link_socket_status(status, link);
 }
 
-static const char *lan_status(const json_t *status, const json_t *server, unsigned int link)
+static const char *get_lan_status(const json_t *status, const json_t *server, unsigned int link)
 {
 	struct links others;
 
-	if (is_offline(server))
-		return render_status_word(field_string(server, "status"));
-	if (field_bool(server, "self"))
-		return own_status(status, link);
+	if (is_node_offline(server))
+		return render_normalize_status(field_get_string(server, "status"));
+	if (field_get_bool(server, "self"))
+		return get_local_link_status(status, link);
 	/* If this node hears nobody on that link, its own end is to blame, and of the peer only
 	 * this one pair is known to be broken. */
-	others = count_links(status, server, link);
-	if (pair_is(server, link, "Error") && others.good == 0 && others.peers > 0)
+	others = count_peer_link_states(status, server, link);
+	if (peer_link_has_status(server, link, "Error") && others.good == 0 && others.peers > 0)
 		return "Caution";
-	return render_status_word(pair_status(server, link));
+	return render_normalize_status(get_peer_link_status(server, link));
 }
 
 /* By the newest word of `from`. */
-static char lan_mark(const json_t *from, const json_t *to, unsigned int link)
+static char get_lan_map_symbol(const json_t *from, const json_t *to, unsigned int link)
 {
 	const json_t *number;
 
-	if (is_offline(from))
+	if (is_node_offline(from))
 		return '-';
 	if (from == to)
 		return 'o';
-	field_each (number, field_object(from, "paths"), field_string(to, "name"))
+	field_each (number, field_get_object(from, "paths"), field_get_string(to, "name"))
 		if (json_integer_value(number) == (json_int_t)link)
 			return 'o';
-	return field_bool(from, "self") && pair_is(to, link, "Unused") ? '-' : 'x';
+	return field_get_bool(from, "self") && peer_link_has_status(to, link, "Unused") ? '-' : 'x';
 }
 
 /* ---- kernels, and the quorum disk ---- */
 
 /* A kernel may well answer on a server whose agent is dead. */
-static const char *kernel_status(const json_t *status, const json_t *server, unsigned int link)
+static const char *get_bpf_responder_status(const json_t *status, const json_t *server, unsigned int link)
 {
 	const json_t *row = find_link(server, link);
-	const char *word = row ? field_string(row, "kernel_status") : "Unused";
+	const char *state = row ? field_get_string(row, "kernel_status") : "Unused";
 
-	if (is_offline(server) && strcmp(word, "Normal") != 0)
-		return render_status_word(field_string(server, "status"));
-	if (field_bool(server, "self"))
-		return field_is(field_object(status, "kernel"), "state", "on") ? "Normal" : "Error";
-	return render_status_word(word);
+	if (is_node_offline(server) && strcmp(state, "Normal") != 0)
+		return render_normalize_status(field_get_string(server, "status"));
+	if (field_get_bool(server, "self"))
+		return field_equals(field_get_object(status, "kernel"), "state", "on") ? "Normal" : "Error";
+	return render_normalize_status(state);
 }
 
-static const char *disk_status(const json_t *server)
+static const char *get_disk_heartbeat_status(const json_t *server)
 {
-	const char *word = field_string(server, "disk_status");
+	const char *state = field_get_string(server, "disk_status");
 
-	return render_status_word(is_offline(server) && strcmp(word, "Normal") != 0
-					  ? field_string(server, "status")
-					  : word);
+	return render_normalize_status(is_node_offline(server) && strcmp(state, "Normal") != 0
+					  ? field_get_string(server, "status")
+					  : state);
 }
 
 /* ---- all of them ---- */
 
-bool heartbeat_get(const json_t *status, unsigned int number, struct heartbeat *ret)
+bool heartbeat_get_by_index(const json_t *status, unsigned int number, struct heartbeat_resource *ret)
 {
-	static const struct heartbeat kinds[] = {
+	static const struct heartbeat_resource kinds[] = {
 		{.kind = HEARTBEAT_LAN, .type = "lanhb", .comment = "LAN Heartbeat"},
 		{.kind = HEARTBEAT_KERNEL,
 		 .type = "lankhb",
 		 .comment = "Kernel Mode LAN Heartbeat"},
 		{.kind = HEARTBEAT_DISK, .type = "diskhb", .comment = "DISK Heartbeat"},
 	};
-	const json_t *kernel = field_object(status, "kernel");
-	const unsigned int links = heartbeat_count(status);
-	const unsigned int n[] = {links, kernel && !field_is(kernel, "state", "off") ? links : 0,
-				  field_object(status, "quorum_disk") ? 1 : 0};
+	const json_t *kernel = field_get_object(status, "kernel");
+	const unsigned int links = heartbeat_link_count(status);
+	const unsigned int n[] = {links, kernel && !field_equals(kernel, "state", "off") ? links : 0,
+				  field_get_object(status, "quorum_disk") ? 1 : 0};
 
 	for (size_t k = 0; k < sizeof n / sizeof *n; number -= n[k++]) {
 		if (number >= n[k])
@@ -174,26 +174,26 @@ bool heartbeat_get(const json_t *status, unsigned int number, struct heartbeat *
 	return false;
 }
 
-const char *heartbeat_status(const json_t *status, const json_t *server, unsigned int number)
+const char *heartbeat_get_status(const json_t *status, const json_t *server, unsigned int number)
 {
-	struct heartbeat h;
+	struct heartbeat_resource h;
 
-	if (!heartbeat_get(status, number, &h) || h.kind == HEARTBEAT_DISK)
-		return disk_status(server);
-	return (h.kind == HEARTBEAT_LAN ? lan_status : kernel_status)(status, server, h.link);
+	if (!heartbeat_get_by_index(status, number, &h) || h.kind == HEARTBEAT_DISK)
+		return get_disk_heartbeat_status(server);
+	return (h.kind == HEARTBEAT_LAN ? get_lan_status : get_bpf_responder_status)(status, server, h.link);
 }
 
 /* Of kernels and the disk a node knows only what it finds out itself. */
-char heartbeat_mark(const json_t *status, const json_t *from, const json_t *to, unsigned int number)
+char heartbeat_map_symbol(const json_t *status, const json_t *from, const json_t *to, unsigned int number)
 {
-	const char *word;
+	const char *state;
 
-	if (number < heartbeat_count(status))
-		return lan_mark(from, to, number);
-	if (from != to && !field_bool(from, "self"))
+	if (number < heartbeat_link_count(status))
+		return get_lan_map_symbol(from, to, number);
+	if (from != to && !field_get_bool(from, "self"))
 		return '-';
-	word = heartbeat_status(status, to, number);
-	if (strcmp(word, "Normal") == 0)
+	state = heartbeat_get_status(status, to, number);
+	if (strcmp(state, "Normal") == 0)
 		return 'o';
-	return strcmp(word, "Error") == 0 || strcmp(word, "Offline") == 0 ? 'x' : '-';
+	return strcmp(state, "Error") == 0 || strcmp(state, "Offline") == 0 ? 'x' : '-';
 }

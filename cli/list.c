@@ -11,41 +11,41 @@ const struct render_kind cli_databases = {0, "Database", "database", "databases"
 					  fields_of_database};
 
 /* What a monitor says on each server, without blanks. */
-static void print_places(const struct render *render, const json_t *monitor)
+static void print_monitor_per_node(const struct render *render, const json_t *monitor)
 {
 	const json_t *server;
 	size_t n = 0;
 
 	field_each (server, render->status, "servers") {
-		const char *word = render_monitor_on(monitor, server, NULL);
+		const char *state = render_get_monitor_status(monitor, server, NULL);
 
-		if (!*word)
+		if (!*state)
 			continue;
-		text_print(render->out, "%s%s=", n++ > 0 ? "," : "", field_string(server, "name"));
-		render_status(render, word, 0);
+		text_printf(render->out, "%s%s=", n++ > 0 ? "," : "", field_get_string(server, "name"));
+		render_colored_status(render, state, 0);
 	}
 }
 
 /* "n1=complete,n2=copying 43 %" */
-static void print_copies(const struct render *render, const json_t *volume)
+static void print_replica_states(const struct render *render, const json_t *volume)
 {
-	const json_t *copy;
+	const json_t *replica;
 
-	field_each (copy, volume, "copies") {
-		text_print(render->out, "%s%s=", copy_i ? "," : "", field_string(copy, "server"));
-		render_copy(render, copy);
+	field_each (replica, volume, "copies") {
+		text_printf(render->out, "%s%s=", replica_i ? "," : "", field_get_string(replica, "server"));
+		render_replica_state(render, replica);
 	}
 }
 
 /* "osaka=active", "waiting" */
-static void print_pair(const struct render *render, const json_t *volume)
+static void print_site_replication(const struct render *render, const json_t *volume)
 {
 	const json_t *pair = json_object_get(volume, "pair");
-	const char *site = field_string(pair, "site");
+	const char *site = field_get_string(pair, "site");
 
-	text_print(render->out, "%s%s", json_is_object(pair) ? site : "-", *site ? "=" : "");
+	text_printf(render->out, "%s%s", json_is_object(pair) ? site : "-", *site ? "=" : "");
 	if (json_is_object(pair))
-		render_copy(render, pair);
+		render_replica_state(render, pair);
 }
 
 /* `row` NULL: the title. */
@@ -55,19 +55,19 @@ static void print_cell(const struct render *render, const struct status_field *c
 	if (!row)
 		fputs(column->column, render->out);
 	else if (json_object_get(row, "elsewhere") && strcmp(column->name, "servers") == 0)
-		print_places(render, row);
+		print_monitor_per_node(render, row);
 	else if (strcmp(column->name, "copies") == 0)
-		print_copies(render, row);
+		print_replica_states(render, row);
 	else if (strcmp(column->name, "pair") == 0)
-		print_pair(render, row);
+		print_site_replication(render, row);
 	else
-		render_field(render, column, row, ",");
-	if (row && strcmp(column->name, "hosts") == 0 && field_bool(row, "self"))
+		render_field_value(render, column, row, ",");
+	if (row && strcmp(column->name, "hosts") == 0 && field_get_bool(row, "self"))
 		fputs(",self", render->out);
 }
 
 /* Columns that a cell takes without its colour. */
-static size_t cell_width(const struct render *render, const struct status_field *column,
+static size_t measure_cell_width(const struct render *render, const struct status_field *column,
 			 const json_t *row)
 {
 	_cleanup_free_ char *text = NULL;
@@ -78,17 +78,17 @@ static size_t cell_width(const struct render *render, const struct status_field 
 	if (!plain.out)
 		return 0;
 	print_cell(&plain, column, row);
-	return fclose(plain.out) == 0 ? text_width(text) : 0;
+	return fclose(plain.out) == 0 ? text_display_width(text) : 0;
 }
 
-void render_rows(const struct render *render, const struct status_field *fields, const json_t *rows)
+void render_table(const struct render *render, const struct status_field *fields, const json_t *rows)
 {
 	size_t width[32] = {0}, n_rows = json_array_size(rows);
 	const struct status_field *last = NULL;
 
 	for (const struct status_field *f = fields; f->name; f++)
 		for (size_t i = 0; f->column && i <= n_rows; i++) {
-			size_t n = cell_width(render, f, json_array_get(rows, i));
+			size_t n = measure_cell_width(render, f, json_array_get(rows, i));
 
 			width[f - fields] = n > width[f - fields] ? n : width[f - fields];
 			last = f;
@@ -97,7 +97,7 @@ void render_rows(const struct render *render, const struct status_field *fields,
 		const json_t *row = i ? json_array_get(rows, i - 1) : NULL; /* first the titles */
 
 		for (const struct status_field *f = fields; f <= last; f++) {
-			size_t n = f->column ? cell_width(render, f, row) : 0;
+			size_t n = f->column ? measure_cell_width(render, f, row) : 0;
 
 			if (!f->column)
 				continue;
@@ -109,25 +109,25 @@ void render_rows(const struct render *render, const struct status_field *fields,
 	}
 }
 
-enum cli_exit cli_list(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_list_objects(struct cli *cli, const struct cli_args *args)
 {
-	json_t *status = call_status_to_show(cli, cli->err), *rows;
+	json_t *status = call_get_display_status(cli, cli->err), *rows;
 	const struct render_kind *kind = render_kinds;
 	const char *name = args->arg[0];
 	struct render render = {.out = cli->out, .color = cli->color, .status = status};
 	char error[32];
 
-	if (args->with)
-		kind = args->with;
-	while (!args->with &&
+	if (args->userdata)
+		kind = args->userdata;
+	while (!args->userdata &&
 	       (!kind->kind || strncmp(cli->command, kind->kind, strlen(kind->kind)) != 0))
 		kind++;
-	rows = render_select(status, kind, name);
+	rows = render_select_objects(status, kind, name);
 	snprintf(error, sizeof error, "NoSuch%s", kind->title);
 	if (name && json_array_size(rows) == 0)
-		cli_fail(cli, CLI_FAILED, error, "there is no %s '%s'", kind->kind, name);
+		cli_fail_exit(cli, CLI_FAILED, error, "there is no %s '%s'", kind->kind, name);
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:O}", kind->member, rows));
-	render_rows(&render, kind->fields, rows);
+	render_table(&render, kind->fields, rows);
 	return CLI_OK;
 }

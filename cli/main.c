@@ -6,5 +6,5 @@
 int main(int, char **argv)
 {
 	(void)signal(SIGCHLD, SIG_DFL); /* an inherited SIG_IGN would discard exit statuses */
-	cli_run(argv, stdin, stdout, stderr);
+	cli_main(argv, stdin, stdout, stderr);
 }

@@ -16,15 +16,15 @@
 
 #define TIMEOUT_US (300 * USEC_PER_SEC)
 
-struct may {
+struct reboot_check {
 	struct cli *cli;
 	const char *node;
-	bool has; /* the permit */
+	bool holds_lock; /* the permit */
 	json_t *reasons;
 	ha_time deadline;
 };
 
-static void __attribute__((format(printf, 2, 3))) because(struct may *m, const char *format, ...)
+static void __attribute__((format(printf, 2, 3))) add_blocking_reason(struct reboot_check *m, const char *format, ...)
 {
 	char text[512];
 	va_list args;
@@ -32,21 +32,21 @@ static void __attribute__((format(printf, 2, 3))) because(struct may *m, const c
 	va_start(args, format);
 	(void)vsnprintf(text, sizeof text, format, args);
 	va_end(args);
-	(void)json_array_append_new(m->reasons, status_text(text));
+	(void)json_array_append_new(m->reasons, status_string_to_json(text));
 }
 
 /* ---- whether ---- */
 
 /* Another node that was told to stop is not back. */
-static void ask_permit(struct may *m, const json_t *status)
+static void check_reboot_lock_free(struct reboot_check *m, const json_t *status)
 {
 	const json_t *server;
 
 	field_each (server, status, "servers") {
-		const char *name = field_string(server, "name");
+		const char *name = field_get_string(server, "name");
 
-		if (strcmp(name, m->node) != 0 && field_bool(server, "permit"))
-			because(m,
+		if (strcmp(name, m->node) != 0 && field_get_bool(server, "permit"))
+			add_blocking_reason(m,
 				"node %s was stopped first and is not back. If it does not come "
 				"back: holdfast may reboot %s --release",
 				name, name);
@@ -54,213 +54,213 @@ static void ask_permit(struct may *m, const json_t *status)
 }
 
 /* Rule L21: a node with slow heartbeats can neither take groups nor keep other leases alive. */
-static void ask_delays(struct may *m, const json_t *status)
+static void check_heartbeat_delays(struct reboot_check *m, const json_t *status)
 {
 	const json_t *server;
 
 	field_each (server, status, "servers")
-		if (!field_is(server, "name", m->node) &&
-		    field_integer(server, "lease_delay_us") > 0)
-			because(m, "the heartbeats of node %s are too slow for a lease",
-				field_string(server, "name"));
+		if (!field_equals(server, "name", m->node) &&
+		    field_get_int(server, "lease_delay_us") > 0)
+			add_blocking_reason(m, "the heartbeats of node %s are too slow for a lease",
+				field_get_string(server, "name"));
 }
 
 /* Whatever is on its way now could need this node. */
-static void ask_groups(struct may *m, const json_t *status)
+static void check_no_group_pending(struct reboot_check *m, const json_t *status)
 {
 	const json_t *group;
 
 	field_each (group, status, "groups")
-		if (strstr(field_string(group, "status"), "Pending"))
-			because(m, "group %s is starting or stopping", field_string(group, "name"));
+		if (strstr(field_get_string(group, "status"), "Pending"))
+			add_blocking_reason(m, "group %s is starting or stopping", field_get_string(group, "name"));
 }
 
 /* The simulation has a perfect network, so it cannot show a connection that is only poor. */
-static void ask_successor(struct may *m, const json_t *status, const json_t *group)
+static void check_target_reaches_arbiter(struct reboot_check *m, const json_t *status, const json_t *group)
 {
-	const char *name = field_string(group, "after");
-	const json_t *from = field_find(status, "servers", m->node);
-	const json_t *to = field_find(status, "servers", name);
+	const char *name = field_get_string(group, "after");
+	const json_t *from = field_find_by_name(status, "servers", m->node);
+	const json_t *to = field_find_by_name(status, "servers", name);
 
-	if (field_is(from, "arbiter", "good") &&
-	    (field_is(to, "arbiter", "unstable") || field_is(to, "arbiter", "lost")))
-		because(m, "group %s would move to %s, which does not reach the arbiter reliably",
-			field_string(group, "name"), name);
+	if (field_equals(from, "arbiter", "good") &&
+	    (field_equals(to, "arbiter", "unstable") || field_equals(to, "arbiter", "lost")))
+		add_blocking_reason(m, "group %s would move to %s, which does not reach the arbiter reliably",
+			field_get_string(group, "name"), name);
 }
 
-static void ask_future(struct may *m, const json_t *status)
+static void check_simulated_stop(struct reboot_check *m, const json_t *status)
 {
-	_cleanup_json_ json_t *future = tool_foresee(m->cli, "leave", m->node);
+	_cleanup_json_ json_t *prediction = tool_simulate_fault(m->cli, "leave", m->node);
 	const json_t *group;
 
-	field_each (group, future, "groups") {
-		bool moves = field_is(group, "before", m->node);
+	field_each (group, prediction, "groups") {
+		bool moves = field_equals(group, "before", m->node);
 
-		if (*field_string(group, "before") &&
-		    (!*field_string(group, "after") || (moves && field_bool(group, "unreachable"))))
-			because(m, "%s", field_string(group, "text"));
+		if (*field_get_string(group, "before") &&
+		    (!*field_get_string(group, "after") || (moves && field_get_bool(group, "unreachable"))))
+			add_blocking_reason(m, "%s", field_get_string(group, "text"));
 		else if (moves)
-			ask_successor(m, status, group);
+			check_target_reaches_arbiter(m, status, group);
 	}
 }
 
-static void judge(struct may *m)
+static void evaluate_reboot_safety(struct reboot_check *m)
 {
 	_cleanup_json_ json_t *status = NULL;
 	const json_t *server;
 
 	json_array_clear(m->reasons);
-	call_member(m->cli, m->cli->err);
-	status = call_status(m->cli);
-	server = field_find(status, "servers", m->node);
+	call_select_member(m->cli, m->cli->err);
+	status = call_get_status(m->cli);
+	server = field_find_by_name(status, "servers", m->node);
 	if (!server)
-		cli_fail(m->cli, CLI_FAILED, "NoSuchServer",
+		cli_fail_exit(m->cli, CLI_FAILED, "NoSuchServer",
 			 "there is no node '%s'. To list them: holdfast server list", m->node);
-	m->has = field_bool(server, "permit") && field_is(server, "mode", "stopped");
-	if (m->has)
+	m->holds_lock = field_get_bool(server, "permit") && field_equals(server, "mode", "stopped");
+	if (m->holds_lock)
 		return;
-	if (field_bool(server, "permit")) {
-		because(m, "node %s is still stopping, or not well again since it was stopped",
+	if (field_get_bool(server, "permit")) {
+		add_blocking_reason(m, "node %s is still stopping, or not well again since it was stopped",
 			m->node);
 		return;
 	}
-	ask_permit(m, status);
-	ask_delays(m, status);
-	if (!field_bool(status, "quorate"))
-		because(m, "node %s has no quorum", field_string(status, "self"));
-	else if (field_is(status, "mode", "suspended"))
-		because(m, "groups do not move in maintenance mode. To end it: holdfast cluster "
+	check_reboot_lock_free(m, status);
+	check_heartbeat_delays(m, status);
+	if (!field_get_bool(status, "quorate"))
+		add_blocking_reason(m, "node %s has no quorum", field_get_string(status, "self"));
+	else if (field_equals(status, "mode", "suspended"))
+		add_blocking_reason(m, "groups do not move in maintenance mode. To end it: holdfast cluster "
 			   "resume");
 	else
-		ask_groups(m, status);
+		check_no_group_pending(m, status);
 	if (!json_array_size(m->reasons))
-		ask_future(m, status);
+		check_simulated_stop(m, status);
 }
 
 /* ---- taking it ---- */
 
 /* A refusal is a reason: the next try may find it gone. True: it may be carried out. */
-static bool order(struct may *m, const char *method, uint64_t wait_us)
+static bool send_reboot_lock_request(struct reboot_check *m, const char *method, uint64_t wait_us)
 {
-	_cleanup_client_ struct ctl_client *client = call_connect(m->cli);
+	_cleanup_client_ struct varlink_client *client = call_connect_agent(m->cli);
 	_cleanup_json_ json_t *reply = NULL;
 	int r;
 
 	if (!client)
 		return false;
-	r = ctl_client_call(
+	r = varlink_client_call(
 		client, method,
 		json_pack("{s:s, s:b, s:b}", "server", m->node, "permit", 1, "wait", wait_us > 0),
 		wait_us ?: TIMEOUT_US, &reply);
-	if (r == -EREMOTEIO && strcmp(ctl_client_error(client), CTL_INTERFACE "Refused") == 0)
-		because(m, "%s", field_string(ctl_client_error_parameters(client), "message"));
+	if (r == -EREMOTEIO && strcmp(varlink_client_error(client), VARLINK_INTERFACE "Refused") == 0)
+		add_blocking_reason(m, "%s", field_get_string(varlink_client_error_parameters(client), "message"));
 	else if (r < 0)
-		(void)call_failed(m->cli, client, r);
-	else if (field_bool(reply, "failed"))
-		because(m, "%s", field_string(reply, "progress"));
+		(void)call_report_error(m->cli, client, r);
+	else if (field_get_bool(reply, "failed"))
+		add_blocking_reason(m, "%s", field_get_string(reply, "progress"));
 	return r != -EREMOTEIO;
 }
 
 /* Groups that run on no other node yet. */
-static size_t count_homeless(const json_t *before, const json_t *now)
+static size_t count_groups_not_back_online(const json_t *before, const json_t *now)
 {
 	const json_t *group;
 	size_t n = 0;
 
 	field_each (group, before, "groups")
-		n += field_is(group, "status", "Online") &&
-		     !field_is(field_find(now, "groups", field_string(group, "name")), "status",
+		n += field_equals(group, "status", "Online") &&
+		     !field_equals(field_find_by_name(now, "groups", field_get_string(group, "name")), "status",
 			       "Online");
 	return n;
 }
 
 /* The groups of a node run elsewhere before its machine goes; where they do not, it comes back. */
-static void take(struct may *m)
+static void acquire_lock_and_drain(struct reboot_check *m)
 {
-	ha_time now = clock_boot(), until = ha_time_max(ha_time_add(now, TIMEOUT_US), m->deadline);
+	ha_time now = clock_boottime(), until = ha_time_max(ha_time_add(now, TIMEOUT_US), m->deadline);
 	struct cli *cli = m->cli;
-	_cleanup_json_ json_t *before = call_status(cli);
-	bool moved = false, given;
+	_cleanup_json_ json_t *before = call_get_status(cli);
+	bool moved = false, requested;
 
-	cli->goes_on = true; /* whatever goes wrong, the node is not left stopped */
-	given = order(m, "ServerStop", ha_time_since(until, now));
-	while (given && !cli->failure && !json_array_size(m->reasons) && !moved &&
-	       !ha_time_reached(until, clock_boot())) {
+	cli->keep_going = true; /* whatever goes wrong, the node is not left stopped */
+	requested = send_reboot_lock_request(m, "ServerStop", ha_time_since(until, now));
+	while (requested && !cli->failure && !json_array_size(m->reasons) && !moved &&
+	       !ha_time_reached(until, clock_boottime())) {
 		_cleanup_json_ json_t *status = NULL;
 
-		call_member(cli, cli->err);
-		status = call_status(cli);
-		moved = status && count_homeless(before, status) == 0;
+		call_select_member(cli, cli->err);
+		status = call_get_status(cli);
+		moved = status && count_groups_not_back_online(before, status) == 0;
 		if (!moved)
 			(void)usleep(100000);
 	}
-	if (given && !moved) {
-		(void)order(m, "ServerStart", 0);
-		cli_fail(cli, CLI_FAILED, "NotMoved",
+	if (requested && !moved) {
+		(void)send_reboot_lock_request(m, "ServerStart", 0);
+		cli_fail_exit(cli, CLI_FAILED, "NotMoved",
 			 "a group of node %s did not stop, or did not start on another node, so "
 			 "the node was started again. For the reason: holdfast status",
 			 m->node);
 	}
 	if (cli->failure)
-		cli_end(cli, cli->failure);
-	cli->goes_on = false;
-	m->has = moved;
+		cli_flush_and_exit(cli, cli->failure);
+	cli->keep_going = false;
+	m->holds_lock = moved;
 }
 
 /* ---- the command ---- */
 
-static enum cli_exit say(struct may *m)
+static enum cli_exit print_reboot_decision(struct reboot_check *m)
 {
 	bool may = json_array_size(m->reasons) == 0;
 
 	if (m->cli->json) {
 		cli_print_json(m->cli, json_pack("{s:s, s:b, s:b, s:O}", "server", m->node, "may",
-						 may, "permit", m->has, "reasons", m->reasons));
+						 may, "permit", m->holds_lock, "reasons", m->reasons));
 		return may ? CLI_OK : CLI_FAILED;
 	}
-	text_print(m->cli->out,
-		   m->has ? "node %s has the permit and may reboot\n"
+	text_printf(m->cli->out,
+		   m->holds_lock ? "node %s has the permit and may reboot\n"
 		   : may  ? "node %s may reboot\n"
 			  : "node %s has to stay:\n",
 		   m->node);
 	for (size_t i = 0; i < json_array_size(m->reasons); i++)
-		text_print(m->cli->out, "  %s\n", json_string_value(json_array_get(m->reasons, i)));
+		text_printf(m->cli->out, "  %s\n", json_string_value(json_array_get(m->reasons, i)));
 	return may ? CLI_OK : CLI_FAILED;
 }
 
 /* With --wait until it may. */
-static enum cli_exit run(struct may *m, const struct cli_args *args)
+static enum cli_exit check_until_allowed(struct reboot_check *m, const struct cli_args *args)
 {
-	for (bool told = false;; told = true) {
-		judge(m);
-		if (!json_array_size(m->reasons) && cli_has(args, "take") && !m->has)
-			take(m);
-		if (!json_array_size(m->reasons) || !cli_has(args, "wait") ||
-		    ha_time_reached(m->deadline, clock_boot()))
-			return say(m);
-		if (!told)
-			text_print(cli_progress(m->cli), "%s\n",
+	for (bool reported = false;; reported = true) {
+		evaluate_reboot_safety(m);
+		if (!json_array_size(m->reasons) && cli_has_option(args, "take") && !m->holds_lock)
+			acquire_lock_and_drain(m);
+		if (!json_array_size(m->reasons) || !cli_has_option(args, "wait") ||
+		    ha_time_reached(m->deadline, clock_boottime()))
+			return print_reboot_decision(m);
+		if (!reported)
+			text_printf(cli_progress_stream(m->cli), "%s\n",
 				   json_string_value(json_array_get(m->reasons, 0)));
-		fflush(cli_progress(m->cli));
+		fflush(cli_progress_stream(m->cli));
 		(void)sleep(1);
 	}
 }
 
 enum cli_exit cli_may_reboot(struct cli *cli, const struct cli_args *args)
 {
-	struct may m = {.cli = cli, .reasons = json_array()};
+	struct reboot_check m = {.cli = cli, .reasons = json_array()};
 
-	m.deadline = ha_time_add(clock_boot(), cli_time(cli, args, "timeout", TIMEOUT_US));
-	m.node = args->arg[0] ? args->arg[0] : field_string(call_status(cli), "self");
-	if (!cli_has(args, "release"))
-		return run(&m, args);
-	call_member(cli, cli->err);
-	(void)order(&m, "ServerStart", 0);
+	m.deadline = ha_time_add(clock_boottime(), cli_option_duration_us(cli, args, "timeout", TIMEOUT_US));
+	m.node = args->arg[0] ? args->arg[0] : field_get_string(call_get_status(cli), "self");
+	if (!cli_has_option(args, "release"))
+		return check_until_allowed(&m, args);
+	call_select_member(cli, cli->err);
+	(void)send_reboot_lock_request(&m, "ServerStart", 0);
 	if (json_array_size(m.reasons))
-		cli_fail(cli, CLI_FAILED, "Refused", "refused: %s",
+		cli_fail_exit(cli, CLI_FAILED, "Refused", "refused: %s",
 			 json_string_value(json_array_get(m.reasons, 0)));
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:s, s:b}", "server", m.node, "permit", 0));
-	text_print(cli->out, "node %s has no permit any more\n", m.node);
+	text_printf(cli->out, "node %s has no permit any more\n", m.node);
 	return CLI_OK;
 }

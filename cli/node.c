@@ -14,24 +14,24 @@
 #include <poll.h>
 #include <string.h>
 
-#define PROOF_US  (30 * USEC_PER_SEC)
+#define DOWN_CONFIRM_US  (30 * USEC_PER_SEC)
 #define FORGET_US (120 * USEC_PER_SEC) /* every node checks the configuration */
-#define LOOK_MS	  100
+#define POLL_MS	  100
 
 /* ---- commands of this program ---- */
 
 /* With our own socket and host. What it prints for programs is left out unless it fails. */
-static enum cli_exit run(struct cli *cli, const char *a, const char *b, const char *c,
+static enum cli_exit run_subcommand(struct cli *cli, const char *a, const char *b, const char *c,
 			 const char *option)
 {
 	const char *argv[12] = {"holdfast", a, b, c, "--yes", "--socket", cli->socket};
-	FILE *out = cli->json ? cli_capture() : cli->out;
+	FILE *out = cli->json ? cli_capture_open() : cli->out;
 	_cleanup_free_ char *text = NULL;
 	enum cli_exit code;
 	int n = 7;
 
 	if (!out)
-		return cli_trouble(cli, CLI_FAILED, "Error", "%s", strerror(errno));
+		return cli_report_error(cli, CLI_FAILED, "Error", "%s", strerror(errno));
 	if (cli->host) {
 		argv[n++] = "--host";
 		argv[n++] = cli->host;
@@ -39,8 +39,8 @@ static enum cli_exit run(struct cli *cli, const char *a, const char *b, const ch
 	if (cli->json)
 		argv[n++] = "--json";
 	argv[n] = option;
-	code = cli_run_apart((char **)argv, cli->in, out, cli->err);
-	text = cli->json ? cli_captured(out) : NULL;
+	code = cli_run_in_child((char **)argv, cli->in, out, cli->err);
+	text = cli->json ? cli_capture_finish(out) : NULL;
 	if (code != CLI_OK && text)
 		fputs(text, cli->out);
 	return code;
@@ -48,83 +48,83 @@ static enum cli_exit run(struct cli *cli, const char *a, const char *b, const ch
 
 /* ---- whether it can be removed ---- */
 
-static bool is_there(const json_t *server)
+static bool is_node_present(const json_t *server)
 {
-	return !field_is(server, "state", "left") && !field_is(server, "state", "silent") &&
-	       !field_is(server, "state", "unknown") && !field_is(server, "state", "mismatch");
+	return !field_equals(server, "state", "left") && !field_equals(server, "state", "silent") &&
+	       !field_equals(server, "state", "unknown") && !field_equals(server, "state", "mismatch");
 }
 
-static bool is_out(const json_t *server)
+static bool is_node_confirmed_down(const json_t *server)
 {
-	return !is_there(server) && !field_is(server, "proof", "not-confirmed");
+	return !is_node_present(server) && !field_equals(server, "proof", "not-confirmed");
 }
 
 /* As the agents will judge it when the node has stopped already: every majority with it has a voter
  * in common with every one without it (rule J2). */
 static bool has_too_many_votes(const json_t *status, const json_t *server)
 {
-	json_int_t all = field_integer(status, "votes_total");
+	json_int_t all = field_get_int(status, "votes_total");
 
-	return all / 2 + 1 + (all - field_integer(server, "votes")) / 2 + 1 <= all;
+	return all / 2 + 1 + (all - field_get_int(server, "votes")) / 2 + 1 <= all;
 }
 
-static void check(struct cli *cli, const json_t *status, const char *name)
+static void check_node_removable(struct cli *cli, const json_t *status, const char *name)
 {
-	const json_t *server = field_find(status, "servers", name);
+	const json_t *server = field_find_by_name(status, "servers", name);
 
 	if (!server)
-		cli_fail(cli, CLI_FAILED, "NoSuchNode",
+		cli_fail_exit(cli, CLI_FAILED, "NoSuchNode",
 			 "there is no node %s. To list them: holdfast server list", name);
 	if (json_array_size(json_object_get(status, "servers")) < 3)
-		cli_fail(cli, CLI_FAILED, "TooFewNodes",
+		cli_fail_exit(cli, CLI_FAILED, "TooFewNodes",
 			 "without %s only one node would be left, which is no cluster. To put "
 			 "another machine in its place: holdfast node replace %s",
 			 name, name);
-	if (field_bool(server, "self"))
-		cli_fail(cli, CLI_FAILED, "IsThisNode",
+	if (field_get_bool(server, "self"))
+		cli_fail_exit(cli, CLI_FAILED, "IsThisNode",
 			 "%s is the node that is asked. Run this on a node that stays", name);
-	if (!is_there(server) && !is_out(server) && !field_is(server, "state", "left"))
-		cli_fail(cli, CLI_FAILED, "NotConfirmedOff",
+	if (!is_node_present(server) && !is_node_confirmed_down(server) && !field_equals(server, "state", "left"))
+		cli_fail_exit(cli, CLI_FAILED, "NotConfirmedOff",
 			 "%s is unreachable, and may still run groups. Start it; or, if it has no "
 			 "power: holdfast fence confirm %s",
 			 name, name);
 	if (has_too_many_votes(status, server))
-		cli_fail(cli, CLI_FAILED, "TooManyVotes",
+		cli_fail_exit(cli, CLI_FAILED, "TooManyVotes",
 			 "%s has %lld votes, too many to be removed in one step. First "
 			 "apply a configuration in which it has one vote less: holdfast "
 			 "config apply",
-			 name, (long long)field_integer(server, "votes"));
+			 name, (long long)field_get_int(server, "votes"));
 }
 
 /* ---- doing it ---- */
 
 /* All know that it runs nothing, and go on without it. */
-static void wait_until_out(struct cli *cli, const char *name)
+static void wait_until_confirmed_down(struct cli *cli, const char *name)
 {
-	ha_time end = ha_time_add(clock_boot(), PROOF_US);
+	ha_time end = ha_time_add(clock_boottime(), DOWN_CONFIRM_US);
 
 	do {
-		_cleanup_json_ json_t *status = call_status(cli);
+		_cleanup_json_ json_t *status = call_get_status(cli);
 
-		if (!field_find(status, "servers", name))
-			cli_fail(cli, CLI_FAILED, "NoSuchNode",
+		if (!field_find_by_name(status, "servers", name))
+			cli_fail_exit(cli, CLI_FAILED, "NoSuchNode",
 				 "%s was removed by another command meanwhile", name);
-		if (is_out(field_find(status, "servers", name)))
+		if (is_node_confirmed_down(field_find_by_name(status, "servers", name)))
 			return;
-		(void)poll(NULL, 0, LOOK_MS);
-	} while (ha_time_before(clock_boot(), end));
-	cli_fail(cli, CLI_TIMEOUT, "NotConfirmedOff",
+		(void)poll(NULL, 0, POLL_MS);
+	} while (ha_time_before(clock_boottime(), end));
+	cli_fail_exit(cli, CLI_TIMEOUT, "NotConfirmedOff",
 		 "%s has stopped, but it is not confirmed that it runs nothing. Check: holdfast "
 		 "status",
 		 name);
 }
 
 /* What is left of purged volumes waits for that node, and names it. By number: names are reused. */
-static void forget_purged(struct cli *cli, const json_t *answer)
+static void drop_purged_volumes(struct cli *cli, const json_t *reply)
 {
 	const json_t *id;
 
-	field_each (id, answer, "purged") {
+	field_each (id, reply, "purged") {
 		json_t *volume = json_sprintf("%" JSON_INTEGER_FORMAT, json_integer_value(id));
 
 		(void)call_agent(cli, "VolumeDelete",
@@ -133,48 +133,48 @@ static void forget_purged(struct cli *cli, const json_t *answer)
 	}
 }
 
-static void apply(struct cli *cli, const char *name, int fd)
+static void apply_config_without_node(struct cli *cli, const char *name, int fd)
 {
 	char path[32];
 	enum cli_exit code;
 
 	(void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-	code = run(cli, "config", "apply", path, NULL);
+	code = run_subcommand(cli, "config", "apply", path, NULL);
 	if (code == CLI_OK)
 		return;
-	text_print(
+	text_printf(
 		cli->err,
 		"%s is stopped, but not removed. Repeat this command, or start it again: holdfast"
 		" server start %s\n",
 		name, name);
-	cli_end(cli, code);
+	cli_flush_and_exit(cli, code);
 }
 
 enum cli_exit cli_node_remove(struct cli *cli, const struct cli_args *args)
 {
 	const char *name = args->arg[0], *text;
-	const json_t *status = call_status(cli), *answer;
-	bool there = is_there(field_find(status, "servers", name));
+	const json_t *status = call_get_status(cli), *reply;
+	bool present = is_node_present(field_find_by_name(status, "servers", name));
 	enum cli_exit code;
 	int fd;
 
-	check(cli, status, name);
-	answer = config_ask_changed(cli, "remove", "node", name);
-	text = field_string(answer, "text");
-	fd = file_in_memory("without", text, strlen(text));
+	check_node_removable(cli, status, name);
+	reply = config_edit_with_tool(cli, "remove", "node", name);
+	text = field_get_string(reply, "text");
+	fd = file_create_memfd("without", text, strlen(text));
 	if (fd < 0)
-		cli_fail(cli, CLI_FAILED, "Error", "%s", strerror(-fd));
-	if (there && !cli_has(args, "yes"))
-		(void)confirm_groups(cli, status, name, "leave");
-	confirm(cli, args, "Remove node %s", name);
-	forget_purged(cli, answer);
-	code = there ? run(cli, "server", "stop", name, "--wait") : CLI_OK;
+		cli_fail_exit(cli, CLI_FAILED, "Error", "%s", strerror(-fd));
+	if (present && !cli_has_option(args, "yes"))
+		(void)confirm_print_group_impact(cli, status, name, "leave");
+	confirm_unless_yes(cli, args, "Remove node %s", name);
+	drop_purged_volumes(cli, reply);
+	code = present ? run_subcommand(cli, "server", "stop", name, "--wait") : CLI_OK;
 	if (code != CLI_OK)
 		return code;
-	wait_until_out(cli, name);
-	apply(cli, name, fd);
+	wait_until_confirmed_down(cli, name);
+	apply_config_without_node(cli, name, fd);
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:s}", "removed", name));
-	text_print(cli->out, "%s was removed\n", name);
+	text_printf(cli->out, "%s was removed\n", name);
 	return CLI_OK;
 }

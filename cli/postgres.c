@@ -18,11 +18,11 @@
 #include <sys/stat.h>
 
 #define VERSION_MIN 15
-#define LOOK_MS	    100
+#define POLL_MS	    100
 #define STUCK_US    (60 * USEC_PER_SEC) /* without any progress */
 #define LINE_SIZE   400
 
-struct plan {
+struct postgres_plan {
 	const char *name, *self, *standby;
 	char data[PATH_MAX], address[128], user[64];
 	uint64_t port, version;
@@ -31,7 +31,7 @@ struct plan {
 /* ---- what it can know by itself ---- */
 
 /* The first number of a file behind so many lines, or behind `key` at the start of a line. */
-static uint64_t read_number(const char *path, int lines, const char *key)
+static uint64_t read_number_from_file(const char *path, int lines, const char *key)
 {
 	_cleanup_free_ char *text = NULL;
 	const char *at;
@@ -45,7 +45,7 @@ static uint64_t read_number(const char *path, int lines, const char *key)
 	return at ? strtoull(at + strcspn(at, "0123456789"), NULL, 10) : 0;
 }
 
-static void find_data(struct cli *cli, const char *given, struct plan *plan)
+static void find_data_directory(struct cli *cli, const char *specified, struct postgres_plan *plan)
 {
 	glob_t found = {0};
 	char path[PATH_MAX + 64];
@@ -59,42 +59,42 @@ static void find_data(struct cli *cli, const char *given, struct plan *plan)
 				       (int)(strrchr(found.gl_pathv[i], '/') - found.gl_pathv[i]),
 				       found.gl_pathv[i]);
 	globfree(&found);
-	if (given ? !realpath(given, plan->data) : n == 0)
-		cli_fail(cli, CLI_FAILED, "NoData",
+	if (specified ? !realpath(specified, plan->data) : n == 0)
+		cli_fail_exit(cli, CLI_FAILED, "NoData",
 			 "%s%s. Install PostgreSQL on both nodes: apt install postgresql",
-			 given ? "there is no directory " : "this node has no PostgreSQL data",
-			 given ? given : "");
-	if (!given && n > 1)
-		cli_usage(cli,
+			 specified ? "there is no directory " : "this node has no PostgreSQL data",
+			 specified ? specified : "");
+	if (!specified && n > 1)
+		cli_usage_error(cli,
 			  "this node has %zu data directories, such as %s. Choose one: "
 			  "--data-directory",
 			  n, plan->data);
 	(void)snprintf(path, sizeof path, "%s/PG_VERSION", plan->data);
-	plan->version = read_number(path, 0, NULL);
+	plan->version = read_number_from_file(path, 0, NULL);
 	if (plan->version < VERSION_MIN)
-		cli_fail(cli, CLI_FAILED, "NoData",
+		cli_fail_exit(cli, CLI_FAILED, "NoData",
 			 "%s has no data of PostgreSQL %d or newer that this user can read",
 			 plan->data, VERSION_MIN);
 }
 
 /* That of the server that runs, else what its file says. */
-static uint64_t find_port(const struct plan *plan)
+static uint64_t find_server_port(const struct postgres_plan *plan)
 {
 	char path[PATH_MAX + 64];
 	uint64_t port;
 
 	(void)snprintf(path, sizeof path, "%s/postmaster.pid", plan->data);
-	port = read_number(path, 3, NULL);
+	port = read_number_from_file(path, 3, NULL);
 	(void)snprintf(path, sizeof path, "/etc/postgresql/%u%s/postgresql.conf",
 		       (unsigned int)plan->version, strrchr(plan->data, '/'));
-	port = port ? port : read_number(path, 0, "\nport");
+	port = port ? port : read_number_from_file(path, 0, "\nport");
 	(void)snprintf(path, sizeof path, "%s/postgresql.conf", plan->data);
-	port = port ? port : read_number(path, 0, "\nport");
+	port = port ? port : read_number_from_file(path, 0, "\nport");
 	return port ? port : 5432;
 }
 
 /* As a key of the resource, if it is not the usual one. */
-static void find_user(struct plan *plan)
+static void find_data_owner(struct postgres_plan *plan)
 {
 	struct stat st;
 	const struct passwd *user = stat(plan->data, &st) == 0 ? getpwuid(st.st_uid) : NULL;
@@ -103,32 +103,32 @@ static void find_user(struct plan *plan)
 		(void)snprintf(plan->user, sizeof plan->user, " user = \"%.32s\";", user->pw_name);
 }
 
-static void find_standby(struct cli *cli, const json_t *status, struct plan *plan)
+static void choose_standby_node(struct cli *cli, const json_t *status, struct postgres_plan *plan)
 {
-	const char *given = plan->standby;
+	const char *specified = plan->standby;
 	const json_t *server;
 	size_t n = 0;
 
-	if (!field_bool(field_find(status, "servers", plan->self), "hosts"))
-		cli_fail(cli, CLI_FAILED, "IsWitness",
+	if (!field_get_bool(field_find_by_name(status, "servers", plan->self), "hosts"))
+		cli_fail_exit(cli, CLI_FAILED, "IsWitness",
 			 "%s runs no groups. Run this on the node that has the data", plan->self);
 	field_each (server, status, "servers") {
-		if (!field_bool(server, "hosts") || field_bool(server, "self") ||
-		    (given && !field_is(server, "name", given)))
+		if (!field_get_bool(server, "hosts") || field_get_bool(server, "self") ||
+		    (specified && !field_equals(server, "name", specified)))
 			continue;
-		plan->standby = field_string(server, "name");
+		plan->standby = field_get_string(server, "name");
 		n++;
 	}
 	if (n != 1)
-		cli_usage(cli, "--standby needs the name of another node that can run groups. To "
+		cli_usage_error(cli, "--standby needs the name of another node that can run groups. To "
 			       "list them: holdfast server list");
 }
 
-static void ask_address(struct cli *cli, const char *given, struct plan *plan)
+static void prompt_floating_ip(struct cli *cli, const char *specified, struct postgres_plan *plan)
 {
-	if (given)
-		(void)snprintf(plan->address, sizeof plan->address, "%s", given);
-	if (!given && cli->interactive) {
+	if (specified)
+		(void)snprintf(plan->address, sizeof plan->address, "%s", specified);
+	if (!specified && cli->interactive) {
 		fputs("Floating IP for clients of the database, such as 10.0.0.100/24: ", cli->err);
 		fflush(cli->err);
 		if (!fgets(plan->address, sizeof plan->address, cli->in))
@@ -136,13 +136,13 @@ static void ask_address(struct cli *cli, const char *given, struct plan *plan)
 		plan->address[strcspn(plan->address, " \t\r\n")] = '\0';
 	}
 	if (!plan->address[0] || plan->address[strspn(plan->address, "0123456789abcdefABCDEF.:/")])
-		cli_usage(cli, "--address needs the floating IP of the database, such as "
+		cli_usage_error(cli, "--address needs the floating IP of the database, such as "
 			       "10.0.0.100/24");
 }
 
 /* ---- the configuration ---- */
 
-static char *write_group(const struct plan *plan)
+static char *format_group_config(const struct postgres_plan *plan)
 {
 	uint32_t id = 0;
 	char port[32] = "", *text;
@@ -164,23 +164,23 @@ static char *write_group(const struct plan *plan)
 	return text;
 }
 
-static void add_group(struct cli *cli, const struct cli_args *args, const json_t *status,
-		      struct plan *plan)
+static void add_database_group(struct cli *cli, const struct cli_args *args, const json_t *status,
+		      struct postgres_plan *plan)
 {
 	_cleanup_free_ char *group = NULL;
-	const json_t *answer;
+	const json_t *reply;
 
-	find_standby(cli, status, plan);
-	find_data(cli, cli_value(args, "data-directory"), plan);
-	ask_address(cli, cli_value(args, "address"), plan);
-	plan->port = find_port(plan);
-	find_user(plan);
-	group = write_group(plan);
+	choose_standby_node(cli, status, plan);
+	find_data_directory(cli, cli_option_value(args, "data-directory"), plan);
+	prompt_floating_ip(cli, cli_option_value(args, "address"), plan);
+	plan->port = find_server_port(plan);
+	find_data_owner(plan);
+	group = format_group_config(plan);
 	if (!group)
-		cli_fail(cli, CLI_FAILED, "NoMemory", "out of memory");
-	answer = config_ask_changed(cli, "group", "group", group);
-	if (!cli_has(args, "yes"))
-		text_print(
+		cli_fail_exit(cli, CLI_FAILED, "NoMemory", "out of memory");
+	reply = config_edit_with_tool(cli, "group", "group", group);
+	if (!cli_has_option(args, "yes"))
+		text_printf(
 			cli->err,
 			"On %s, PostgreSQL %u in %s restarts as the primary. Clients reach it at "
 			"%s, port %u.\nOn %s, that directory is renamed, and replaced by a copy.\n"
@@ -188,42 +188,42 @@ static void add_group(struct cli *cli, const struct cli_args *args, const json_t
 			"addresses.\n",
 			plan->self, (unsigned int)plan->version, plan->data, plan->address,
 			(unsigned int)plan->port, plan->standby);
-	confirm(cli, args, "Create the pair");
-	config_apply_text(cli, field_string(answer, "text"));
+	confirm_unless_yes(cli, args, "Create the pair");
+	config_apply_text(cli, field_get_string(reply, "text"));
 }
 
 /* ---- until it stands ---- */
 
-static const json_t *copy_on(const json_t *database, const char *node, bool other)
+static const json_t *find_replica(const json_t *database, const char *node, bool other)
 {
-	const json_t *copy;
+	const json_t *replica;
 
-	field_each (copy, database, "copies")
-		if (field_is(copy, "server", node) != other)
-			return copy;
+	field_each (replica, database, "copies")
+		if (field_equals(replica, "server", node) != other)
+			return replica;
 	return NULL;
 }
 
 /* Which node has something against running the group, else what there is to say of the database. */
-static void describe(const json_t *status, const json_t *database, const struct plan *plan,
+static void format_creation_progress(const json_t *status, const json_t *database, const struct postgres_plan *plan,
 		     char ret[static LINE_SIZE])
 {
-	const json_t *group = field_find(status, "groups", field_string(database, "group"));
+	const json_t *group = field_find_by_name(status, "groups", field_get_string(database, "group"));
 	const json_t *obstacle = json_array_get(json_object_get(group, "obstacles"), 0);
-	const json_t *copy = copy_on(database, plan->self, true);
+	const json_t *replica = find_replica(database, plan->self, true);
 
 	if (obstacle)
 		(void)snprintf(ret, LINE_SIZE,
 			       "something is wrong on %s; holdfast status says what",
-			       field_string(obstacle, "server"));
-	else if (field_is(copy, "state", "copying") && field_integer(copy, "percent"))
-		(void)snprintf(ret, LINE_SIZE, "copying to %s: %d %%", field_string(copy, "server"),
-			       (int)field_integer(copy, "percent"));
-	else if (field_bool(database, "created"))
-		(void)snprintf(ret, LINE_SIZE, "%s", field_string(database, "message"));
+			       field_get_string(obstacle, "server"));
+	else if (field_equals(replica, "state", "copying") && field_get_int(replica, "percent"))
+		(void)snprintf(ret, LINE_SIZE, "copying to %s: %d %%", field_get_string(replica, "server"),
+			       (int)field_get_int(replica, "percent"));
+	else if (field_get_bool(database, "created"))
+		(void)snprintf(ret, LINE_SIZE, "%s", field_get_string(database, "message"));
 }
 
-static void choose_own(struct cli *cli, const struct plan *plan)
+static void promote_local_replica(struct cli *cli, const struct postgres_plan *plan)
 {
 	json_decref(call_agent(cli, "VolumePromote",
 			       json_pack("{s:s, s:s, s:b}", "volume", plan->name, "server",
@@ -231,88 +231,88 @@ static void choose_own(struct cli *cli, const struct plan *plan)
 			       STUCK_US));
 }
 
-static enum cli_exit finish(struct cli *cli, const json_t *database, const struct plan *plan)
+static enum cli_exit print_creation_result(struct cli *cli, const json_t *database, const struct postgres_plan *plan)
 {
-	const char *primary = field_string(database, "current");
+	const char *primary = field_get_string(database, "current");
 
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:O}", "database", database));
-	text_print(cli->out,
+	text_printf(cli->out,
 		   "database %s runs on %s, with a synchronous standby on %s.\n"
 		   "Let clients in by pg_hba.conf, on both nodes. To try a switch: holdfast group "
 		   "move %s --wait\n",
-		   plan->name, primary, field_string(copy_on(database, primary, true), "server"),
-		   field_string(database, "group"));
+		   plan->name, primary, field_get_string(find_replica(database, primary, true), "server"),
+		   field_get_string(database, "group"));
 	return CLI_OK;
 }
 
-static enum cli_exit follow(struct cli *cli, const struct plan *plan)
+static enum cli_exit wait_for_database_ready(struct cli *cli, const struct postgres_plan *plan)
 {
-	char said[LINE_SIZE] = "";
-	ha_time since = clock_boot();
+	char last_line[LINE_SIZE] = "";
+	ha_time since = clock_boottime();
 
-	while (ha_time_since(clock_boot(), since) < STUCK_US) {
-		_cleanup_json_ json_t *status = call_status(cli);
-		const json_t *database = field_find(status, "databases", plan->name);
-		const json_t *group = field_find(status, "groups", field_string(database, "group"));
+	while (ha_time_since(clock_boottime(), since) < STUCK_US) {
+		_cleanup_json_ json_t *status = call_get_status(cli);
+		const json_t *database = field_find_by_name(status, "databases", plan->name);
+		const json_t *group = field_find_by_name(status, "groups", field_get_string(database, "group"));
 		char line[LINE_SIZE] = "";
 
-		if (database && !field_bool(database, "created") &&
-		    field_is(copy_on(database, plan->self, false), "state", "old"))
-			choose_own(cli, plan);
-		if (field_is(database, "status", "Normal") && field_is(group, "status", "Online"))
-			return finish(cli, database, plan);
-		describe(status, database, plan, line);
-		if (*line && strcmp(line, said) != 0) {
-			text_print(cli_progress(cli), "%s\n", line);
+		if (database && !field_get_bool(database, "created") &&
+		    field_equals(find_replica(database, plan->self, false), "state", "old"))
+			promote_local_replica(cli, plan);
+		if (field_equals(database, "status", "Normal") && field_equals(group, "status", "Online"))
+			return print_creation_result(cli, database, plan);
+		format_creation_progress(status, database, plan, line);
+		if (*line && strcmp(line, last_line) != 0) {
+			text_printf(cli_progress_stream(cli), "%s\n", line);
 			fflush(cli->out);
-			memcpy(said, line, sizeof said);
-			since = clock_boot();
+			memcpy(last_line, line, sizeof last_line);
+			since = clock_boottime();
 		}
 		if (strncmp(line, "copying", 7) == 0) /* one percent may take long */
-			since = clock_boot();
-		(void)poll(NULL, 0, LOOK_MS);
+			since = clock_boottime();
+		(void)poll(NULL, 0, POLL_MS);
 	}
-	cli_fail(cli, CLI_TIMEOUT, "Timeout",
+	cli_fail_exit(cli, CLI_TIMEOUT, "Timeout",
 		 "database %s is not complete yet%s%s. Holdfast keeps trying. To follow it "
 		 "again, repeat this command",
-		 plan->name, *said ? ": " : "", said);
+		 plan->name, *last_line ? ": " : "", last_line);
 }
 
 /* Whoever repeats the command may be on the wrong node. */
-static void confirm_own(struct cli *cli, const struct plan *plan)
+static void confirm_using_local_data(struct cli *cli, const struct postgres_plan *plan)
 {
-	text_print(cli->err,
+	text_printf(cli->err,
 		   "Database %s will have the data of %s. On the other node, the data directory is "
 		   "renamed, and replaced by a copy.\n",
 		   plan->name, plan->self);
-	confirm_ask(cli, "--yes", "Use these data");
+	confirm_prompt(cli, "--yes", "Use these data");
 }
 
 enum cli_exit cli_postgres_create(struct cli *cli, const struct cli_args *args)
 {
-	struct plan plan = {.name = args->arg[0] ? args->arg[0] : "db",
-			    .standby = cli_value(args, "standby")};
+	struct postgres_plan plan = {.name = args->arg[0] ? args->arg[0] : "db",
+			    .standby = cli_option_value(args, "standby")};
 	const json_t *status, *database;
 
 	if (cli->host)
-		cli_usage(cli, "run this on the node that has the data, without --host");
-	if (parse_name(plan.name) < 0)
-		cli_usage(cli, "'%s' cannot be the name of a group", plan.name);
-	status = call_status(cli);
-	plan.self = field_string(status, "self");
-	database = field_find(status, "databases", plan.name);
+		cli_usage_error(cli, "run this on the node that has the data, without --host");
+	if (parse_object_name(plan.name) < 0)
+		cli_usage_error(cli, "'%s' cannot be the name of a group", plan.name);
+	status = call_get_status(cli);
+	plan.self = field_get_string(status, "self");
+	database = field_find_by_name(status, "databases", plan.name);
 	if (!database)
-		add_group(cli, args, status, &plan);
-	else if (!field_bool(database, "created") && !cli_has(args, "yes"))
-		confirm_own(cli, &plan);
-	return follow(cli, &plan);
+		add_database_group(cli, args, status, &plan);
+	else if (!field_get_bool(database, "created") && !cli_has_option(args, "yes"))
+		confirm_using_local_data(cli, &plan);
+	return wait_for_database_ready(cli, &plan);
 }
 
 enum cli_exit cli_postgres_promote(struct cli *cli, const struct cli_args *args)
 {
-	if (!field_find(call_status(cli), "databases", args->arg[0]))
-		cli_fail(cli, CLI_FAILED, "NoSuchDatabase",
+	if (!field_find_by_name(call_get_status(cli), "databases", args->arg[0]))
+		cli_fail_exit(cli, CLI_FAILED, "NoSuchDatabase",
 			 "there is no database '%s'. To list them: holdfast postgres list",
 			 args->arg[0]);
 	return cli_volume_promote(cli, args);

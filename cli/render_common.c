@@ -9,10 +9,10 @@
 #define ITEM_WIDTH   15
 #define STATUS_WIDTH 17
 
-static const struct word {
+static const struct status_style {
 	const char *text;
 	enum text_color color;
-} words[] = {
+} status_styles[] = {
 	{"Unknown", TEXT_WARNING},
 	{"Normal", TEXT_GOOD},
 	{"Caution", TEXT_WARNING},
@@ -27,42 +27,42 @@ static const struct word {
 	{"Offline Failure", TEXT_BAD},
 };
 
-static const struct word *find_word(const char *status)
+static const struct status_style *find_status_style(const char *status)
 {
-	for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++)
-		if (strcmp(words[i].text, status) == 0)
-			return &words[i];
-	return &words[0];
+	for (size_t i = 0; i < sizeof(status_styles) / sizeof(*status_styles); i++)
+		if (strcmp(status_styles[i].text, status) == 0)
+			return &status_styles[i];
+	return &status_styles[0];
 }
 
-const char *render_status_word(const char *status)
+const char *render_normalize_status(const char *status)
 {
-	return find_word(status)->text;
+	return find_status_style(status)->text;
 }
 
-void render_status(const struct render *render, const char *status, size_t width)
+void render_colored_status(const struct render *render, const char *status, size_t width)
 {
-	const struct word *word = find_word(status);
-	int blanks = (int)width - (int)strlen(word->text);
+	const struct status_style *style = find_status_style(status);
+	int blanks = (int)width - (int)strlen(style->text);
 
-	text_print_color(render->out, render->color, word->color, "%s", word->text);
+	text_printf_color(render->out, render->color, style->color, "%s", style->text);
 	fprintf(render->out, "%*s", blanks > 0 ? blanks : 0, "");
 }
 
 /* ---- members of the status ---- */
 
 /* "yes|no" */
-static void put_flag(FILE *out, const char *either, bool flag)
+static void print_flag_text(FILE *out, const char *choices, bool flag)
 {
-	size_t n = strcspn(either, "|");
+	size_t n = strcspn(choices, "|");
 
 	if (flag)
-		(void)text_put_cut(out, either, n);
+		(void)text_put_truncated(out, choices, n);
 	else
-		fputs(either + n + (either[n] == '|'), out);
+		fputs(choices + n + (choices[n] == '|'), out);
 }
 
-void render_field(const struct render *render, const struct status_field *field, const json_t *row,
+void render_field_value(const struct render *render, const struct status_field *field, const json_t *row,
 		  const char *between)
 {
 	const json_t *value = json_object_get(row, field->name);
@@ -70,10 +70,10 @@ void render_field(const struct render *render, const struct status_field *field,
 
 	switch (field->type) {
 	case STATUS_STATE:
-		render_status(render, field_string(row, field->name), 0);
+		render_colored_status(render, field_get_string(row, field->name), 0);
 		break;
 	case STATUS_FLAG:
-		put_flag(out, field->words, json_is_true(value));
+		print_flag_text(out, field->words, json_is_true(value));
 		break;
 	case STATUS_US:
 		fprintf(out, "%.12g", json_number_value(value) / 1000);
@@ -82,10 +82,10 @@ void render_field(const struct render *render, const struct status_field *field,
 		fputs(text_bytes(json_integer_value(value)), out);
 		break;
 	case STATUS_LEFT:
-		fputs(text_time(json_integer_value(value)), out);
+		fputs(text_duration(json_integer_value(value)), out);
 		break;
 	case STATUS_WALL:
-		fputs(json_integer_value(value) > 0 ? text_clock(json_integer_value(value)) : "-",
+		fputs(json_integer_value(value) > 0 ? text_timestamp(json_integer_value(value)) : "-",
 		      out);
 		break;
 	case STATUS_NUMBER:
@@ -94,20 +94,20 @@ void render_field(const struct render *render, const struct status_field *field,
 		break;
 	case STATUS_JSON:
 		if (json_is_object(value))
-			text_put(out, field_string(value, "text"));
-		text_put_names(out, value, between);
+			text_put_escaped(out, field_get_string(value, "text"));
+		text_put_joined(out, value, between);
 		break;
 	case STATUS_TEXT:
 	default:
-		text_put(out, json_string_length(value) == 0 && field->none
+		text_put_escaped(out, json_string_length(value) == 0 && field->none
 				      ? field->none
-				      : field_string(row, field->name));
+				      : field_get_string(row, field->name));
 	}
 }
 
-static enum text_color copy_color(const char *state)
+static enum text_color get_replica_color(const char *state)
 {
-	static const struct word states[] = {
+	static const struct status_style states[] = {
 		{"complete", TEXT_GOOD},   {"active", TEXT_GOOD},	{"idle", TEXT_GOOD},
 		{"copying", TEXT_WARNING}, {"unknown", TEXT_WARNING},	{"waiting", TEXT_WARNING},
 		{"paused", TEXT_WARNING},  {"switching", TEXT_WARNING},
@@ -119,18 +119,18 @@ static enum text_color copy_color(const char *state)
 	return TEXT_BAD;
 }
 
-void render_copy(const struct render *render, const json_t *copy)
+void render_replica_state(const struct render *render, const json_t *replica)
 {
-	const char *state = field_string(copy, "state");
-	json_int_t percent = field_integer(copy, "percent"), left = field_integer(copy, "left_us");
-	enum text_color color = copy_color(state);
+	const char *state = field_get_string(replica, "state");
+	json_int_t percent = field_get_int(replica, "percent"), left = field_get_int(replica, "left_us");
+	enum text_color color = get_replica_color(state);
 
-	text_print_color(render->out, render->color, color, "%s", state);
+	text_printf_color(render->out, render->color, color, "%s", state);
 	if (strcmp(state, "copying") != 0)
 		return;
 	fprintf(render->out, " %d %%", (int)percent);
 	if (left > 0)
-		fprintf(render->out, ", %s left", text_time(left));
+		fprintf(render->out, ", %s left", text_duration(left));
 }
 
 /* ---- lines ---- */
@@ -144,14 +144,14 @@ void render_title(const struct render *render, size_t left, const char *title, s
 	fputc('\n', render->out);
 }
 
-void render_end(const struct render *render)
+void render_closing_rule(const struct render *render)
 {
 	render_title(render, RULE_WIDTH, "", 0);
 }
 
 void render_cluster_line(const struct render *render, const json_t *status)
 {
-	text_print(render->out, "  Cluster : %s\n", field_string(status, "cluster"));
+	text_printf(render->out, "  Cluster : %s\n", field_get_string(status, "cluster"));
 }
 
 void render_server_list(const struct render *render, const json_t *status)
@@ -159,57 +159,57 @@ void render_server_list(const struct render *render, const json_t *status)
 	const json_t *server;
 
 	field_each (server, status, "servers")
-		text_print(render->out, "   %cserver%zu : %s\n",
-			   field_bool(server, "self") ? '*' : ' ', server_i,
-			   field_string(server, "name"));
+		text_printf(render->out, "   %cserver%zu : %s\n",
+			   field_get_bool(server, "self") ? '*' : ' ', server_i,
+			   field_get_string(server, "name"));
 	fputc('\n', render->out);
 }
 
-char render_server_mark(const json_t *server)
+char render_node_symbol(const json_t *server)
 {
-	const char *status = render_status_word(field_string(server, "status"));
+	const char *status = render_normalize_status(field_get_string(server, "status"));
 
 	if (strcmp(status, "Offline") == 0)
 		return 'x';
 	return strcmp(status, "Unknown") == 0 ? '-' : 'o';
 }
 
-size_t render_cut(const struct render *render, size_t width)
+size_t render_name_width(const struct render *render, size_t width)
 {
 	return render->long_names ? TEXT_ALL : width - 1; /* a blank always follows the name */
 }
 
-void render_head(const struct render *render, const json_t *object, const char *status)
+void render_summary_heading(const struct render *render, const json_t *object, const char *status)
 {
 	FILE *out = render->out;
 	size_t n;
 
-	fprintf(out, "   %c", field_bool(object, "self") ? '*' : ' ');
-	n = text_put_cut(out, field_string(object, "name"), render_cut(render, HEAD_WIDTH)) + 1;
+	fprintf(out, "   %c", field_get_bool(object, "self") ? '*' : ' ');
+	n = text_put_truncated(out, field_get_string(object, "name"), render_name_width(render, HEAD_WIDTH)) + 1;
 	fputc(' ', out);
 	if (n < HEAD_WIDTH)
 		text_put_repeated(out, '.', HEAD_WIDTH - n);
 	fputs(": ", out);
-	render_status(render, status, STATUS_WIDTH);
+	render_colored_status(render, status, STATUS_WIDTH);
 	fputc('\n', out);
 }
 
 void render_item_name(const struct render *render, const char *name)
 {
 	fputs("      ", render->out);
-	text_put_column(render->out, name, render_cut(render, ITEM_WIDTH), ITEM_WIDTH);
+	text_put_padded(render->out, name, render_name_width(render, ITEM_WIDTH), ITEM_WIDTH);
 	fputs(": ", render->out);
 }
 
 void render_item_status(const struct render *render, const char *name, const char *status)
 {
 	render_item_name(render, name);
-	render_status(render, status, STATUS_WIDTH);
+	render_colored_status(render, status, STATUS_WIDTH);
 }
 
-void render_item(const struct render *render, const char *name, const char *status,
+void render_summary_item(const struct render *render, const char *name, const char *status,
 		 const char *comment)
 {
 	render_item_status(render, name, status);
-	text_print(render->out, "%s\n", comment);
+	text_printf(render->out, "%s\n", comment);
 }

@@ -13,7 +13,7 @@
 #define TEXT_RIGHT 80
 
 /* Below the line that it belongs to; none if it is empty. */
-static void text_lines(FILE *out, const char *text, size_t left)
+static void print_indented_text(FILE *out, const char *text, size_t left)
 {
 	if (!*text)
 		return;
@@ -26,25 +26,25 @@ static void text_lines(FILE *out, const char *text, size_t left)
 
 bool render_fence_state(const struct render *render, const json_t *row)
 {
-	const char *state = field_string(row, "state"), *by = field_string(row, "executor");
-	json_int_t wait_us = field_integer(row, "wait_us");
-	const char *wait = wait_us > 0 ? text_time(wait_us) : "";
+	const char *state = field_get_string(row, "state"), *by = field_get_string(row, "executor");
+	json_int_t wait_us = field_get_int(row, "wait_us");
+	const char *wait = wait_us > 0 ? text_duration(wait_us) : "";
 	FILE *out = render->out;
 
 	by = *by ? by : "nobody";
 	if (strcmp(state, "delayed") == 0) {
-		text_print(out, "to be fenced by %s %s%s", by, wait_us > 0 ? "in " : "at once",
+		text_printf(out, "to be fenced by %s %s%s", by, wait_us > 0 ? "in " : "at once",
 			   wait);
 	} else if (strcmp(state, "running") == 0) {
-		text_print(out, "being fenced by %s", by);
-		if (field_integer(row, "level") > 0)
-			fprintf(out, ", level %lld, attempt %lld", field_integer(row, "level"),
-				field_integer(row, "try"));
+		text_printf(out, "being fenced by %s", by);
+		if (field_get_int(row, "level") > 0)
+			fprintf(out, ", level %lld, attempt %lld", field_get_int(row, "level"),
+				field_get_int(row, "try"));
 	} else if (strcmp(state, "failed") == 0) {
-		text_print(out, "fencing by %s failed%s%s", by,
+		text_printf(out, "fencing by %s failed%s%s", by,
 			   wait_us > 0 ? ", next attempt in " : "", wait);
 	} else if (strcmp(state, "confirmed") == 0) {
-		text_print(out, "fenced by %s", by);
+		text_printf(out, "fenced by %s", by);
 	} else {
 		return false;
 	}
@@ -53,30 +53,30 @@ bool render_fence_state(const struct render *render, const json_t *row)
 
 /* ---- parts of other displays ---- */
 
-const json_t *render_fencing_of(const json_t *status, const char *server)
+const json_t *render_find_node_fencing(const json_t *status, const char *server)
 {
 	const json_t *row;
 
 	field_each (row, status, "fencing")
-		if (field_is(row, "server", server))
+		if (field_equals(row, "server", server))
 			break;
 	return row;
 }
 
-static void watchdog_line(const struct render *render, const json_t *status)
+static void print_watchdog_state(const struct render *render, const json_t *status)
 {
-	const json_t *watchdog = field_object(status, "watchdog");
-	const char *state = field_string(watchdog, "state");
+	const json_t *watchdog = field_get_object(status, "watchdog");
+	const char *state = field_get_string(watchdog, "state");
 	FILE *out = render->out;
 
 	if (!watchdog || strcmp(state, "off") == 0)
 		return;
-	text_print(out, "\n  [watchdog : %s]\n", *state ? state : "unknown");
-	if (*field_string(watchdog, "device"))
-		text_print(out, "    %s (%s), %g s\n", field_string(watchdog, "device"),
-			   field_string(watchdog, "identity"),
-			   field_number(watchdog, "timeout_us") / 1e6);
-	text_lines(out, field_string(watchdog, "text"), 4);
+	text_printf(out, "\n  [watchdog : %s]\n", *state ? state : "unknown");
+	if (*field_get_string(watchdog, "device"))
+		text_printf(out, "    %s (%s), %g s\n", field_get_string(watchdog, "device"),
+			   field_get_string(watchdog, "identity"),
+			   field_get_double(watchdog, "timeout_us") / 1e6);
+	print_indented_text(out, field_get_string(watchdog, "text"), 4);
 }
 
 void render_fence_checks(const struct render *render, const json_t *status)
@@ -85,60 +85,60 @@ void render_fence_checks(const struct render *render, const json_t *status)
 	size_t n = 0;
 
 	field_each (server, status, "servers") {
-		const json_t *row = render_fencing_of(status, field_string(server, "name"));
+		const json_t *row = render_find_node_fencing(status, field_get_string(server, "name"));
 
 		if (!row)
 			continue;
 		if (n++ == 0)
 			fputs("\n  [fencing devices]\n", render->out);
 		fprintf(render->out, "    server%zu : ", server_i);
-		render_status(render, field_string(row, "check"), 0);
-		if (*field_string(row, "check_text")) {
+		render_colored_status(render, field_get_string(row, "check"), 0);
+		if (*field_get_string(row, "check_text")) {
 			fputs(", ", render->out);
-			text_put_wrapped(render->out, field_string(row, "check_text"), 22,
+			text_put_wrapped(render->out, field_get_string(row, "check_text"), 22,
 					 TEXT_RIGHT);
 		}
 		fputc('\n', render->out);
 	}
-	watchdog_line(render, status);
+	print_watchdog_state(render, status);
 }
 
 /* ---- fence status ---- */
 
 /* If the clock has been set back since, it was at a time that is still to come. */
-static void ago(const struct render *render, const json_t *fencing, json_int_t wall_us)
+static void print_relative_time(const struct render *render, const json_t *fencing, json_int_t wall_us)
 {
-	int64_t us = us_between(wall_us, field_integer(fencing, "now_wall_us"));
+	int64_t us = time_diff_saturated_us(wall_us, field_get_int(fencing, "now_wall_us"));
 
 	if (us < 0)
-		fprintf(render->out, "at %s", text_clock(wall_us));
+		fprintf(render->out, "at %s", text_timestamp(wall_us));
 	else
-		fprintf(render->out, "%s ago", text_time(us));
+		fprintf(render->out, "%s ago", text_duration(us));
 }
 
 /* What this server's own check of one device said, and when. */
-static void device(const struct render *render, const json_t *fencing, const json_t *row,
+static void print_device_check(const struct render *render, const json_t *fencing, const json_t *row,
 		   const char *label)
 {
-	json_int_t wall_us = field_integer(row, "checked_wall_us");
-	json_int_t off_us = field_integer(row, "longest_off_us");
+	json_int_t wall_us = field_get_int(row, "checked_wall_us");
+	json_int_t off_us = field_get_int(row, "longest_off_us");
 
-	render_item_status(render, label, field_string(row, "status"));
-	text_put(render->out, field_string(row, "name"));
+	render_item_status(render, label, field_get_string(row, "status"));
+	text_put_escaped(render->out, field_get_string(row, "name"));
 	if (wall_us > 0) {
 		fputs(", ", render->out);
-		ago(render, fencing, wall_us);
-		fprintf(render->out, ", %s", text_time(field_integer(row, "took_us")));
+		print_relative_time(render, fencing, wall_us);
+		fprintf(render->out, ", %s", text_duration(field_get_int(row, "took_us")));
 	}
 	if (off_us > 0)
-		fprintf(render->out, "; off %s", text_time(off_us));
+		fprintf(render->out, "; off %s", text_duration(off_us));
 	fputc('\n', render->out);
-	if (!field_is(row, "status", "Normal") ||
-	    strncmp(field_string(row, "text"), "off;", 4) == 0)
-		text_lines(render->out, field_string(row, "text"), TEXT_LEFT);
+	if (!field_equals(row, "status", "Normal") ||
+	    strncmp(field_get_string(row, "text"), "off;", 4) == 0)
+		print_indented_text(render->out, field_get_string(row, "text"), TEXT_LEFT);
 }
 
-static void devices(const struct render *render, const json_t *fencing, const json_t *target)
+static void print_fence_devices(const struct render *render, const json_t *fencing, const json_t *target)
 {
 	const json_t *level, *row;
 	char label[128];
@@ -147,16 +147,16 @@ static void devices(const struct render *render, const json_t *fencing, const js
 		field_each (row, level, "devices") {
 			snprintf(label, sizeof(label), row_i == 0 ? "level%zu" : "level%zu and",
 				 level_i + 1);
-			device(render, fencing, row, label);
+			print_device_check(render, fencing, row, label);
 		}
 	field_each (row, target, "checks") {
-		snprintf(label, sizeof(label), "from %.100s", field_string(row, "server"));
-		render_item(render, label, field_string(row, "status"), "");
+		snprintf(label, sizeof(label), "from %.100s", field_get_string(row, "server"));
+		render_summary_item(render, label, field_get_string(row, "status"), "");
 	}
 }
 
 /* An older holdfastd does not report it. */
-static void verification(const struct render *render, const json_t *target)
+static void print_verification_state(const struct render *render, const json_t *target)
 {
 	static const char *const meanings[][2] = {
 		{"unverified", "no, so its devices confirm nothing"},
@@ -169,138 +169,138 @@ static void verification(const struct render *render, const json_t *target)
 		{"power-cycled", "by a power-cycle test"},
 	};
 
-	if (json_array_size(field_array(target, "levels")) == 0)
+	if (json_array_size(field_get_array(target, "levels")) == 0)
 		return;
 	for (size_t i = 0; i < sizeof meanings / sizeof *meanings; i++)
-		if (field_is(target, "verification", meanings[i][0])) {
+		if (field_equals(target, "verification", meanings[i][0])) {
 			render_item_name(render, "verified");
 			fprintf(render->out, "%s\n", meanings[i][1]);
 		}
-	text_lines(render->out, field_string(target, "fault"), TEXT_LEFT);
-	if (*field_string(target, "on_failure")) {
+	print_indented_text(render->out, field_get_string(target, "fault"), TEXT_LEFT);
+	if (*field_get_string(target, "on_failure")) {
 		render_item_name(render, "power");
 		fputs("not switched on again\n", render->out);
-		text_lines(render->out, field_string(target, "on_failure"), TEXT_LEFT);
+		print_indented_text(render->out, field_get_string(target, "on_failure"), TEXT_LEFT);
 	}
 }
 
-static void order(const struct render *render, const json_t *fencing, const json_t *target)
+static void print_fence_operation(const struct render *render, const json_t *fencing, const json_t *target)
 {
-	const char *state = field_string(target, "state");
+	const char *state = field_get_string(target, "state");
 	FILE *out = render->out;
 
 	if (*state && strcmp(state, "idle") != 0) {
 		render_item_name(render, "order");
 		if (!render_fence_state(render, target))
-			text_put(out, state);
+			text_put_escaped(out, state);
 		fputc('\n', out);
 	}
-	if (field_integer(target, "failure_wall_us") > 0) {
+	if (field_get_int(target, "failure_wall_us") > 0) {
 		render_item_name(render, "last failure");
-		ago(render, fencing, field_integer(target, "failure_wall_us"));
+		print_relative_time(render, fencing, field_get_int(target, "failure_wall_us"));
 		fputc('\n', out);
-		text_lines(out, field_string(target, "failure_text"), TEXT_LEFT);
+		print_indented_text(out, field_get_string(target, "failure_text"), TEXT_LEFT);
 	}
 }
 
 /* Incarnations are lives of an agent: they only grow. */
-static void proof(const struct render *render, const json_t *target)
+static void print_down_confirmation(const struct render *render, const json_t *target)
 {
-	json_int_t off = field_integer(target, "off"), heard = field_integer(target, "incarnation");
+	json_int_t off = field_get_int(target, "off"), incarnation = field_get_int(target, "incarnation");
 	FILE *out = render->out;
 
 	if (off > 0) {
 		render_item_name(render, "state");
-		fprintf(out, "%s%s%s\n", off >= heard ? "" : "was ",
-			field_bool(target, "by_person") ? "confirmed off by an administrator"
+		fprintf(out, "%s%s%s\n", off >= incarnation ? "" : "was ",
+			field_get_bool(target, "by_person") ? "confirmed off by an administrator"
 							: "fenced by its devices",
-			off >= heard ? "" : ", runs again");
+			off >= incarnation ? "" : ", runs again");
 	}
-	if (field_bool(target, "waived")) {
+	if (field_get_bool(target, "waived")) {
 		render_item_name(render, "quorum");
 		fputs("the remaining half has quorum\n", out);
 	}
 }
 
 /* What only a person can do about it. */
-static void remedy(const struct render *render, const json_t *target)
+static void print_failure_advice(const struct render *render, const json_t *target)
 {
 	char text[512];
 
-	if (!field_is(target, "state", "failed"))
+	if (!field_equals(target, "state", "failed"))
 		return;
 	snprintf(text, sizeof(text),
 		 "No device confirmed power off (attempts: %lld). Its groups stay down. Repair a "
 		 "device, or make sure it has no power and run: holdfast fence confirm %.64s",
-		 field_integer(target, "rounds"), field_string(target, "name"));
-	text_lines(render->out, text, TEXT_LEFT);
+		 field_get_int(target, "rounds"), field_get_string(target, "name"));
+	print_indented_text(render->out, text, TEXT_LEFT);
 }
 
-static void policy(FILE *out, const json_t *fencing)
+static void print_takeover_policy(FILE *out, const json_t *fencing)
 {
 	fprintf(out, "  Takeover: %s\n",
-		field_is(fencing, "takeover", "fence")
+		field_equals(fencing, "takeover", "fence")
 			? "only from a node that is confirmed off or has stopped cleanly"
 			: "when the lease of a node has expired, or it is fenced");
-	if (field_bool(fencing, "tie_breaking"))
+	if (field_get_bool(fencing, "tie_breaking"))
 		fputs("  Halves  : if the cluster is split into equal halves, one fences "
 		      "the other\n",
 		      out);
-	if (field_bool(fencing, "tie"))
+	if (field_get_bool(fencing, "tie"))
 		fprintf(out, "  Now     : split into equal halves%s\n",
-			field_bool(fencing, "lease_by_half") ? "; groups that run here keep running"
+			field_get_bool(fencing, "lease_by_half") ? "; groups that run here keep running"
 							     : "");
 }
 
-void render_fence(const struct render *render, const json_t *fencing)
+void render_fence_status(const struct render *render, const json_t *fencing)
 {
 	const json_t *target;
 
 	render_title(render, 23, "  FENCING INFORMATION  ", 23);
 	render_cluster_line(render, fencing);
-	policy(render->out, fencing);
+	print_takeover_policy(render->out, fencing);
 	fputs("  <server>\n", render->out);
 	field_each (target, fencing, "servers") {
-		if (render->only && !field_is(target, "name", render->only))
+		if (render->only && !field_equals(target, "name", render->only))
 			continue;
-		render_head(render, target, field_string(target, "check"));
-		devices(render, fencing, target);
-		verification(render, target);
-		order(render, fencing, target);
-		proof(render, target);
-		remedy(render, target);
+		render_summary_heading(render, target, field_get_string(target, "check"));
+		print_fence_devices(render, fencing, target);
+		print_verification_state(render, target);
+		print_fence_operation(render, fencing, target);
+		print_down_confirmation(render, target);
+		print_failure_advice(render, target);
 	}
-	render_end(render);
+	render_closing_rule(render);
 }
 
 /* ---- fence history ---- */
 
-static void history_order(const struct render *render, const json_t *row)
+static void print_history_entry(const struct render *render, const json_t *row)
 {
-	bool ok = field_bool(row, "ok");
-	const char *result = !ok ? "failed" : field_is(row, "order", "off") ? "confirmed" : "done";
+	bool ok = field_get_bool(row, "ok");
+	const char *result = !ok ? "failed" : field_equals(row, "order", "off") ? "confirmed" : "done";
 	FILE *out = render->out;
 	const json_t *step;
 
-	text_print(out, "%s  %-8s  %-6s  %-9s  %s, level %lld, %s\n",
-		   text_clock(field_integer(row, "wall_us")), field_string(row, "server"),
-		   field_string(row, "order"), result, text_time(field_integer(row, "took_us")),
-		   field_integer(row, "level"), field_string(row, "by"));
+	text_printf(out, "%s  %-8s  %-6s  %-9s  %s, level %lld, %s\n",
+		   text_timestamp(field_get_int(row, "wall_us")), field_get_string(row, "server"),
+		   field_get_string(row, "order"), result, text_duration(field_get_int(row, "took_us")),
+		   field_get_int(row, "level"), field_get_string(row, "by"));
 	if (render->detail || !ok)
-		text_lines(out, field_string(row, "text"), 21);
+		print_indented_text(out, field_get_string(row, "text"), 21);
 	field_each (step, render->detail ? row : NULL, "steps") {
-		text_print(out, "%-21s%s %s: %s, %s\n", "", field_string(step, "device"),
-			   field_string(step, "step"), field_bool(step, "ok") ? "ok" : "failed",
-			   text_time(field_integer(step, "took_us")));
-		text_lines(out, field_string(step, "text"), 23);
+		text_printf(out, "%-21s%s %s: %s, %s\n", "", field_get_string(step, "device"),
+			   field_get_string(step, "step"), field_get_bool(step, "ok") ? "ok" : "failed",
+			   text_duration(field_get_int(step, "took_us")));
+		print_indented_text(out, field_get_string(step, "text"), 23);
 	}
 }
 
 /* Oldest first, as events are. */
 void render_fence_history(const struct render *render, const json_t *reply)
 {
-	const json_t *rows = field_array(reply, "orders");
+	const json_t *rows = field_get_array(reply, "orders");
 
 	for (size_t i = json_array_size(rows); i-- > 0;)
-		history_order(render, json_array_get(rows, i));
+		print_history_entry(render, json_array_get(rows, i));
 }

@@ -23,12 +23,12 @@ const struct render_kind render_kinds[] = {
 	{0},
 };
 
-json_t *render_select(const json_t *status, const struct render_kind *kind, const char *name)
+json_t *render_select_objects(const json_t *status, const struct render_kind *kind, const char *name)
 {
 	json_t *rows = json_array(), *row;
 
 	field_each (row, status, kind->member)
-		if (!name || field_is(row, "name", name))
+		if (!name || field_equals(row, "name", name))
 			(void)json_array_append(rows, row);
 	return rows;
 }
@@ -38,42 +38,42 @@ json_t *render_select(const json_t *status, const struct render_kind *kind, cons
 void render_label(const struct render *render, const char *text)
 {
 	fputs("   ", render->out);
-	text_put_column(render->out, text, LABEL_WIDTH, LABEL_WIDTH);
+	text_put_padded(render->out, text, LABEL_WIDTH, LABEL_WIDTH);
 	fputs(": ", render->out);
 }
 
-static void text_row(const struct render *render, const char *label, const char *value)
+static void print_labeled_value(const struct render *render, const char *label, const char *value)
 {
 	render_label(render, label);
-	text_print(render->out, "%s\n", value);
+	text_printf(render->out, "%s\n", value);
 }
 
-static bool is_there(const json_t *value)
+static bool has_nonempty_value(const json_t *value)
 {
 	return json_is_true(value) || json_number_value(value) > 0 || json_array_size(value) > 0 ||
 	       json_object_size(value) > 0 || json_string_length(value) > 0;
 }
 
-void render_fields(const struct render *render, const struct status_field *fields,
+void render_labeled_fields(const struct render *render, const struct status_field *fields,
 		   const json_t *row, bool detail)
 {
 	for (const struct status_field *f = fields; f->name; f++) {
 		bool rare = f->rare || f->type == STATUS_LEFT;
 
 		if (!f->label || f->detail != detail ||
-		    (rare && !is_there(json_object_get(row, f->name))))
+		    (rare && !has_nonempty_value(json_object_get(row, f->name))))
 			continue;
 		render_label(render, f->label);
-		render_field(render, f, row, " ");
+		render_field_value(render, f, row, " ");
 		fputc('\n', render->out);
 	}
 }
 
 /* What was set for the object, in the words of the file. A label may not hold "Server" (above);
  * the keys are in small letters. */
-static void settings(const struct render *render, const json_t *row)
+static void print_object_settings(const struct render *render, const json_t *row)
 {
-	_cleanup_free_ char *text = strdup(field_string(row, "settings"));
+	_cleanup_free_ char *text = strdup(field_get_string(row, "settings"));
 	char *next = text, *line;
 
 	while ((line = strsep(&next, "\n"))) {
@@ -85,63 +85,63 @@ static void settings(const struct render *render, const json_t *row)
 		*value = '\0';
 		if (value[n - 1] == ';')
 			value[n - 1] = '\0';
-		text_row(render, line + strspn(line, " \t"), value + 3);
+		print_labeled_value(render, line + strspn(line, " \t"), value + 3);
 	}
 }
 
 /* ---- servers and heartbeats ---- */
 
 /* A row about this link of any pair; all of them name this node's own address. */
-static const json_t *any_link(const json_t *status, json_int_t number)
+static const json_t *find_link_by_number(const json_t *status, json_int_t number)
 {
 	const json_t *server, *link;
 
 	field_each (server, status, "servers")
 		field_each (link, server, "links")
-			if (field_integer(link, "link") == number)
+			if (field_get_int(link, "link") == number)
 				return link;
 	return NULL;
 }
 
-static void address_row(const struct render *render, json_int_t link, const char *address)
+static void print_link_address(const struct render *render, json_int_t link, const char *address)
 {
 	char name[32];
 
 	snprintf(name, sizeof(name), "Address of lanhb%d", (int)link + 1);
-	text_row(render, name, address);
+	print_labeled_value(render, name, address);
 }
 
-static void addresses(const struct render *render, const json_t *status, const json_t *server)
+static void print_node_addresses(const struct render *render, const json_t *status, const json_t *server)
 {
-	unsigned int n = field_bool(server, "self") ? heartbeat_count(status) : 0;
+	unsigned int n = field_get_bool(server, "self") ? heartbeat_link_count(status) : 0;
 	const json_t *link;
 
 	for (unsigned int i = 0; i < n; i++)
-		address_row(render, i, field_string(any_link(status, i), "address"));
+		print_link_address(render, i, field_get_string(find_link_by_number(status, i), "address"));
 	field_each (link, server, "links") {
-		json_int_t number = field_integer(link, "link");
+		json_int_t number = field_get_int(link, "link");
 
 		if (n == 0 && number >= 0 && number < HEARTBEATS_MAX)
-			address_row(render, number, field_string(link, "peer_address"));
+			print_link_address(render, number, field_get_string(link, "peer_address"));
 	}
 }
 
-static void heartbeats(const struct render *render, const json_t *status)
+static void print_heartbeat_list(const struct render *render, const json_t *status)
 {
-	struct heartbeat h;
+	struct heartbeat_resource h;
 
-	for (unsigned int i = 0; heartbeat_get(status, i, &h); i++) {
+	for (unsigned int i = 0; heartbeat_get_by_index(status, i, &h); i++) {
 		if (render->only && strcmp(h.name, render->only) != 0)
 			continue;
 		fprintf(render->out, " [HB%u : %s]\n", i, h.name);
-		text_row(render, "Type", h.type);
-		text_row(render, "Comment", h.comment);
+		print_labeled_value(render, "Type", h.type);
+		print_labeled_value(render, "Comment", h.comment);
 	}
 }
 
 /* ---- the list ---- */
 
-static void object(const struct render *render, const struct render_kind *kind, const json_t *row,
+static void print_object_info(const struct render *render, const struct render_kind *kind, const json_t *row,
 		   const json_t *status)
 {
 	/* Who asks for these alone wants to know how they are. */
@@ -150,46 +150,46 @@ static void object(const struct render *render, const struct render_kind *kind, 
 				   (kind->part == RENDER_CLUSTER || kind->part == RENDER_MONITORS));
 
 	if (kind->part == RENDER_GROUPS)
-		text_row(render, "Type", "failover");
-	render_fields(render, kind->fields, row, false);
+		print_labeled_value(render, "Type", "failover");
+	render_labeled_fields(render, kind->fields, row, false);
 	if (kind->part == RENDER_SERVERS)
-		addresses(render, status, row);
+		print_node_addresses(render, status, row);
 	if (detail)
-		render_fields(render, kind->fields, row, true);
+		render_labeled_fields(render, kind->fields, row, true);
 	if (detail && kind->part == RENDER_MONITORS)
 		render_monitor_state(render, row, status);
-	settings(render, row);
+	print_object_settings(render, row);
 }
 
-static void part(const struct render *render, const struct render_kind *kind, const json_t *status)
+static void print_info_section(const struct render *render, const struct render_kind *kind, const json_t *status)
 {
 	const json_t *row;
 
 	if (kind->part == RENDER_CLUSTER) {
-		text_print(render->out, " [Cluster : %s]\n", field_string(status, "cluster"));
-		object(render, kind, status, status);
+		text_printf(render->out, " [Cluster : %s]\n", field_get_string(status, "cluster"));
+		print_object_info(render, kind, status, status);
 	} else if (kind->part == RENDER_HEARTBEATS) {
-		heartbeats(render, status);
+		print_heartbeat_list(render, status);
 	}
 	if (!kind->member)
 		return;
 	field_each (row, status, kind->member) {
-		const char *name = field_string(row, "name");
+		const char *name = field_get_string(row, "name");
 
 		if (render->only && strcmp(name, render->only) != 0)
 			continue;
-		text_print(render->out, " [%s%zu : %s]\n", kind->title, row_i, name);
-		object(render, kind, row, status);
+		text_printf(render->out, " [%s%zu : %s]\n", kind->title, row_i, name);
+		print_object_info(render, kind, row, status);
 	}
 }
 
-void render_info(const struct render *render, const json_t *status)
+void render_config_list(const struct render *render, const json_t *status)
 {
 	unsigned int wanted = render->parts ? render->parts : RENDER_ALL;
 
 	render_title(render, 23, "  CLUSTER INFORMATION  ", 23);
 	for (const struct render_kind *kind = render_kinds; kind->part; kind++)
 		if (wanted & kind->part)
-			part(render, kind, status);
-	render_end(render);
+			print_info_section(render, kind, status);
+	render_closing_rule(render);
 }

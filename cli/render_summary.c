@@ -17,133 +17,133 @@
 #define MONITOR_WIDTH 18 /* of a monitor's status */
 
 /* Whether the server could be switched off, and whether that is being done. */
-static void fencing_item(const struct render *render, const json_t *status, const json_t *server)
+static void print_fencing_item(const struct render *render, const json_t *status, const json_t *server)
 {
-	const json_t *row = render_fencing_of(status, field_string(server, "name"));
+	const json_t *row = render_find_node_fencing(status, field_get_string(server, "name"));
 
 	if (!row)
 		return;
-	render_item_status(render, "fence", field_string(row, "check"));
+	render_item_status(render, "fence", field_get_string(row, "check"));
 	if (!render_fence_state(render, row))
-		text_print(render->out, "Fencing devices%s%s",
-			   *field_string(row, "verification") ? ", " : "",
-			   field_string(row, "verification"));
+		text_printf(render->out, "Fencing devices%s%s",
+			   *field_get_string(row, "verification") ? ", " : "",
+			   field_get_string(row, "verification"));
 	fputc('\n', render->out);
 }
 
-static void servers(const struct render *render, const json_t *status)
+static void print_node_section(const struct render *render, const json_t *status)
 {
 	const json_t *server;
-	struct heartbeat h;
+	struct heartbeat_resource h;
 
 	fputs("  <server>\n", render->out);
 	field_each (server, status, "servers") {
-		render_head(render, server, field_string(server, "status"));
-		for (unsigned int i = 0; heartbeat_get(status, i, &h); i++)
-			render_item(render, h.name, heartbeat_status(status, server, i), h.comment);
-		fencing_item(render, status, server);
+		render_summary_heading(render, server, field_get_string(server, "status"));
+		for (unsigned int i = 0; heartbeat_get_by_index(status, i, &h); i++)
+			render_summary_item(render, h.name, heartbeat_get_status(status, server, i), h.comment);
+		print_fencing_item(render, status, server);
 	}
 }
 
-static void groups(const struct render *render, const json_t *status)
+static void print_group_section(const struct render *render, const json_t *status)
 {
 	const json_t *group, *name;
 
 	fputs("  <group>\n", render->out);
 	field_each (group, status, "groups") {
-		const char *current = field_string(group, "current");
+		const char *current = field_get_string(group, "current");
 
-		render_head(render, group, field_string(group, "status"));
+		render_summary_heading(render, group, field_get_string(group, "status"));
 		render_item_name(render, "current");
-		text_print(render->out, "%s\n", *current ? current : "None");
+		text_printf(render->out, "%s\n", *current ? current : "None");
 		field_each (name, group, "resources") {
 			const char *text = json_string_value(name);
-			const json_t *resource = field_find(status, "resources", text ? text : "");
+			const json_t *resource = field_find_by_name(status, "resources", text ? text : "");
 
-			render_item(render, text, field_string(resource, "status"),
-				    field_string(resource, "comment"));
+			render_summary_item(render, text, field_get_string(resource, "status"),
+				    field_get_string(resource, "comment"));
 		}
 	}
 }
 
 /* As long as there are any. */
-static void volumes(const struct render *render, const json_t *status)
+static void print_volume_section(const struct render *render, const json_t *status)
 {
-	const json_t *volume, *copy;
+	const json_t *volume, *replica;
 
 	if (json_array_size(json_object_get(status, "volumes")))
 		fputs("  <volume>\n", render->out);
 	field_each (volume, status, "volumes") {
-		render_head(render, volume, field_string(volume, "status"));
-		field_each (copy, volume, "copies") {
-			render_item_name(render, field_string(copy, "server"));
-			render_copy(render, copy);
+		render_summary_heading(render, volume, field_get_string(volume, "status"));
+		field_each (replica, volume, "copies") {
+			render_item_name(render, field_get_string(replica, "server"));
+			render_replica_state(render, replica);
 			fputc('\n', render->out);
 		}
-		copy = json_object_get(volume, "pair");
-		if (!json_is_object(copy))
+		replica = json_object_get(volume, "pair");
+		if (!json_is_object(replica))
 			continue;
-		render_item_name(render, *field_string(copy, "site") ? field_string(copy, "site")
+		render_item_name(render, *field_get_string(replica, "site") ? field_get_string(replica, "site")
 								     : "(no site yet)");
-		render_copy(render, copy);
+		render_replica_state(render, replica);
 		fputc('\n', render->out);
 	}
 }
 
-static void databases(const struct render *render, const json_t *status)
+static void print_database_section(const struct render *render, const json_t *status)
 {
-	const json_t *database, *copy;
+	const json_t *database, *replica;
 
 	if (json_array_size(json_object_get(status, "databases")))
 		fputs("  <database>\n", render->out);
 	field_each (database, status, "databases") {
-		render_head(render, database, field_string(database, "status"));
-		field_each (copy, database, "copies") {
-			const char *server = field_string(copy, "server");
-			bool primary = field_is(database, "current", server);
+		render_summary_heading(render, database, field_get_string(database, "status"));
+		field_each (replica, database, "copies") {
+			const char *server = field_get_string(replica, "server");
+			bool primary = field_equals(database, "current", server);
 
 			render_item_name(render, server);
-			render_copy(render, copy);
+			render_replica_state(render, replica);
 			if (primary)
 				fputs(", primary", render->out);
 			else if (json_is_integer(json_object_get(database, "behind_bytes")))
 				fprintf(render->out, ", standby, lag %lld bytes",
-					field_integer(database, "behind_bytes"));
+					field_get_int(database, "behind_bytes"));
 			fputc('\n', render->out);
 		}
 	}
 }
 
-static void monitors(const struct render *render, const json_t *status)
+static void print_monitor_section(const struct render *render, const json_t *status)
 {
 	const json_t *monitor;
 
 	fputs("  <monitor>\n", render->out);
 	field_each (monitor, status, "monitors") {
 		fputs("    ", render->out);
-		text_put_column(render->out, field_string(monitor, "name"),
-				render_cut(render, HEAD_WIDTH), HEAD_WIDTH);
+		text_put_padded(render->out, field_get_string(monitor, "name"),
+				render_name_width(render, HEAD_WIDTH), HEAD_WIDTH);
 		fputs(": ", render->out);
-		render_status(render, field_string(monitor, "status"), MONITOR_WIDTH);
+		render_colored_status(render, field_get_string(monitor, "status"), MONITOR_WIDTH);
 		fputc('\n', render->out);
 	}
 }
 
-void render_summary(const struct render *render, const json_t *status)
+void render_status_summary(const struct render *render, const json_t *status)
 {
 	render_title(render, 24, "  CLUSTER STATUS  ", 27);
 	render_cluster_line(render, status);
-	servers(render, status);
-	groups(render, status);
-	volumes(render, status);
-	databases(render, status);
-	monitors(render, status);
-	render_end(render);
+	print_node_section(render, status);
+	print_group_section(render, status);
+	print_volume_section(render, status);
+	print_database_section(render, status);
+	print_monitor_section(render, status);
+	render_closing_rule(render);
 }
 
 /* ---- before it: the verdict, and what a person should know ---- */
 
-static void verdict_line(const struct render *render, const char *level, const char *text)
+static void print_health_line(const struct render *render, const char *level, const char *text)
 {
 	enum text_color color = strcmp(level, "healthy") == 0	 ? TEXT_GOOD
 				: strcmp(level, "degraded") == 0 ? TEXT_WARNING
@@ -154,115 +154,115 @@ static void verdict_line(const struct render *render, const char *level, const c
 		level = "";
 	else if (n == 0)
 		level = "unknown";
-	text_print_color(render->out, render->color, color, "%s%s%s", level,
+	text_printf_color(render->out, render->color, color, "%s%s%s", level,
 			 *level && *text ? ": " : "", text);
 	fputc('\n', render->out);
 }
 
-static void lines(const struct render *render, const json_t *texts, const char *mark,
-		  const char *but)
+static void print_note_lines(const struct render *render, const json_t *texts, const char *bullet,
+		  const char *except)
 {
 	for (size_t i = 0; i < json_array_size(texts); i++) {
 		const char *text = json_string_value(json_array_get(texts, i));
 
-		if (text && strcmp(text, but) != 0)
-			text_print(render->out, "  %s %s\n", mark, text);
+		if (text && strcmp(text, except) != 0)
+			text_printf(render->out, "  %s %s\n", bullet, text);
 	}
 }
 
-static void members_line(const struct render *render, const json_t *status)
+static void print_members_line(const struct render *render, const json_t *status)
 {
-	const json_t *view = field_object(status, "view");
+	const json_t *view = field_get_object(status, "view");
 	FILE *out = render->out;
 
 	if (!view) {
-		text_print(out, "  members: none, node %s is not in the cluster\n",
-			   field_string(status, "self"));
+		text_printf(out, "  members: none, node %s is not in the cluster\n",
+			   field_get_string(status, "self"));
 		return;
 	}
 	fputs("  members: ", out);
-	text_put_names(out, field_array(view, "members"), " ");
-	fprintf(out, " (%lld of %lld votes, %s", field_integer(status, "votes_view"),
-		field_integer(status, "votes_total"),
-		field_bool(status, "quorate") ? "quorum" : "no quorum");
+	text_put_joined(out, field_get_array(view, "members"), " ");
+	fprintf(out, " (%lld of %lld votes, %s", field_get_int(status, "votes_view"),
+		field_get_int(status, "votes_total"),
+		field_get_bool(status, "quorate") ? "quorum" : "no quorum");
 	if (render->detail)
-		text_print(out, ", epoch %lld of %s", field_integer(view, "epoch"),
-			   field_string(view, "coordinator"));
+		text_printf(out, ", epoch %lld of %s", field_get_int(view, "epoch"),
+			   field_get_string(view, "coordinator"));
 	fputs(")\n", out);
 }
 
-static void lease_line(const struct render *render, const json_t *status)
+static void print_lease_line(const struct render *render, const json_t *status)
 {
-	bool valid = field_bool(status, "lease_valid");
+	bool valid = field_get_bool(status, "lease_valid");
 	FILE *out = render->out;
 
-	text_print(out, "  node %s may %srun groups", field_string(status, "self"),
+	text_printf(out, "  node %s may %srun groups", field_get_string(status, "self"),
 		   valid ? "" : "not ");
 	if (render->detail && valid)
-		fprintf(out, " for %.0f ms more", field_number(status, "lease_left_us") / 1000);
+		fprintf(out, " for %.0f ms more", field_get_double(status, "lease_left_us") / 1000);
 	if (render->detail)
 		fprintf(out, " (lease %g ms, heartbeats every %g ms, timeout %g ms)",
-			field_number(status, "lease_us") / 1000,
-			field_number(status, "interval_us") / 1000,
-			field_number(status, "timeout_us") / 1000);
+			field_get_double(status, "lease_us") / 1000,
+			field_get_double(status, "interval_us") / 1000,
+			field_get_double(status, "timeout_us") / 1000);
 	fputc('\n', out);
 }
 
-static void arbiter_lines(const struct render *render, const json_t *status)
+static void print_arbiter_lines(const struct render *render, const json_t *status)
 {
 	const json_t *arbiter;
 	FILE *out = render->out;
 
 	field_each (arbiter, status, "arbiters") {
-		bool known = !field_is(arbiter, "status", "Unknown");
+		bool known = !field_equals(arbiter, "status", "Unknown");
 
-		text_print(out, "  arbiter %s: %s", field_string(arbiter, "address"),
-			   field_is(arbiter, "status", "Normal") ? "answers"
+		text_printf(out, "  arbiter %s: %s", field_get_string(arbiter, "address"),
+			   field_equals(arbiter, "status", "Normal") ? "answers"
 			   : known				 ? "no answer"
 								 : "not asked yet");
 		if (known)
 			fprintf(out, " since %s",
-				text_clock(field_integer(arbiter, "since_wall_us")));
+				text_timestamp(field_get_int(arbiter, "since_wall_us")));
 		if (render->detail)
 			fprintf(out, " (%lld of %lld questions answered, round trip %.1f ms)",
-				field_integer(arbiter, "answered"), field_integer(arbiter, "asked"),
-				field_number(arbiter, "rtt_us") / 1000);
+				field_get_int(arbiter, "answered"), field_get_int(arbiter, "asked"),
+				field_get_double(arbiter, "rtt_us") / 1000);
 		fputc('\n', out);
 	}
 }
 
-static void disk_line(const struct render *render, const json_t *status)
+static void print_quorum_disk_line(const struct render *render, const json_t *status)
 {
-	const json_t *disk = field_object(status, "quorum_disk");
-	const json_t *voted_for = field_array(disk, "voted_for");
-	const char *problem = field_string(disk, "problem");
+	const json_t *disk = field_get_object(status, "quorum_disk");
+	const json_t *voted_for = field_get_array(disk, "voted_for");
+	const char *problem = field_get_string(disk, "problem");
 	FILE *out = render->out;
 
 	if (!disk)
 		return;
-	text_print(out, "  quorum disk %s: %s%s%s", field_string(disk, "device"),
-		   field_is(disk, "status", "Normal")  ? "answers"
-		   : field_is(disk, "status", "Error") ? "not usable"
+	text_printf(out, "  quorum disk %s: %s%s%s", field_get_string(disk, "device"),
+		   field_equals(disk, "status", "Normal")  ? "answers"
+		   : field_equals(disk, "status", "Error") ? "not usable"
 						       : "not read yet",
 		   *problem ? ": " : "", problem);
 	if (json_array_size(voted_for) > 0) {
 		fputs(", its vote is with ", out);
-		text_put_names(out, voted_for, ", ");
+		text_put_joined(out, voted_for, ", ");
 	}
 	if (render->detail)
 		fprintf(out, " (newest write and read %.1f ms, timeout %g ms)",
-			field_number(disk, "round_us") / 1000,
-			field_number(disk, "timeout_us") / 1000);
+			field_get_double(disk, "round_us") / 1000,
+			field_get_double(disk, "timeout_us") / 1000);
 	fputc('\n', out);
 }
 
 /* Without details only what is wrong. */
-static void kernel_line(const struct render *render, const json_t *status)
+static void print_bpf_support_line(const struct render *render, const json_t *status)
 {
-	const json_t *kernel = field_object(status, "kernel"), *problem;
-	const char *reason = field_string(kernel, "reason");
-	bool on = field_is(kernel, "state", "on"), refused = field_is(kernel, "state", "refused");
-	json_int_t n = field_integer(kernel, "interfaces");
+	const json_t *kernel = field_get_object(status, "kernel"), *problem;
+	const char *reason = field_get_string(kernel, "reason");
+	bool on = field_equals(kernel, "state", "on"), refused = field_equals(kernel, "state", "refused");
+	json_int_t n = field_get_int(kernel, "interfaces");
 	FILE *out = render->out;
 
 	if (refused || *reason || render->detail) {
@@ -271,70 +271,70 @@ static void kernel_line(const struct render *render, const json_t *status)
 			fprintf(out, "on %lld interface%s", n, n == 1 ? "" : "s");
 		else
 			fputs(refused ? "not available" : "off, by the configuration", out);
-		text_print(out, "%s%s\n", *reason ? ": " : "", reason);
+		text_printf(out, "%s%s\n", *reason ? ": " : "", reason);
 	}
 	field_each (problem, kernel, "unenforced")
-		text_print(out, "  floating IPs are not protected if holdfastd hangs: %s\n",
-			   field_string(problem, "reason"));
+		text_printf(out, "  floating IPs are not protected if holdfastd hangs: %s\n",
+			   field_get_string(problem, "reason"));
 }
 
-static void daemon_line(const struct render *render, const json_t *status)
+static void print_daemon_line(const struct render *render, const json_t *status)
 {
 	static const struct {
 		const char *field, *good, *bad;
-	} facts[] = {{"realtime", "real-time priority", "no real-time priority"},
+	} checks[] = {{"realtime", "real-time priority", "no real-time priority"},
 		     {"memory_locked", "memory locked", "memory not locked"},
 		     {"store_ok", "state directory ok", "state directory cannot be written"}};
 	const char *before = "  holdfastd: ";
 
-	for (size_t i = 0; i < sizeof facts / sizeof *facts; i++) {
-		bool good = field_bool(status, facts[i].field);
+	for (size_t i = 0; i < sizeof checks / sizeof *checks; i++) {
+		bool good = field_get_bool(status, checks[i].field);
 
 		if (good && !render->detail)
 			continue;
-		fprintf(render->out, "%s%s", before, good ? facts[i].good : facts[i].bad);
+		fprintf(render->out, "%s%s", before, good ? checks[i].good : checks[i].bad);
 		before = ", ";
 	}
 	fputs(*before == ',' ? "\n" : "", render->out);
 }
 
 /* Where a group cannot go, and what it waits for. */
-static void group_lines(const struct render *render, const json_t *status)
+static void print_group_problems(const struct render *render, const json_t *status)
 {
 	const json_t *group;
 	FILE *out = render->out;
 
 	field_each (group, status, "groups") {
-		const json_t *failed = field_array(group, "failed_on");
-		bool stated = field_object(group, "blocked"); /* its reason is among those above */
-		const char *where = stated ? "" : field_string(group, "may_run_on");
+		const json_t *failed = field_get_array(group, "failed_on");
+		bool stated = field_get_object(group, "blocked"); /* its reason is among those above */
+		const char *where = stated ? "" : field_get_string(group, "may_run_on");
 		bool has_failed = json_array_size(failed) > 0;
 
 		if (!has_failed && !*where)
 			continue;
-		text_print(out, "  - group %s: %s", field_string(group, "name"),
+		text_printf(out, "  - group %s: %s", field_get_string(group, "name"),
 			   has_failed ? "failed on " : "");
-		text_put_names(out, failed, ", ");
+		text_put_joined(out, failed, ", ");
 		if (*where)
-			text_print(out, "%swaits until %s is confirmed off", has_failed ? "; " : "",
+			text_printf(out, "%swaits until %s is confirmed off", has_failed ? "; " : "",
 				   where);
 		fputc('\n', out);
 	}
 }
 
-void render_verdict(const struct render *render, const json_t *status)
+void render_health_report(const struct render *render, const json_t *status)
 {
-	const json_t *verdict = field_object(status, "verdict");
-	const char *text = field_string(verdict, "text");
+	const json_t *health = field_get_object(status, "verdict");
+	const char *text = field_get_string(health, "text");
 
-	verdict_line(render, field_string(verdict, "level"), text);
-	lines(render, field_array(verdict, "reasons"), "-", text);
-	lines(render, field_array(status, "warnings"), "!", text);
-	group_lines(render, status);
-	members_line(render, status);
-	lease_line(render, status);
-	arbiter_lines(render, status);
-	disk_line(render, status);
-	kernel_line(render, status);
-	daemon_line(render, status);
+	print_health_line(render, field_get_string(health, "level"), text);
+	print_note_lines(render, field_get_array(health, "reasons"), "-", text);
+	print_note_lines(render, field_get_array(status, "warnings"), "!", text);
+	print_group_problems(render, status);
+	print_members_line(render, status);
+	print_lease_line(render, status);
+	print_arbiter_lines(render, status);
+	print_quorum_disk_line(render, status);
+	print_bpf_support_line(render, status);
+	print_daemon_line(render, status);
 }

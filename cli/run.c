@@ -10,7 +10,7 @@
 
 /* ---- help ---- */
 
-static void print_option(FILE *f, const struct cli_option *option)
+static void print_option_help(FILE *f, const struct cli_option *option)
 {
 	char text[64];
 
@@ -33,12 +33,12 @@ static void print_command_help(FILE *f, const struct cli_command *command)
 		fprintf(f, "%s\n", command->details);
 	fputs("\nOptions:\n", f);
 	for (const struct cli_option *o = command->options; o && o->name; o++)
-		print_option(f, o);
+		print_option_help(f, o);
 	for (const struct cli_option *o = cli_common_options; o->name; o++)
-		print_option(f, o);
+		print_option_help(f, o);
 }
 
-static void print_summary(FILE *f, const struct cli_command *command)
+static void print_command_summary(FILE *f, const struct cli_command *command)
 {
 	char text[64];
 
@@ -46,16 +46,16 @@ static void print_summary(FILE *f, const struct cli_command *command)
 	fprintf(f, "  %-26s %s\n", text, command->summary);
 }
 
-static void print_overview(FILE *f)
+static void print_help_overview(FILE *f)
 {
 	fputs("Usage: holdfast COMMAND [OPTION...] [ARGUMENT...]\n\n"
 	      "Shows and controls a Holdfast cluster.\n\nCommands:\n",
 	      f);
 	for (const struct cli_command *c = cli_commands; c->name; c++)
-		print_summary(f, c);
+		print_command_summary(f, c);
 	fputs("\nOptions of every command:\n", f);
 	for (const struct cli_option *o = cli_common_options; o->name; o++)
-		print_option(f, o);
+		print_option_help(f, o);
 	fputs("\n'holdfast COMMAND --help' shows more. Manual: holdfast(8).\n", f);
 }
 
@@ -66,9 +66,9 @@ struct guess {
 	size_t distance;
 };
 
-static void consider(struct guess *guess, const char *word, const char *name)
+static void update_best_guess(struct guess *guess, const char *arg, const char *name)
 {
-	size_t d = edit_distance(word, name);
+	size_t d = edit_distance(arg, name);
 
 	if (d < guess->distance) {
 		guess->distance = d;
@@ -76,29 +76,29 @@ static void consider(struct guess *guess, const char *word, const char *name)
 	}
 }
 
-static void consider_options(struct guess *guess, const char *word,
+static void guess_from_options(struct guess *guess, const char *arg,
 			     const struct cli_option *options)
 {
 	for (const struct cli_option *o = options; o && o->name; o++)
-		consider(guess, word, o->name);
+		update_best_guess(guess, arg, o->name);
 }
 
 #define NO_GUESS ((struct guess){NULL, 3}) /* further away is no typing error */
 
-static _Noreturn void unknown_option(struct cli *cli, const struct cli_command *command,
-				     const char *word)
+static _Noreturn void fail_unknown_option(struct cli *cli, const struct cli_command *command,
+				     const char *arg)
 {
 	struct guess guess = NO_GUESS;
 
-	consider_options(&guess, word, command ? command->options : NULL);
-	consider_options(&guess, word, cli_common_options);
+	guess_from_options(&guess, arg, command ? command->options : NULL);
+	guess_from_options(&guess, arg, cli_common_options);
 	if (guess.name)
-		cli_usage(cli, "unknown option '--%s'; did you mean '--%s'?", word, guess.name);
-	cli_usage(cli, "unknown option '--%s'", word);
+		cli_usage_error(cli, "unknown option '--%s'; did you mean '--%s'?", arg, guess.name);
+	cli_usage_error(cli, "unknown option '--%s'", arg);
 }
 
 /* Whether `command` is "first" or "first second", or with `second` NULL begins so. */
-static bool is_command(const struct cli_command *command, const char *first, const char *second)
+static bool matches_command(const struct cli_command *command, const char *first, const char *second)
 {
 	size_t n = strlen(first);
 
@@ -109,37 +109,37 @@ static bool is_command(const struct cli_command *command, const char *first, con
 	return command->name[n] == ' ' && (!second || strcmp(command->name + n + 1, second) == 0);
 }
 
-static _Noreturn void unknown_command(struct cli *cli, const char *first, const char *second)
+static _Noreturn void fail_unknown_command(struct cli *cli, const char *first, const char *second)
 {
 	struct guess guess = NO_GUESS;
 	const struct cli_command *c;
 	char text[2 * WORD_MAX];
 
-	for (c = cli_commands; c->name && !is_command(c, first, NULL); c++)
+	for (c = cli_commands; c->name && !matches_command(c, first, NULL); c++)
 		;
 	if (c->name && !second)
-		cli_usage(cli, "'%s' needs one more word, as in 'holdfast %s'", first, c->name);
+		cli_usage_error(cli, "'%s' needs one more word, as in 'holdfast %s'", first, c->name);
 	snprintf(text, sizeof(text), "%.60s%s%.60s", first, second && c->name ? " " : "",
 		 second && c->name ? second : "");
 	for (const struct cli_command *k = cli_commands; k->name; k++)
-		consider(&guess, text, k->name);
+		update_best_guess(&guess, text, k->name);
 	if (guess.name)
-		cli_usage(cli, "unknown command '%s'; did you mean '%s'?", text, guess.name);
-	cli_usage(cli, "unknown command '%s'", text);
+		cli_usage_error(cli, "unknown command '%s'; did you mean '%s'?", text, guess.name);
+	cli_usage_error(cli, "unknown command '%s'", text);
 }
 
 /* ---- reading the line ---- */
 
 /* The command line while it is read. */
-struct line {
+struct cmdline {
 	int at;
 	char *const *argv;
-	const char *words[2 + CLI_ARGS_MAX + 1]; /* what is no option: command and arguments */
-	unsigned int n_words;
-	bool help, version, only_words;
+	const char *positional[2 + CLI_ARGS_MAX + 1]; /* what is no option: command and arguments */
+	unsigned int n_positional;
+	bool help, version, options_ended;
 };
 
-static void set_common(struct cli *cli, struct line *line, const struct cli_option *option,
+static void apply_common_option(struct cli *cli, struct cmdline *line, const struct cli_option *option,
 		       const char *value)
 {
 	if (strcmp(option->name, "json") == 0)
@@ -151,72 +151,72 @@ static void set_common(struct cli *cli, struct line *line, const struct cli_opti
 	else if (strcmp(option->name, "host") == 0 && *value)
 		cli->host = value;
 	else if (strcmp(option->name, "host") == 0)
-		cli_usage(cli, "--host needs the name or address of a node");
+		cli_usage_error(cli, "--host needs the name or address of a node");
 	else if (*value)
 		cli->socket = value;
 	else
-		cli_usage(cli, "--socket needs a path");
+		cli_usage_error(cli, "--socket needs a path");
 }
 
 /* The argument of an option: behind its '=', in the rest of a short one, or the next word. */
-static const char *take_value(struct cli *cli, struct line *line, const struct cli_option *option,
+static const char *parse_option_value(struct cli *cli, struct cmdline *line, const struct cli_option *option,
 			      const char *attached)
 {
 	if (!option->argument && attached)
-		cli_usage(cli, "option '--%s' takes no argument", option->name);
+		cli_usage_error(cli, "option '--%s' takes no argument", option->name);
 	if (!option->argument || attached || *option->argument == '=')
 		return attached ? attached : "";
 	if (!line->argv[line->at + 1])
-		cli_usage(cli, "option '--%s' needs an argument: %s", option->name,
+		cli_usage_error(cli, "option '--%s' needs an argument: %s", option->name,
 			  option->argument);
 	return line->argv[++line->at];
 }
 
 /* By its name, as in "--name=value", or by its letter. */
-static const struct cli_option *find_option(const struct cli_option *options, const char *word)
+static const struct cli_option *find_option(const struct cli_option *options, const char *arg)
 {
-	size_t n = strcspn(word + 2, "=");
+	size_t n = strcspn(arg + 2, "=");
 
 	for (const struct cli_option *o = options; o && o->name; o++)
-		if (word[1] == '-' ? strlen(o->name) == n && memcmp(o->name, word + 2, n) == 0
-				   : o->letter == word[1])
+		if (arg[1] == '-' ? strlen(o->name) == n && memcmp(o->name, arg + 2, n) == 0
+				   : o->letter == arg[1])
 			return o;
 	return NULL;
 }
 
-static void read_option(struct cli *cli, struct line *line, const struct cli_command *command,
+static void parse_option(struct cli *cli, struct cmdline *line, const struct cli_command *command,
 			struct cli_args *args)
 {
-	const char *word = line->argv[line->at], *attached = word[2] ? word + 2 : NULL, *value;
-	const struct cli_option *own = find_option(command ? command->options : NULL, word);
-	const struct cli_option *option = own ? own : find_option(cli_common_options, word);
+	const char *arg = line->argv[line->at], *attached = arg[2] ? arg + 2 : NULL, *value;
+	const struct cli_option *specific = find_option(command ? command->options : NULL, arg);
+	const struct cli_option *option = specific ? specific : find_option(cli_common_options, arg);
 
-	if (!command && strcmp(word, "--version") == 0) {
+	if (!command && strcmp(arg, "--version") == 0) {
 		line->version = true;
 		return;
 	}
-	if (word[1] == '-') {
-		attached = strchr(word, '=');
+	if (arg[1] == '-') {
+		attached = strchr(arg, '=');
 		attached = attached ? attached + 1 : NULL;
 	}
-	if (!option && word[1] == '-')
-		unknown_option(cli, command, word + 2);
+	if (!option && arg[1] == '-')
+		fail_unknown_option(cli, command, arg + 2);
 	if (!option)
-		cli_usage(cli, "unknown option '%s'", word);
-	value = take_value(cli, line, option, attached);
-	if (command && own)
-		args->value[own - command->options] = value;
+		cli_usage_error(cli, "unknown option '%s'", arg);
+	value = parse_option_value(cli, line, option, attached);
+	if (command && specific)
+		args->value[specific - command->options] = value;
 	else
-		set_common(cli, line, option, value);
+		apply_common_option(cli, line, option, value);
 }
 
-static const struct cli_command *find_command(const struct line *line, unsigned int *ret_words)
+static const struct cli_command *find_command(const struct cmdline *line, unsigned int *ret_words)
 {
 	for (const struct cli_command *c = cli_commands; c->name; c++) {
 		bool two = strchr(c->name, ' ');
 
-		if (line->n_words < (two ? 2U : 1U) ||
-		    !is_command(c, line->words[0], two ? line->words[1] : NULL))
+		if (line->n_positional < (two ? 2U : 1U) ||
+		    !matches_command(c, line->positional[0], two ? line->positional[1] : NULL))
 			continue;
 		*ret_words = two ? 2 : 1;
 		return c;
@@ -224,53 +224,53 @@ static const struct cli_command *find_command(const struct line *line, unsigned 
 	return NULL;
 }
 
-static void read_word(struct cli *cli, struct line *line, const struct cli_command *command)
+static void parse_positional_arg(struct cli *cli, struct cmdline *line, const struct cli_command *command)
 {
 	unsigned int max = command ? command->args_max + (strchr(command->name, ' ') ? 2 : 1) : 2;
 
-	if (command && line->n_words >= max)
-		cli_usage(cli, "'%s' is one argument too many", line->argv[line->at]);
-	line->words[line->n_words++] = line->argv[line->at];
+	if (command && line->n_positional >= max)
+		cli_usage_error(cli, "'%s' is one argument too many", line->argv[line->at]);
+	line->positional[line->n_positional++] = line->argv[line->at];
 }
 
 /* Reads the whole line. NULL: there is no command on it (then it is not needed). */
-static const struct cli_command *read_line(struct cli *cli, struct line *line,
+static const struct cli_command *parse_command_line(struct cli *cli, struct cmdline *line,
 					   struct cli_args *args)
 {
 	const struct cli_command *command = NULL;
 	unsigned int n = 0;
 
-	for (const char *word; (word = line->argv[line->at]); line->at++) {
-		if (line->only_words || word[0] != '-' || word[1] == '\0')
-			read_word(cli, line, command);
-		else if (strcmp(word, "--") == 0)
-			line->only_words = true;
+	for (const char *arg; (arg = line->argv[line->at]); line->at++) {
+		if (line->options_ended || arg[0] != '-' || arg[1] == '\0')
+			parse_positional_arg(cli, line, command);
+		else if (strcmp(arg, "--") == 0)
+			line->options_ended = true;
 		else
-			read_option(cli, line, command, args);
-		if (!command && line->n_words > 0) {
+			parse_option(cli, line, command, args);
+		if (!command && line->n_positional > 0) {
 			command = find_command(line, &n);
 			if (command)
 				cli->command = command->name;
-			else if (line->n_words == 2)
-				unknown_command(cli, line->words[0], line->words[1]);
+			else if (line->n_positional == 2)
+				fail_unknown_command(cli, line->positional[0], line->positional[1]);
 		}
 	}
-	if (!command && line->n_words > 0 && !line->help)
-		unknown_command(cli, line->words[0], NULL);
+	if (!command && line->n_positional > 0 && !line->help)
+		fail_unknown_command(cli, line->positional[0], NULL);
 	if (!command)
 		return NULL;
-	for (unsigned int i = n; i < line->n_words; i++)
-		args->arg[i - n] = line->words[i];
+	for (unsigned int i = n; i < line->n_positional; i++)
+		args->arg[i - n] = line->positional[i];
 	args->options = command->options;
-	args->with = command->with;
-	if (!line->help && line->n_words - n < command->args_min)
-		cli_usage(cli, "'%s' needs an argument: %s", command->name, command->arguments);
+	args->userdata = command->userdata;
+	if (!line->help && line->n_positional - n < command->args_min)
+		cli_usage_error(cli, "'%s' needs an argument: %s", command->name, command->arguments);
 	return command;
 }
 
 /* ---- the commands about the program itself ---- */
 
-enum cli_exit cli_version(struct cli *cli, const struct cli_args *)
+enum cli_exit cli_print_version(struct cli *cli, const struct cli_args *)
 {
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:s}", "version", HOLDFAST_VERSION));
@@ -278,25 +278,25 @@ enum cli_exit cli_version(struct cli *cli, const struct cli_args *)
 	return CLI_OK;
 }
 
-enum cli_exit cli_help(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_print_help(struct cli *cli, const struct cli_args *args)
 {
 	if (!args->arg[0]) {
-		print_overview(cli->out);
+		print_help_overview(cli->out);
 		return CLI_OK;
 	}
 	for (const struct cli_command *c = cli_commands; c->name; c++) {
-		if (!is_command(c, args->arg[0], args->arg[1]))
+		if (!matches_command(c, args->arg[0], args->arg[1]))
 			continue;
-		if (args->arg[1] || !c[1].name || !is_command(c + 1, args->arg[0], NULL)) {
+		if (args->arg[1] || !c[1].name || !matches_command(c + 1, args->arg[0], NULL)) {
 			print_command_help(cli->out, c);
 			return CLI_OK;
 		}
 		/* the first word of several commands, which stand together */
-		for (; c->name && is_command(c, args->arg[0], NULL); c++)
-			print_summary(cli->out, c);
+		for (; c->name && matches_command(c, args->arg[0], NULL); c++)
+			print_command_summary(cli->out, c);
 		return CLI_OK;
 	}
-	unknown_command(cli, args->arg[0], args->arg[1]);
+	fail_unknown_command(cli, args->arg[0], args->arg[1]);
 }
 
 static bool is_terminal(FILE *f)
@@ -306,7 +306,7 @@ static bool is_terminal(FILE *f)
 	return fd >= 0 && isatty(fd);
 }
 
-static bool obeys_sequences(FILE *out)
+static bool supports_escape_sequences(FILE *out)
 {
 	const char *term = getenv("TERM");
 
@@ -314,41 +314,41 @@ static bool obeys_sequences(FILE *out)
 }
 
 /* `given->with` are the words of the command line. */
-static enum cli_exit run_line(struct cli *cli, const struct cli_args *given)
+static enum cli_exit execute_command_line(struct cli *cli, const struct cli_args *input)
 {
 	const char *socket = getenv("HOLDFAST_SOCKET");
 	const char *no_color = getenv("NO_COLOR");
-	struct line line = {.argv = given->with, .at = 1};
+	struct cmdline line = {.argv = input->userdata, .at = 1};
 	const struct cli_command *command;
 	struct cli_args args = {0};
 
 	cli->interactive = is_terminal(cli->in);
-	cli->terminal = obeys_sequences(cli->out);
+	cli->terminal = supports_escape_sequences(cli->out);
 	cli->color = cli->terminal && !(no_color && *no_color);
-	cli->socket = socket && *socket ? socket : CTL_SOCKET_PATH;
+	cli->socket = socket && *socket ? socket : VARLINK_SOCKET_PATH;
 	cli->command = "";
-	command = read_line(cli, &line, &args);
+	command = parse_command_line(cli, &line, &args);
 	if (line.version)
-		return cli_version(cli, &args);
+		return cli_print_version(cli, &args);
 	if (command && !line.help)
 		return command->run(cli, &args);
 	if (command)
 		print_command_help(cli->out, command);
 	else
-		print_overview(line.help ? cli->out : cli->err);
+		print_help_overview(line.help ? cli->out : cli->err);
 	return line.help ? CLI_OK : CLI_USAGE;
 }
 
-enum cli_exit cli_run_apart(char **argv, FILE *in, FILE *out, FILE *err)
+enum cli_exit cli_run_in_child(char **argv, FILE *in, FILE *out, FILE *err)
 {
 	struct cli cli = {.in = in, .out = out, .err = err};
 
-	return cli_apart(&cli, run_line, &(struct cli_args){.with = argv}, true);
+	return cli_call_in_child(&cli, execute_command_line, &(struct cli_args){.userdata = argv}, true);
 }
 
-void cli_run(char **argv, FILE *in, FILE *out, FILE *err)
+void cli_main(char **argv, FILE *in, FILE *out, FILE *err)
 {
 	struct cli cli = {.in = in, .out = out, .err = err};
 
-	cli_end(&cli, run_line(&cli, &(struct cli_args){.with = argv}));
+	cli_flush_and_exit(&cli, execute_command_line(&cli, &(struct cli_args){.userdata = argv}));
 }

@@ -13,33 +13,33 @@
 #include <string.h>
 
 #define PROGRAM "holdfast-setup"
-#define WELL_US (90 * USEC_PER_SEC)
-#define LOOK_US (USEC_PER_SEC / 2)
+#define HEALTHY_TIMEOUT_US (90 * USEC_PER_SEC)
+#define POLL_US (USEC_PER_SEC / 2)
 
 /* Quietly: it is not there at once. */
-static bool is_well(const struct cli *cli)
+static bool is_cluster_healthy(const struct cli *cli)
 {
-	struct cli quiet = cli_quietly(cli);
-	_cleanup_json_ json_t *status = call_status(&quiet);
+	struct cli quiet = cli_copy_quiet(cli);
+	_cleanup_json_ json_t *status = call_get_status(&quiet);
 
-	return field_is(field_object(status, "verdict"), "level", "healthy");
+	return field_equals(field_get_object(status, "verdict"), "level", "healthy");
 }
 
-static enum cli_exit show(struct cli *cli)
+static enum cli_exit show_status_when_healthy(struct cli *cli)
 {
-	ha_time until = ha_time_add(clock_boot(), WELL_US);
+	ha_time until = ha_time_add(clock_boottime(), HEALTHY_TIMEOUT_US);
 	char *argv[] = {(char *)"holdfast", (char *)"status", NULL};
 
 	fputs("waiting until the cluster is healthy\n\n", cli->out);
 	fflush(cli->out);
-	while (!is_well(cli) && !ha_time_reached(until, clock_boot()))
-		(void)usleep(LOOK_US);
+	while (!is_cluster_healthy(cli) && !ha_time_reached(until, clock_boottime()))
+		(void)usleep(POLL_US);
 	(void)execv("/proc/self/exe", argv);
-	cli_fail(cli, CLI_FAILED, "Error", "to see the cluster: holdfast status");
+	cli_fail_exit(cli, CLI_FAILED, "Error", "to see the cluster: holdfast status");
 }
 
 /* The new machine is there; now the others take the configuration that has it. */
-static enum cli_exit bring_in(struct cli *cli)
+static enum cli_exit apply_config_with_new_node(struct cli *cli)
 {
 	char *argv[] = {(char *)"holdfast", (char *)"config",
 			(char *)"apply",    (char *)"/etc/holdfast/holdfast.conf.next",
@@ -47,13 +47,13 @@ static enum cli_exit bring_in(struct cli *cli)
 
 	fflush(cli->out);
 	(void)execv("/proc/self/exe", argv);
-	cli_fail(cli, CLI_FAILED, "Error",
+	cli_fail_exit(cli, CLI_FAILED, "Error",
 		 "to bring the new node in: holdfast config apply "
 		 "/etc/holdfast/holdfast.conf.next");
 }
 
 /* As "name=value", ended by a NULL. */
-static void add(char **argv, const char *name, const char *value)
+static void append_argument(char **argv, const char *name, const char *value)
 {
 	while (*argv)
 		argv++;
@@ -61,52 +61,52 @@ static void add(char **argv, const char *name, const char *value)
 		*argv = NULL;
 }
 
-enum cli_exit cli_setup(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_run_setup_tool(struct cli *cli, const struct cli_args *args)
 {
-	char *argv[CLI_OPTIONS_MAX + 5] = {(char *)PROGRAM, (char *)args->with};
-	bool adds = strcmp(args->with, "add") == 0;
-	bool asks = !adds && strcmp(args->with, "replace") != 0;
+	char *argv[CLI_OPTIONS_MAX + 5] = {(char *)PROGRAM, (char *)args->userdata};
+	bool adds = strcmp(args->userdata, "add") == 0;
+	bool asks = !adds && strcmp(args->userdata, "replace") != 0;
 	enum cli_exit code;
 
 	if (cli->host || cli->json)
-		cli_usage(cli, "'%s' is interactive and works on this machine only: it has no --%s",
+		cli_usage_error(cli, "'%s' is interactive and works on this machine only: it has no --%s",
 			  cli->command, cli->host ? "host" : "json");
 	if (args->arg[1])
-		key_refuse(cli, "'holdfast join ADDRESS', which asks for it");
-	add(argv, asks ? "address" : "node", args->arg[0]);
+		cli_reject_key_argument(cli, "'holdfast join ADDRESS', which asks for it");
+	append_argument(argv, asks ? "address" : "node", args->arg[0]);
 	for (const struct cli_option *o = args->options; o && o->name; o++)
-		add(argv, o->name, cli_value(args, o->name));
-	if (asks && !cli->interactive && !cli_has(args, "yes"))
-		cli_usage(cli,
+		append_argument(argv, o->name, cli_option_value(args, o->name));
+	if (asks && !cli->interactive && !cli_has_option(args, "yes"))
+		cli_usage_error(cli,
 			  "'%s' asks questions. Without a terminal, to take what it "
 			  "proposes: --yes",
 			  cli->command);
-	code = tool_run(cli, argv);
+	code = tool_run_and_wait(cli, argv);
 	if (code == CLI_OK && adds)
-		return bring_in(cli);
+		return apply_config_with_new_node(cli);
 	/* Without systemd it was said what to start. */
-	return code == CLI_OK && access("/run/systemd/system", F_OK) == 0 ? show(cli) : code;
+	return code == CLI_OK && access("/run/systemd/system", F_OK) == 0 ? show_status_when_healthy(cli) : code;
 }
 
 /* ---- the key of the cluster ---- */
 
-enum cli_exit cli_keygen(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_generate_cluster_key(struct cli *cli, const struct cli_args *args)
 {
-	bool rotate = cli_has(args, "rotate");
+	bool rotate = cli_has_option(args, "rotate");
 	const char *file = args->arg[0];
 	char error[HB_ERROR_SIZE] = "";
 	int r = hb_keys_generate(file, rotate, error);
 
 	if (r == -EEXIST)
-		cli_fail(cli, CLI_FAILED, "Exists", "'%s' exists. To add a new key to it: --rotate",
+		cli_fail_exit(cli, CLI_FAILED, "Exists", "'%s' exists. To add a new key to it: --rotate",
 			 file);
 	if (r < 0)
-		cli_fail(cli, r == -EACCES || r == -EPERM ? CLI_DENIED : CLI_FAILED, "Error", "%s",
+		cli_fail_exit(cli, r == -EACCES || r == -EPERM ? CLI_DENIED : CLI_FAILED, "Error", "%s",
 			 *error ? error : strerror(-r));
 	if (cli->json)
 		return cli_print_json(cli,
 				      json_pack("{s:s, s:b}", "file", file, "rotated", rotate));
-	text_put(cli->out, file);
+	text_put_escaped(cli->out, file);
 	fputs(rotate ? ": new key added, the old one is still accepted. Copy the file to every "
 		       "node\n"
 		     : ": key written, readable by its owner only. Copy the file to every node\n",

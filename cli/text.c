@@ -14,7 +14,7 @@
 #define CHAR_TEXT_SIZE 16
 
 /* Whether a terminal may be told it: no controls, line separators or marks of direction. */
-static bool is_harmless(uint32_t c)
+static bool is_safe_for_terminal(uint32_t c)
 {
 	static const struct {
 		uint32_t first, last;
@@ -29,16 +29,16 @@ static bool is_harmless(uint32_t c)
 }
 
 /* Writes how the next character of `s` is shown. Returns its bytes in `s`; *ret_width columns. */
-static size_t next_char(const char *s, char out[CHAR_TEXT_SIZE], size_t *ret_width)
+static size_t escape_next_char(const char *s, char out[CHAR_TEXT_SIZE], size_t *ret_width)
 {
 	uint32_t c;
-	size_t n = utf8_next(s, strnlen(s, 4), &c);
+	size_t n = utf8_decode_char(s, strnlen(s, 4), &c);
 
 	if (n == 0) {
 		*ret_width = (size_t)snprintf(out, CHAR_TEXT_SIZE, "\\x%02x", (uint8_t)*s);
 		return 1;
 	}
-	if (!is_harmless(c)) {
+	if (!is_safe_for_terminal(c)) {
 		*ret_width = (size_t)snprintf(out, CHAR_TEXT_SIZE, c < 0x80 ? "\\x%02x" : "\\u%04x",
 					      (unsigned int)c);
 		return n;
@@ -49,7 +49,7 @@ static size_t next_char(const char *s, char out[CHAR_TEXT_SIZE], size_t *ret_wid
 	return n;
 }
 
-static size_t put(FILE *f, const char *s, size_t max, const char *keep)
+static size_t write_escaped(FILE *f, const char *s, size_t max, const char *keep)
 {
 	char shown[CHAR_TEXT_SIZE];
 	size_t columns = 0, width;
@@ -60,7 +60,7 @@ static size_t put(FILE *f, const char *s, size_t max, const char *keep)
 			fputc(*s++, f);
 			continue;
 		}
-		s += next_char(s, shown, &width);
+		s += escape_next_char(s, shown, &width);
 		if (width > max - columns)
 			break;
 		if (f)
@@ -70,31 +70,31 @@ static size_t put(FILE *f, const char *s, size_t max, const char *keep)
 	return columns;
 }
 
-void text_put(FILE *f, const char *s)
+void text_put_escaped(FILE *f, const char *s)
 {
-	(void)put(f, s, TEXT_ALL, "");
+	(void)write_escaped(f, s, TEXT_ALL, "");
 }
 
 void text_put_lines(FILE *f, const char *s)
 {
-	(void)put(f, s, TEXT_ALL, "\n\t");
+	(void)write_escaped(f, s, TEXT_ALL, "\n\t");
 }
 
-size_t text_put_cut(FILE *f, const char *s, size_t max)
+size_t text_put_truncated(FILE *f, const char *s, size_t max)
 {
-	return put(f, s, max, "");
+	return write_escaped(f, s, max, "");
 }
 
-void text_put_column(FILE *f, const char *s, size_t max, size_t width)
+void text_put_padded(FILE *f, const char *s, size_t max, size_t width)
 {
-	size_t n = put(f, s, max, "");
+	size_t n = write_escaped(f, s, max, "");
 
 	if (n < width)
 		text_put_repeated(f, ' ', width - n);
 }
 
 /* One conversion, with what it takes of `args`. Returns its length. */
-static size_t put_argument(FILE *f, const char *format, va_list *args)
+static size_t print_conversion(FILE *f, const char *format, va_list *args)
 {
 	size_t n = 1 + strspn(format + 1, "*+-.0123456789lz");
 	char one[16];
@@ -106,7 +106,7 @@ static size_t put_argument(FILE *f, const char *format, va_list *args)
 				       ? (size_t)va_arg(*args, int)
 				       : strtoul(format + 1 + (format[1] == '-'), NULL, 10);
 
-		text_put_column(f, va_arg(*args, const char *), TEXT_ALL, width);
+		text_put_padded(f, va_arg(*args, const char *), TEXT_ALL, width);
 		return n + 1;
 	}
 	memcpy(one, format, n + 1);
@@ -123,7 +123,7 @@ static size_t put_argument(FILE *f, const char *format, va_list *args)
 	return n + 1;
 }
 
-static void print(FILE *f, const char *format, va_list *args)
+static void vprint_escaped(FILE *f, const char *format, va_list *args)
 {
 	while (*format) {
 		size_t n = strcspn(format, "%");
@@ -131,20 +131,20 @@ static void print(FILE *f, const char *format, va_list *args)
 		(void)fwrite(format, 1, n, f);
 		format += n;
 		if (*format)
-			format += put_argument(f, format, args);
+			format += print_conversion(f, format, args);
 	}
 }
 
-void text_print(FILE *f, const char *format, ...)
+void text_printf(FILE *f, const char *format, ...)
 {
 	va_list args;
 
 	va_start(args, format);
-	print(f, format, &args);
+	vprint_escaped(f, format, &args);
 	va_end(args);
 }
 
-void text_print_color(FILE *f, bool use, enum text_color color, const char *format, ...)
+void text_printf_color(FILE *f, bool use, enum text_color color, const char *format, ...)
 {
 	static const char *const codes[TEXT_COLOR_COUNT_] = {
 		[TEXT_GOOD] = "32", [TEXT_WARNING] = "33", [TEXT_BAD] = "31", [TEXT_BOLD] = "1"};
@@ -154,22 +154,22 @@ void text_print_color(FILE *f, bool use, enum text_color color, const char *form
 	use = use && codes[color];
 	if (use)
 		fprintf(f, "\x1b[%sm", codes[color]);
-	print(f, format, &args);
+	vprint_escaped(f, format, &args);
 	fputs(use ? "\x1b[0m" : "", f);
 	va_end(args);
 }
 
-void text_put_names(FILE *f, const json_t *names, const char *between)
+void text_put_joined(FILE *f, const json_t *names, const char *between)
 {
 	for (size_t i = 0; i < json_array_size(names); i++) {
 		fputs(i > 0 ? between : "", f);
-		text_put(f, json_string_value(json_array_get(names, i)));
+		text_put_escaped(f, json_string_value(json_array_get(names, i)));
 	}
 }
 
-size_t text_width(const char *s)
+size_t text_display_width(const char *s)
 {
-	return put(NULL, s, TEXT_ALL, "");
+	return write_escaped(NULL, s, TEXT_ALL, "");
 }
 
 void text_put_repeated(FILE *f, char c, size_t n)
@@ -178,19 +178,19 @@ void text_put_repeated(FILE *f, char c, size_t n)
 		fputc(c, f);
 }
 
-int text_widest(const json_t *rows, const char *key, const char *title)
+int text_max_field_width(const json_t *rows, const char *key, const char *title)
 {
 	size_t most = strlen(title);
 
 	for (size_t i = 0; i < json_array_size(rows); i++) {
-		size_t n = text_width(field_string(json_array_get(rows, i), key));
+		size_t n = text_display_width(field_get_string(json_array_get(rows, i), key));
 
 		most = n > most ? n : most;
 	}
 	return (int)most;
 }
 
-char *text_format_time(char *text, int64_t us)
+char *text_format_duration(char *text, int64_t us)
 {
 	static_assert(DURATION_STRLEN <= TEXT_VALUE_SIZE, "it fits");
 	return format_time_span(text, us > 0 ? (uint64_t)us : 0);
@@ -208,7 +208,7 @@ char *text_format_bytes(char *text, int64_t bytes)
 	return text;
 }
 
-char *text_format_clock(char *text, int64_t wall_us, bool ms)
+char *text_format_timestamp(char *text, int64_t wall_us, bool ms)
 {
 	time_t seconds = (time_t)(wall_us / 1000000);
 	struct tm tm;
@@ -233,7 +233,7 @@ void text_put_wrapped(FILE *f, const char *s, size_t left, size_t right)
 
 		if (!word)
 			return;
-		width = text_width(word);
+		width = text_display_width(word);
 		if (at > left && at + 1 + width > right) {
 			fputc('\n', f);
 			text_put_repeated(f, ' ', left);
@@ -242,7 +242,7 @@ void text_put_wrapped(FILE *f, const char *s, size_t left, size_t right)
 			fputc(' ', f);
 			at++;
 		}
-		text_put(f, word);
+		text_put_escaped(f, word);
 		at += width;
 		s += n + strspn(s + n, " ");
 	}

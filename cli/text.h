@@ -16,39 +16,39 @@
 
 /* As fprintf(), but so is every %s, with its width in columns ("%-8s", "%-*s"). It knows %c and
  * numbers. */
-void text_print(FILE *f, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void text_printf(FILE *f, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* The same in a colour, if `use`. */
 enum text_color { TEXT_PLAIN, TEXT_GOOD, TEXT_WARNING, TEXT_BAD, TEXT_BOLD, TEXT_COLOR_COUNT_ };
-void text_print_color(FILE *f, bool use, enum text_color color, const char *format, ...)
+void text_printf_color(FILE *f, bool use, enum text_color color, const char *format, ...)
 	__attribute__((format(printf, 4, 5)));
-void text_put(FILE *f, const char *s);
-void text_put_names(FILE *f, const json_t *names, const char *between);
+void text_put_escaped(FILE *f, const char *s);
+void text_put_joined(FILE *f, const json_t *names, const char *between);
 /* Keeps line ends and tabs. */
 void text_put_lines(FILE *f, const char *s);
 /* At most `max` characters of it. Returns how many columns were printed. */
-size_t text_put_cut(FILE *f, const char *s, size_t max);
+size_t text_put_truncated(FILE *f, const char *s, size_t max);
 /* As text_put_cut(), filled up with blanks to `width`. */
-void text_put_column(FILE *f, const char *s, size_t max, size_t width);
+void text_put_padded(FILE *f, const char *s, size_t max, size_t width);
 /* Columns that text_put() needs. */
-size_t text_width(const char *s);
+size_t text_display_width(const char *s);
 void text_put_repeated(FILE *f, char c, size_t n);
 /* Columns that the widest of `title` and of the members `key` of `rows` needs. */
-int text_widest(const json_t *rows, const char *key, const char *title);
+int text_max_field_width(const json_t *rows, const char *key, const char *title);
 /* Words of `s` between columns `left` and `right`; the first line has been begun at `left`. */
 void text_put_wrapped(FILE *f, const char *s, size_t left, size_t right);
 
 /* Values in words, which last until the end of the block. */
 #define TEXT_VALUE_SIZE 48
 /* "300 ms", "1.5 s", "2 h"; less than nothing is "0 s". */
-#define text_time(us) text_format_time((char[TEXT_VALUE_SIZE]){0}, us)
+#define text_duration(us) text_format_duration((char[TEXT_VALUE_SIZE]){0}, us)
 /* "1.5 GiB", "100 GiB" */
 #define text_bytes(bytes) text_format_bytes((char[TEXT_VALUE_SIZE]){0}, bytes)
 /* "2026-11-24 16:30:01", and with ".123"; a '-' in its last column: not valid. */
-#define text_clock(wall_us)    text_format_clock((char[TEXT_VALUE_SIZE]){0}, wall_us, false)
-#define text_clock_ms(wall_us) text_format_clock((char[TEXT_VALUE_SIZE]){0}, wall_us, true)
-char *text_format_time(char *text, int64_t us);
+#define text_timestamp(wall_us)    text_format_timestamp((char[TEXT_VALUE_SIZE]){0}, wall_us, false)
+#define text_timestamp_ms(wall_us) text_format_timestamp((char[TEXT_VALUE_SIZE]){0}, wall_us, true)
+char *text_format_duration(char *text, int64_t us);
 char *text_format_bytes(char *text, int64_t bytes);
-char *text_format_clock(char *text, int64_t wall_us, bool ms);
+char *text_format_timestamp(char *text, int64_t wall_us, bool ms);
 
 #define TEXT_ALL ((size_t)-1)
 

@@ -12,66 +12,66 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-static enum cli_exit cannot_run(struct cli *cli, const char *name, int r)
+static enum cli_exit report_exec_failure(struct cli *cli, const char *name, int r)
 {
-	return cli_trouble(cli, CLI_FAILED, "NoTool",
+	return cli_report_error(cli, CLI_FAILED, "NoTool",
 			   "cannot run %s (part of the package, in libexec/holdfast): %s", name,
 			   strerror(-r));
 }
 
-static int input_file(const json_t *input)
+static int create_input_memfd(const json_t *input)
 {
 	_cleanup_free_ char *text = input ? json_dumps(input, JSON_COMPACT) : strdup("");
 
-	return text ? file_in_memory("holdfast-input", text, strlen(text)) : -ENOMEM;
+	return text ? file_create_memfd("holdfast-input", text, strlen(text)) : -ENOMEM;
 }
 
 void tool_exec(struct cli *cli, char *const argv[], const json_t *input)
 {
-	int fd = input ? input_file(input) : STDIN_FILENO;
+	int fd = input ? create_input_memfd(input) : STDIN_FILENO;
 	char path[PATH_MAX];
-	int r = program_find(argv[0], path);
+	int r = program_find_executable(argv[0], path);
 
 	fflush(NULL);
 	if (r >= 0 && fd >= 0 && (!input || dup2(fd, STDIN_FILENO) >= 0))
 		(void)execv(path, argv);
-	cli_end(cli, cannot_run(cli, argv[0], r < 0 ? r : fd < 0 ? fd : -errno));
+	cli_flush_and_exit(cli, report_exec_failure(cli, argv[0], r < 0 ? r : fd < 0 ? fd : -errno));
 }
 
-enum cli_exit tool_run(struct cli *cli, char *const argv[])
+enum cli_exit tool_run_and_wait(struct cli *cli, char *const argv[])
 {
 	int r;
 
 	fflush(NULL);
-	r = program_complete(argv, STDIN_FILENO, STDOUT_FILENO, -1);
-	return r < 0 ? cannot_run(cli, argv[0], r) : (enum cli_exit)r;
+	r = program_run_and_wait(argv, STDIN_FILENO, STDOUT_FILENO, -1);
+	return r < 0 ? report_exec_failure(cli, argv[0], r) : (enum cli_exit)r;
 }
 
-json_t *tool_ask(struct cli *cli, char *const argv[], const json_t *input)
+json_t *tool_run_json(struct cli *cli, char *const argv[], const json_t *input)
 {
-	_cleanup_close_ int in = input_file(input),
+	_cleanup_close_ int in = create_input_memfd(input),
 			    out = memfd_create("holdfast-output", MFD_CLOEXEC);
-	int r = in < 0 ? in : out < 0 ? -errno : program_complete(argv, in, out, -1);
-	json_t *answer = r >= 0 && lseek(out, 0, SEEK_SET) == 0 ? json_loadfd(out, 0, NULL) : NULL;
-	const json_t *error = field_object(answer, "error");
+	int r = in < 0 ? in : out < 0 ? -errno : program_run_and_wait(argv, in, out, -1);
+	json_t *reply = r >= 0 && lseek(out, 0, SEEK_SET) == 0 ? json_loadfd(out, 0, NULL) : NULL;
+	const json_t *error = field_get_object(reply, "error");
 
 	if (r < 0)
-		(void)cannot_run(cli, argv[0], r);
+		(void)report_exec_failure(cli, argv[0], r);
 	else if (error)
-		(void)cli_trouble(cli, CLI_FAILED, field_string(error, "name"), "%s",
-				  field_string(error, "message"));
-	else if (r > 0 || !answer)
-		(void)cli_trouble(cli, CLI_FAILED, "ToolFailed", "%s %s", argv[0],
+		(void)cli_report_error(cli, CLI_FAILED, field_get_string(error, "name"), "%s",
+				  field_get_string(error, "message"));
+	else if (r > 0 || !reply)
+		(void)cli_report_error(cli, CLI_FAILED, "ToolFailed", "%s %s", argv[0],
 				  r > 0 ? "did not succeed" : "printed something that is not JSON");
-	return r == 0 && !error ? answer : NULL;
+	return r == 0 && !error ? reply : NULL;
 }
 
-char *tool_file(struct cli *cli, const char *name)
+char *tool_escape_file_arg(struct cli *cli, const char *name)
 {
 	static char path[PATH_MAX + 3];
 
 	if (strlen(name) >= PATH_MAX)
-		cli_fail(cli, CLI_USAGE, "TooLong", "the file name is too long");
+		cli_fail_exit(cli, CLI_USAGE, "TooLong", "the file name is too long");
 	snprintf(path, sizeof path, "%s%s", name[0] == '-' ? "./" : "", name);
 	return path;
 }
@@ -79,53 +79,53 @@ char *tool_file(struct cli *cli, const char *name)
 /* ---- simulate: the tool plays what would happen, with the code that decides in the agent ---- */
 
 /* What `simulate` wants to know: configuration and status of the agent. */
-static json_t *simulate_state(struct cli *cli)
+static json_t *fetch_simulation_input(struct cli *cli)
 {
 	_cleanup_json_ json_t *status = NULL, *config = NULL;
 
-	call_member(cli, cli->err);
-	status = call_status(cli);
+	call_select_member(cli, cli->err);
+	status = call_get_status(cli);
 	config = status ? call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US) : NULL;
-	return config ? json_pack("{s:s, s:O}", "config", field_string(config, "text"), "status",
+	return config ? json_pack("{s:s, s:O}", "config", field_get_string(config, "text"), "status",
 				  status)
 		      : NULL;
 }
 
-json_t *tool_foresee(struct cli *cli, const char *fault, const char *what)
+json_t *tool_simulate_fault(struct cli *cli, const char *fault, const char *value)
 {
-	_cleanup_json_ json_t *state = simulate_state(cli);
+	_cleanup_json_ json_t *state = fetch_simulation_input(cli);
 	char option[160];
 	char *argv[] = {(char *)TOOL, (char *)"simulate", (char *)"json", option, NULL};
 
-	(void)snprintf(option, sizeof option, "%s=%s", fault, what);
+	(void)snprintf(option, sizeof option, "%s=%s", fault, value);
 	if (!state && !cli->failure)
-		(void)cli_trouble(cli, CLI_FAILED, "NoMemory", "out of memory");
-	return state ? tool_ask(cli, argv, state) : NULL;
+		(void)cli_report_error(cli, CLI_FAILED, "NoMemory", "out of memory");
+	return state ? tool_run_json(cli, argv, state) : NULL;
 }
 
-static json_t *load_state(struct cli *cli, const char *path)
+static json_t *load_simulation_input(struct cli *cli, const char *path)
 {
 	json_error_t error;
 	json_t *state = json_load_file(path, 0, &error);
 
 	if (!state)
-		cli_fail(cli, CLI_USAGE, "BadState", "%s:%d: %s", path, error.line, error.text);
+		cli_fail_exit(cli, CLI_USAGE, "BadState", "%s:%d: %s", path, error.line, error.text);
 	return state;
 }
 
-static enum cli_exit save(struct cli *cli, const char *path, const json_t *state)
+static enum cli_exit save_simulation_input(struct cli *cli, const char *path, const json_t *state)
 {
 	/* it has all that the configuration has, also what only root may see */
 	_cleanup_close_ int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 
 	if (fd < 0 || json_dumpfd(state, fd, JSON_INDENT(1)) < 0)
-		cli_fail(cli, CLI_FAILED, "CannotWrite", "cannot write %s: %s", path,
+		cli_fail_exit(cli, CLI_FAILED, "CannotWrite", "cannot write %s: %s", path,
 			 strerror(errno));
 	return CLI_OK;
 }
 
 /* What the tool is to know of the command line, as OPTION=VALUE. */
-static _Noreturn void play(struct cli *cli, const struct cli_args *args, const json_t *state)
+static _Noreturn void exec_simulator(struct cli *cli, const struct cli_args *args, const json_t *state)
 {
 	char *argv[CLI_OPTIONS_MAX + 4] = {(char *)TOOL, (char *)"simulate"};
 	size_t n = 2;
@@ -135,7 +135,7 @@ static _Noreturn void play(struct cli *cli, const struct cli_args *args, const j
 
 		if (args->value[i] && strcmp(name, "state") != 0 &&
 		    asprintf(&argv[n++], "%s=%s", name, args->value[i]) < 0)
-			cli_fail(cli, CLI_FAILED, "NoMemory", "out of memory");
+			cli_fail_exit(cli, CLI_FAILED, "NoMemory", "out of memory");
 	}
 	if (cli->json)
 		argv[n++] = (char *)"json";
@@ -144,12 +144,12 @@ static _Noreturn void play(struct cli *cli, const struct cli_args *args, const j
 
 enum cli_exit cli_simulate(struct cli *cli, const struct cli_args *args)
 {
-	const char *from = cli_value(args, "state");
-	json_t *state = from ? load_state(cli, from) : simulate_state(cli);
+	const char *from = cli_option_value(args, "state");
+	json_t *state = from ? load_simulation_input(cli, from) : fetch_simulation_input(cli);
 
 	if (!state)
-		cli_fail(cli, CLI_FAILED, "NoMemory", "out of memory");
-	if (cli_has(args, "save"))
-		return save(cli, cli_value(args, "save"), state);
-	play(cli, args, state);
+		cli_fail_exit(cli, CLI_FAILED, "NoMemory", "out of memory");
+	if (cli_has_option(args, "save"))
+		return save_simulation_input(cli, cli_option_value(args, "save"), state);
+	exec_simulator(cli, args, state);
 }

@@ -15,21 +15,21 @@
 _Noreturn void tool_exec(struct cli *cli, char *const argv[], const json_t *input);
 
 /* Runs it with our own standard input and output, and returns its exit status. */
-enum cli_exit tool_run(struct cli *cli, char *const argv[]);
+enum cli_exit tool_run_and_wait(struct cli *cli, char *const argv[]);
 
 /* Runs it likewise and reads one JSON object from its standard output; its standard error is ours.
  * If the object has a member "error", that is a cli_trouble(). */
-json_t *tool_ask(struct cli *cli, char *const argv[], const json_t *input);
+json_t *tool_run_json(struct cli *cli, char *const argv[], const json_t *input);
 
-void advice_print(FILE *out, const json_t *status);
+void config_print_detection_hint(FILE *out, const json_t *status);
 
-cli_function cli_setup, cli_node_remove;
+cli_function cli_run_setup_tool, cli_node_remove;
 
 /* What would become of the groups, by the code that decides in the agent. `fault` is an option of
  * `simulate`, and `what` its value. */
-json_t *tool_foresee(struct cli *cli, const char *fault, const char *what);
+json_t *tool_simulate_fault(struct cli *cli, const char *fault, const char *value);
 
 /* A file name that begins with '-' must not become an option. */
-char *tool_file(struct cli *cli, const char *name);
+char *tool_escape_file_arg(struct cli *cli, const char *name);
 
 #endif

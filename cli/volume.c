@@ -18,18 +18,18 @@
 
 #define ACCEPT_TIMEOUT_US    (120 * USEC_PER_SEC) /* every node checks the configuration */
 #define WAIT_TIMEOUT_US	     (24 * 3600 * USEC_PER_SEC)
-#define LOOK_US		     (USEC_PER_SEC)
+#define POLL_US		     (USEC_PER_SEC)
 #define SNAPSHOTS_TIMEOUT_US (30 * USEC_PER_SEC) /* other nodes are asked */
-#define LOOKS		     5 /* without progress, until it says what it waits for */
-#define WHY_SIZE	     320
+#define IDLE_POLLS		     5 /* without progress, until it says what it waits for */
+#define MESSAGE_SIZE	     320
 
 /* ---- where volumes are kept, for the first one: the configuration says so from then on ---- */
 
 /* Has the cluster keep volumes in a volume group, "vg0" or, with a thin pool, "vg0/pool". */
-static void storage_set(struct cli *cli, const char *place)
+static void configure_volume_storage(struct cli *cli, const char *location)
 {
 	const char *text =
-		field_string(config_ask_changed(cli, "storage", "storage", place), "text");
+		field_get_string(config_edit_with_tool(cli, "storage", "storage", location), "text");
 
 	if (*text)
 		config_apply_text(cli, text);
@@ -37,124 +37,124 @@ static void storage_set(struct cli *cli, const char *place)
 
 /* ---- following a job ---- */
 
-struct run {
+struct volume_job {
 	struct cli *cli;
 	const char *name;
 	json_int_t job;
 	ha_time deadline;
 };
 
-static void say(const struct run *run, const char *text)
+static void print_job_progress(const struct volume_job *ctx, const char *text)
 {
-	if (!run->cli->json)
-		text_print(run->cli->out, "volume %s: %s\n", run->name, text);
-	fflush(run->cli->out);
+	if (!ctx->cli->json)
+		text_printf(ctx->cli->out, "volume %s: %s\n", ctx->name, text);
+	fflush(ctx->cli->out);
 }
 
 /* Returns only if the job has not failed. */
-static enum cli_exit finish(const struct run *run, const json_t *job, bool waited)
+static enum cli_exit report_job_result(const struct volume_job *ctx, const json_t *job, bool waited)
 {
-	const char *message = field_string(job, "message");
-	bool failed = field_is(job, "state", "failed"), done = field_is(job, "state", "succeeded");
+	const char *message = field_get_string(job, "message");
+	bool failed = field_equals(job, "state", "failed"), done = field_equals(job, "state", "succeeded");
 
-	if (run->cli->json)
-		cli_print_json(run->cli, json_pack("{s:s, s:s, s:I, s:b, s:b, s:s*}", "command",
-						   run->cli->command, "volume", run->name, "job",
-						   run->job, "done", done, "failed", failed,
+	if (ctx->cli->json)
+		cli_print_json(ctx->cli, json_pack("{s:s, s:s, s:I, s:b, s:b, s:s*}", "command",
+						   ctx->cli->command, "volume", ctx->name, "job",
+						   ctx->job, "done", done, "failed", failed,
 						   "reason", failed ? message : NULL));
 	else if (failed)
-		cli_fail(run->cli, CLI_FAILED, "Failed", "%s failed: %s", run->cli->command,
+		cli_fail_exit(ctx->cli, CLI_FAILED, "Failed", "%s failed: %s", ctx->cli->command,
 			 *message ? message : "for the reason: holdfast events");
 	if (failed)
-		cli_end(run->cli, CLI_FAILED);
-	say(run, waited ? "done" : "accepted by the cluster");
+		cli_flush_and_exit(ctx->cli, CLI_FAILED);
+	print_job_progress(ctx, waited ? "done" : "accepted by the cluster");
 	return CLI_OK;
 }
 
 /* Who waits is told what is wrong with the volume, and what to do; `said` is the last of it. */
-static void say_why(const struct run *run, char said[static WHY_SIZE])
+static void print_volume_problem(const struct volume_job *ctx, char last_shown[static MESSAGE_SIZE])
 {
-	struct cli trying = cli_trying(run->cli);
+	struct cli nonfatal = cli_copy_nonfatal(ctx->cli);
 	_cleanup_json_ json_t *reply = call_agent(
-		&trying, "VolumeList", json_pack("{s:s}", "volume", run->name), CALL_TIMEOUT_US);
-	const char *why =
-		field_string(json_array_get(json_object_get(reply, "volumes"), 0), "message");
+		&nonfatal, "VolumeList", json_pack("{s:s}", "volume", ctx->name), CALL_TIMEOUT_US);
+	const char *problem =
+		field_get_string(json_array_get(json_object_get(reply, "volumes"), 0), "message");
 
-	if (!*why || strncmp(why, said, WHY_SIZE - 1) == 0)
+	if (!*problem || strncmp(problem, last_shown, MESSAGE_SIZE - 1) == 0)
 		return;
-	(void)snprintf(said, WHY_SIZE, "%s", why);
-	if (!run->cli->json)
-		text_print(run->cli->out, "%s\n", said); /* it names the volume */
-	fflush(run->cli->out);
+	(void)snprintf(last_shown, MESSAGE_SIZE, "%s", problem);
+	if (!ctx->cli->json)
+		text_printf(ctx->cli->out, "%s\n", last_shown); /* it names the volume */
+	fflush(ctx->cli->out);
 }
 
-static enum cli_exit follow(const struct run *run)
+static enum cli_exit wait_for_job(const struct volume_job *ctx)
 {
-	char why[WHY_SIZE] = "";
-	json_int_t said = 0;
+	char problem[MESSAGE_SIZE] = "";
+	json_int_t last_shown = 0;
 	int looks = 0;
 
 	for (;;) {
 		_cleanup_json_ json_t *reply = call_agent(
-			run->cli, "JobGet",
-			json_pack("{s:I, s:I}", "job", run->job, "wait_us", (json_int_t)LOOK_US),
-			LOOK_US + CALL_TIMEOUT_US);
+			ctx->cli, "JobGet",
+			json_pack("{s:I, s:I}", "job", ctx->job, "wait_us", (json_int_t)POLL_US),
+			POLL_US + CALL_TIMEOUT_US);
 		const json_t *job = json_object_get(reply, "job");
-		json_int_t percent = field_integer(job, "percent");
+		json_int_t percent = field_get_int(job, "percent");
 		char text[32];
 
-		if (!field_is(job, "state", "running"))
-			return finish(run, job, true);
-		if (percent > said) {
+		if (!field_equals(job, "state", "running"))
+			return report_job_result(ctx, job, true);
+		if (percent > last_shown) {
 			(void)snprintf(text, sizeof text, "%d %%", (int)percent);
-			say(run, text);
-			said = percent;
+			print_job_progress(ctx, text);
+			last_shown = percent;
 			looks = 0;
 		}
-		if (++looks % LOOKS == 0)
-			say_why(run, why);
-		if (!ha_time_before(clock_boot(), run->deadline))
-			cli_fail(run->cli, CLI_TIMEOUT, "Timeout",
+		if (++looks % IDLE_POLLS == 0)
+			print_volume_problem(ctx, problem);
+		if (!ha_time_before(clock_boottime(), ctx->deadline))
+			cli_fail_exit(ctx->cli, CLI_TIMEOUT, "Timeout",
 				 "volume %s: not finished in time. It continues. Check: "
 				 "holdfast volume list",
-				 run->name);
+				 ctx->name);
 	}
 }
 
 /* Takes over `parameters`. `wait`: also without --wait, for what is done soon. */
-static enum cli_exit give(struct cli *cli, const struct cli_args *args, const char *method,
+static enum cli_exit submit_job(struct cli *cli, const struct cli_args *args, const char *method,
 			  json_t *parameters, bool wait)
 {
-	uint64_t us = cli_time(cli, args, "timeout",
-			       cli_has(args, "wait") ? WAIT_TIMEOUT_US : ACCEPT_TIMEOUT_US);
-	struct run run = {
-		.cli = cli, .name = args->arg[0], .deadline = ha_time_add(clock_boot(), us)};
+	uint64_t us = cli_option_duration_us(cli, args, "timeout",
+			       cli_has_option(args, "wait") ? WAIT_TIMEOUT_US : ACCEPT_TIMEOUT_US);
+	struct volume_job ctx = {
+		.cli = cli, .name = args->arg[0], .deadline = ha_time_add(clock_boottime(), us)};
 
-	call_member(cli, cli->err);
+	call_select_member(cli, cli->err);
 	us = us < ACCEPT_TIMEOUT_US ? us : ACCEPT_TIMEOUT_US;
-	run.job = field_integer(call_agent(cli, method, parameters, us), "job");
-	return wait || cli_has(args, "wait") ? follow(&run) : finish(&run, NULL, false);
+	ctx.job = field_get_int(call_agent(cli, method, parameters, us), "job");
+	return wait || cli_has_option(args, "wait") ? wait_for_job(&ctx) : report_job_result(&ctx, NULL, false);
 }
 
-static enum cli_exit order(struct cli *cli, const struct cli_args *args, const char *method,
+static enum cli_exit submit_volume_job(struct cli *cli, const struct cli_args *args, const char *method,
 			   json_t *parameters)
 {
-	return give(cli, args, method, parameters, false);
+	return submit_job(cli, args, method, parameters, false);
 }
 
 /* ---- the commands ---- */
 
-static json_int_t read_size(struct cli *cli, const char *text)
+static json_int_t parse_size_argument(struct cli *cli, const char *text)
 {
 	uint64_t bytes;
 
 	if (parse_size(text, &bytes) < 0 || bytes == 0)
-		cli_usage(cli, "'%s' is not a size; give a unit, as in 100G or 1.5T", text);
+		cli_usage_error(cli, "'%s' is not a size; give a unit, as in 100G or 1.5T", text);
 	return (json_int_t)bytes;
 }
 
 /* "n1,n2" */
-static json_t *split(const char *names)
+static json_t *split_node_list(const char *names)
 {
 	_cleanup_free_ char *copy = strdup(names);
 	char *rest = copy, *name;
@@ -167,22 +167,22 @@ static json_t *split(const char *names)
 
 enum cli_exit cli_volume_create(struct cli *cli, const struct cli_args *args)
 {
-	const char *nodes = cli_value(args, "nodes"), *storage = cli_value(args, "volume-group");
-	json_int_t bytes = read_size(cli, args->arg[1]);
+	const char *nodes = cli_option_value(args, "nodes"), *storage = cli_option_value(args, "volume-group");
+	json_int_t bytes = parse_size_argument(cli, args->arg[1]);
 
 	if (storage)
-		storage_set(cli, storage);
-	return order(cli, args, "VolumeCreate",
+		configure_volume_storage(cli, storage);
+	return submit_volume_job(cli, args, "VolumeCreate",
 		     json_pack("{s:s, s:I, s:b, s:o*}", "name", args->arg[0], "bytes", bytes,
-			       "thin", cli_has(args, "thin"), "servers",
-			       nodes ? split(nodes) : NULL));
+			       "thin", cli_has_option(args, "thin"), "servers",
+			       nodes ? split_node_list(nodes) : NULL));
 }
 
 enum cli_exit cli_volume_resize(struct cli *cli, const struct cli_args *args)
 {
-	json_int_t bytes = read_size(cli, args->arg[1]);
+	json_int_t bytes = parse_size_argument(cli, args->arg[1]);
 
-	return order(cli, args, "VolumeModify",
+	return submit_volume_job(cli, args, "VolumeModify",
 		     json_pack("{s:s, s:I}", "volume", args->arg[0], "bytes", bytes));
 }
 
@@ -190,47 +190,47 @@ enum cli_exit cli_volume_move(struct cli *cli, const struct cli_args *args)
 {
 	const char *volume = args->arg[0], *from = args->arg[1], *to = args->arg[2];
 
-	confirm(cli, args,
+	confirm_unless_yes(cli, args,
 		"Move the copy of volume %.40s from %.40s to %.40s (until the new one is "
 		"complete, the volume has only one complete copy)",
 		volume, from, to);
-	return order(cli, args, "VolumeMove",
+	return submit_volume_job(cli, args, "VolumeMove",
 		     json_pack("{s:s, s:s, s:s}", "volume", volume, "from", from, "to", to));
 }
 
 /* ---- snapshots ---- */
 
-static json_t *ask_snapshots(struct cli *cli, const char *volume)
+static json_t *fetch_snapshots(struct cli *cli, const char *volume)
 {
-	call_member(cli, cli->err);
+	call_select_member(cli, cli->err);
 	return call_agent(cli, "VolumeSnapshots", json_pack("{s:s*}", "volume", volume),
 			  SNAPSHOTS_TIMEOUT_US);
 }
 
-enum cli_exit cli_volume_snapshots(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_volume_list_snapshots(struct cli *cli, const struct cli_args *args)
 {
-	json_t *reply = ask_snapshots(cli, args->arg[0]);
-	const json_t *snapshot, *list = field_array(reply, "snapshots");
-	int volumes = text_widest(list, "volume", "VOLUME"),
-	    names = text_widest(list, "name", "SNAPSHOT");
+	json_t *reply = fetch_snapshots(cli, args->arg[0]);
+	const json_t *snapshot, *list = field_get_array(reply, "snapshots");
+	int volumes = text_max_field_width(list, "volume", "VOLUME"),
+	    names = text_max_field_width(list, "name", "SNAPSHOT");
 
 	if (cli->json)
 		return cli_print_json(cli, reply);
-	text_print(cli->out, "%-*s  %-*s  CREATED              SIZE      NODES\n", volumes,
+	text_printf(cli->out, "%-*s  %-*s  CREATED              SIZE      NODES\n", volumes,
 		   "VOLUME", names, "SNAPSHOT");
 	field_each (snapshot, reply, "snapshots") {
-		json_int_t bytes = field_integer(snapshot, "bytes");
+		json_int_t bytes = field_get_int(snapshot, "bytes");
 
-		text_print(cli->out, "%-*s  %-*s  %s  %-8s  ", volumes,
-			   field_string(snapshot, "volume"), names, field_string(snapshot, "name"),
-			   text_clock(field_integer(snapshot, "created_wall_us")),
+		text_printf(cli->out, "%-*s  %-*s  %s  %-8s  ", volumes,
+			   field_get_string(snapshot, "volume"), names, field_get_string(snapshot, "name"),
+			   text_timestamp(field_get_int(snapshot, "created_wall_us")),
 			   bytes > 0 ? text_bytes(bytes) : "-");
-		text_put_names(cli->out, field_array(snapshot, "servers"), ",");
+		text_put_joined(cli->out, field_get_array(snapshot, "servers"), ",");
 		fputc('\n', cli->out);
 	}
-	if (json_array_size(field_array(reply, "missing"))) {
+	if (json_array_size(field_get_array(reply, "missing"))) {
 		fputs("not asked, and may have others: ", cli->err);
-		text_put_names(cli->err, field_array(reply, "missing"), ", ");
+		text_put_joined(cli->err, field_get_array(reply, "missing"), ", ");
 		fputc('\n', cli->err);
 	}
 	return CLI_OK;
@@ -238,19 +238,19 @@ enum cli_exit cli_volume_snapshots(struct cli *cli, const struct cli_args *args)
 
 static const json_t *find_snapshot(struct cli *cli, const char *volume, const char *name)
 {
-	const json_t *reply = ask_snapshots(cli, volume), *other;
-	const json_t *snapshot = field_find(reply, "snapshots", name);
+	const json_t *reply = fetch_snapshots(cli, volume), *other;
+	const json_t *snapshot = field_find_by_name(reply, "snapshots", name);
 
 	field_each (other, reply, "snapshots")
-		if (other != snapshot && field_is(other, "name", name))
-			cli_fail(cli, CLI_FAILED, "AmbiguousSnapshot",
+		if (other != snapshot && field_equals(other, "name", name))
+			cli_fail_exit(cli, CLI_FAILED, "AmbiguousSnapshot",
 				 "volume %s has two snapshots %s, of different times (or the "
 				 "clocks of its nodes differed): holdfast volume snapshots %s. To "
 				 "use one, first stop the node that has the other: holdfast server "
 				 "stop NODE",
 				 volume, name, volume);
 	if (!snapshot)
-		cli_fail(cli, CLI_FAILED, "NoSuchSnapshot",
+		cli_fail_exit(cli, CLI_FAILED, "NoSuchSnapshot",
 			 "volume %s has no snapshot %s. To list them: holdfast volume snapshots %s",
 			 volume, name, volume);
 	return snapshot;
@@ -259,67 +259,67 @@ static const json_t *find_snapshot(struct cli *cli, const char *volume, const ch
 /* On the node that is asked, if it has the snapshot. */
 static enum cli_exit mount_snapshot(struct cli *cli, const struct cli_args *args, const char *path)
 {
-	const json_t *snapshot, *places;
-	struct cli there;
+	const json_t *snapshot, *nodes;
+	struct cli target;
 	const char *on;
 
 	if (path[0] != '/')
-		cli_usage(cli, "--mount: '%s' is no full path", path);
+		cli_usage_error(cli, "--mount: '%s' is no full path", path);
 	snapshot = find_snapshot(cli, args->arg[0], args->arg[1]);
-	there = *cli; /* only now: outside of the cluster, a member was asked */
-	places = field_array(snapshot, "servers");
-	on = field_string(call_status(cli), "self");
-	if (!names_have(places, on))
-		there.host = on = json_string_value(json_array_get(places, 0));
-	(void)call_agent(&there, "VolumeStep",
-			 json_pack("{s:I, s:s, s:s, s:s}", "volume", field_integer(snapshot, "id"),
+	target = *cli; /* only now: outside of the cluster, a member was asked */
+	nodes = field_get_array(snapshot, "servers");
+	on = field_get_string(call_get_status(cli), "self");
+	if (!string_array_contains(nodes, on))
+		target.host = on = json_string_value(json_array_get(nodes, 0));
+	(void)call_agent(&target, "VolumeStep",
+			 json_pack("{s:I, s:s, s:s, s:s}", "volume", field_get_int(snapshot, "id"),
 				   "step", "mount", "name", args->arg[1], "path", path),
 			 ACCEPT_TIMEOUT_US);
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:s, s:s, s:s, s:s}", "volume", args->arg[0],
 						     "snapshot", args->arg[1], "server", on, "path",
 						     path));
-	text_print(cli->out, "snapshot %s can be read on %s in %s. To end that, there: umount %s\n",
+	text_printf(cli->out, "snapshot %s can be read on %s in %s. To end that, there: umount %s\n",
 		   args->arg[1], on, path, path);
 	return CLI_OK;
 }
 
 #define TIME_NAME_SIZE sizeof "20261231-235959"
 
-static bool is_by_time(const char *name)
+static bool is_timestamp_name(const char *name)
 {
 	return strlen(name) == TIME_NAME_SIZE - 1 &&
 	       strspn(name, "0123456789-") == TIME_NAME_SIZE - 1;
 }
 
-enum old_way {
-	OLD_COUNT, /* all but the newest */
-	OLD_REMOVE_ALL_BUT_NEWEST,
-	OLD_REMOVE
+enum prune_mode {
+	PRUNE_COUNT_ONLY, /* all but the newest */
+	PRUNE_KEEP_NEWEST,
+	PRUNE_ALL
 };
 
 /* The snapshots called by a time before `oldest`. A removal goes on after its answer. */
-static size_t find_old(struct cli *cli, const char *volume, const char *oldest, enum old_way way)
+static size_t prune_old_snapshots(struct cli *cli, const char *volume, const char *oldest, enum prune_mode mode)
 {
-	_cleanup_json_ json_t *list = ask_snapshots(cli, volume);
+	_cleanup_json_ json_t *list = fetch_snapshots(cli, volume);
 	const char *newest = "";
 	const json_t *old;
 	size_t n = 0;
 
 	field_each (old, list, "snapshots") {
-		const char *name = field_string(old, "name");
+		const char *name = field_get_string(old, "name");
 
-		if (is_by_time(name) && strcmp(name, newest) > 0)
+		if (is_timestamp_name(name) && strcmp(name, newest) > 0)
 			newest = name;
 	}
 	field_each (old, list, "snapshots") {
-		const char *name = field_string(old, "name");
+		const char *name = field_get_string(old, "name");
 
-		if (cli->failure || !is_by_time(name) || strcmp(name, oldest) >= 0 ||
-		    (way != OLD_REMOVE && strcmp(name, newest) == 0))
+		if (cli->failure || !is_timestamp_name(name) || strcmp(name, oldest) >= 0 ||
+		    (mode != PRUNE_ALL && strcmp(name, newest) == 0))
 			continue;
 		n++;
-		if (way != OLD_COUNT)
+		if (mode != PRUNE_COUNT_ONLY)
 			(void)call_agent(cli, "VolumeSnapshot",
 					 json_pack("{s:s, s:s, s:b}", "volume", volume, "name",
 						   name, "delete", true),
@@ -333,54 +333,54 @@ static size_t find_old(struct cli *cli, const char *volume, const char *oldest, 
  * since a volume has so many at most and its pool may be full; but never the last one before there
  * is another.
  */
-static enum cli_exit renew_snapshots(struct cli *cli, const struct cli_args *args, uint64_t keep_us)
+static enum cli_exit rotate_snapshots(struct cli *cli, const struct cli_args *args, uint64_t keep_us)
 {
 	time_t since = (time_t)((clock_wall_us() - keep_us) / USEC_PER_SEC);
-	ha_time until = ha_time_add(clock_boot(), ACCEPT_TIMEOUT_US);
-	struct cli trying = cli_trying(cli); /* the new one is made even if old ones stay */
+	ha_time until = ha_time_add(clock_boottime(), ACCEPT_TIMEOUT_US);
+	struct cli nonfatal = cli_copy_nonfatal(cli); /* the new one is made even if old ones stay */
 	char oldest[TIME_NAME_SIZE];
 	struct tm tm;
 	size_t n;
 
 	(void)strftime(oldest, sizeof oldest, "%Y%m%d-%H%M%S", gmtime_r(&since, &tm));
-	n = find_old(&trying, args->arg[0], oldest, OLD_REMOVE_ALL_BUT_NEWEST);
-	while (!trying.failure && n && !ha_time_reached(until, clock_boot())) {
+	n = prune_old_snapshots(&nonfatal, args->arg[0], oldest, PRUNE_KEEP_NEWEST);
+	while (!nonfatal.failure && n && !ha_time_reached(until, clock_boottime())) {
 		(void)usleep(200000);
-		n = find_old(&trying, args->arg[0], oldest, OLD_COUNT);
+		n = prune_old_snapshots(&nonfatal, args->arg[0], oldest, PRUNE_COUNT_ONLY);
 	}
-	give(cli, args, "VolumeSnapshot",
+	submit_job(cli, args, "VolumeSnapshot",
 	     json_pack("{s:s, s:b}", "volume", args->arg[0], "delete", false), true);
-	(void)find_old(cli, args->arg[0], oldest, OLD_REMOVE);
+	(void)prune_old_snapshots(cli, args->arg[0], oldest, PRUNE_ALL);
 	return CLI_OK;
 }
 
 enum cli_exit cli_volume_snapshot(struct cli *cli, const struct cli_args *args)
 {
-	const char *path = cli_value(args, "mount");
-	bool remove = cli_has(args, "delete");
-	uint64_t keep_us = cli_time(cli, args, "keep-for", 0);
+	const char *path = cli_option_value(args, "mount");
+	bool remove = cli_has_option(args, "delete");
+	uint64_t keep_us = cli_option_duration_us(cli, args, "keep-for", 0);
 
 	if (keep_us && (remove || path || args->arg[1]))
-		cli_usage(cli, "--keep-for is for snapshots without a name");
+		cli_usage_error(cli, "--keep-for is for snapshots without a name");
 	if (keep_us)
-		return renew_snapshots(cli, args, keep_us);
+		return rotate_snapshots(cli, args, keep_us);
 	if ((remove || path) && !args->arg[1])
-		cli_usage(cli, "%s: which snapshot?", remove ? "--delete" : "--mount");
+		cli_usage_error(cli, "%s: which snapshot?", remove ? "--delete" : "--mount");
 	if (remove && path)
-		cli_usage(cli, "--delete does not go with --mount");
+		cli_usage_error(cli, "--delete does not go with --mount");
 	return path ? mount_snapshot(cli, args, path)
-		    : order(cli, args, "VolumeSnapshot",
+		    : submit_volume_job(cli, args, "VolumeSnapshot",
 			    json_pack("{s:s, s:s*, s:b}", "volume", args->arg[0], "name",
 				      args->arg[1], "delete", remove));
 }
 
 enum cli_exit cli_volume_delete(struct cli *cli, const struct cli_args *args)
 {
-	bool purge = cli_has(args, "purge");
+	bool purge = cli_has_option(args, "purge");
 
-	confirm(cli, args, "Stop volume %.40s and %s", args->arg[0],
+	confirm_unless_yes(cli, args, "Stop volume %.40s and %s", args->arg[0],
 		purge ? "remove its data for good" : "delete it (it can be restored for 8 hours)");
-	return order(cli, args, "VolumeDelete",
+	return submit_volume_job(cli, args, "VolumeDelete",
 		     json_pack("{s:s, s:b}", "volume", args->arg[0], "purge", purge));
 }
 
@@ -390,11 +390,11 @@ enum cli_exit cli_volume_restore(struct cli *cli, const struct cli_args *args)
 	const json_t *snapshot = name ? find_snapshot(cli, volume, name) : NULL;
 
 	if (snapshot) /* what would be lost is said first */
-		confirm(cli, args,
+		confirm_unless_yes(cli, args,
 			"Give volume %.40s the data of %s back, and keep what was written since "
 			"then only as another snapshot",
-			volume, text_clock(field_integer(snapshot, "created_wall_us")));
-	give(cli, args, "VolumeRestore",
+			volume, text_timestamp(field_get_int(snapshot, "created_wall_us")));
+	submit_job(cli, args, "VolumeRestore",
 	     json_pack("{s:s, s:s*}", "volume", volume, "snapshot", name), name != NULL);
 	if (snapshot && !cli->json)
 		fputs("The data are written when its group starts, before anything uses them.\n",
@@ -402,106 +402,106 @@ enum cli_exit cli_volume_restore(struct cli *cli, const struct cli_args *args)
 	return CLI_OK;
 }
 
-enum cli_exit cli_volume_heal(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_volume_heal_split_brain(struct cli *cli, const struct cli_args *args)
 {
-	const char *keep = cli_value(args, "keep");
+	const char *keep = cli_option_value(args, "keep");
 
 	if (!keep)
-		cli_usage(cli, "--keep: the node or site whose data are kept is missing");
-	return order(cli, args, "VolumeHeal",
+		cli_usage_error(cli, "--keep: the node or site whose data are kept is missing");
+	return submit_volume_job(cli, args, "VolumeHeal",
 		     json_pack("{s:s, s:s, s:b}", "volume", args->arg[0], "keep", keep,
-			       "accept_data_loss", cli_has(args, "accept-data-loss")));
+			       "accept_data_loss", cli_has_option(args, "accept-data-loss")));
 }
 
 enum cli_exit cli_volume_promote(struct cli *cli, const struct cli_args *args)
 {
-	call_member(cli, cli->err);
-	return change_run(
+	call_select_member(cli, cli->err);
+	return change_execute(
 		cli, args,
-		json_pack("{s:b}", "accept_data_loss", cli_has(args, "accept-data-loss")));
+		json_pack("{s:b}", "accept_data_loss", cli_has_option(args, "accept-data-loss")));
 }
 
 /* ---- with another site ---- */
 
-static bool is_paired(struct cli *cli, const char *name)
+static bool is_volume_paired(struct cli *cli, const char *name)
 {
 	const json_t *reply =
 		call_agent(cli, "VolumeList", json_pack("{s:s}", "volume", name), CALL_TIMEOUT_US);
 	const json_t *volume = json_array_get(json_object_get(reply, "volumes"), 0);
 
-	return *field_string(json_object_get(volume, "pair"), "site");
+	return *field_get_string(json_object_get(volume, "pair"), "site");
 }
 
-static enum cli_exit make_key(struct cli *cli, const struct cli_args *args)
+static enum cli_exit create_volume_pairing_key(struct cli *cli, const struct cli_args *args)
 {
-	return call_for_key(
+	return call_and_print_key(
 		cli, "PairStart",
-		json_pack("{s:s, s:s*}", "volume", args->arg[0], "mode", cli_value(args, "mode")),
+		json_pack("{s:s, s:s*}", "volume", args->arg[0], "mode", cli_option_value(args, "mode")),
 		ACCEPT_TIMEOUT_US,
 		"At the other site, for the volume that is to be the copy: "
 		"holdfast volume pair NAME --key --overwrite");
 }
 
-static enum cli_exit use_key(struct cli *cli, const struct cli_args *args, bool overwrite)
+static enum cli_exit pair_volume_with_key(struct cli *cli, const struct cli_args *args, bool overwrite)
 {
 	char key[KEY_SIZE];
 	json_t *parameters;
 
-	key_read(cli, args, key);
+	cli_read_pairing_key(cli, args, key);
 	parameters = json_pack("{s:s, s:s, s:b}", "volume", args->arg[0], "key", key, "overwrite",
 			       overwrite);
 	explicit_bzero(key, sizeof key);
-	return order(cli, args, "PairComplete", parameters);
+	return submit_volume_job(cli, args, "PairComplete", parameters);
 }
 
 enum cli_exit cli_volume_pair(struct cli *cli, const struct cli_args *args)
 {
-	const char *mode = cli_value(args, "mode"), *when_cut = cli_value(args, "when-cut");
-	bool overwrite = cli_has(args, "overwrite");
+	const char *mode = cli_option_value(args, "mode"), *when_cut = cli_option_value(args, "when-cut");
+	bool overwrite = cli_has_option(args, "overwrite");
 
 	if (args->arg[1])
-		key_refuse(cli, "--key");
-	if (cli_has(args, "key") && (mode || when_cut))
-		cli_usage(cli, "--mode and --when-cut do not go with --key");
-	if (cli_has(args, "key"))
-		return use_key(cli, args, overwrite);
-	call_member(cli, cli->err);
+		cli_reject_key_argument(cli, "--key");
+	if (cli_has_option(args, "key") && (mode || when_cut))
+		cli_usage_error(cli, "--mode and --when-cut do not go with --key");
+	if (cli_has_option(args, "key"))
+		return pair_volume_with_key(cli, args, overwrite);
+	call_select_member(cli, cli->err);
 	if (overwrite)
-		cli_usage(cli, "--overwrite goes with --key");
-	if ((mode || when_cut) && is_paired(cli, args->arg[0]))
-		return order(cli, args, "PairModify",
+		cli_usage_error(cli, "--overwrite goes with --key");
+	if ((mode || when_cut) && is_volume_paired(cli, args->arg[0]))
+		return submit_volume_job(cli, args, "PairModify",
 			     json_pack("{s:s, s:s*, s:s*}", "volume", args->arg[0], "mode", mode,
 				       "when_cut", when_cut));
 	if (when_cut)
-		cli_usage(cli, "--when-cut is for a volume that is paired");
-	return make_key(cli, args);
+		cli_usage_error(cli, "--when-cut is for a volume that is paired");
+	return create_volume_pairing_key(cli, args);
 }
 
-static enum cli_exit pause_copying(struct cli *cli, const struct cli_args *args, bool pause)
+static enum cli_exit set_replication_paused(struct cli *cli, const struct cli_args *args, bool pause)
 {
-	return order(cli, args, "PairModify",
+	return submit_volume_job(cli, args, "PairModify",
 		     json_pack("{s:s, s:b}", "volume", args->arg[0], "paused", pause));
 }
 
 enum cli_exit cli_volume_pause(struct cli *cli, const struct cli_args *args)
 {
-	return pause_copying(cli, args, true);
+	return set_replication_paused(cli, args, true);
 }
 
 enum cli_exit cli_volume_resume(struct cli *cli, const struct cli_args *args)
 {
-	return pause_copying(cli, args, false);
+	return set_replication_paused(cli, args, false);
 }
 
-enum cli_exit cli_volume_switch(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_volume_switch_site(struct cli *cli, const struct cli_args *args)
 {
-	return order(cli, args, "PairSwitch",
+	return submit_volume_job(cli, args, "PairSwitch",
 		     json_pack("{s:s, s:b}", "volume", args->arg[0], "accept_data_loss",
-			       cli_has(args, "accept-data-loss")));
+			       cli_has_option(args, "accept-data-loss")));
 }
 
 enum cli_exit cli_volume_unpair(struct cli *cli, const struct cli_args *args)
 {
-	confirm(cli, args, "End the copying of volume %.40s to another site", args->arg[0]);
-	return order(cli, args, "PairRemove", json_pack("{s:s}", "volume", args->arg[0]));
+	confirm_unless_yes(cli, args, "End the copying of volume %.40s to another site", args->arg[0]);
+	return submit_volume_job(cli, args, "PairRemove", json_pack("{s:s}", "volume", args->arg[0]));
 }

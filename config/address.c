@@ -9,7 +9,7 @@
 #include <string.h>
 
 /* Why no host can have this address for itself, or NULL. */
-static const char *address_useless(int family, const union config_address *address)
+static const char *host_address_problem(int family, const union config_address *address)
 {
 	uint32_t v4 = ntohl(address->v4.s_addr);
 
@@ -29,31 +29,31 @@ static const char *address_useless(int family, const union config_address *addre
 	return NULL;
 }
 
-int config_address_parse(const char *text, union config_address *ret, const char **ret_useless)
+int config_address_parse(const char *text, union config_address *ret, const char **ret_problem)
 {
 	int family = strchr(text, ':') ? AF_INET6 : AF_INET;
 
 	if (inet_pton(family, text, ret) != 1)
 		return -EINVAL;
-	*ret_useless = address_useless(family, ret);
+	*ret_problem = host_address_problem(family, ret);
 	return family;
 }
 
 /* The family of an address that a program can connect to, or -EINVAL. */
-static int read_address(const char *text, union config_address *ret, struct config_why *why)
+static int parse_host_address(const char *text, union config_address *ret, struct config_errmsg *errmsg)
 {
-	const char *useless = NULL;
-	int family = config_address_parse(text, ret, &useless);
+	const char *problem = NULL;
+	int family = config_address_parse(text, ret, &problem);
 
 	if (family < 0)
-		return config_why_set(why, "%.60s is not an IPv4 or IPv6 address%s", text,
+		return config_set_errmsg(errmsg, "%.60s is not an IPv4 or IPv6 address%s", text,
 				      strpbrk(text, "/%") ? ". Remove the prefix or zone"
 							  : ". Host names are not supported");
-	if (useless)
-		return config_why_set(why, "%s cannot be used: %s", text, useless);
+	if (problem)
+		return config_set_errmsg(errmsg, "%s cannot be used: %s", text, problem);
 	if (family == AF_INET6 && IN6_IS_ADDR_LINKLOCAL(&ret->v6))
-		return config_why_set(
-			why,
+		return config_set_errmsg(
+			errmsg,
 			"%s is a link-local address, which is valid on one interface only. Use a "
 			"global or unique local (fd00::/8) address",
 			text);
@@ -62,12 +62,12 @@ static int read_address(const char *text, union config_address *ret, struct conf
 
 /* ---- links of nodes ---- */
 
-static int parse_link(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_link_address(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	struct node_config *node = slot->object;
 	struct sockaddr_storage *link = &node->link[node->n_links];
 	union config_address address;
-	int family = read_address(text, &address, why);
+	int family = parse_host_address(text, &address, errmsg);
 
 	if (family < 0)
 		return family;
@@ -81,9 +81,9 @@ static int parse_link(const struct config_slot *slot, const char *text, struct c
 	return 0;
 }
 
-const char *config_link_text(const struct sockaddr_storage *link, char out[INET6_ADDRSTRLEN])
+const char *config_format_link(const struct sockaddr_storage *link, char out[INET6_ADDRSTRLEN])
 {
-	return address_text(link, out);
+	return address_format(link, out);
 }
 
 static void print_links(struct config_slot *slot)
@@ -92,59 +92,59 @@ static void print_links(struct config_slot *slot)
 	char text[INET6_ADDRSTRLEN];
 
 	for (uint8_t i = 0; i < node->n_links; i++)
-		config_put_element(slot, config_link_text(&node->link[i], text));
+		config_put_list_element(slot, config_format_link(&node->link[i], text));
 }
 
 /* ---- what monitors ask ---- */
 
 /* As everybody writes it, so that two spellings of one are one. */
-static int parse_address(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_canonical_address(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	bool list = slot->key->type == &config_type_addresses;
 	char *const *words = list ? *(char ***)slot->field : NULL;
 	char out[INET6_ADDRSTRLEN] = "";
 	union config_address address;
-	int family = read_address(text, &address, why);
+	int family = parse_host_address(text, &address, errmsg);
 
 	if (family < 0)
 		return family;
 	(void)inet_ntop(family, &address, out, sizeof out);
 	for (size_t i = 0; words && words[i]; i++)
 		if (strcmp(words[i], out) == 0)
-			return config_why_set(why, "%s is listed twice", out);
-	return list ? config_add_word(slot, out) : config_set_text(slot, out);
+			return config_set_errmsg(errmsg, "%s is listed twice", out);
+	return list ? config_append_string(slot, out) : config_set_text(slot, out);
 }
 
 #define URL_EXAMPLE "such as \"http://10.0.0.9:8080/health\" or \"http://[fd00::9]/\""
 
 /* The host of an URL without its brackets. `*at` goes behind it. */
-static int url_host(const char **at, char out[INET6_ADDRSTRLEN + 1], struct config_why *why)
+static int parse_url_host(const char **at, char out[INET6_ADDRSTRLEN + 1], struct config_errmsg *errmsg)
 {
 	bool bracket = **at == '[';
 	const char *start = *at + bracket;
-	size_t n = strcspn(start, bracket ? "]/" : ":/"), whole = strcspn(start, "/");
+	size_t n = strcspn(start, bracket ? "]/" : ":/"), authority_len = strcspn(start, "/");
 
-	if (memchr(start, '@', whole))
-		return config_why_set(
-			why,
+	if (memchr(start, '@', authority_len))
+		return config_set_errmsg(
+			errmsg,
 			"a URL with a user name or password is not supported. Use a monitor of "
 			"type \"script\"");
 	if (bracket && start[n] != ']')
-		return config_why_set(why, "the closing bracket of the IPv6 address is missing");
-	if (!bracket && memrchr(start, ':', whole) != memchr(start, ':', whole))
-		return config_why_set(why, "an IPv6 address needs brackets, " URL_EXAMPLE);
+		return config_set_errmsg(errmsg, "the closing bracket of the IPv6 address is missing");
+	if (!bracket && memrchr(start, ':', authority_len) != memchr(start, ':', authority_len))
+		return config_set_errmsg(errmsg, "an IPv6 address needs brackets, " URL_EXAMPLE);
 	if (n == 0 || n > INET6_ADDRSTRLEN)
-		return config_why_set(
-			why, "the host must be an IP address. Host names are not supported");
+		return config_set_errmsg(
+			errmsg, "the host must be an IP address. Host names are not supported");
 	(void)snprintf(out, INET6_ADDRSTRLEN + 1, "%.*s", (int)n, start);
 	if (bracket && !strchr(out, ':'))
-		return config_why_set(why, "only an IPv6 address can be in brackets");
+		return config_set_errmsg(errmsg, "only an IPv6 address can be in brackets");
 	*at = start + n + bracket;
 	return 0;
 }
 
 /* The port of an URL, if there is one. `*at` goes behind it. */
-static int url_port(const char **at, struct config_why *why)
+static int parse_url_port(const char **at, struct config_errmsg *errmsg)
 {
 	char port[8];
 	uint64_t number;
@@ -156,11 +156,11 @@ static int url_port(const char **at, struct config_why *why)
 	(void)snprintf(port, sizeof port, "%.*s", n < sizeof port ? (int)n : 0, *at);
 	*at += n;
 	if (parse_u64(port, 1, 65535, &number) < 0)
-		return config_why_set(why, "the port must be a number from 1 to 65535");
+		return config_set_errmsg(errmsg, "the port must be a number from 1 to 65535");
 	return 0;
 }
 
-static int parse_url(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_http_url(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	char host[INET6_ADDRSTRLEN + 1];
 	const char *at = text + strlen("http://");
@@ -168,24 +168,24 @@ static int parse_url(const struct config_slot *slot, const char *text, struct co
 	int r;
 
 	if (strncmp(text, "https://", 8) == 0)
-		return config_why_set(
-			why,
+		return config_set_errmsg(
+			errmsg,
 			"https is not supported. Use a monitor of type \"script\" with a program "
 			"that requests the page");
 	if (strncmp(text, "http://", 7) != 0)
-		return config_why_set(why, "must begin with http://, " URL_EXAMPLE);
-	r = url_host(&at, host, why);
+		return config_set_errmsg(errmsg, "must begin with http://, " URL_EXAMPLE);
+	r = parse_url_host(&at, host, errmsg);
 	if (r >= 0)
-		r = read_address(host, &address, why);
+		r = parse_host_address(host, &address, errmsg);
 	if (r >= 0)
-		r = url_port(&at, why);
+		r = parse_url_port(&at, errmsg);
 	if (r < 0)
 		return r;
 	if (*at != '/')
-		return config_why_set(why, "the address must be followed by a path, " URL_EXAMPLE);
+		return config_set_errmsg(errmsg, "the address must be followed by a path, " URL_EXAMPLE);
 	for (const char *p = at; *p; p++)
 		if (*p <= ' ' || *p > '~' || *p == '#')
-			return config_why_set(why, "blanks, # and characters beyond ASCII must be "
+			return config_set_errmsg(errmsg, "blanks, # and characters beyond ASCII must be "
 						   "written as %%XX in a path");
 	return config_set_text(slot, text);
 }
@@ -197,7 +197,7 @@ static void print_url(struct config_slot *slot)
 	size_t n = url ? strcspn(url, "?") : 0;
 	_cleanup_free_ char *shown = NULL;
 
-	if (!slot->hide || !url || !url[n])
+	if (!slot->hide_secrets || !url || !url[n])
 		config_put_text(slot, url);
 	else if (asprintf(&shown, "%.*s?" CONFIG_HIDDEN, (int)n, url) > 0)
 		config_put_text(slot, shown);
@@ -205,26 +205,26 @@ static void print_url(struct config_slot *slot)
 
 /* ---- members of etcd ---- */
 
-static int parse_endpoint(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_etcd_endpoint(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	size_t n = strlen(text);
 
 	if ((strncmp(text, "http://", 7) != 0 && strncmp(text, "https://", 8) != 0) ||
 	    n >= ETCD_URL_SIZE || strpbrk(text, " \t@") || text[n - 1] == '/')
-		return config_why_set(why,
+		return config_set_errmsg(errmsg,
 				      "must be a URL such as \"https://192.0.2.20:2379\", with at "
 				      "most %d characters",
 				      ETCD_URL_SIZE - 1);
-	return config_add_word(slot, text);
+	return config_append_string(slot, text);
 }
 
 /* ---- types ---- */
 
 #define LIST STRINGS("a list of addresses, such as [ \"10.0.0.1\", \"10.1.0.1\" ]")
 
-TYPE(links, LIST, .parse = parse_link, .print = print_links);
-TYPE(addresses, LIST, .parse = parse_address, WORDS);
-TYPE(address, STRING("an address in quotes"), .parse = parse_address, TEXT);
-TYPE(url, STRING("a URL in quotes"), .parse = parse_url, .print = print_url,
+TYPE(links, LIST, .parse = parse_link_address, .print = print_links);
+TYPE(addresses, LIST, .parse = parse_canonical_address, STRING_VECTOR);
+TYPE(address, STRING("an address in quotes"), .parse = parse_canonical_address, TEXT);
+TYPE(url, STRING("a URL in quotes"), .parse = parse_http_url, .print = print_url,
      .free = config_free_text);
-TYPE(endpoints, STRINGS("a list of URLs in quotes"), .parse = parse_endpoint, WORDS);
+TYPE(endpoints, STRINGS("a list of URLs in quotes"), .parse = parse_etcd_endpoint, STRING_VECTOR);

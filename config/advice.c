@@ -10,9 +10,9 @@
 
 /* ---- keys that nobody knows ---- */
 
-bool config_keys_at(size_t i, struct config_keys *ret)
+bool config_get_key_table(size_t i, struct config_keys *ret)
 {
-	static const char *const places[CONFIG_SECTION_COUNT_] = {
+	static const char *const locations[CONFIG_SECTION_COUNT_] = {
 		[CONFIG_FILE] = "the top level of the file",
 		[CONFIG_CLUSTER] = "cluster",
 		[CONFIG_AGENT] = "agent",
@@ -27,7 +27,7 @@ bool config_keys_at(size_t i, struct config_keys *ret)
 		[CONFIG_EXCLUSION] = "exclusions",
 		[CONFIG_MONITOR] = "monitors",
 		[CONFIG_STORAGE] = "storage",
-		[CONFIG_OWN_SITE] = "site",
+		[CONFIG_LOCAL_SITE] = "site",
 		[CONFIG_MANAGED] = "managed",
 		[CONFIG_VOLUME] = "volumes",
 		[CONFIG_SITE] = "sites",
@@ -37,7 +37,7 @@ bool config_keys_at(size_t i, struct config_keys *ret)
 	size_t n = 0;
 
 	if (i < CONFIG_SECTION_COUNT_) {
-		*ret = (struct config_keys){(enum config_section)i, places[i], NULL,
+		*ret = (struct config_keys){(enum config_section)i, locations[i], NULL,
 					    config_section_keys[i]};
 		return true;
 	}
@@ -45,35 +45,35 @@ bool config_keys_at(size_t i, struct config_keys *ret)
 	while (n < i && resource_types[n])
 		n++;
 	if (resource_types[n]) {
-		*ret = (struct config_keys){CONFIG_RESOURCE, places[CONFIG_RESOURCE],
+		*ret = (struct config_keys){CONFIG_RESOURCE, locations[CONFIG_RESOURCE],
 					    resource_types[n]->name, resource_types[n]->keys};
 		return true;
 	}
 	i -= n;
 	if (i >= MONITOR_TYPE_COUNT_)
 		return false;
-	*ret = (struct config_keys){CONFIG_MONITOR, places[CONFIG_MONITOR],
+	*ret = (struct config_keys){CONFIG_MONITOR, locations[CONFIG_MONITOR],
 				    config_monitor_types[i].name, config_monitor_types[i].keys};
 	return true;
 }
 
 /* How far a name is from that of a key; 0: it has a word more in front, or more letters behind. */
-static size_t key_distance(const char *name, const char *key)
+static size_t key_name_distance(const char *name, const char *key)
 {
-	size_t n = strlen(name), whole = strlen(key);
+	size_t n = strlen(name), key_len = strlen(key);
 
-	if (whole > n + 1 && key[whole - n - 1] == '_' && strcmp(key + whole - n, name) == 0)
+	if (key_len > n + 1 && key[key_len - n - 1] == '_' && strcmp(key + key_len - n, name) == 0)
 		return 0;
 	return n > 3 && strncmp(key, name, n) == 0 ? 1 : 1 + edit_distance(name, key);
 }
 
 /* Where else there is a key of this name, best with the same kind of objects. */
-static bool find_elsewhere(enum config_section section, const char *name, struct config_keys *ret)
+static bool find_key_in_other_section(enum config_section section, const char *name, struct config_keys *ret)
 {
 	struct config_keys keys;
 	bool found = false;
 
-	for (size_t i = 0; config_keys_at(i, &keys); i++)
+	for (size_t i = 0; config_get_key_table(i, &keys); i++)
 		for (const struct config_key *key = keys.keys; key->name; key++)
 			if (strcmp(key->name, name) == 0 && keys.section < CONFIG_MANAGED &&
 			    (!found || ret->section == CONFIG_FILE ||
@@ -84,51 +84,51 @@ static bool find_elsewhere(enum config_section section, const char *name, struct
 	return found;
 }
 
-void config_guess_key(enum config_section section, const void *object, const char *name,
-		      char ret[CONFIG_ADVICE_SIZE])
+void config_suggest_key(enum config_section section, const void *object, const char *name,
+		      char ret[CONFIG_HINT_SIZE])
 {
 	const struct config_key *best = NULL;
-	size_t least = strlen(name) / 3 + 3;
+	size_t best_distance = strlen(name) / 3 + 3;
 	struct config_keys other;
 
 	for (const struct config_key *key = NULL; (key = config_key_next(section, object, key));)
-		if (key_distance(name, key->name) < least) {
+		if (key_name_distance(name, key->name) < best_distance) {
 			best = key;
-			least = key_distance(name, key->name);
+			best_distance = key_name_distance(name, key->name);
 		}
 	/* the same name elsewhere tells more than one that is only like it */
-	if ((!best || least > 0) && find_elsewhere(section, name, &other))
-		(void)snprintf(ret, CONFIG_ADVICE_SIZE, "This key belongs to %s%s%s%s", other.place,
+	if ((!best || best_distance > 0) && find_key_in_other_section(section, name, &other))
+		(void)snprintf(ret, CONFIG_HINT_SIZE, "This key belongs to %s%s%s%s", other.location,
 			       other.type ? " of type \"" : "", other.type ? other.type : "",
 			       other.type ? "\"" : "");
 	else if (best)
-		(void)snprintf(ret, CONFIG_ADVICE_SIZE, "Did you mean \"%s\"?", best->name);
+		(void)snprintf(ret, CONFIG_HINT_SIZE, "Did you mean \"%s\"?", best->name);
 	else
-		(void)snprintf(ret, CONFIG_ADVICE_SIZE, "All keys are listed in holdfast.conf(5)");
+		(void)snprintf(ret, CONFIG_HINT_SIZE, "All keys are listed in holdfast.conf(5)");
 }
 
 /* ---- single values ---- */
 
-static bool tells_secret(char *const *argv)
+static bool has_secret_argument(char *const *argv)
 {
 	for (size_t i = 1; argv && argv[0] && argv[i]; i++) {
 		size_t n = strcspn(argv[i], "=");
 
 		/* --password x, or anything with password=x */
-		if (config_secret_within(argv[i]) ||
+		if (config_contains_secret(argv[i]) ||
 		    (argv[i][0] == '-' && !argv[i][n] && argv[i + 1] &&
-		     config_names_secret(argv[i], n)))
+		     config_is_secret_name(argv[i], n)))
 			return true;
 	}
 	return false;
 }
 
 /* Everybody on a machine can read the arguments of its programs. */
-static void check_command(const struct config_slot *slot, struct config_report *report)
+static void warn_secret_in_command(const struct config_slot *slot, struct config_report *report)
 {
 	char *const *argv = *(char ***)slot->field;
 
-	if (tells_secret(argv))
+	if (has_secret_argument(argv))
 		config_warning(report, slot->section, slot->object,
 			       "every user of the node can read the secret in the arguments of %s. "
 			       "Write the secret into a file that the program reads",
@@ -136,7 +136,7 @@ static void check_command(const struct config_slot *slot, struct config_report *
 }
 
 /* A node that could hold groups and has no device: nothing acts on its own BMC there. */
-static const struct node_config *node_without_level(const struct config *config)
+static const struct node_config *find_node_without_fencing(const struct config *config)
 {
 	for (uint8_t i = 0; i < config->n_nodes; i++)
 		if (!config->nodes[i].witness && config->nodes[i].n_fence_levels == 0)
@@ -145,58 +145,58 @@ static const struct node_config *node_without_level(const struct config *config)
 }
 
 /* Whether this configuration has what the action needs. */
-static void check_final(const struct config_slot *slot, struct config_report *report)
+static void warn_unusable_final_action(const struct config_slot *slot, struct config_report *report)
 {
-	const struct node_config *bare = node_without_level(slot->config);
+	const struct node_config *unfenced = find_node_without_fencing(slot->config);
 	enum final_action action = (enum final_action)config_load_number(slot->field, 1);
-	char why[NAME_SIZE + 64] = "";
+	char reason[NAME_SIZE + 64] = "";
 
 	if (action == FINAL_WATCHDOG_RESET && !slot->config->watchdog.device)
-		(void)snprintf(why, sizeof why, "this node has no watchdog. Set watchdog in agent");
+		(void)snprintf(reason, sizeof reason, "this node has no watchdog. Set watchdog in agent");
 	else if (action == FINAL_IO_FENCE)
-		(void)snprintf(why, sizeof why, "this version has no device for this action");
-	else if (action >= FINAL_BMC_RESET && action <= FINAL_BMC_NMI && bare)
-		(void)snprintf(why, sizeof why,
+		(void)snprintf(reason, sizeof reason, "this version has no device for this action");
+	else if (action >= FINAL_BMC_RESET && action <= FINAL_BMC_NMI && unfenced)
+		(void)snprintf(reason, sizeof reason,
 			       "node \"%s\" has no fencing device. Set fence for this node",
-			       bare->name);
-	if (*why)
+			       unfenced->name);
+	if (*reason)
 		config_warning(report, slot->section, slot->object,
 			       "%s = \"%s\" cannot be carried out, and nothing is done instead: %s",
-			       slot->key->name, final_action_to_string(action), why);
+			       slot->key->name, final_action_to_string(action), reason);
 }
 
-static void check_field(const struct config_slot *slot, struct config_report *report)
+static void warn_about_field(const struct config_slot *slot, struct config_report *report)
 {
 	const struct config_type *type = slot->key->type;
 
 	if (type == &config_type_command)
-		check_command(slot, report);
+		warn_secret_in_command(slot, report);
 	else if (type == &config_type_quorum_loss || type == &config_type_start_final ||
 		 type == &config_type_stop_final || type == &config_type_monitor_final)
-		check_final(slot, report);
+		warn_unusable_final_action(slot, report);
 }
 
 /* ---- groups ---- */
 
 /* Rule G21: who is followed goes there all the same. */
-static void check_left_behind(const struct config *config, const struct group_config *group,
+static void warn_colocation_node_gap(const struct config *config, const struct group_config *group,
 			      struct config_report *report)
 {
 	for (uint8_t k = 0; !group->start_wait_continue && k < group->n_start_after; k++) {
 		const struct group_config *other = &config->groups[group->start_after[k]];
-		node_mask alone = nodes_of(other) & ~nodes_of(group);
+		node_mask exclusive = group_node_mask(other) & ~group_node_mask(group);
 
-		if (!alone || alone == nodes_of(other)) /* that was said */
+		if (!exclusive || exclusive == group_node_mask(other)) /* that was said */
 			continue;
 		config_warning(report, CONFIG_GROUP, group,
 			       "is down while group \"%s\" runs on node \"%s\", because they share "
 			       "their node. Add that node to nodes, or remove it from \"%s\"",
-			       other->name, config->nodes[node_mask_first(alone)].name,
+			       other->name, config->nodes[node_mask_first(exclusive)].name,
 			       other->name);
 	}
 }
 
-static void check_idle_wait(const struct config *config, uint16_t i, struct config_report *report)
+static void warn_wait_for_manual_group(const struct config *config, uint16_t i, struct config_report *report)
 {
 	const struct group_config *group = &config->groups[i];
 
@@ -212,7 +212,7 @@ static void check_idle_wait(const struct config *config, uint16_t i, struct conf
 	}
 }
 
-static void check_group(const struct config *config, uint16_t i, struct config_report *report)
+static void warn_about_group(const struct config *config, uint16_t i, struct config_report *report)
 {
 	const struct group_config *group = &config->groups[i];
 	bool empty = true;
@@ -226,13 +226,13 @@ static void check_group(const struct config *config, uint16_t i, struct config_r
 		config_warning(report, CONFIG_GROUP, group,
 			       "start_after_same_node = true has no effect without start_after");
 	if (group->start_same_node)
-		check_left_behind(config, group, report);
-	check_idle_wait(config, i, report);
+		warn_colocation_node_gap(config, group, report);
+	warn_wait_for_manual_group(config, i, report);
 }
 
 /* Groups are not spread by themselves: all start on the first node of their list. Of two that is
  * what people want, one node works and one waits. */
-static void check_spread(const struct config *config, struct config_report *report)
+static void warn_groups_not_spread(const struct config *config, struct config_report *report)
 {
 	const struct group_config *first = config->n_groups ? &config->groups[0] : NULL;
 	const uint16_t many = 3;
@@ -247,16 +247,16 @@ static void check_spread(const struct config *config, struct config_report *repo
 			       config->n_groups - 1U, config->nodes[first->nodes[0]].name);
 }
 
-static void check_exclusion(const struct config *config, const struct exclusion_config *exclusion,
+static void warn_exclusion_too_few_nodes(const struct config *config, const struct exclusion_config *exclusion,
 			    struct config_report *report)
 {
 	node_mask nodes = 0;
 	unsigned int n = 0;
 
 	for (uint16_t i = 0; i < config->n_groups; i++) {
-		if (!rule_has(exclusion, i))
+		if (!exclusion_has_group(exclusion, i))
 			continue;
-		nodes |= nodes_of(&config->groups[i]);
+		nodes |= group_node_mask(&config->groups[i]);
 		n++;
 	}
 	if (node_mask_count(nodes) < n)
@@ -272,7 +272,7 @@ static void check_exclusion(const struct config *config, const struct exclusion_
 
 /* ---- monitors ---- */
 
-static void check_critical(const struct config *config, const struct monitor_config *monitor,
+static void warn_critical_on_only_node(const struct config *config, const struct monitor_config *monitor,
 			   struct config_report *report)
 {
 	for (uint16_t i = 0; monitor->critical && i < config->n_groups; i++) {
@@ -289,10 +289,10 @@ static void check_critical(const struct config *config, const struct monitor_con
 	}
 }
 
-static void check_monitor(const struct config *config, const struct monitor_config *monitor,
+static void warn_about_monitor(const struct config *config, const struct monitor_config *monitor,
 			  struct config_report *report)
 {
-	check_critical(config, monitor, report);
+	warn_critical_on_only_node(config, monitor, report);
 	if (monitor->recovery == RECOVER_NOTHING && monitor->restarts)
 		config_warning(report, CONFIG_MONITOR, monitor,
 			       "restarts has no effect without recovery. Set recovery to a group, "
@@ -305,7 +305,7 @@ static void check_monitor(const struct config *config, const struct monitor_conf
 
 /* ---- fencing ---- */
 
-static bool is_used(const struct config *config, uint8_t device)
+static bool is_fence_device_used(const struct config *config, uint8_t device)
 {
 	for (uint8_t n = 0; n < config->n_nodes; n++)
 		for (uint8_t l = 0; l < config->nodes[n].n_fence_levels; l++)
@@ -315,37 +315,37 @@ static bool is_used(const struct config *config, uint8_t device)
 	return false;
 }
 
-static uint64_t distance(uint64_t a, uint64_t b)
+static uint64_t abs_difference(uint64_t a, uint64_t b)
 {
 	return a > b ? a - b : b - a;
 }
 
 /* By how much the orders of two nodes against each other are apart, whichever holds more. */
-static uint64_t delay_between(const struct config *config, uint8_t a, uint8_t b)
+static uint64_t min_fence_delay_gap(const struct config *config, uint8_t a, uint8_t b)
 {
 	uint64_t da = config->nodes[a].fence_delay_us, db = config->nodes[b].fence_delay_us;
-	uint64_t x = distance(da + config->fencing.priority_us, db);
-	uint64_t y = distance(db + config->fencing.priority_us, da);
+	uint64_t x = abs_difference(da + config->fencing.priority_us, db);
+	uint64_t y = abs_difference(db + config->fencing.priority_us, da);
 
 	return x < y ? x : y;
 }
 
-static void check_delays(const struct config *config, struct config_report *report)
+static void warn_mutual_fencing_race(const struct config *config, struct config_report *report)
 {
-	uint64_t least = UINT64_MAX;
+	uint64_t best_distance = UINT64_MAX;
 	uint8_t at[2] = {0, 0};
 
 	for (uint8_t a = 0; a < config->n_nodes; a++)
 		for (uint8_t b = (uint8_t)(a + 1); b < config->n_nodes; b++) {
-			uint64_t us = delay_between(config, a, b);
+			uint64_t us = min_fence_delay_gap(config, a, b);
 
-			if (config->nodes[a].witness || config->nodes[b].witness || us >= least)
+			if (config->nodes[a].witness || config->nodes[b].witness || us >= best_distance)
 				continue;
-			least = us;
+			best_distance = us;
 			at[0] = a;
 			at[1] = b;
 		}
-	if (least >= USEC_PER_SEC)
+	if (best_distance >= USEC_PER_SEC)
 		return;
 	config_report_warning(
 		report, config->fencing.line,
@@ -354,20 +354,20 @@ static void check_delays(const struct config *config, struct config_report *repo
 		config->nodes[at[0]].name, config->nodes[at[1]].name);
 }
 
-static void check_fencing(const struct config *config, struct config_report *report)
+static void warn_about_fencing(const struct config *config, struct config_report *report)
 {
 	for (uint8_t i = 0; i < config->fencing.n_devices; i++)
-		if (!is_used(config, i))
+		if (!is_fence_device_used(config, i))
 			config_warning(
 				report, CONFIG_DEVICE, &config->fencing.devices[i],
 				"no node is fenced with this device. Add the device to fence "
 				"of a node, or remove it");
-	if (config_fence_tie(config) && config_tie_possible(config))
-		check_delays(config, report);
+	if (config_fencing_breaks_tie(config) && config_is_even_split_possible(config))
+		warn_mutual_fencing_race(config, report);
 }
 
 /* No error: it may be what the watchdogs of other nodes need. */
-static void check_margin(const struct config *config, struct config_report *report)
+static void warn_long_lease_margin(const struct config *config, struct config_report *report)
 {
 	const struct timing_config *t = &config->timing;
 	char text[DURATION_STRLEN];
@@ -375,7 +375,7 @@ static void check_margin(const struct config *config, struct config_report *repo
 	if (t->lease_margin_us > t->lease_us &&
 	    config_watchdog_margin_us(config, &config->watchdog) == 0)
 		config_report_warning(
-			report, config_key_line(config, "lease_margin"),
+			report, config_cluster_key_line(config, "lease_margin"),
 			"cluster: lease_margin = \"%s\" is longer than lease and delays every "
 			"failover. Only watchdogs need such a long time",
 			format_duration(text, t->lease_margin_us));
@@ -384,7 +384,7 @@ static void check_margin(const struct config *config, struct config_report *repo
 /* ---- sites ---- */
 
 /* Who may write there can keep both sites from being active. */
-static void check_etcd(const struct own_site_config *site, struct config_report *report)
+static void warn_insecure_etcd(const struct local_site_config *site, struct config_report *report)
 {
 	for (size_t i = 0; i < ETCD_MEMBERS_MAX && site->etcd && site->etcd[i]; i++) {
 		if (strncmp(site->etcd[i], "http://", 7) != 0)
@@ -405,13 +405,13 @@ static void check_etcd(const struct own_site_config *site, struct config_report 
 			"and etcd_password_file, or etcd_certificate_file");
 }
 
-static void check_sites(const struct config *config, struct config_report *report)
+static void warn_about_sites(const struct config *config, struct config_report *report)
 {
 	if (!config->site.address)
 		return;
-	check_etcd(&config->site, report);
+	warn_insecure_etcd(&config->site, report);
 	for (uint16_t g = 0; g < config->n_groups; g++)
-		if (config->groups[g].site && !config_partner(config))
+		if (config->groups[g].site && !config_get_paired_site(config))
 			config_warning(
 				report, CONFIG_GROUP, &config->groups[g],
 				"site = \"active\": it does not start before this cluster is "
@@ -421,26 +421,26 @@ static void check_sites(const struct config *config, struct config_report *repor
 
 /* ---- all of it ---- */
 
-void config_advise(const struct config *config, unsigned int parts, struct config_report *report)
+void config_add_warnings(const struct config *config, unsigned int parts, struct config_report *report)
 {
 	if (parts & CHECK_CLUSTER)
-		check_margin(config, report);
+		warn_long_lease_margin(config, report);
 	if (parts & CHECK_NODES)
-		config_check_fields(config, CONFIG_CLUSTER, check_field, report);
+		config_check_each_field(config, CONFIG_CLUSTER, warn_about_field, report);
 	if (parts & CHECK_MONITORS)
-		config_check_fields(config, CONFIG_MONITOR, check_field, report);
+		config_check_each_field(config, CONFIG_MONITOR, warn_about_field, report);
 	for (uint16_t i = 0; parts & CHECK_MONITORS && i < config->n_monitors; i++)
-		check_monitor(config, &config->monitors[i], report);
+		warn_about_monitor(config, &config->monitors[i], report);
 	if ((parts & CHECK_NODES) && (parts & CHECK_GROUPS)) {
-		check_fencing(config, report);
-		check_sites(config, report);
+		warn_about_fencing(config, report);
+		warn_about_sites(config, report);
 	}
 	if (!(parts & CHECK_GROUPS))
 		return;
 	for (uint16_t i = 0; i < config->n_groups; i++)
-		check_group(config, i, report);
-	config_check_fields(config, CONFIG_RESOURCE, check_field, report);
+		warn_about_group(config, i, report);
+	config_check_each_field(config, CONFIG_RESOURCE, warn_about_field, report);
 	for (uint8_t i = 0; i < config->n_exclusions; i++)
-		check_exclusion(config, &config->exclusions[i], report);
-	check_spread(config, report);
+		warn_exclusion_too_few_nodes(config, &config->exclusions[i], report);
+	warn_groups_not_spread(config, report);
 }

@@ -13,7 +13,7 @@ bool config_has_quorum_disk(const struct config *config)
 /* For whom one counts: protocol.md, rule A1. */
 bool config_has_arbiter(const struct config *config)
 {
-	const struct node_config *a = config_node(config, 0), *b = config_node(config, 1);
+	const struct node_config *a = config_get_present_node(config, 0), *b = config_get_present_node(config, 1);
 
 	return config->arbiters && !config_has_quorum_disk(config) &&
 	       config->takeover == TAKEOVER_LEASE && config_count_nodes(config) == 2 &&
@@ -26,7 +26,7 @@ bool config_pings_arbiter(const struct config *config)
 	       config_count_nodes(config) > 1;
 }
 
-uint8_t config_storage_levels(const struct config *config, uint8_t node)
+uint8_t config_storage_fence_levels(const struct config *config, uint8_t node)
 {
 	uint8_t levels = 0;
 
@@ -48,36 +48,36 @@ bool config_relies_on_leases(const struct config *config)
 	bool leases = config->takeover == TAKEOVER_LEASE;
 
 	for (uint8_t i = 0; i < config->n_nodes; i++)
-		leases |= config_storage_levels(config, i) != 0;
+		leases |= config_storage_fence_levels(config, i) != 0;
 	for (uint16_t g = 0; g < config->n_groups; g++)
-		leases |= config_group_by_site(config, g);
+		leases |= config_group_needs_site_lease(config, g);
 	return leases;
 }
 
 /* ... of this group. */
-static bool goes_by_leases(const struct config *config, uint16_t group)
+static bool group_relies_on_leases(const struct config *config, uint16_t group)
 {
 	const struct group_config *g = &config->groups[group];
 	bool leases = config->takeover == TAKEOVER_LEASE;
 
 	for (uint8_t i = 0; i < g->n_nodes; i++)
-		leases |= config_storage_levels(config, g->nodes[i]) != 0;
-	return (leases && g->n_nodes > 1) || config_group_by_site(config, group);
+		leases |= config_storage_fence_levels(config, g->nodes[i]) != 0;
+	return (leases && g->n_nodes > 1) || config_group_needs_site_lease(config, group);
 }
 
-bool config_fence_tie(const struct config *config)
+bool config_fencing_breaks_tie(const struct config *config)
 {
 	if (config->takeover != TAKEOVER_FENCE || config_has_quorum_disk(config))
 		return false;
 	for (uint8_t i = 0; i < config->n_nodes; i++)
 		if (!config->nodes[i].removed &&
 		    (!config->nodes[i].votes || config->nodes[i].n_fence_levels == 0 ||
-		     config_storage_levels(config, i)))
+		     config_storage_fence_levels(config, i)))
 			return false; /* rules X8, X13 */
 	return true;
 }
 
-uint64_t config_fence_level_us(const struct config *config, uint8_t node, uint8_t level)
+uint64_t config_fence_level_timeout_us(const struct config *config, uint8_t node, uint8_t level)
 {
 	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
 	uint64_t longest = 0;
@@ -85,7 +85,7 @@ uint64_t config_fence_level_us(const struct config *config, uint8_t node, uint8_
 
 	if (node >= config->n_nodes || level >= config->nodes[node].n_fence_levels)
 		return 0;
-	n = config_fence_outlets(config, &config->nodes[node].fence[level], outlets);
+	n = config_list_fence_outlets(config, &config->nodes[node].fence[level], outlets);
 	for (uint8_t i = 0; i < n; i++) {
 		uint64_t us = 0;
 
@@ -102,24 +102,24 @@ uint64_t config_fence_level_us(const struct config *config, uint8_t node, uint8_
 
 /* Rule K18: the kernel ends what it does with the lease. Not where two may have a lease at once
  * (A5), nor where a group has to stop though the lease goes on (Z3). */
-static bool ends_with_lease(const struct config *config, const struct resource_config *resource)
+static bool is_cut_off_at_lease_expiry(const struct config *config, const struct resource_config *resource)
 {
 	return resource_is_isolated(resource) && config->kernel_support != KERNEL_SUPPORT_OFF &&
-	       !config_has_arbiter(config) && !config_group_by_site(config, resource->group);
+	       !config_has_arbiter(config) && !config_group_needs_site_lease(config, resource->group);
 }
 
 /* As if no server had a watchdog. */
-static struct config_unenforced without_watchdog(const struct config *config, uint16_t group)
+static struct config_unenforced unenforced_without_watchdog(const struct config *config, uint16_t group)
 {
 	struct config_unenforced found = {false, false};
 
-	if (!goes_by_leases(config, group))
+	if (!group_relies_on_leases(config, group))
 		return found;
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *resource = &config->resources[i];
 
-		if (resource->group != group || resource_lets_go(resource) ||
-		    ends_with_lease(config, resource))
+		if (resource->group != group || resource_is_self_fencing(resource) ||
+		    is_cut_off_at_lease_expiry(config, resource))
 			continue;
 		if (!resource->fip)
 			found.programs = true;
@@ -140,7 +140,7 @@ bool config_waits_for_watchdogs(const struct config *config)
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		isolated |= resource_is_isolated(&config->resources[i]);
 	for (uint16_t g = 0; isolated && g < config->n_groups; g++) {
-		struct config_unenforced found = without_watchdog(config, g);
+		struct config_unenforced found = unenforced_without_watchdog(config, g);
 
 		/* also if a person has accepted that: with a watchdog there is no risk */
 		if (found.addresses || found.programs)
@@ -165,14 +165,14 @@ uint64_t config_watchdog_margin_us(const struct config *config,
 
 bool config_watchdog_enforces(const struct config *config)
 {
-	uint64_t least = config_watchdog_margin_us(config, &config->watchdog);
+	uint64_t min_margin = config_watchdog_margin_us(config, &config->watchdog);
 
-	return least && config->timing.lease_margin_us >= least;
+	return min_margin && config->timing.lease_margin_us >= min_margin;
 }
 
 struct config_unenforced config_find_unenforced(const struct config *config, uint16_t group)
 {
-	struct config_unenforced found = without_watchdog(config, group);
+	struct config_unenforced found = unenforced_without_watchdog(config, group);
 
 	/* The server is reset before anybody takes over (W3): it ends addresses too. But where both
 	 * may go on alone, nobody need hang for programs to run twice (A1). */
@@ -182,7 +182,7 @@ struct config_unenforced config_find_unenforced(const struct config *config, uin
 	return found;
 }
 
-bool config_group_unenforced(const struct config *config, uint16_t group)
+bool config_is_group_unenforced(const struct config *config, uint16_t group)
 {
 	struct config_unenforced found = config_find_unenforced(config, group);
 
@@ -191,7 +191,7 @@ bool config_group_unenforced(const struct config *config, uint16_t group)
 
 bool config_group_needs_watchdog(const struct config *config, uint16_t group)
 {
-	struct config_unenforced found = without_watchdog(config, group);
+	struct config_unenforced found = unenforced_without_watchdog(config, group);
 
 	return config->watchdog.device && !config->groups[group].accept_split_brain_risk &&
 	       (found.addresses || found.programs);
@@ -200,7 +200,7 @@ bool config_group_needs_watchdog(const struct config *config, uint16_t group)
 bool config_relies_on_watchdogs(const struct config *config)
 {
 	for (uint16_t i = 0; i < config->n_groups; i++) {
-		struct config_unenforced found = without_watchdog(config, i);
+		struct config_unenforced found = unenforced_without_watchdog(config, i);
 
 		if ((found.addresses || found.programs) &&
 		    !config->groups[i].accept_split_brain_risk)
@@ -209,9 +209,9 @@ bool config_relies_on_watchdogs(const struct config *config)
 	return false;
 }
 
-bool config_group_needs_kernel(const struct config *config, uint16_t group)
+bool config_group_needs_bpf(const struct config *config, uint16_t group)
 {
-	if (!goes_by_leases(config, group) || config->kernel_support == KERNEL_SUPPORT_OFF)
+	if (!group_relies_on_leases(config, group) || config->kernel_support == KERNEL_SUPPORT_OFF)
 		return false;
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (config->resources[i].group == group && config->resources[i].fip)
@@ -221,7 +221,7 @@ bool config_group_needs_kernel(const struct config *config, uint16_t group)
 
 /* ---- two sites, of which one is active (docs/sites.md) ---- */
 
-const struct site_config *config_partner(const struct config *config)
+const struct site_config *config_get_paired_site(const struct config *config)
 {
 	for (uint8_t i = 0; i < config->n_sites; i++)
 		if (config->sites[i].cluster_uuid && config->managed.uuid)
@@ -229,7 +229,7 @@ const struct site_config *config_partner(const struct config *config)
 	return NULL;
 }
 
-bool config_group_by_site(const struct config *config, uint16_t group)
+bool config_group_needs_site_lease(const struct config *config, uint16_t group)
 {
 	return config->groups[group].site && config->site.etcd;
 }
@@ -243,7 +243,7 @@ uint64_t config_site_margin_us(const struct config *config)
 }
 
 /* As core/site.c has it, with the timeout ratio 1. */
-uint64_t config_site_wait_us(const struct config *config)
+uint64_t config_site_takeover_wait_us(const struct config *config)
 {
 	const struct timing_config *t = &config->timing;
 	uint64_t both = config->site.lease_us + t->lease_us;
@@ -254,7 +254,7 @@ uint64_t config_site_wait_us(const struct config *config)
 
 /* ---- monitors ---- */
 
-uint16_t config_monitor_group(const struct config *config, const struct monitor_config *m)
+uint16_t config_get_monitor_group(const struct config *config, const struct monitor_config *m)
 {
 	if (m->active_resource != UINT16_MAX)
 		return config->resources[m->active_resource].group;

@@ -13,7 +13,7 @@
 #define VIEW_TYPICAL_US (2 * USEC_PER_MSEC)
 
 /* `after` counts from the last beat that was heard: sent up to one interval before the cut. */
-static struct config_span span_after_beat(uint64_t after, uint64_t interval)
+static struct config_span span_after_last_heartbeat(uint64_t after, uint64_t interval)
 {
 	return (struct config_span){
 		.best_us = after > interval ? after - interval : 0,
@@ -27,9 +27,9 @@ static struct config_span span_after_beat(uint64_t after, uint64_t interval)
 #define FENCE_TYPICAL_US (5 * USEC_PER_SEC)
 
 /* Rules X7 and X10, for the node that takes longest. */
-static void fence_times(const struct config *config, struct config_times *times)
+static void compute_fence_times(const struct config *config, struct config_failover_times *times)
 {
-	bool tie = config_fence_tie(config) && config_tie_possible(config);
+	bool tie = config_fencing_breaks_tie(config) && config_is_even_split_possible(config);
 	uint64_t tries = config->fencing.retries + 1U, first = 0, last = 0, before = 0, delay = 0;
 	struct config_span *fenced = &times->fenced;
 
@@ -38,10 +38,10 @@ static void fence_times(const struct config *config, struct config_times *times)
 
 		for (uint8_t l = 0; l < config->nodes[i].n_fence_levels; l++) {
 			others = all;
-			all += tries * config_fence_level_us(config, i, l);
+			all += tries * config_fence_level_timeout_us(config, i, l);
 		}
 		before = MAX(before, others);
-		first = MAX(first, tries * config_fence_level_us(config, i, 0));
+		first = MAX(first, tries * config_fence_level_timeout_us(config, i, 0));
 		last = MAX(last, all);
 		delay = MAX(delay, config->nodes[i].fence_delay_us);
 	}
@@ -53,20 +53,20 @@ static void fence_times(const struct config *config, struct config_times *times)
 		fenced->typical_us += config->fencing.priority_us;
 		fenced->worst_us += config->fencing.priority_us + delay;
 	}
-	times->last = *fenced;
-	times->last.typical_us += before; /* what does not answer takes all its time */
-	times->last.worst_us += last;
+	times->last_level = *fenced;
+	times->last_level.typical_us += before; /* what does not answer takes all its time */
+	times->last_level.worst_us += last;
 	fenced->worst_us += first;
 }
 
 /* A claim takes two rounds on the disk, and may wait for one. Each may take as long as there
  * is between two of them. */
 #define ROUND_TYPICAL_US (10 * USEC_PER_MSEC)
-#define ROUNDS_OF_CLAIM	 3
-#define ROUNDS_OF_HOLD	 5
+#define CLAIM_ROUNDS	 3
+#define LOCK_TIMEOUT_ROUNDS	 5
 
 /* One node less leaves exactly half of the votes, and the disk decides. */
-static bool disk_decides(const struct config *config)
+static bool qdisk_breaks_tie(const struct config *config)
 {
 	uint32_t total = 0, most = 0;
 
@@ -78,20 +78,20 @@ static bool disk_decides(const struct config *config)
 }
 
 /* docs/disk.md, B10a: who did not run the groups waits a moment, then claims. */
-static void disk_times(const struct config *config, struct config_times *times)
+static void compute_qdisk_times(const struct config *config, struct config_failover_times *times)
 {
 	const struct timing_config *t = &config->timing;
 	uint64_t hold = config->quorum_disk.timeout_us,
-		 claim = hold * ROUNDS_OF_CLAIM / ROUNDS_OF_HOLD;
+		 claim = hold * CLAIM_ROUNDS / LOCK_TIMEOUT_ROUNDS;
 
 	times->view.typical_us += 2 * t->interval_us + 2 * ROUND_TYPICAL_US;
 	times->view.worst_us += 2 * t->interval_us + claim;
-	times->held_us = hold + hold * t->drift_ppm / 1000000 + t->lease_margin_us; /* B6, 1 */
-	times->alone_us =
-		MAX(t->startup_wait_us, times->held_us + t->timeout_us + claim) + t->interval_us;
+	times->disk_lock_wait_us = hold + hold * t->drift_ppm / 1000000 + t->lease_margin_us; /* B6, 1 */
+	times->solo_start_us =
+		MAX(t->startup_wait_us, times->disk_lock_wait_us + t->timeout_us + claim) + t->interval_us;
 }
 
-static bool every_group_has_address(const struct config *config)
+static bool all_groups_have_fip(const struct config *config)
 {
 	for (uint16_t g = 0; g < config->n_groups; g++) {
 		bool found = false;
@@ -105,9 +105,9 @@ static bool every_group_has_address(const struct config *config)
 }
 
 /* Rules A5, A6: `rounds` probe rounds, of which the last one is the claim, and at least a lease. */
-static uint64_t probing_us(const struct timing_config *t, uint64_t lease, uint64_t rounds)
+static uint64_t probe_duration_us(const struct timing_config *t, uint64_t lease, uint64_t rounds)
 {
-	uint64_t round = pair_round_us(t->timeout_us), claim = MAX(round, t->interval_us);
+	uint64_t round = pair_probe_interval_us(t->timeout_us), claim = MAX(round, t->interval_us);
 	uint64_t before = lease > claim ? (lease - claim + round - 1) / round : 0;
 
 	return MAX(rounds - 1, before) * round + claim;
@@ -117,49 +117,49 @@ static uint64_t probing_us(const struct timing_config *t, uint64_t lease, uint64
  * Rule A9: probing begins with the first heartbeat that is overdue. At worst only the other node
  * notices the silence, and says so a timeout later.
  */
-static void arbiter_times(const struct config *config, uint64_t lease, struct config_times *times)
+static void compute_arbiter_times(const struct config *config, uint64_t lease, struct config_failover_times *times)
 {
 	const struct timing_config *t = &config->timing;
-	uint64_t probing = probing_us(t, lease, PAIR_ROUNDS_CLEAN);
+	uint64_t probing = probe_duration_us(t, lease, PAIR_ROUNDS_CLEAN);
 	uint64_t sweep = MAX(PAIR_ROUNDS_CLEAN, PAIR_ROUNDS_A_GROUP * config->n_groups);
-	uint64_t noticed = every_group_has_address(config) ? 0 : t->timeout_us; /* rule A5 */
+	uint64_t noticed = all_groups_have_fip(config) ? 0 : t->timeout_us; /* rule A5 */
 
 	times->lease.best_us = noticed + probing + t->interval_us / 4;
 	times->lease.typical_us = noticed + probing + t->interval_us * 3 / 4;
 	times->lease.worst_us = t->timeout_us + probing + 2 * t->interval_us;
-	times->alone_us = t->startup_wait_us + t->timeout_us + probing_us(t, lease, sweep) +
+	times->solo_start_us = t->startup_wait_us + t->timeout_us + probe_duration_us(t, lease, sweep) +
 			  3 * t->interval_us;
 }
 
-void config_times(const struct config *config, struct config_times *ret)
+void config_compute_failover_times(const struct config *config, struct config_failover_times *ret)
 {
 	const struct timing_config *t = &config->timing;
 	uint64_t lease = t->lease_us + t->lease_us * t->drift_ppm / 1000000 + t->lease_margin_us;
-	struct config_times times = {0};
+	struct config_failover_times times = {0};
 
-	times.detection = span_after_beat(t->timeout_us, t->interval_us);
+	times.detection = span_after_last_heartbeat(t->timeout_us, t->interval_us);
 	times.detection.worst_us += t->interval_us; /* the last look was just before */
 	times.view = times.detection;
 	times.view.typical_us += VIEW_TYPICAL_US;
 	times.view.worst_us += 2 * t->interval_us; /* proposal and acceptance each lost once */
-	if (disk_decides(config))
-		disk_times(config, &times);
-	times.lease = span_after_beat(lease, t->interval_us);
+	if (qdisk_breaks_tie(config))
+		compute_qdisk_times(config, &times);
+	times.lease = span_after_last_heartbeat(lease, t->interval_us);
 	if (config_has_arbiter(config))
-		arbiter_times(config, lease, &times);
+		compute_arbiter_times(config, lease, &times);
 	times.takeover.best_us = MAX(times.view.best_us, times.lease.best_us);
 	times.takeover.typical_us = MAX(times.view.typical_us, times.lease.typical_us);
 	/* The order to the new owner lost once. */
 	times.takeover.worst_us = MAX(times.view.worst_us, times.lease.worst_us) + t->interval_us;
 	if (config->takeover == TAKEOVER_FENCE) {
-		fence_times(config, &times);
+		compute_fence_times(config, &times);
 		times.takeover = times.fenced;
-		times.takeover.worst_us = times.last.worst_us + t->interval_us;
+		times.takeover.worst_us = times.last_level.worst_us + t->interval_us;
 	}
 	*ret = times;
 }
 
-uint64_t config_group_start_limit(const struct config *config, uint16_t group, bool *ret_programs)
+uint64_t config_group_max_start_us(const struct config *config, uint16_t group, bool *ret_programs)
 {
 	uint64_t end[RESOURCES_MAX] = {0}, last = 0; /* dependencies have lower indexes */
 
@@ -173,7 +173,7 @@ uint64_t config_group_start_limit(const struct config *config, uint16_t group, b
 			end[i] = MAX(end[i], end[resource->deps[k]]);
 		end[i] += resource->start_timeout_us * (resource->start_retries + 1U);
 		last = MAX(last, end[i]);
-		*ret_programs |= !resource_is_brief(resource);
+		*ret_programs |= !resource_starts_quickly(resource);
 	}
 	return last;
 }
@@ -186,39 +186,39 @@ static void print_ms(uint64_t us, FILE *out)
 	(void)fprintf(out, " %9" PRIu64 ".%" PRIu64, tenths / 10, tenths % 10);
 }
 
-static void print_row(const char *what, const struct config_span *span, FILE *out)
+static void print_span_columns(const char *label, const struct config_span *span, FILE *out)
 {
-	(void)fprintf(out, "  %-46s", what);
+	(void)fprintf(out, "  %-46s", label);
 	print_ms(span->best_us, out);
 	print_ms(span->typical_us, out);
 	print_ms(span->worst_us, out);
 }
 
-static void print_line(const char *what, const struct config_span *span, FILE *out)
+static void print_span_line(const char *label, const struct config_span *span, FILE *out)
 {
-	print_row(what, span, out);
+	print_span_columns(label, span, out);
 	(void)fputc('\n', out);
 }
 
-static void print_loss(const struct config *config, const struct config_times *times, FILE *out)
+static void print_node_failure_times(const struct config *config, const struct config_failover_times *times, FILE *out)
 {
-	char what[80], text[DURATION_STRLEN];
+	char label[80], text[DURATION_STRLEN];
 
 	(void)fprintf(out, "%-48s %11s %11s %11s\n", "A node fails: ms after the failure", "best",
 		      "typical", "worst");
-	(void)snprintf(what, sizeof what, "other nodes notice it (timeout %s)",
+	(void)snprintf(label, sizeof label, "other nodes notice it (timeout %s)",
 		       format_duration(text, config->timing.timeout_us));
-	print_line(what, &times->detection, out);
-	print_line("they have formed a cluster without it", &times->view, out);
+	print_span_line(label, &times->detection, out);
+	print_span_line("they have formed a cluster without it", &times->view, out);
 	if (config->takeover == TAKEOVER_FENCE) {
-		print_line("its first fencing level has confirmed it off", &times->fenced, out);
-		print_line("or its last level, if all others fail", &times->last, out);
+		print_span_line("its first fencing level has confirmed it off", &times->fenced, out);
+		print_span_line("or its last level, if all others fail", &times->last_level, out);
 	} else {
-		print_line(config_has_arbiter(config) ? "probes for its IPs have gone unanswered"
+		print_span_line(config_has_arbiter(config) ? "probes for its IPs have gone unanswered"
 						      : "its lease has expired",
 			   &times->lease, out);
 	}
-	print_line("its groups start on other nodes", &times->takeover, out);
+	print_span_line("its groups start on other nodes", &times->takeover, out);
 	if (config->takeover == TAKEOVER_FENCE)
 		(void)fprintf(
 			out,
@@ -226,26 +226,26 @@ static void print_loss(const struct config *config, const struct config_times *t
 			"level works\n");
 }
 
-static void print_group(const struct config *config, uint16_t i, const struct config_times *times,
+static void print_group_downtime(const struct config *config, uint16_t i, const struct config_failover_times *times,
 			FILE *out)
 {
 	const struct group_config *group = &config->groups[i];
 	char text[DURATION_STRLEN];
 	bool programs;
-	uint64_t limit = config_group_start_limit(config, i, &programs);
+	uint64_t limit = config_group_max_start_us(config, i, &programs);
 
 	if (group->n_nodes < 2) {
 		(void)fprintf(out, "  %-46s no other node can run this group\n", group->name);
 		return;
 	}
-	print_row(group->name, &times->takeover, out);
+	print_span_columns(group->name, &times->takeover, out);
 	if (programs)
 		(void)fprintf(out, "  + start of its programs, at most %s",
 			      format_duration(text, limit));
 	(void)fputc('\n', out);
 }
 
-static void print_names(const struct config *config, const uint16_t *groups, uint8_t n, FILE *out)
+static void print_group_names(const struct config *config, const uint16_t *groups, uint8_t n, FILE *out)
 {
 	for (uint8_t k = 0; k < n; k++)
 		(void)fprintf(out, "%s %s", k ? "," : "", config->groups[groups[k]].name);
@@ -257,12 +257,12 @@ static void print_start_waits(const struct config *config, FILE *out)
 	const struct group_config *group;
 	char text[DURATION_STRLEN];
 
-	for (size_t i = 0; (group = config_object(config, CONFIG_GROUP, i)); i++) {
+	for (size_t i = 0; (group = config_get_object(config, CONFIG_GROUP, i)); i++) {
 		if (group->n_start_after == 0)
 			continue;
 		(void)fprintf(out, "  %s starts when these groups are online%s:", group->name,
 			      group->start_same_node ? " on the same node" : "");
-		print_names(config, group->start_after, group->n_start_after, out);
+		print_group_names(config, group->start_after, group->n_start_after, out);
 		(void)fprintf(out, "; after %s the start %s\n",
 			      format_duration(text, group->start_wait_us),
 			      group->start_wait_continue ? "continues without them"
@@ -275,52 +275,52 @@ static void print_stop_waits(const struct config *config, FILE *out)
 	const struct group_config *group;
 	char text[DURATION_STRLEN];
 
-	for (size_t i = 0; (group = config_object(config, CONFIG_GROUP, i)); i++) {
+	for (size_t i = 0; (group = config_get_object(config, CONFIG_GROUP, i)); i++) {
 		if (group->n_stop_after == 0)
 			continue;
 		(void)fprintf(out, "  %s stops after these groups, if they stop too:", group->name);
-		print_names(config, group->stop_after, group->n_stop_after, out);
+		print_group_names(config, group->stop_after, group->n_stop_after, out);
 		(void)fprintf(out, "; after %s it stops anyway\n",
 			      format_duration(text, group->stop_wait_us));
 	}
 }
 
-static void print_alone(const struct config *config, FILE *out)
+static void print_arbiter_times(const struct config *config, FILE *out)
 {
-	struct config_times times;
+	struct config_failover_times times;
 	char text[DURATION_STRLEN];
 
-	config_times(config, &times);
+	config_compute_failover_times(config, &times);
 	(void)fprintf(
 		out,
 		"  a node that starts alone runs the groups within %s, if an arbiter answers\n"
 		"  if the network lets both nodes reach an arbiter, but not each other at all, "
 		"both run them\n",
-		format_time_span(text, times.alone_us));
+		format_time_span(text, times.solo_start_us));
 }
 
-static void print_half(const struct config *config, FILE *out)
+static void print_qdisk_times(const struct config *config, FILE *out)
 {
-	struct config_times times;
+	struct config_failover_times times;
 	char text[DURATION_STRLEN];
 
-	config_times(config, &times);
-	if (!times.held_us || config->takeover == TAKEOVER_FENCE)
+	config_compute_failover_times(config, &times);
+	if (!times.disk_lock_wait_us || config->takeover == TAKEOVER_FENCE)
 		return;
 	(void)fprintf(out,
 		      "  a node that starts alone runs the groups within %s, if it can use the "
 		      "quorum disk\n",
-		      format_time_span(text, times.alone_us));
+		      format_time_span(text, times.solo_start_us));
 	(void)fprintf(
 		out,
 		"  if a node fails while it runs alone with the quorum disk, its groups start "
 		"%s later\n",
-		format_time_span(text, times.held_us));
+		format_time_span(text, times.disk_lock_wait_us));
 }
 
-static void print_sites(const struct config *config, FILE *out)
+static void print_site_times(const struct config *config, FILE *out)
 {
-	const struct own_site_config *site = &config->site;
+	const struct local_site_config *site = &config->site;
 	char a[DURATION_STRLEN], b[DURATION_STRLEN];
 
 	if (!site->address || !site->etcd)
@@ -329,7 +329,7 @@ static void print_sites(const struct config *config, FILE *out)
 		      "  this site stays active for %s after etcd and the other site have last "
 		      "answered; another one can follow after %s\n",
 		      format_duration(a, site->lease_us),
-		      format_time_span(b, config_site_wait_us(config)));
+		      format_time_span(b, config_site_takeover_wait_us(config)));
 	if (!site->failover_manual)
 		(void)fprintf(
 			out,
@@ -338,7 +338,7 @@ static void print_sites(const struct config *config, FILE *out)
 			format_time_span(a, site->failover_after_us + site->lease_us));
 }
 
-static void print_waits(const struct config *config, FILE *out)
+static void print_other_timeouts(const struct config *config, FILE *out)
 {
 	const struct timing_config *t = &config->timing;
 	char a[DURATION_STRLEN], b[DURATION_STRLEN];
@@ -367,9 +367,9 @@ static void print_waits(const struct config *config, FILE *out)
 	(void)fprintf(out, "  when the cluster starts, it waits up to %s for missing nodes\n",
 		      format_duration(a, t->startup_wait_us));
 	if (config_has_arbiter(config))
-		print_alone(config, out);
-	print_half(config, out);
-	print_sites(config, out);
+		print_arbiter_times(config, out);
+	print_qdisk_times(config, out);
+	print_site_times(config, out);
 	if (check_ms)
 		(void)fprintf(
 			out,
@@ -388,9 +388,9 @@ static void print_waits(const struct config *config, FILE *out)
 		      format_duration(a, t->quarantine_max_us));
 }
 
-char *config_budget(const struct config *config)
+char *config_format_failover_times(const struct config *config)
 {
-	struct config_times times;
+	struct config_failover_times times;
 	char text[DURATION_STRLEN];
 	char *ret = NULL;
 	size_t size;
@@ -398,19 +398,19 @@ char *config_budget(const struct config *config)
 
 	if (!out)
 		return NULL;
-	config_times(config, &times);
+	config_compute_failover_times(config, &times);
 	(void)fprintf(out, "Failover times of cluster \"%s\" with detection_time = \"%s\"\n\n",
 		      config->cluster_name, format_duration(text, config->timing.detection_us));
 	if (config_count_nodes(config) > 1)
-		print_loss(config, &times, out);
+		print_node_failure_times(config, &times, out);
 	else
 		(void)fprintf(out, "One node: no failover is possible.\n");
 	if (config->n_groups)
 		(void)fprintf(out, "\nGroups: ms without service when their node fails\n");
 	for (uint16_t i = 0; i < config->n_groups; i++)
-		print_group(config, i, &times, out);
+		print_group_downtime(config, i, &times, out);
 	(void)fputc('\n', out);
-	print_waits(config, out);
+	print_other_timeouts(config, out);
 	if (fclose(out) != 0) {
 		free(ret);
 		return NULL;

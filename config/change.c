@@ -12,8 +12,8 @@
 
 /* ---- the values of one object ---- */
 
-int config_values_of(const struct config *config, enum config_section section, const void *object,
-		     enum which which, struct values *ret)
+int config_collect_values(const struct config *config, enum config_section section, const void *object,
+		     enum key_filter filter, struct key_values *ret)
 {
 	struct config_printer printer = {.config = config,
 					 .out = open_memstream(&ret->text, &ret->size)};
@@ -22,8 +22,8 @@ int config_values_of(const struct config *config, enum config_section section, c
 	if (!printer.out)
 		return -ENOMEM;
 	while ((key = config_key_next(section, object, key))) {
-		if (!key->type || key->local || (key->live && which == STEADY) ||
-		    (!key->fixed && which == FIXED))
+		if (!key->type || key->local || (key->live && filter == KEYS_NOT_LIVE) ||
+		    (!key->needs_restart && filter == KEYS_NEED_RESTART))
 			continue;
 		(void)fputs(key->name, printer.out);
 		(void)fputc('\0', printer.out);
@@ -33,23 +33,23 @@ int config_values_of(const struct config *config, enum config_section section, c
 	return fclose(printer.out) == 0 ? 0 : -ENOMEM;
 }
 
-const char *config_find_value(const struct values *values, const char *key)
+const char *config_find_value(const struct key_values *values, const char *key)
 {
-	for_each_value(name, values) if (strcmp(name, key) == 0) return behind(name);
+	for_each_value(name, values) if (strcmp(name, key) == 0) return next_string(name);
 	return "";
 }
 
 /* ---- objects ---- */
 
-bool config_item_at(const struct config *c, enum config_section section, size_t i, struct item *ret)
+bool config_get_item(const struct config *c, enum config_section section, size_t i, struct config_item *ret)
 {
 	const struct resource_config *resource = &c->resources[i < RESOURCES_MAX ? i : 0];
 
-	*ret = (struct item){.name = ""};
+	*ret = (struct config_item){.name = ""};
 	if (section != CONFIG_LEVEL)
-		ret->object = config_object(c, section, i);
+		ret->object = config_get_object(c, section, i);
 	for (uint8_t n = 0; section == CONFIG_LEVEL && !ret->object && n < c->n_nodes; n++) {
-		ret->object = config_object(&c->nodes[n], section, i);
+		ret->object = config_get_object(&c->nodes[n], section, i);
 		ret->owner = c->nodes[n].name;
 		i -= c->nodes[n].n_fence_levels;
 	}
@@ -61,35 +61,35 @@ bool config_item_at(const struct config *c, enum config_section section, size_t 
 }
 
 bool config_find_item(const struct config *config, enum config_section section,
-		      const struct item *like, struct item *ret)
+		      const struct config_item *like, struct config_item *ret)
 {
-	for (size_t i = 0; config_item_at(config, section, i, ret); i++)
+	for (size_t i = 0; config_get_item(config, section, i, ret); i++)
 		if (strcmp(ret->name, like->name) == 0 &&
 		    (!like->owner || strcmp(ret->owner, like->owner) == 0))
 			return true;
 	return false;
 }
 
-bool config_same_order(const struct config *from, const struct config *to,
+bool config_has_same_order(const struct config *from, const struct config *to,
 		       enum config_section section)
 {
-	struct item a, b;
+	struct config_item a, b;
 	size_t i = 0;
 
-	while (config_item_at(from, section, i, &a) && config_item_at(to, section, i, &b) &&
+	while (config_get_item(from, section, i, &a) && config_get_item(to, section, i, &b) &&
 	       strcmp(a.name, b.name) == 0)
 		i++;
-	return !config_item_at(from, section, i, &a) && !config_item_at(to, section, i, &b);
+	return !config_get_item(from, section, i, &a) && !config_get_item(to, section, i, &b);
 }
 
 /* ---- who decides ---- */
 
-static bool same_text(const char *a, const char *b)
+static bool strings_equal(const char *a, const char *b)
 {
 	return a && b ? strcmp(a, b) == 0 : a == b;
 }
 
-static bool same_list(char *const *a, char *const *b)
+static bool string_lists_equal(char *const *a, char *const *b)
 {
 	for (; a && b && *a && *b; a++, b++)
 		if (strcmp(*a, *b) != 0)
@@ -98,30 +98,30 @@ static bool same_list(char *const *a, char *const *b)
 }
 
 /* All that etcd is asked with: a wrong certificate is as bad as a wrong address. */
-static bool same_etcd(const struct own_site_config *a, const struct own_site_config *b)
+static bool etcd_settings_equal(const struct local_site_config *a, const struct local_site_config *b)
 {
-	return same_list(a->etcd, b->etcd) && same_text(a->etcd_ca, b->etcd_ca) &&
-	       same_text(a->etcd_certificate, b->etcd_certificate) &&
-	       same_text(a->etcd_key, b->etcd_key) && same_text(a->etcd_user, b->etcd_user) &&
-	       same_text(a->etcd_password_file, b->etcd_password_file);
+	return string_lists_equal(a->etcd, b->etcd) && strings_equal(a->etcd_ca, b->etcd_ca) &&
+	       strings_equal(a->etcd_certificate, b->etcd_certificate) &&
+	       strings_equal(a->etcd_key, b->etcd_key) && strings_equal(a->etcd_user, b->etcd_user) &&
+	       strings_equal(a->etcd_password_file, b->etcd_password_file);
 }
 
-unsigned int config_new_deciders(const struct config *from, const struct config *to)
+unsigned int config_changed_tiebreakers(const struct config *from, const struct config *to)
 {
 	bool arbiter = config_has_arbiter(to) &&
-		       (!config_has_arbiter(from) || !same_list(from->arbiters, to->arbiters));
-	bool etcd = to->site.etcd && !same_etcd(&from->site, &to->site);
+		       (!config_has_arbiter(from) || !string_lists_equal(from->arbiters, to->arbiters));
+	bool etcd = to->site.etcd && !etcd_settings_equal(&from->site, &to->site);
 	bool disk =
 		config_has_quorum_disk(to) && strcmp(from->quorum_disk.id, to->quorum_disk.id) != 0;
 
-	return (arbiter ? DECIDER_ARBITER : 0U) | (etcd ? DECIDER_ETCD : 0U) |
-	       (disk ? DECIDER_DISK : 0U);
+	return (arbiter ? TIEBREAKER_ARBITER : 0U) | (etcd ? TIEBREAKER_ETCD : 0U) |
+	       (disk ? TIEBREAKER_DISK : 0U);
 }
 
 /* ---- what has to stop ---- */
 
 /* How it is stopped, not what: a wrong stop program can be put right. */
-static bool is_method(const char *key)
+static bool is_method_key(const char *key)
 {
 	static const char *const keys[] = {"depends", "start",	 "stop",  "user",
 					   "secrets", "promote", "demote"};
@@ -133,55 +133,55 @@ static bool is_method(const char *key)
 }
 
 /* To stop another unit, file system or address does not stop what was started (C4). */
-static bool is_another(const struct values *from, const struct values *to)
+static bool is_different_resource(const struct key_values *from, const struct key_values *to)
 {
-	for_each_value(name, from) if (!is_method(name) &&
-				       strcmp(behind(name), config_find_value(to, name)) !=
+	for_each_value(name, from) if (!is_method_key(name) &&
+				       strcmp(next_string(name), config_find_value(to, name)) !=
 					       0) return true;
 	return false;
 }
 
-enum config_fate config_fate(const struct config *from, const struct config *to, uint16_t resource)
+enum config_resource_change config_classify_change(const struct config *from, const struct config *to, uint16_t resource)
 {
-	_cleanup_values_ struct values a = {0}, b = {0};
-	struct item items[2];
+	_cleanup_values_ struct key_values a = {0}, b = {0};
+	struct config_item items[2];
 
-	if (!config_item_at(from, CONFIG_RESOURCE, resource, &items[0]) ||
+	if (!config_get_item(from, CONFIG_RESOURCE, resource, &items[0]) ||
 	    !config_find_item(to, CONFIG_RESOURCE, &items[0], &items[1]))
-		return CONFIG_REMOVES;
+		return CONFIG_RESOURCE_REMOVED;
 	/* without memory to know it, it counts as changed */
-	if (config_values_of(from, CONFIG_RESOURCE, items[0].object, STEADY, &a) < 0 ||
-	    config_values_of(to, CONFIG_RESOURCE, items[1].object, STEADY, &b) < 0)
-		return CONFIG_CHANGES;
+	if (config_collect_values(from, CONFIG_RESOURCE, items[0].object, KEYS_NOT_LIVE, &a) < 0 ||
+	    config_collect_values(to, CONFIG_RESOURCE, items[1].object, KEYS_NOT_LIVE, &b) < 0)
+		return CONFIG_RESOURCE_CHANGED;
 	if (a.size == b.size && memcmp(a.text, b.text, a.size) == 0)
-		return CONFIG_KEEPS;
-	return is_another(&a, &b) ? CONFIG_REMOVES : CONFIG_CHANGES;
+		return CONFIG_RESOURCE_UNCHANGED;
+	return is_different_resource(&a, &b) ? CONFIG_RESOURCE_REMOVED : CONFIG_RESOURCE_CHANGED;
 }
 
-void config_affected(const struct config *from, const struct config *to,
+void config_find_affected_groups(const struct config *from, const struct config *to,
 		     uint8_t ret[GROUPS_MAX / 8])
 {
 	memset(ret, 0, GROUPS_MAX / 8);
 	for (uint16_t i = 0; i < from->n_resources; i++) {
 		uint16_t g = from->resources[i].group;
 
-		if (config_fate(from, to, i) != CONFIG_KEEPS)
+		if (config_classify_change(from, to, i) != CONFIG_RESOURCE_UNCHANGED)
 			ret[g / 8] |= (uint8_t)(1U << g % 8);
 	}
 }
 
 /* ---- what a process that runs cannot take ---- */
 
-static int compare_fixed(const struct config *from, const struct config *to,
+static int print_restart_key_changes(const struct config *from, const struct config *to,
 			 enum config_section section, size_t i, FILE *out)
 {
-	const void *a = config_object(from, section, i), *b = config_object(to, section, i);
-	_cleanup_values_ struct values old = {0}, new = {0};
+	const void *a = config_get_object(from, section, i), *b = config_get_object(to, section, i);
+	_cleanup_values_ struct key_values old = {0}, new = {0};
 
-	if (config_values_of(from, section, a, FIXED, &old) < 0 ||
-	    config_values_of(to, section, b, FIXED, &new) < 0)
+	if (config_collect_values(from, section, a, KEYS_NEED_RESTART, &old) < 0 ||
+	    config_collect_values(to, section, b, KEYS_NEED_RESTART, &new) < 0)
 		return -ENOMEM;
-	for_each_value(name, &old) if (strcmp(behind(name), config_find_value(&new, name)) != 0)(
+	for_each_value(name, &old) if (strcmp(next_string(name), config_find_value(&new, name)) != 0)(
 		void) fprintf(out, "%s of %s%s%s\n", name, config_section_to_string(section),
 			      section == CONFIG_NODE ? " " : "",
 			      section == CONFIG_NODE ? (const char *)a : "");
@@ -189,7 +189,7 @@ static int compare_fixed(const struct config *from, const struct config *to,
 }
 
 /* Who was there keeps the number; new ones come behind (docs/protocol.md, J1). */
-static bool numbers_stay(const struct config *from, const struct config *to)
+static bool are_node_ids_preserved(const struct config *from, const struct config *to)
 {
 	for (uint8_t n = 0; n < from->n_nodes; n++)
 		if (n >= to->n_nodes || strcmp(from->nodes[n].name, to->nodes[n].name) != 0)
@@ -197,9 +197,9 @@ static bool numbers_stay(const struct config *from, const struct config *to)
 	return true;
 }
 
-char *config_restart_reasons(const struct config *from, const struct config *to, bool regroups)
+char *config_list_restart_reasons(const struct config *from, const struct config *to, bool hot_restart)
 {
-	bool same = regroups ? numbers_stay(from, to) : config_same_order(from, to, CONFIG_NODE);
+	bool same = hot_restart ? are_node_ids_preserved(from, to) : config_has_same_order(from, to, CONFIG_NODE);
 	bool takeover = from->takeover != to->takeover;
 	char *text = NULL;
 	size_t size;
@@ -208,12 +208,12 @@ char *config_restart_reasons(const struct config *from, const struct config *to,
 
 	if (!out)
 		return NULL;
-	r = compare_fixed(from, to, CONFIG_CLUSTER, 0, out);
-	if (takeover && !regroups)
+	r = print_restart_key_changes(from, to, CONFIG_CLUSTER, 0, out);
+	if (takeover && !hot_restart)
 		(void)fputs("takeover of cluster\n", out);
 	if (strcmp(from->quorum_disk.id, to->quorum_disk.id) != 0)
 		(void)fputs("id of quorum_disk\n", out);
-	else if (!regroups && !takeover && config_fence_tie(from) != config_fence_tie(to))
+	else if (!hot_restart && !takeover && config_fencing_breaks_tie(from) != config_fencing_breaks_tie(to))
 		(void)fputs(
 			"fencing of equal halves: a node now has fencing devices, or has none\n",
 			out);
@@ -223,16 +223,16 @@ char *config_restart_reasons(const struct config *from, const struct config *to,
 			   from->timing.lease_margin_us != to->timing.lease_margin_us)))
 		(void)fputs("lease_margin, which depends on the watchdogs\n", out);
 	for (uint8_t n = 0; r >= 0 && same && n < from->n_nodes; n++) {
-		if (config_storage_levels(from, n) != config_storage_levels(to, n))
+		if (config_storage_fence_levels(from, n) != config_storage_fence_levels(to, n))
 			(void)fprintf(out, "fence of node %s: which levels cut off storage alone\n",
 				      to->nodes[n].name);
-		if (!regroups)
-			r = compare_fixed(from, to, CONFIG_NODE, n, out);
+		if (!hot_restart)
+			r = print_restart_key_changes(from, to, CONFIG_NODE, n, out);
 	}
 	if (!same)
 		(void)fputs("names or order of the nodes\n", out);
 	if (r >= 0)
-		r = compare_fixed(from, to, CONFIG_AGENT, 0, out);
+		r = print_restart_key_changes(from, to, CONFIG_AGENT, 0, out);
 	if (fclose(out) == 0 && r >= 0)
 		return text;
 	free(text);
@@ -242,7 +242,7 @@ char *config_restart_reasons(const struct config *from, const struct config *to,
 /* ---- where the copies of volumes are ---- */
 
 /* The volume group of LVM may have been renamed. */
-static bool is_in_group(const struct volume_config *volume, const char *group)
+static bool exists_in_volume_group(const struct volume_config *volume, const char *group)
 {
 	char path[sizeof "/dev//hf-" + VOLUME_LVM_SIZE + 12];
 
@@ -250,7 +250,7 @@ static bool is_in_group(const struct volume_config *volume, const char *group)
 	return access(path, F_OK) == 0;
 }
 
-void config_check_storage(const struct config *from, const struct config *to, uint8_t node,
+void config_check_storage_change(const struct config *from, const struct config *to, uint8_t node,
 			  struct config_report *report)
 {
 	const char *was = from->storage.volume_group, *is = to->storage.volume_group;
@@ -261,7 +261,7 @@ void config_check_storage(const struct config *from, const struct config *to, ui
 		const struct volume_config *volume = &from->volumes[i];
 
 		if ((node != NODE_NONE && !memchr(volume->nodes, node, volume->n_nodes)) ||
-		    is_in_group(volume, is))
+		    exists_in_volume_group(volume, is))
 			continue;
 		config_report_error(
 			report, to->storage.line,
@@ -275,30 +275,30 @@ void config_check_storage(const struct config *from, const struct config *to, ui
 
 /* ---- each node's own business ---- */
 
-void config_check_own_watchdog(const struct config *config, const struct config *own,
+void config_check_local_watchdog(const struct config *config, const struct config *local,
 			       struct config_report *report)
 {
-	uint64_t least = config_watchdog_margin_us(config, &own->watchdog);
+	uint64_t min_margin = config_watchdog_margin_us(config, &local->watchdog);
 	char is[DURATION_STRLEN], must[DURATION_STRLEN];
 
-	if (config->timing.lease_margin_us < least)
+	if (config->timing.lease_margin_us < min_margin)
 		config_report_error(
-			report, config_key_line(config, "lease_margin"),
+			report, config_cluster_key_line(config, "lease_margin"),
 			"cluster: lease_margin = \"%s\" must be at least \"%s\" for the watchdog "
 			"that this node has in its own file",
 			format_duration(is, config->timing.lease_margin_us),
-			format_duration(must, least));
-	else if (!own->watchdog.device && config_relies_on_watchdogs(config))
+			format_duration(must, min_margin));
+	else if (!local->watchdog.device && config_relies_on_watchdogs(config))
 		config_report_error(
 			report, 0,
 			"groups need a watchdog, but this node has none. Set watchdog in agent in "
 			"the file of this node, restart holdfastd, and try again");
 }
 
-static int keep_field(const struct config_key *key, struct config *config, const struct config *own)
+static int copy_local_field(const struct config_key *key, struct config *config, const struct config *local)
 {
-	char **mine = config_field(key, config);
-	char *const *theirs = config_field(key, (struct config *)(uintptr_t)own);
+	char **mine = config_get_field(key, config);
+	char *const *theirs = config_get_field(key, (struct config *)(uintptr_t)local);
 	char *copy;
 
 	if (!key->type->free) { /* a number */
@@ -317,18 +317,18 @@ static int keep_field(const struct config_key *key, struct config *config, const
 	return 1;
 }
 
-int config_keep_own(struct config *config, const struct config *own)
+int config_keep_local_settings(struct config *config, const struct config *local)
 {
 	static const enum config_section sections[] = {CONFIG_AGENT, CONFIG_WATCHDOG,
 						       CONFIG_QUORUM_DISK};
 	/* which disk it is decides the cluster; what it is called here, this node */
-	bool same_disk = strcmp(config->quorum_disk.id, own->quorum_disk.id) == 0;
+	bool same_disk = strcmp(config->quorum_disk.id, local->quorum_disk.id) == 0;
 	int changed = 0;
 
 	for (size_t i = 0; i < sizeof sections / sizeof *sections - !same_disk; i++)
 		for (const struct config_key *key = config_section_keys[sections[i]]; key->name;
 		     key++) {
-			int r = key->local ? keep_field(key, config, own) : 0;
+			int r = key->local ? copy_local_field(key, config, local) : 0;
 
 			if (r < 0)
 				return r;

@@ -20,33 +20,33 @@
 
 /* Adds the groups that must be online on a node before `group` can be, and those that these need
  * there in turn. */
-static void add_companions(const struct config *config, uint16_t group, bool with[GROUPS_MAX])
+static void collect_colocated_groups(const struct config *config, uint16_t group, bool colocated[GROUPS_MAX])
 {
 	uint16_t stack[GROUPS_MAX] = {group}, n = 1;
 
-	with[group] = true;
+	colocated[group] = true;
 	while (n > 0) {
 		const struct group_config *at = &config->groups[stack[--n]];
 
 		for (uint8_t k = 0; at->start_same_node && k < at->n_start_after; k++) {
-			if (with[at->start_after[k]])
+			if (colocated[at->start_after[k]])
 				continue;
-			with[at->start_after[k]] = true;
+			colocated[at->start_after[k]] = true;
 			stack[n++] = at->start_after[k];
 		}
 	}
 }
 
-static void check_common_node(const struct config *config, uint16_t group,
-			      const bool with[GROUPS_MAX], struct config_report *report)
+static void check_colocation_has_node(const struct config *config, uint16_t group,
+			      const bool colocated[GROUPS_MAX], struct config_report *report)
 {
 	const struct group_config *at = &config->groups[group];
-	node_mask common = nodes_of(at);
+	node_mask common = group_node_mask(at);
 
 	for (uint16_t i = 0; i < config->n_groups && common; i++) {
-		if (!with[i])
+		if (!colocated[i])
 			continue;
-		common &= nodes_of(&config->groups[i]);
+		common &= group_node_mask(&config->groups[i]);
 		if (!common)
 			config_error(report, CONFIG_GROUP, at,
 				     "can never start, because no node can run this group and all "
@@ -56,7 +56,7 @@ static void check_common_node(const struct config *config, uint16_t group,
 	}
 }
 
-static void check_apart(const struct config *config, uint16_t group, const bool with[GROUPS_MAX],
+static void check_colocation_vs_exclusions(const struct config *config, uint16_t group, const bool colocated[GROUPS_MAX],
 			struct config_report *report)
 {
 	const char *name = config->groups[group].name;
@@ -66,7 +66,7 @@ static void check_apart(const struct config *config, uint16_t group, const bool 
 		const char *first = NULL, *second = NULL;
 
 		for (uint16_t i = 0; exclusion->absolute && i < config->n_groups && !second; i++) {
-			if (!with[i] || !rule_has(exclusion, i))
+			if (!colocated[i] || !exclusion_has_group(exclusion, i))
 				continue;
 			if (first)
 				second = config->groups[i].name;
@@ -82,20 +82,20 @@ static void check_apart(const struct config *config, uint16_t group, const bool 
 	}
 }
 
-static void check_same_node(const struct config *config, uint16_t i, struct config_report *report)
+static void check_group_colocation(const struct config *config, uint16_t i, struct config_report *report)
 {
 	const struct group_config *group = &config->groups[i];
-	bool with[GROUPS_MAX] = {false};
+	bool colocated[GROUPS_MAX] = {false};
 
 	if (!group->start_same_node || group->n_start_after == 0)
 		return;
-	add_companions(config, i, with);
-	check_common_node(config, i, with, report);
-	check_apart(config, i, with, report);
+	collect_colocated_groups(config, i, colocated);
+	check_colocation_has_node(config, i, colocated, report);
+	check_colocation_vs_exclusions(config, i, colocated, report);
 }
 
 /* Rule G40: its instances start on nodes where nothing else of the group runs. */
-static void check_everywhere(const struct config *config, uint16_t i, struct config_report *report)
+static void check_clone_dependencies(const struct config *config, uint16_t i, struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[i];
 
@@ -110,28 +110,28 @@ static void check_everywhere(const struct config *config, uint16_t i, struct con
 	}
 }
 
-static void config_check_waits(const struct config *config, struct config_report *report)
+static void check_ordering_constraints(const struct config *config, struct config_report *report)
 {
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		check_everywhere(config, i, report);
-	(void)config_check_circle(config, CONFIG_GROUP, "start_after", report);
-	(void)config_check_circle(config, CONFIG_GROUP, "stop_after", report);
+		check_clone_dependencies(config, i, report);
+	(void)config_check_cycle(config, CONFIG_GROUP, "start_after", report);
+	(void)config_check_cycle(config, CONFIG_GROUP, "stop_after", report);
 	for (uint16_t i = 0; i < config->n_groups; i++)
-		check_same_node(config, i, report);
+		check_group_colocation(config, i, report);
 }
 
 /* ---- whether monitors can do what they are there for ---- */
 
-static void check_places(const struct config *config, const struct monitor_config *monitor,
+static void check_monitor_nodes(const struct config *config, const struct monitor_config *monitor,
 			 struct config_report *report)
 {
-	uint16_t index = config_monitor_group(config, monitor);
+	uint16_t index = config_get_monitor_group(config, monitor);
 	unsigned int node;
 
 	if (index == UINT16_MAX)
 		return;
 	node_mask_for_each (node, monitor->nodes) {
-		if (node_mask_has(nodes_of(&config->groups[index]), node))
+		if (node_mask_has(group_node_mask(&config->groups[index]), node))
 			continue;
 		config_error(report, CONFIG_MONITOR, monitor,
 			     "node \"%s\" cannot run group \"%s\", which is monitored. Remove the "
@@ -142,7 +142,7 @@ static void check_places(const struct config *config, const struct monitor_confi
 
 /* ---- steps ---- */
 
-static void check_steps(const struct monitor_config *monitor, struct config_report *report)
+static void check_monitor_final_action(const struct monitor_config *monitor, struct config_report *report)
 {
 	bool object = monitor->recovery == RECOVER_RESOURCE || monitor->recovery == RECOVER_GROUP;
 
@@ -157,7 +157,7 @@ static void check_steps(const struct monitor_config *monitor, struct config_repo
 }
 
 /* Rules M8, M9: it has to say something of nodes where its group is not. */
-static void check_gate(const struct monitor_config *monitor, struct config_report *report)
+static void check_monitor_gate(const struct monitor_config *monitor, struct config_report *report)
 {
 	if (monitor->gate && (monitor->timing || monitor->type == MONITOR_FIP))
 		config_error(report, CONFIG_MONITOR, monitor,
@@ -169,12 +169,12 @@ static void check_gate(const struct monitor_config *monitor, struct config_repor
 
 /* ---- what it looks at ---- */
 
-static bool same_text(const char *a, const char *b)
+static bool strings_set_and_equal(const char *a, const char *b)
 {
 	return a && b && strcmp(a, b) == 0;
 }
 
-static void check_watchdog(const struct config *config, uint16_t index,
+static void check_monitor_watchdog(const struct config *config, uint16_t index,
 			   struct config_report *report)
 {
 	const struct monitor_config *monitor = &config->monitors[index];
@@ -185,7 +185,7 @@ static void check_watchdog(const struct config *config, uint16_t index,
 			     "watchdog = \"%.100s\" could reset a healthy node. Set timeout at "
 			     "least 1 s longer than interval",
 			     monitor->watchdog);
-	if (monitor->watchdog && same_text(config->watchdog.device, monitor->watchdog))
+	if (monitor->watchdog && strings_set_and_equal(config->watchdog.device, monitor->watchdog))
 		config_error(report, CONFIG_MONITOR, monitor,
 			     "watchdog = \"%.100s\" is already used by holdfastd (watchdog in "
 			     "agent)",
@@ -194,7 +194,7 @@ static void check_watchdog(const struct config *config, uint16_t index,
 		const struct monitor_config *other = &config->monitors[i];
 
 		if ((other->nodes & monitor->nodes) &&
-		    same_text(other->watchdog, monitor->watchdog))
+		    strings_set_and_equal(other->watchdog, monitor->watchdog))
 			config_error(report, CONFIG_MONITOR, monitor,
 				     "watchdog = \"%.100s\" is already used by monitor \"%s\" on "
 				     "the same node",
@@ -202,14 +202,14 @@ static void check_watchdog(const struct config *config, uint16_t index,
 	}
 }
 
-static void check_monitor(const struct config *config, uint16_t i, struct config_report *report)
+static void check_monitor_settings(const struct config *config, uint16_t i, struct config_report *report)
 {
 	const struct monitor_config *monitor = &config->monitors[i];
 
-	check_places(config, monitor, report);
-	check_steps(monitor, report);
-	check_gate(monitor, report);
-	check_watchdog(config, i, report);
+	check_monitor_nodes(config, monitor, report);
+	check_monitor_final_action(monitor, report);
+	check_monitor_gate(monitor, report);
+	check_monitor_watchdog(config, i, report);
 	if (monitor->http_status > 0 && monitor->http_status < 100)
 		config_error(report, CONFIG_MONITOR, monitor,
 			     "status = %u is not an HTTP status. Use 100 to 599, or 0 for any "
@@ -217,15 +217,15 @@ static void check_monitor(const struct config *config, uint16_t i, struct config
 			     monitor->http_status);
 }
 
-static void config_check_monitors(const struct config *config, struct config_report *report)
+static void check_all_monitors(const struct config *config, struct config_report *report)
 {
 	for (uint16_t i = 0; i < config->n_monitors; i++)
-		check_monitor(config, i, report);
+		check_monitor_settings(config, i, report);
 }
 
 /* ---- whether a quorum disk has anything to decide (docs/disk.md) ---- */
 
-bool config_tie_possible(const struct config *config)
+bool config_is_even_split_possible(const struct config *config)
 {
 	bool sum[NODES_MAX * 100 + 1] = {true};
 	uint32_t total = 0;
@@ -241,7 +241,7 @@ bool config_tie_possible(const struct config *config)
 	return total && total % 2 == 0 && sum[total / 2];
 }
 
-static void check_halves(const struct config *config, struct config_report *report)
+static void check_qdisk_votes(const struct config *config, struct config_report *report)
 {
 	unsigned int line = config->quorum_disk.line;
 	uint32_t votes = 0, voters = 0;
@@ -250,7 +250,7 @@ static void check_halves(const struct config *config, struct config_report *repo
 		votes += config->nodes[i].votes;
 		voters += config->nodes[i].votes > 0;
 	}
-	if (config_tie_possible(config) || votes == 0)
+	if (config_is_even_split_possible(config) || votes == 0)
 		return;
 	if (voters == 2)
 		config_report_error(
@@ -264,14 +264,14 @@ static void check_halves(const struct config *config, struct config_report *repo
 			"the disk has nothing to decide. It only shows which nodes run");
 }
 
-static void config_check_quorum_disk(const struct config *config, struct config_report *report)
+static void check_quorum_disk(const struct config *config, struct config_report *report)
 {
 	const struct quorum_disk_config *disk = &config->quorum_disk;
 	char is[DURATION_STRLEN], must[DURATION_STRLEN];
 
 	if (!config_has_quorum_disk(config))
 		return;
-	check_halves(config, report);
+	check_qdisk_votes(config, report);
 	if (disk->timeout_us < config->timing.timeout_us)
 		config_report_error(report, disk->line,
 				    "quorum_disk: timeout = \"%s\" must be at least \"%s\", the "
@@ -283,9 +283,9 @@ static void config_check_quorum_disk(const struct config *config, struct config_
 /* ---- an arbiter (protocol.md, rule A1): what cannot be one ---- */
 
 /* With more nodes or with fencing it has no vote, and only guides placement (rule A23). */
-static void check_use(const struct config *config, struct config_report *report)
+static void check_arbiter_applicable(const struct config *config, struct config_report *report)
 {
-	unsigned int line = config_key_line(config, "arbiter");
+	unsigned int line = config_cluster_key_line(config, "arbiter");
 
 	if (config_has_arbiter(config))
 		return;
@@ -303,7 +303,7 @@ static void check_use(const struct config *config, struct config_report *report)
 }
 
 /* What makes this address useless as an arbiter, for the end of a sentence; NULL: nothing. */
-static const char *find_fault(const struct config *config, const char *address, const char **name)
+static const char *arbiter_address_problem(const struct config *config, const char *address, const char **name)
 {
 	char text[INET6_ADDRSTRLEN];
 
@@ -313,7 +313,7 @@ static const char *find_fault(const struct config *config, const char *address, 
 	for (uint8_t n = 0; n < config->n_nodes; n++)
 		for (uint8_t k = 0; k < config->nodes[n].n_links; k++) {
 			*name = config->nodes[n].name;
-			if (strcmp(config_link_text(&config->nodes[n].link[k], text), address) == 0)
+			if (strcmp(config_format_link(&config->nodes[n].link[k], text), address) == 0)
 				return "an address of node ";
 		}
 	for (uint16_t i = 0; i < config->n_resources; i++) {
@@ -328,55 +328,55 @@ static const char *find_fault(const struct config *config, const char *address, 
 }
 
 /* Rule A20: the ping rate has a fixed limit, so a short timeout leaves room for few pings. */
-static void check_ping_rate(const struct config *config, struct config_report *report)
+static void check_arbiter_ping_rate(const struct config *config, struct config_report *report)
 {
 	if (!config_has_arbiter(config) || config->timing.timeout_us >= 3 * ARBITER_PING_GAP_US)
 		return;
 	config_report_warning(
-		report, config_key_line(config, "arbiter"),
+		report, config_cluster_key_line(config, "arbiter"),
 		"cluster: the arbiter is pinged at most every 40 ms. With a detection "
 		"time below 120 ms, one lost ping can stop the groups of a node that "
 		"runs alone. Set detection_time = \"240ms\" or longer");
 }
 
 /* Which addresses can be an arbiter, and for whom; needs groups. */
-static void config_check_arbiter(const struct config *config, struct config_report *report)
+static void check_arbiter(const struct config *config, struct config_report *report)
 {
 	if (!config->arbiters)
 		return;
-	check_use(config, report);
-	check_ping_rate(config, report);
+	check_arbiter_applicable(config, report);
+	check_arbiter_ping_rate(config, report);
 	for (char *const *a = config->arbiters; *a; a++) {
-		const char *name, *fault = find_fault(config, *a, &name);
+		const char *name, *fault = arbiter_address_problem(config, *a, &name);
 
 		if (fault)
-			config_report_error(report, config_key_line(config, "arbiter"),
+			config_report_error(report, config_cluster_key_line(config, "arbiter"),
 					    "cluster: arbiter = \"%s\" is %s%s. It must be outside "
 					    "both nodes and always answer, such as the gateway",
 					    *a, fault, name);
 	}
 }
 
-static void check_names(const struct config *config, enum config_section section,
+static void check_unique_names(const struct config *config, enum config_section section,
 			struct config_report *report)
 {
 	const char *name, *other;
 
-	for (size_t i = 0; (name = config_object(config, section, i)); i++)
+	for (size_t i = 0; (name = config_get_object(config, section, i)); i++)
 		for (size_t n = 0; n < i; n++) {
-			other = config_object(config, section, n);
+			other = config_get_object(config, section, n);
 			if (strcmp(name, other) == 0)
 				config_error(report, section, name,
 					     "the %s in line %u has the same name",
 					     config_section_to_string(section),
-					     config_line(section, other));
+					     config_get_line(section, other));
 		}
 }
 
 /* ---- nodes ---- */
 
 /* The node before `node`, or `node` itself with a lower link number, that has this address. */
-static const struct node_config *find_link(const struct config *config,
+static const struct node_config *find_duplicate_link(const struct config *config,
 					   const struct node_config *node, uint8_t link)
 {
 	for (const struct node_config *other = config->nodes; other <= node; other++) {
@@ -389,10 +389,10 @@ static const struct node_config *find_link(const struct config *config,
 	return NULL;
 }
 
-static void check_links(const struct config *config, const struct node_config *node,
+static void check_node_links(const struct config *config, const struct node_config *node,
 			struct config_report *report)
 {
-	const struct node_config *first = config_node(config, 0);
+	const struct node_config *first = config_get_present_node(config, 0);
 	char text[INET6_ADDRSTRLEN];
 
 	if (node->n_links != first->n_links)
@@ -404,21 +404,21 @@ static void check_links(const struct config *config, const struct node_config *n
 		config_error(report, CONFIG_NODE, node,
 			     "links has no address, so other nodes cannot reach this node");
 	for (uint8_t k = 0; k < node->n_links; k++) {
-		const struct node_config *twin = find_link(config, node, k);
+		const struct node_config *duplicate = find_duplicate_link(config, node, k);
 
-		if (twin)
+		if (duplicate)
 			config_error(report, CONFIG_NODE, node,
 				     "address %s in links is already used by node \"%s\"",
-				     config_link_text(&node->link[k], text), twin->name);
+				     config_format_link(&node->link[k], text), duplicate->name);
 		if (k < first->n_links && node->link[k].ss_family != first->link[k].ss_family)
 			config_error(report, CONFIG_NODE, node,
 				     "address %s of link %u does not match that of node \"%s\". "
 				     "All addresses of a link must be IPv4, or all IPv6",
-				     config_link_text(&node->link[k], text), k + 1U, first->name);
+				     config_format_link(&node->link[k], text), k + 1U, first->name);
 	}
 }
 
-static void check_node(const struct config *config, const struct node_config *node,
+static void check_node_settings(const struct config *config, const struct node_config *node,
 		       struct config_report *report)
 {
 	if (node->removed) {
@@ -428,7 +428,7 @@ static void check_node(const struct config *config, const struct node_config *no
 				     "fence; or, if it is to come back, removed = true");
 		return;
 	}
-	check_links(config, node, report);
+	check_node_links(config, node, report);
 	if (node->witness && node->votes == 0)
 		config_error(report, CONFIG_NODE, node,
 			     "a witness without a vote does nothing. Set votes = 1, or remove the "
@@ -436,7 +436,7 @@ static void check_node(const struct config *config, const struct node_config *no
 }
 
 struct votes {
-	uint32_t total, most;
+	uint32_t total, max;
 	uint8_t voters, hosts;
 	const struct node_config *biggest;
 };
@@ -451,8 +451,8 @@ static struct votes count_votes(const struct config *config)
 		votes.total += node->votes;
 		votes.voters = (uint8_t)(votes.voters + (node->votes > 0));
 		votes.hosts = (uint8_t)(votes.hosts + !node->witness);
-		if (node->votes > votes.most) {
-			votes.most = node->votes;
+		if (node->votes > votes.max) {
+			votes.max = node->votes;
 			votes.biggest = node;
 		}
 	}
@@ -460,12 +460,12 @@ static struct votes count_votes(const struct config *config)
 }
 
 /* Of two equal halves one goes on. */
-static bool halves_decided(const struct config *config)
+static bool has_even_split_tiebreaker(const struct config *config)
 {
-	return config_fence_tie(config) || config_has_quorum_disk(config);
+	return config_fencing_breaks_tie(config) || config_has_quorum_disk(config);
 }
 
-static void check_votes(const struct config *config, struct config_report *report)
+static void check_quorum_votes(const struct config *config, struct config_report *report)
 {
 	struct votes votes = count_votes(config);
 	unsigned int line = config->nodes[0].line;
@@ -486,14 +486,14 @@ static void check_votes(const struct config *config, struct config_report *repor
 	    config_count_nodes(config) == 2)
 		return; /* config_check_arbiter() says what is wrong */
 	if (votes.voters == 2 && config->takeover == TAKEOVER_FENCE &&
-	    config_relies_on_leases(config) && !halves_decided(config))
+	    config_relies_on_leases(config) && !has_even_split_tiebreaker(config))
 		config_report_error(
 			report, line,
 			"nodes: two nodes have no majority when the connection between them fails, "
 			"and devices that cut off storage cannot decide which one continues. Add a "
 			"third node (witness = true if it runs no groups) or a quorum_disk, or "
 			"remove the levels with such devices alone");
-	else if (votes.voters == 2 && !halves_decided(config))
+	else if (votes.voters == 2 && !has_even_split_tiebreaker(config))
 		config_report_error(
 			report, line,
 			"nodes: two nodes have no majority when the connection between them fails. "
@@ -501,13 +501,13 @@ static void check_votes(const struct config *config, struct config_report *repor
 			"always answers, such as the gateway. Else use a shared disk "
 			"(quorum_disk), add a third node (witness = true if it runs no groups), or "
 			"configure fencing for both and set takeover = \"fence\"");
-	else if (votes.voters > 2 && votes.most * 2 > votes.total)
+	else if (votes.voters > 2 && votes.max * 2 > votes.total)
 		config_report_warning(
 			report, votes.biggest->line,
 			"node \"%s\": this node alone has a majority (%" PRIu32 " of %" PRIu32
 			" votes). If it fails, all other nodes stop their groups. Set votes lower",
-			votes.biggest->name, votes.most, votes.total);
-	else if (votes.total % 2 == 0 && !halves_decided(config))
+			votes.biggest->name, votes.max, votes.total);
+	else if (votes.total % 2 == 0 && !has_even_split_tiebreaker(config))
 		config_report_warning(
 			report, line,
 			"nodes: %" PRIu32
@@ -516,25 +516,25 @@ static void check_votes(const struct config *config, struct config_report *repor
 			votes.total);
 }
 
-static void check_nodes(const struct config *config, struct config_report *report)
+static void check_all_nodes(const struct config *config, struct config_report *report)
 {
 	for (uint8_t i = 0; i < config->n_nodes; i++)
-		check_node(config, &config->nodes[i], report);
+		check_node_settings(config, &config->nodes[i], report);
 	if (config->n_nodes > 0)
-		check_votes(config, report);
+		check_quorum_votes(config, report);
 }
 
 /* ---- groups and resources ---- */
 
-static void check_enforcement(const struct config *config, uint16_t i, struct config_report *report)
+static void check_lease_enforcement(const struct config *config, uint16_t i, struct config_report *report)
 {
 	const struct group_config *group = &config->groups[i];
 	struct config_unenforced found = config_find_unenforced(config, i);
-	const char *what = found.addresses && found.programs ? "its addresses and programs"
+	const char *subject = found.addresses && found.programs ? "its addresses and programs"
 			   : found.addresses		     ? "its addresses"
 							     : "its programs";
 	const char *when = "holdfastd hangs or is killed";
-	const char *cure =
+	const char *remedy =
 		config->takeover == TAKEOVER_FENCE
 			? "Fence its nodes with devices that cut power, or configure a "
 			  "watchdog on every node"
@@ -548,32 +548,32 @@ static void check_enforcement(const struct config *config, uint16_t i, struct co
 		when = "a node loses its network and they stop slowly, or if holdfastd hangs";
 	if (found.programs && config_has_arbiter(config)) {
 		when = "the nodes cannot reach each other";
-		cure = "Set takeover = \"fence\" with fencing devices, or use a quorum_disk "
+		remedy = "Set takeover = \"fence\" with fencing devices, or use a quorum_disk "
 		       "instead of the arbiter, with a watchdog on every node";
 	}
 	if (!found.programs && config->takeover == TAKEOVER_LEASE)
-		cure = "Remove kernel_support = \"off\", set takeover = \"fence\" with fencing "
+		remedy = "Remove kernel_support = \"off\", set takeover = \"fence\" with fencing "
 		       "devices, or configure a watchdog on every node";
 	if (group->accept_split_brain_risk)
 		config_warning(report, CONFIG_GROUP, group,
 			       "%s could be active on two nodes at once if %s. This risk is "
 			       "accepted (accept_split_brain_risk = true)",
-			       what, when);
+			       subject, when);
 	else
 		config_error(report, CONFIG_GROUP, group,
 			     "%s could be active on two nodes at once if %s. %s. To accept the "
 			     "risk: accept_split_brain_risk = true",
-			     what, when, cure);
+			     subject, when, remedy);
 }
 
 /* The gateway's exposed process may operate, and nobody who may do only that may become root. */
 static void check_access_groups(const struct config *config, struct config_report *report)
 {
-	static const char *const keys[CTL_ACCESS_ADMIN] = {
-		[CTL_ACCESS_VIEW] = "view_group", [CTL_ACCESS_OPERATE] = "operate_group"};
-	const char *admin = config->access_group[CTL_ACCESS_ADMIN];
+	static const char *const keys[VARLINK_ACCESS_ADMIN] = {
+		[VARLINK_ACCESS_VIEW] = "view_group", [VARLINK_ACCESS_OPERATE] = "operate_group"};
+	const char *admin = config->access_group[VARLINK_ACCESS_ADMIN];
 
-	for (size_t i = CTL_ACCESS_VIEW; admin && i < CTL_ACCESS_ADMIN; i++)
+	for (size_t i = VARLINK_ACCESS_VIEW; admin && i < VARLINK_ACCESS_ADMIN; i++)
 		if (config->access_group[i] && strcmp(config->access_group[i], admin) == 0)
 			config_report_error(
 				report, 0,
@@ -584,28 +584,28 @@ static void check_access_groups(const struct config *config, struct config_repor
 
 /* ---- all of it ---- */
 
-void config_check_fields(const struct config *config, enum config_section section,
+void config_check_each_field(const struct config *config, enum config_section section,
 			 config_field_check *check, struct config_report *report)
 {
 	const void *object;
 
-	for (size_t i = 0; (object = config_object(config, section, i)); i++)
+	for (size_t i = 0; (object = config_get_object(config, section, i)); i++)
 		for (const struct config_key *key = NULL;
 		     (key = config_key_next(section, object, key));) {
-			struct config_slot slot = config_slot(config, section, key, object);
+			struct config_slot slot = config_make_slot(config, section, key, object);
 
 			if (key->type)
 				check(&slot, report);
 		}
 }
 
-static void check_field(const struct config_slot *slot, struct config_report *report)
+static void run_type_check(const struct config_slot *slot, struct config_report *report)
 {
 	if (slot->key->type->check)
 		slot->key->type->check(slot, report);
 }
 
-static void check_parts(const struct config *config, unsigned int parts,
+static void check_parsed_parts(const struct config *config, unsigned int parts,
 			struct config_report *report)
 {
 	if (parts & CHECK_CLUSTER) {
@@ -614,61 +614,61 @@ static void check_parts(const struct config *config, unsigned int parts,
 		check_access_groups(config, report);
 	}
 	if (parts & CHECK_NODES) {
-		check_names(config, CONFIG_NODE, report);
-		check_names(config, CONFIG_DEVICE, report);
-		config_check_fields(config, CONFIG_DEVICE, check_field, report);
-		config_check_fields(config, CONFIG_CLUSTER, check_field, report);
-		check_nodes(config, report);
-		config_check_quorum_disk(config, report);
+		check_unique_names(config, CONFIG_NODE, report);
+		check_unique_names(config, CONFIG_DEVICE, report);
+		config_check_each_field(config, CONFIG_DEVICE, run_type_check, report);
+		config_check_each_field(config, CONFIG_CLUSTER, run_type_check, report);
+		check_all_nodes(config, report);
+		check_quorum_disk(config, report);
 	}
 	if (parts & CHECK_MONITORS) {
-		check_names(config, CONFIG_MONITOR, report);
-		config_check_fields(config, CONFIG_MONITOR, check_field, report);
-		config_check_monitors(config, report);
+		check_unique_names(config, CONFIG_MONITOR, report);
+		config_check_each_field(config, CONFIG_MONITOR, run_type_check, report);
+		check_all_monitors(config, report);
 	}
 	if ((parts & CHECK_NODES) && (parts & CHECK_GROUPS)) {
 		config_check_fencing(config, report);
-		config_check_arbiter(config, report);
+		check_arbiter(config, report);
 		config_check_volumes(config, report);
 		config_check_sites(config, report);
 	}
 	if (!(parts & CHECK_GROUPS))
 		return;
-	check_names(config, CONFIG_GROUP, report);
-	check_names(config, CONFIG_RESOURCE, report);
-	check_names(config, CONFIG_EXCLUSION, report);
-	check_names(config, CONFIG_VOLUME, report);
+	check_unique_names(config, CONFIG_GROUP, report);
+	check_unique_names(config, CONFIG_RESOURCE, report);
+	check_unique_names(config, CONFIG_EXCLUSION, report);
+	check_unique_names(config, CONFIG_VOLUME, report);
 	for (uint16_t i = 0; i < config->n_groups; i++)
-		check_enforcement(config, i, report);
-	config_check_fields(config, CONFIG_RESOURCE, check_field, report);
+		check_lease_enforcement(config, i, report);
+	config_check_each_field(config, CONFIG_RESOURCE, run_type_check, report);
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (config->resources[i].type->check)
 			config->resources[i].type->check(config, i, report);
 	config_check_mounts(config, report);
-	config_check_waits(config, report);
+	check_ordering_constraints(config, report);
 }
 
-static void check_and_advise(const struct config *config, unsigned int parts,
+static void check_and_add_warnings(const struct config *config, unsigned int parts,
 			     struct config_report *report)
 {
-	check_parts(config, parts, report);
-	config_advise(config, parts, report);
+	check_parsed_parts(config, parts, report);
+	config_add_warnings(config, parts, report);
 }
 
-void config_check(const struct config *config, struct config_report *report)
+void config_validate(const struct config *config, struct config_report *report)
 {
-	check_and_advise(config, CHECK_ALL, report);
+	check_and_add_warnings(config, CHECK_ALL, report);
 }
 
 int config_load_text(const char *name, const char *text, struct config **ret,
 		     struct config_report *report)
 {
-	static const struct config_checker checker = {config_guess_key, check_and_advise};
+	static const struct config_checker checker = {config_suggest_key, check_and_add_warnings};
 	struct conftext_problem problem;
 
 	memset(report, 0, sizeof *report);
-	if (conftext_check(name, text, CONFIG_FILE_MAX, &problem) >= 0)
-		return config_make(text, &checker, ret, report);
-	config_report_error(report, problem.line, "%s", problem.why);
+	if (conftext_precheck(name, text, CONFIG_FILE_MAX, &problem) >= 0)
+		return config_build_from_text(text, &checker, ret, report);
+	config_report_error(report, problem.line, "%s", problem.errmsg);
 	return -EINVAL;
 }

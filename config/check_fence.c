@@ -5,7 +5,7 @@
 #include <string.h>
 
 /* Whether another node may be asked to take over what this one holds. */
-static bool has_heirs(const struct config *config, uint8_t node)
+static bool node_has_failover_groups(const struct config *config, uint8_t node)
 {
 	for (uint16_t g = 0; g < config->n_groups; g++)
 		for (uint8_t k = 0; k < config->groups[g].n_nodes; k++)
@@ -17,26 +17,26 @@ static bool has_heirs(const struct config *config, uint8_t node)
 /* ---- devices ---- */
 
 /* Metadata do not tell it of these. Any value of network_fencing switches it on, even "0". */
-static void check_power(const struct fence_device_config *device, struct config_report *report)
+static void check_device_cuts_power(const struct fence_device_config *device, struct config_report *report)
 {
 	if (config_fence_agent_is(device, "fence_aws_vpc_net"))
 		config_error(report, CONFIG_DEVICE, device,
 			     "fence_aws_vpc_net cuts off only the network, which never proves that "
 			     "a node is off. Use fence_aws");
 	else if (config_fence_agent_is(device, "fence_azure_arm") &&
-		 (config_fence_parameter(device, "network_fencing") ||
-		  config_fence_parameter(device, "network-fencing")))
+		 (config_get_fence_parameter(device, "network_fencing") ||
+		  config_get_fence_parameter(device, "network-fencing")))
 		config_error(report, CONFIG_DEVICE, device,
 			     "network_fencing cuts off only the network, which never proves that a "
 			     "node is off. Without that key fence_azure_arm switches the power");
 }
 
 /* A device that fences by reservations would find no key of the node, and cut off nobody. */
-static void check_reservations(const struct config *config,
+static void check_scsi_cluster_name(const struct config *config,
 			       const struct fence_device_config *device,
 			       struct config_report *report)
 {
-	const char *name = config_fence_parameter(device, "cluster");
+	const char *name = config_get_fence_parameter(device, "cluster");
 
 	if (config_fence_agent_is(device, "fence_holdfast_scsi") && name &&
 	    strcmp(name, config->cluster_name) != 0)
@@ -46,7 +46,7 @@ static void check_reservations(const struct config *config,
 }
 
 /* Without one of these keys, fence_pve takes the name of the target for the Proxmox host. */
-static void check_proxmox(const struct fence_device_config *device, struct config_report *report)
+static void check_proxmox_host_set(const struct fence_device_config *device, struct config_report *report)
 {
 	static const char *const keys[] = {"pve_node",	    "pve-node", "pve_node_auto",
 					   "pve-node-auto", "nodename", "node_name"};
@@ -54,20 +54,20 @@ static void check_proxmox(const struct fence_device_config *device, struct confi
 	if (!config_fence_agent_is(device, "fence_pve"))
 		return;
 	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-		if (config_fence_parameter(device, keys[i]))
+		if (config_get_fence_parameter(device, keys[i]))
 			return;
 	config_error(report, CONFIG_DEVICE, device,
 		     "fence_pve must know the Proxmox host that runs the virtual machine. Set the "
 		     "parameter pve_node, or pve_node_auto = \"1\"");
 }
 
-static void check_device(const struct config *config, uint8_t i, struct config_report *report)
+static void check_fence_device(const struct config *config, uint8_t i, struct config_report *report)
 {
 	const struct fence_device_config *device = &config->fencing.devices[i];
 
-	check_power(device, report);
-	check_proxmox(device, report);
-	check_reservations(config, device, report);
+	check_device_cuts_power(device, report);
+	check_proxmox_host_set(device, report);
+	check_scsi_cluster_name(config, device, report);
 }
 
 /* ---- levels ---- */
@@ -78,16 +78,16 @@ struct target {
 	const char *plug, *address, *port; /* NULL: not said */
 };
 
-static const char *first_of(const struct fence_device_config *device, const char *const *names)
+static const char *first_set_parameter(const struct fence_device_config *device, const char *const *names)
 {
 	const char *value = NULL;
 
 	for (size_t i = 0; !value && names[i]; i++)
-		value = config_fence_parameter(device, names[i]);
+		value = config_get_fence_parameter(device, names[i]);
 	return value;
 }
 
-static struct target target_of(const struct fence_outlet *outlet)
+static struct target resolve_outlet_target(const struct fence_outlet *outlet)
 {
 	/* `port` is the old name of `plug`, and `ipport` what others call a port. */
 	static const char *const plugs[] = {"plug", "port", NULL},
@@ -97,19 +97,19 @@ static struct target target_of(const struct fence_outlet *outlet)
 
 	return (struct target){
 		.device = device,
-		.plug = outlet->plug[0] ? outlet->plug : first_of(device, plugs),
-		.address = first_of(device, addresses),
-		.port = first_of(device, ports),
+		.plug = outlet->plug[0] ? outlet->plug : first_set_parameter(device, plugs),
+		.address = first_set_parameter(device, addresses),
+		.port = first_set_parameter(device, ports),
 	};
 }
 
-static bool same_text(const char *a, const char *b)
+static bool strings_equal(const char *a, const char *b)
 {
 	return strcmp(a ? a : "", b ? b : "") == 0;
 }
 
 /* "/redfish/v1/Systems/1/" and "/redfish/v1/Systems/1" are the same. */
-static bool same_path(const char *a, const char *b)
+static bool paths_equal(const char *a, const char *b)
 {
 	size_t n = strlen(a), k = strlen(b);
 
@@ -122,7 +122,7 @@ static bool same_path(const char *a, const char *b)
  * Both devices select a machine behind their address, and not the same one. If only one of them
  * selects, the agent's default may be that very machine.
  */
-static bool select_other_machines(const struct target *a, const struct target *b)
+static bool selects_different_machines(const struct target *a, const struct target *b)
 {
 	static const char *const selectors[][3] = {
 		{"systems_uri", "systems-uri"}, /* Redfish */
@@ -134,34 +134,34 @@ static bool select_other_machines(const struct target *a, const struct target *b
 	};
 
 	for (size_t i = 0; i < sizeof selectors / sizeof *selectors; i++) {
-		const char *x = first_of(a->device, selectors[i]);
-		const char *y = first_of(b->device, selectors[i]);
+		const char *x = first_set_parameter(a->device, selectors[i]);
+		const char *y = first_set_parameter(b->device, selectors[i]);
 
-		if (x && y && !same_path(x, y))
+		if (x && y && !paths_equal(x, y))
 			return true;
 	}
 	return false;
 }
 
 /* Whether an order to one certainly acts on what the other stands for. */
-static bool same_target(const struct target *a, const struct target *b)
+static bool is_same_fence_target(const struct target *a, const struct target *b)
 {
-	if (!same_text(a->plug, b->plug))
+	if (!strings_equal(a->plug, b->plug))
 		return false;
 	if (a->plug && a->device == b->device)
 		return true;
 	return a->address && b->address && strcmp(a->address, b->address) == 0 &&
-	       same_text(a->port, b->port) && same_text(a->device->agent, b->device->agent) &&
-	       !select_other_machines(a, b);
+	       strings_equal(a->port, b->port) && strings_equal(a->device->agent, b->device->agent) &&
+	       !selects_different_machines(a, b);
 }
 
-struct use_at {
+struct node_target {
 	const struct node_config *node;
 	const struct fence_level_config *level;
 	struct target target;
 };
 
-static void compare_uses(const struct use_at *a, const struct use_at *b,
+static void check_target_not_shared(const struct node_target *a, const struct node_target *b,
 			 struct config_report *report)
 {
 	const struct fence_device_config *da = a->target.device, *db = b->target.device;
@@ -172,13 +172,13 @@ static void compare_uses(const struct use_at *a, const struct use_at *b,
 			"node \"%s\": device \"%s\" is also used for node \"%s\", but a BMC "
 			"switches only one node. Configure a device for each node",
 			b->node->name, db->name, a->node->name);
-	else if (same_target(&a->target, &b->target) && a->target.plug)
+	else if (is_same_fence_target(&a->target, &b->target) && a->target.plug)
 		config_report_error(
 			report, b->level->line,
 			"node \"%s\": plug \"%.60s\" of device \"%s\" is also used for node "
 			"\"%s\". Fencing one node would switch off both",
 			b->node->name, b->target.plug, db->name, a->node->name);
-	else if (same_target(&a->target, &b->target))
+	else if (is_same_fence_target(&a->target, &b->target))
 		config_report_error(
 			report, b->level->line,
 			"node \"%s\": device \"%s\" has the same address (%.60s) as device \"%s\" "
@@ -189,40 +189,40 @@ static void compare_uses(const struct use_at *a, const struct use_at *b,
 								  : "plug");
 }
 
-static void compare_levels(const struct config *config, const struct use_at *a,
-			   const struct use_at *b, struct config_report *report)
+static void check_levels_disjoint(const struct config *config, const struct node_target *a,
+			   const struct node_target *b, struct config_report *report)
 {
 	struct fence_outlet of_a[FENCE_LEVEL_DEVICES_MAX], of_b[FENCE_LEVEL_DEVICES_MAX];
-	uint8_t n_a = config_fence_outlets(config, a->level, of_a);
-	uint8_t n_b = config_fence_outlets(config, b->level, of_b);
+	uint8_t n_a = config_list_fence_outlets(config, a->level, of_a);
+	uint8_t n_b = config_list_fence_outlets(config, b->level, of_b);
 
 	for (uint8_t i = 0; i < n_a; i++)
 		for (uint8_t k = 0; k < n_b; k++) {
-			struct use_at x = *a, y = *b;
+			struct node_target x = *a, y = *b;
 
-			x.target = target_of(&of_a[i]);
-			y.target = target_of(&of_b[k]);
-			compare_uses(&x, &y, report);
+			x.target = resolve_outlet_target(&of_a[i]);
+			y.target = resolve_outlet_target(&of_b[k]);
+			check_target_not_shared(&x, &y, report);
 		}
 }
 
-static void compare_fencing(const struct config *config, const struct node_config *a,
+static void check_nodes_fenced_separately(const struct config *config, const struct node_config *a,
 			    const struct node_config *b, struct config_report *report)
 {
 	for (uint8_t i = 0; i < a->n_fence_levels; i++)
 		for (uint8_t k = 0; k < b->n_fence_levels; k++)
-			compare_levels(config, &(struct use_at){a, &a->fence[i], {NULL}},
-				       &(struct use_at){b, &b->fence[k], {NULL}}, report);
+			check_levels_disjoint(config, &(struct node_target){a, &a->fence[i], {NULL}},
+				       &(struct node_target){b, &b->fence[k], {NULL}}, report);
 }
 
-static void check_outlets(const struct config *config, const struct node_config *node,
+static void check_outlet_limits(const struct config *config, const struct node_config *node,
 			  struct config_report *report)
 {
 	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
 
 	for (uint8_t l = 0; l < node->n_fence_levels; l++)
 		if (node->fence[l].n_devices &&
-		    config_fence_outlets(config, &node->fence[l], outlets) == 0)
+		    config_list_fence_outlets(config, &node->fence[l], outlets) == 0)
 			config_report_error(report, node->fence[l].line,
 					    "node \"%s\": a level has at most %d outlets, and each "
 					    "entry in a list of plugs has 1 to %d bytes",
@@ -232,12 +232,12 @@ static void check_outlets(const struct config *config, const struct node_config 
 /* ---- all of it ---- */
 
 /* Without one of these, takeover = "fence" would wait for a person for ever. */
-static void check_levels_there(const struct config *config, struct config_report *report)
+static void check_nodes_have_fencing(const struct config *config, struct config_report *report)
 {
 	for (uint8_t i = 0; i < config->n_nodes; i++) {
 		const struct node_config *node = &config->nodes[i];
 
-		if (node->n_fence_levels > 0 || !has_heirs(config, i))
+		if (node->n_fence_levels > 0 || !node_has_failover_groups(config, i))
 			continue;
 		config_error(report, CONFIG_NODE, node,
 			     "without a fencing device, the groups of this node could never fail "
@@ -248,12 +248,12 @@ static void check_levels_there(const struct config *config, struct config_report
 void config_check_fencing(const struct config *config, struct config_report *report)
 {
 	for (uint8_t i = 0; i < config->fencing.n_devices; i++)
-		check_device(config, i, report);
+		check_fence_device(config, i, report);
 	for (uint8_t n = 0; n < config->n_nodes; n++)
-		check_outlets(config, &config->nodes[n], report);
+		check_outlet_limits(config, &config->nodes[n], report);
 	for (uint8_t a = 0; a < config->n_nodes; a++)
 		for (uint8_t b = (uint8_t)(a + 1); b < config->n_nodes; b++)
-			compare_fencing(config, &config->nodes[a], &config->nodes[b], report);
+			check_nodes_fenced_separately(config, &config->nodes[a], &config->nodes[b], report);
 	if (config->takeover == TAKEOVER_FENCE)
-		check_levels_there(config, report);
+		check_nodes_have_fencing(config, report);
 }

@@ -10,39 +10,39 @@
 struct bound {
 	const char *key, *other; /* `other` gives the limit */
 	uint64_t value, limit, other_value;
-	bool most; /* the limit is an upper one */
-	const char *why;
+	bool is_upper; /* the limit is an upper one */
+	const char *reason;
 };
 
-static void check_bound(const struct config *config, const struct bound *bound,
+static void check_timing_bound(const struct config *config, const struct bound *bound,
 			struct config_report *report)
 {
 	char value[DURATION_STRLEN], limit[DURATION_STRLEN], other[DURATION_STRLEN];
-	unsigned int line = config_key_line(config, bound->key);
+	unsigned int line = config_cluster_key_line(config, bound->key);
 
-	if (bound->most ? bound->value <= bound->limit : bound->value >= bound->limit)
+	if (bound->is_upper ? bound->value <= bound->limit : bound->value >= bound->limit)
 		return;
 	/* One of the two was set: that is the line to show. */
 	if (line == 0)
-		line = config_key_line(config, bound->other);
+		line = config_cluster_key_line(config, bound->other);
 	config_report_error(report, line,
 			    "cluster: %s = \"%s\" must be at %s \"%s\" with %s = \"%s\": %s",
 			    bound->key, format_duration(value, bound->value),
-			    bound->most ? "most" : "least", format_duration(limit, bound->limit),
-			    bound->other, format_duration(other, bound->other_value), bound->why);
+			    bound->is_upper ? "most" : "least", format_duration(limit, bound->limit),
+			    bound->other, format_duration(other, bound->other_value), bound->reason);
 }
 
 static void check_late_warning(const struct config *config, struct config_report *report)
 {
 	const struct timing_config *t = &config->timing;
-	uint64_t least = t->interval_us * 100 / t->timeout_us + 1;
+	uint64_t minimum = t->interval_us * 100 / t->timeout_us + 1;
 
-	if (t->late_percent >= least)
+	if (t->late_percent >= minimum)
 		return;
-	config_report_error(report, config_key_line(config, "late_warning"),
+	config_report_error(report, config_cluster_key_line(config, "late_warning"),
 			    "cluster: late_warning = \"%" PRIu32 "%%\" must be at least \"%" PRIu64
 			    "%%\", or heartbeats that are in time count as late",
-			    t->late_percent, least);
+			    t->late_percent, minimum);
 }
 
 void config_check_timing(const struct config *config, struct config_report *report)
@@ -75,7 +75,7 @@ void config_check_timing(const struct config *config, struct config_report *repo
 	};
 
 	for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++)
-		check_bound(config, &bounds[i], report);
+		check_timing_bound(config, &bounds[i], report);
 	check_late_warning(config, report);
 }
 
@@ -83,9 +83,9 @@ void config_check_timing(const struct config *config, struct config_report *repo
 
 void config_check_watchdog(const struct config *config, struct config_report *report)
 {
-	uint64_t least = config_watchdog_margin_us(config, &config->watchdog);
+	uint64_t minimum = config_watchdog_margin_us(config, &config->watchdog);
 	char is[DURATION_STRLEN], must[DURATION_STRLEN], timeout[DURATION_STRLEN];
-	unsigned int line = config_key_line(config, "lease_margin");
+	unsigned int line = config_cluster_key_line(config, "lease_margin");
 
 	if (!config->watchdog.device)
 		return;
@@ -93,23 +93,23 @@ void config_check_watchdog(const struct config *config, struct config_report *re
 		config_report_error(report, config->watchdog.line,
 				    "watchdog: timeout = \"%s\" must be a whole number of seconds",
 				    format_duration(timeout, config->watchdog.timeout_us));
-	if (config->timing.lease_margin_us < least)
+	if (config->timing.lease_margin_us < minimum)
 		config_report_error(
 			report, line ? line : config->watchdog.line,
 			"cluster: lease_margin = \"%s\" is too short: groups could start elsewhere "
 			"before the watchdog has reset a node that hangs. Set lease_margin = "
 			"\"%s\" on all nodes, or the timeout of the watchdog (\"%s\") lower",
 			format_duration(is, config->timing.lease_margin_us),
-			format_duration(must, least),
+			format_duration(must, minimum),
 			format_duration(timeout, config->watchdog.timeout_us));
 }
 
 /* ---- two sites ---- */
 
-static void check_failover(const struct config *config, struct config_report *report)
+static void check_site_failover(const struct config *config, struct config_report *report)
 {
-	const struct own_site_config *site = &config->site;
-	uint64_t wait = config_site_wait_us(config);
+	const struct local_site_config *site = &config->site;
+	uint64_t wait = config_site_takeover_wait_us(config);
 	char is[DURATION_STRLEN], must[DURATION_STRLEN];
 
 	if (site->failover_manual)
@@ -129,10 +129,10 @@ static void check_failover(const struct config *config, struct config_report *re
 
 void config_check_sites(const struct config *config, struct config_report *report)
 {
-	const struct own_site_config *site = &config->site;
+	const struct local_site_config *site = &config->site;
 
 	if (site->address)
-		check_failover(config, report);
+		check_site_failover(config, report);
 	if (site->address && !site->etcd_user != !site->etcd_password_file)
 		config_report_error(report, site->line,
 				    "site: etcd_user and etcd_password_file belong together. Set "

@@ -6,7 +6,7 @@
 #include <string.h>
 
 /* What no two of them may have. */
-static void check_ids(const struct config *config, const struct volume_config *volume,
+static void check_volume_id(const struct config *config, const struct volume_config *volume,
 		      struct config_report *report)
 {
 	if (volume->id > config->managed.last_id)
@@ -18,7 +18,7 @@ static void check_ids(const struct config *config, const struct volume_config *v
 				     other->name);
 }
 
-static void check_storage(const struct config *config, const struct volume_config *volume,
+static void check_volume_storage(const struct config *config, const struct volume_config *volume,
 			  struct config_report *report)
 {
 	const struct storage_config *storage = &config->storage;
@@ -32,30 +32,30 @@ static void check_storage(const struct config *config, const struct volume_confi
 			     "needs a thin pool. Set thin_pool in storage");
 }
 
-static void check_pair(const struct config *config, const struct pair_config *pair,
+static void check_site_replication(const struct config *config, const struct pair_config *pair,
 		       struct config_report *report)
 {
-	int volume = config_find(config, CONFIG_VOLUME, pair->name);
+	int volume = config_find_object(config, CONFIG_VOLUME, pair->name);
 
 	if (volume < 0)
 		config_error(report, CONFIG_PAIR, pair, "there is no such volume");
 	else if (config->volumes[volume].back &&
-		 strcmp(config->volumes[volume].back, VOLUME_BACK_NOW) != 0)
+		 strcmp(config->volumes[volume].back, VOLUME_ROLLBACK_NONE) != 0)
 		config_error(
 			report, CONFIG_PAIR, pair,
 			"volume \"%s\" gets the data of snapshot \"%s\" first. Start its group, "
 			"and wait for that",
 			pair->name, config->volumes[volume].back);
-	if (pair->site[0] && config_find(config, CONFIG_SITE, pair->site) < 0)
+	if (pair->site[0] && config_find_object(config, CONFIG_SITE, pair->site) < 0)
 		config_error(report, CONFIG_PAIR, pair, "there is no site \"%s\"", pair->site);
 }
 
 /* Rule U11: the row that says which copy is complete must be one. */
-static void check_quorum(const struct config *config, struct config_report *report)
+static void check_no_arbiter_with_volumes(const struct config *config, struct config_report *report)
 {
-	if (config_has_arbiter(config) && config_core_volumes(config))
+	if (config_has_arbiter(config) && config_count_core_volumes(config))
 		config_report_error(
-			report, config_key_line(config, "arbiter"),
+			report, config_cluster_key_line(config, "arbiter"),
 			"arbiter: with an arbiter alone, both nodes could change a %s while "
 			"they cannot reach each other. Use a quorum_disk, fencing, or a third node "
 			"(witness = true) instead",
@@ -63,7 +63,7 @@ static void check_quorum(const struct config *config, struct config_report *repo
 }
 
 /* Somewhere both its group and its data can be. */
-static void check_place(const struct config *config, const struct resource_config *r,
+static void check_group_has_replica_node(const struct config *config, const struct resource_config *r,
 			struct config_report *report)
 {
 	const struct group_config *group = &config->groups[r->group];
@@ -79,24 +79,24 @@ static void check_place(const struct config *config, const struct resource_confi
 }
 
 /* A file system on a volume that nobody starts before it. */
-static void check_below(const struct config *config, uint16_t index, struct config_report *report)
+static void check_mount_depends_on_volume(const struct config *config, uint16_t index, struct config_report *report)
 {
-	const struct resource_config *r = &config->resources[index], *below;
-	const struct volume_config *volume = config_volume_of(config, index);
-	uint16_t i = volume ? config_volume_resource(config, (uint8_t)(volume - config->volumes))
+	const struct resource_config *r = &config->resources[index], *backing;
+	const struct volume_config *volume = config_get_resource_volume(config, index);
+	uint16_t i = volume ? config_get_volume_resource(config, (uint8_t)(volume - config->volumes))
 			    : UINT16_MAX;
 
 	if (!volume || r->volume != UINT8_MAX || i == UINT16_MAX)
 		return;
-	below = &config->resources[i];
+	backing = &config->resources[i];
 	for (uint8_t k = 0; k < r->n_deps; k++)
 		if (r->deps[k] == i)
 			return;
-	if (below->group == r->group)
+	if (backing->group == r->group)
 		config_error(report, CONFIG_RESOURCE, r,
 			     "it is on volume \"%s\", which must start first. Set depends = "
 			     "\"%s\"",
-			     volume->name, below->name);
+			     volume->name, backing->name);
 	else
 		config_error(report, CONFIG_RESOURCE, r,
 			     "it is on volume \"%s\". Add { name = \"%s-volume\"; type = "
@@ -108,19 +108,19 @@ static void check_below(const struct config *config, uint16_t index, struct conf
 void config_check_volumes(const struct config *config, struct config_report *report)
 {
 	for (uint8_t i = 0; i < config->n_volumes; i++) {
-		check_ids(config, &config->volumes[i], report);
-		check_storage(config, &config->volumes[i], report);
+		check_volume_id(config, &config->volumes[i], report);
+		check_volume_storage(config, &config->volumes[i], report);
 	}
 	for (uint8_t i = 0; i < config->n_pairs; i++)
-		check_pair(config, &config->pairs[i], report);
+		check_site_replication(config, &config->pairs[i], report);
 	if (config->storage.volume_group && config->storage.link > config->n_links)
 		config_report_error(report, config->storage.line,
 				    "storage: copy_link = %u, but nodes have %u links",
 				    config->storage.link, config->n_links);
-	check_quorum(config, report);
+	check_no_arbiter_with_volumes(config, report);
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		if (config->resources[i].volume != UINT8_MAX)
-			check_place(config, &config->resources[i], report);
-		check_below(config, i, report);
+			check_group_has_replica_node(config, &config->resources[i], report);
+		check_mount_depends_on_volume(config, i, report);
 	}
 }

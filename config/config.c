@@ -9,15 +9,15 @@
 #include <sys/param.h>
 
 /* What its keys allocated. */
-static void free_fields(enum config_section section, void *object)
+static void free_object_fields(enum config_section section, void *object)
 {
 	const struct config_key *key = NULL;
 
 	while ((key = config_key_next(section, object, key)))
 		if (key->type && key->type->free)
-			key->type->free(config_field(key, object));
+			key->type->free(config_get_field(key, object));
 	if (section == CONFIG_RESOURCE)
-		free(((struct resource_config *)object)->own);
+		free(((struct resource_config *)object)->priv);
 }
 
 struct config *config_free(struct config *config)
@@ -27,16 +27,16 @@ struct config *config_free(struct config *config)
 	if (!config)
 		return NULL;
 	for (uint8_t n = 0; n < config->n_nodes; n++)
-		for (size_t i = 0; (object = config_object(&config->nodes[n], CONFIG_LEVEL, i));
+		for (size_t i = 0; (object = config_get_object(&config->nodes[n], CONFIG_LEVEL, i));
 		     i++)
-			free_fields(CONFIG_LEVEL, object);
+			free_object_fields(CONFIG_LEVEL, object);
 	for (enum config_section s = CONFIG_FILE; s < CONFIG_SECTION_COUNT_; s++)
 		if (!config_section_is_list(s)) /* also of one that is not whole */
-			free_fields(s, config);
+			free_object_fields(s, config);
 		else
 			for (size_t i = 0;
-			     s != CONFIG_LEVEL && (object = config_object(config, s, i)); i++)
-				free_fields(s, object);
+			     s != CONFIG_LEVEL && (object = config_get_object(config, s, i)); i++)
+				free_object_fields(s, object);
 	free(config);
 	return NULL;
 }
@@ -48,15 +48,15 @@ static void config_freep(struct config **config)
 
 /* ---- times: one number, the detection time, gives all others ---- */
 
-#define NODES_FEW 8
+#define SMALL_CLUSTER_NODES 8
 
-static void set_default(uint64_t *field, uint64_t v)
+static void set_default_u64(uint64_t *field, uint64_t v)
 {
 	if (*field == 0)
 		*field = v;
 }
 
-static void set_default32(uint32_t *field, uint32_t v)
+static void set_default_u32(uint32_t *field, uint32_t v)
 {
 	if (*field == 0)
 		*field = v;
@@ -68,7 +68,7 @@ static void set_default32(uint32_t *field, uint32_t v)
  * seconds anyway (start programs, switch a machine off), and many nodes would send each other too
  * many heartbeats. Who sets single times sets them for 1 s.
  */
-static uint64_t usual_detection_us(const struct config *config)
+static uint64_t default_detection_us(const struct config *config)
 {
 	const struct timing_config *t = &config->timing;
 
@@ -76,52 +76,52 @@ static uint64_t usual_detection_us(const struct config *config)
 		return USEC_PER_SEC;
 	if (config->takeover != TAKEOVER_LEASE || config_has_quorum_disk(config) ||
 	    config_has_arbiter(config) || config->kernel_support == KERNEL_SUPPORT_OFF ||
-	    config_count_nodes(config) > NODES_FEW)
+	    config_count_nodes(config) > SMALL_CLUSTER_NODES)
 		return USEC_PER_SEC;
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		if (!resource_is_brief(&config->resources[i]))
+		if (!resource_starts_quickly(&config->resources[i]))
 			return USEC_PER_SEC;
 	return MS(250);
 }
 
 /* A missing heartbeat is asked for again at once (protocol.md, D6), so a few do. */
-static uint64_t usual_interval_us(uint64_t detection_us)
+static uint64_t default_interval_us(uint64_t detection_us)
 {
-	uint64_t us = MAX(detection_us / 10, MS(50)), most = detection_us / 5;
+	uint64_t us = MAX(detection_us / 10, MS(50)), max_us = detection_us / 5;
 
-	return MAX(CONFIG_INTERVAL_MIN, MIN(MIN(us, most), CONFIG_INTERVAL_MAX));
+	return MAX(CONFIG_INTERVAL_MIN, MIN(MIN(us, max_us), CONFIG_INTERVAL_MAX));
 }
 
 void config_derive_timing(struct timing_config *t)
 {
 	uint64_t d = t->detection_us;
 
-	set_default(&t->interval_us, usual_interval_us(d));
-	set_default(&t->timeout_us, d);
-	set_default(&t->stall_timeout_us, MAX(SECONDS(5), t->timeout_us));
+	set_default_u64(&t->interval_us, default_interval_us(d));
+	set_default_u64(&t->timeout_us, d);
+	set_default_u64(&t->stall_timeout_us, MAX(SECONDS(5), t->timeout_us));
 	/* Longer than the silence that counts as failure, so that detection and not the lease is
 	 * what a node with late beats runs into; by little, since a takeover waits for it. */
-	set_default(&t->lease_us, d + MAX(t->interval_us, d / 5));
-	set_default(&t->lease_margin_us, MAX(MS(2), t->lease_us / 20));
-	set_default32(&t->drift_ppm, CONFIG_DRIFT_PPM);
-	set_default(&t->startup_wait_us, MAX(SECONDS(10), 10 * d));
-	set_default(&t->request_timeout_us, MAX(SECONDS(10), 5 * d));
-	set_default32(&t->late_percent, CONFIG_LATE_PERCENT);
-	set_default32(&t->flap_limit, CONFIG_FLAP_LIMIT);
-	set_default(&t->flap_window_us, MAX(SECONDS(60), 60 * d));
-	set_default(&t->failure_expiry_us, MAX(SECONDS(60), 60 * d));
-	set_default(&t->quarantine_us, MAX(SECONDS(30), 30 * d));
-	set_default(&t->quarantine_max_us, MAX(SECONDS(30 * 60), t->quarantine_us));
+	set_default_u64(&t->lease_us, d + MAX(t->interval_us, d / 5));
+	set_default_u64(&t->lease_margin_us, MAX(MS(2), t->lease_us / 20));
+	set_default_u32(&t->drift_ppm, CONFIG_DRIFT_PPM);
+	set_default_u64(&t->startup_wait_us, MAX(SECONDS(10), 10 * d));
+	set_default_u64(&t->request_timeout_us, MAX(SECONDS(10), 5 * d));
+	set_default_u32(&t->late_percent, CONFIG_LATE_PERCENT);
+	set_default_u32(&t->flap_limit, CONFIG_FLAP_LIMIT);
+	set_default_u64(&t->flap_window_us, MAX(SECONDS(60), 60 * d));
+	set_default_u64(&t->failure_expiry_us, MAX(SECONDS(60), 60 * d));
+	set_default_u64(&t->quarantine_us, MAX(SECONDS(30), 30 * d));
+	set_default_u64(&t->quarantine_max_us, MAX(SECONDS(30 * 60), t->quarantine_us));
 }
 
 /* ---- loading ---- */
 
-int config_make(const char *text, const struct config_checker *checker, struct config **ret,
+int config_build_from_text(const char *text, const struct config_checker *checker, struct config **ret,
 		struct config_report *report)
 {
 	_cleanup_(config_freep) struct config *config = calloc(1, sizeof *config);
 	unsigned int parts = 0;
-	uint64_t least;
+	uint64_t min_margin;
 
 	memset(report, 0, sizeof *report);
 	if (!config) {
@@ -131,14 +131,14 @@ int config_make(const char *text, const struct config_checker *checker, struct c
 	if (config_parse(text, checker, config, report, &parts) < 0)
 		return -EINVAL;
 	if (config->timing.detection_us == 0)
-		config->timing.detection_us = usual_detection_us(config);
+		config->timing.detection_us = default_detection_us(config);
 	config_derive_timing(&config->timing);
-	least = config_watchdog_margin_us(config, &config->watchdog);
-	if (config_key_line(config, "lease_margin") == 0 && config->timing.lease_margin_us < least)
-		config->timing.lease_margin_us = least;
+	min_margin = config_watchdog_margin_us(config, &config->watchdog);
+	if (config_cluster_key_line(config, "lease_margin") == 0 && config->timing.lease_margin_us < min_margin)
+		config->timing.lease_margin_us = min_margin;
 	if (checker)
 		checker->check(config, parts, report);
-	if (report->errors == 0 && config_fill_hashes(config) < 0)
+	if (report->errors == 0 && config_compute_hashes(config) < 0)
 		config_report_error(report, 0, "out of memory");
 	config_report_sort(report);
 	if (report->errors)
@@ -147,7 +147,7 @@ int config_make(const char *text, const struct config_checker *checker, struct c
 	return 0;
 }
 
-int config_take_text(const char *text, struct config **ret, struct config_report *report)
+int config_load_validated_text(const char *text, struct config **ret, struct config_report *report)
 {
-	return config_make(text, NULL, ret, report);
+	return config_build_from_text(text, NULL, ret, report);
 }

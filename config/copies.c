@@ -7,20 +7,20 @@
 
 #include <string.h>
 
-const struct volume_config *config_volume_of(const struct config *config, uint16_t resource)
+const struct volume_config *config_get_resource_volume(const struct config *config, uint16_t resource)
 {
 	const struct resource_config *r = &config->resources[resource];
 	const struct config_key *key = config_key_find(CONFIG_RESOURCE, r, "device");
-	const char *device = key ? *(char **)config_field(key, (void *)(uintptr_t)r) : NULL;
+	const char *device = key ? *(char **)config_get_field(key, (void *)(uintptr_t)r) : NULL;
 	size_t n = strlen(VOLUME_DEVICES);
 	int i = r->volume;
 
 	if (i == UINT8_MAX && device && strncmp(device, VOLUME_DEVICES, n) == 0)
-		i = config_find(config, CONFIG_VOLUME, device + n);
+		i = config_find_object(config, CONFIG_VOLUME, device + n);
 	return i >= 0 && i < config->n_volumes ? &config->volumes[i] : NULL;
 }
 
-uint16_t config_volume_resource(const struct config *config, uint8_t volume)
+uint16_t config_get_volume_resource(const struct config *config, uint8_t volume)
 {
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (config->resources[i].volume == volume)
@@ -28,53 +28,53 @@ uint16_t config_volume_resource(const struct config *config, uint8_t volume)
 	return UINT16_MAX;
 }
 
-static bool is_node(const struct config *config, uint8_t node, const char *name)
+static bool node_has_name(const struct config *config, uint8_t node, const char *name)
 {
 	return name && strcmp(config->nodes[node].name, name) == 0;
 }
 
-enum config_copy config_copy_of(const struct config *config, const struct volume_config *volume,
+enum config_replica_role config_get_replica_role(const struct config *config, const struct volume_config *volume,
 				uint8_t node)
 {
 	if (memchr(volume->nodes, node, volume->n_nodes))
-		return CONFIG_COPY_USED;
-	if (is_node(config, node, volume->to))
-		return CONFIG_COPY_COMES;
-	return is_node(config, node, volume->from) ? CONFIG_COPY_GOES : CONFIG_COPY_NONE;
+		return CONFIG_REPLICA_ACTIVE;
+	if (node_has_name(config, node, volume->to))
+		return CONFIG_REPLICA_INCOMING;
+	return node_has_name(config, node, volume->from) ? CONFIG_REPLICA_OUTGOING : CONFIG_REPLICA_NONE;
 }
 
-enum config_move config_move_of(const struct config *config, const struct volume_config *volume)
+enum config_move_phase config_get_move_phase(const struct config *config, const struct volume_config *volume)
 {
 	if (!volume->from)
 		return CONFIG_MOVE_NONE;
 	for (uint8_t i = 0; volume->to && i < volume->n_nodes; i++)
-		if (is_node(config, volume->nodes[i], volume->to))
-			return CONFIG_MOVE_COPIES;
-	return volume->to ? CONFIG_MOVE_MAKES : CONFIG_MOVE_REMOVES;
+		if (node_has_name(config, volume->nodes[i], volume->to))
+			return CONFIG_MOVE_SYNCING;
+	return volume->to ? CONFIG_MOVE_CREATING : CONFIG_MOVE_REMOVING;
 }
 
-const struct pair_config *config_volume_pair(const struct config *config, uint8_t volume)
+const struct pair_config *config_get_volume_pair(const struct config *config, uint8_t volume)
 {
-	int i = config_find(config, CONFIG_PAIR, config->volumes[volume].name);
+	int i = config_find_object(config, CONFIG_PAIR, config->volumes[volume].name);
 
 	return i >= 0 && config->pairs[i].site[0] ? &config->pairs[i] : NULL;
 }
 
-void config_find_databases(struct config *config, struct config_report *report)
+void config_collect_databases(struct config *config, struct config_report *report)
 {
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
 
 		if (!r->type->database)
 			continue;
-		if (config->groups[r->group].n_nodes != VOLUME_COPIES) {
+		if (config->groups[r->group].n_nodes != VOLUME_REPLICAS) {
 			config_error(report, CONFIG_RESOURCE, r,
 				     "a database has a primary and one standby. Name two nodes in "
 				     "group \"%s\": nodes = [ \"n1\", \"n2\" ];",
 				     config->groups[r->group].name);
-		} else if (config_find(config, CONFIG_VOLUME, r->name) >= 0) {
+		} else if (config_find_object(config, CONFIG_VOLUME, r->name) >= 0) {
 			config_error(report, CONFIG_RESOURCE, r, "a volume has the same name");
-		} else if (config_core_volumes(config) == VOLUMES_MAX) {
+		} else if (config_count_core_volumes(config) == VOLUMES_MAX) {
 			config_error(report, CONFIG_RESOURCE, r,
 				     "a cluster can have %d volumes and databases in all",
 				     VOLUMES_MAX);
@@ -88,9 +88,9 @@ void config_find_databases(struct config *config, struct config_report *report)
 /* ---- links between copies ---- */
 
 /* With fewer leading bits in common an address is of another network. */
-#define NEAR_BITS 16
+#define SAME_NETWORK_BITS 16
 
-static unsigned int common_bits(const struct sockaddr_storage *link,
+static unsigned int common_prefix_bits(const struct sockaddr_storage *link,
 				const struct net_fip_config *fip)
 {
 	const uint8_t *a = link->ss_family == AF_INET6
@@ -113,10 +113,10 @@ static uint8_t find_client_links(const struct config *config, uint8_t node)
 
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct net_fip_config *fip = config->resources[i].fip;
-		unsigned int most = NEAR_BITS - 1, at = LINKS_MAX;
+		unsigned int most = SAME_NETWORK_BITS - 1, at = LINKS_MAX;
 
 		for (uint8_t k = 0; fip && k < config->n_links; k++) {
-			unsigned int n = common_bits(&config->nodes[node].link[k], fip);
+			unsigned int n = common_prefix_bits(&config->nodes[node].link[k], fip);
 
 			if (n > most) {
 				most = n;
@@ -128,7 +128,7 @@ static uint8_t find_client_links(const struct config *config, uint8_t node)
 	return mask;
 }
 
-uint8_t config_copy_links(const struct config *config, const struct volume_config *volume,
+uint8_t config_rank_replica_links(const struct config *config, const struct volume_config *volume,
 			  uint8_t ret[static LINKS_MAX])
 {
 	uint8_t clients = find_client_links(config, volume->nodes[0]), n = 0;

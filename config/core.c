@@ -7,8 +7,8 @@
 #include <errno.h>
 #include <string.h>
 
-#define LULL_US		     (250 * USEC_PER_MSEC)
-#define LULL_INTERVAL_MAX_US (20 * USEC_PER_MSEC)
+#define OFFLOAD_US		     (250 * USEC_PER_MSEC)
+#define OFFLOAD_INTERVAL_MAX_US (20 * USEC_PER_MSEC)
 
 /* ---- hashes ---- */
 
@@ -18,13 +18,13 @@ static uint64_t hash_text(uint64_t hash, const char *text)
 }
 
 /* What votes, proofs and beats mean: nodes that differ in it must not form a view (rule C3). */
-static uint64_t safety_hash(const struct config *config)
+static uint64_t compute_safety_hash(const struct config *config)
 {
 	uint64_t hash = hash_text(HASH64_INIT, config->cluster_name);
 
 	hash = hash64_u64(hash, config->port);
 	hash = hash64_u64(hash, config->takeover);
-	hash = hash64_u64(hash, config_fence_tie(config));
+	hash = hash64_u64(hash, config_fencing_breaks_tie(config));
 	/* on two disks both halves could have the vote; how long it lasts is written with it */
 	hash = hash_text(hash, config->quorum_disk.id);
 	/* Rule W3: the wait of one must be longer than the watchdog of another. */
@@ -36,13 +36,13 @@ static uint64_t safety_hash(const struct config *config)
 		hash = hash_text(hash, config->nodes[i].name);
 		hash = hash64_u64(hash, config->nodes[i].votes);
 		hash = hash64_u64(hash, config->nodes[i].witness);
-		hash = hash64_u64(hash, config_storage_levels(config, i));
+		hash = hash64_u64(hash, config_storage_fence_levels(config, i));
 	}
 	return hash;
 }
 
 /* What indexes on the wire mean (rule C3). */
-static uint64_t objects_hash(const struct config *config)
+static uint64_t compute_objects_hash(const struct config *config)
 {
 	uint64_t hash = hash64_u64(HASH64_INIT, config->n_groups);
 
@@ -67,16 +67,16 @@ static uint64_t objects_hash(const struct config *config)
 
 /* Of a key that a later version has besides, and that is not set, its nodes and those of this one
  * hold the same. */
-int config_fill_hashes(struct config *config)
+int config_compute_hashes(struct config *config)
 {
-	struct config_printer printer = {.config = config, .shared = true, .brief = true};
-	_cleanup_free_ char *text = config_print_by(&printer, CONFIG_FILE, config);
+	struct config_printer printer = {.config = config, .shared_only = true, .omit_defaults = true};
+	_cleanup_free_ char *text = config_print_with_options(&printer, CONFIG_FILE, config);
 
 	if (!text)
 		return -ENOMEM;
 	config->hash = hash64(HASH64_INIT, text, strlen(text));
-	config->safety_hash = safety_hash(config);
-	config->objects_hash = objects_hash(config);
+	config->safety_hash = compute_safety_hash(config);
+	config->objects_hash = compute_objects_hash(config);
 	return 0;
 }
 
@@ -86,7 +86,7 @@ static void fencing_to_core(const struct config *config, struct core_config *ret
 {
 	const struct fencing_config *fencing = &config->fencing;
 
-	ret->fence_tie = config_fence_tie(config);
+	ret->fence_tie = config_fencing_breaks_tie(config);
 	ret->fence_reboot = !fencing->off;
 	ret->fence_retries = fencing->retries;
 	ret->fence_retry_wait_us = fencing->retry_wait_us;
@@ -98,9 +98,9 @@ static void fencing_to_core(const struct config *config, struct core_config *ret
 		ret->nodes[i].fence_delay_us = node->fence_delay_us;
 		ret->nodes[i].n_fence_levels = node->n_fence_levels;
 		ret->nodes[i].unverified_levels = (uint8_t)((1U << node->n_fence_levels) - 1);
-		ret->nodes[i].storage_levels = config_storage_levels(config, i);
+		ret->nodes[i].storage_levels = config_storage_fence_levels(config, i);
 		for (uint8_t l = 0; l < node->n_fence_levels; l++)
-			ret->nodes[i].fence_timeout_us[l] = config_fence_level_us(config, i, l);
+			ret->nodes[i].fence_timeout_us[l] = config_fence_level_timeout_us(config, i, l);
 	}
 }
 
@@ -108,15 +108,15 @@ static void monitor_to_core(const struct config *config, const struct monitor_co
 			    struct core_monitor_config *ret)
 {
 	memcpy(ret, monitor, sizeof *ret);
-	ret->gated = config_monitor_group(config, monitor);
+	ret->gated_group = config_get_monitor_group(config, monitor);
 	ret->lag_us = monitor->interval_us + USEC_PER_SEC; /* nodes do not check at once */
 	if (ret->gate) { /* it has no other consequence (rules M8, M9) */
 		ret->recovery = RECOVER_NOTHING;
 		ret->final = FINAL_NONE;
 	}
-	ret->scripts = (uint8_t)((monitor->before_restart ? 1 << STAGE_RESTART : 0) |
-				 (monitor->before_failover ? 1 << STAGE_FAILOVER : 0) |
-				 (monitor->before_final ? 1 << STAGE_FINAL : 0));
+	ret->scripts = (uint8_t)((monitor->before_restart ? 1 << RECOVERY_RESTART : 0) |
+				 (monitor->before_failover ? 1 << RECOVERY_FAILOVER : 0) |
+				 (monitor->before_final ? 1 << RECOVERY_FINAL : 0));
 }
 
 /* Objects of the file begin with what the core knows of them. */
@@ -131,7 +131,7 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		memcpy(&ret->resources[i], &config->resources[i], sizeof ret->resources[i]);
 		ret->resources[i].address = config->resources[i].fip;
-		ret->resources[i].reset_if_blocking = resource_reserves(&config->resources[i]) &&
+		ret->resources[i].reset_if_blocking = resource_uses_reservation(&config->resources[i]) &&
 						      config->watchdog.device &&
 						      config->resources[i].stop_final == FINAL_NONE;
 	}
@@ -152,10 +152,10 @@ static void volumes_to_core(const struct config *config, struct core_config *ret
 
 		memcpy(ret->volumes[i].name, volume->name, sizeof ret->volumes[i].name);
 		for (uint8_t k = 0; k < volume->n_nodes; k++)
-			ret->volumes[i].copies |= node_bit(volume->nodes[k]);
-		ret->volumes[i].resource = config_volume_resource(config, i);
+			ret->volumes[i].replica_nodes |= node_bit(volume->nodes[k]);
+		ret->volumes[i].resource = config_get_volume_resource(config, i);
 		ret->volumes[i].paired =
-			volume->target || volume->back || config_volume_pair(config, i);
+			volume->target || volume->back || config_get_volume_pair(config, i);
 		ret->volumes[i].id = volume->id;
 	}
 	for (uint8_t i = 0; i < config->n_databases; i++) {
@@ -164,7 +164,7 @@ static void volumes_to_core(const struct config *config, struct core_config *ret
 		const uint8_t *nodes = config->groups[r->group].nodes;
 		struct core_volume_config *volume = &ret->volumes[ret->n_volumes++];
 
-		*volume = (struct core_volume_config){.copies = node_bit(nodes[0]) |
+		*volume = (struct core_volume_config){.replica_nodes = node_bit(nodes[0]) |
 								node_bit(nodes[1]),
 						      .resource = database->resource,
 						      .database = true,
@@ -175,8 +175,8 @@ static void volumes_to_core(const struct config *config, struct core_config *ret
 
 static void site_to_core(const struct config *config, struct core_config *ret)
 {
-	const struct site_config *other = config_partner(config);
-	const struct own_site_config *site = &config->site;
+	const struct site_config *other = config_get_paired_site(config);
+	const struct local_site_config *site = &config->site;
 
 	if (!other || !site->address)
 		return;
@@ -194,11 +194,11 @@ static void site_to_core(const struct config *config, struct core_config *ret)
  * docs/kernel.md, K19: where beats are few, a lull saves nothing worth its rules. An agent that
  * hangs in its sleep is found so much later, which has to be little beside stall_timeout.
  */
-static uint64_t lull_us(const struct core_config *core)
+static uint64_t compute_offload_period_us(const struct core_config *core)
 {
-	uint64_t us = core->stall_timeout_us / 4 < LULL_US ? core->stall_timeout_us / 4 : LULL_US;
+	uint64_t us = core->stall_timeout_us / 4 < OFFLOAD_US ? core->stall_timeout_us / 4 : OFFLOAD_US;
 
-	return core->interval_us <= LULL_INTERVAL_MAX_US && us >= 2 * core->timeout_us ? us : 0;
+	return core->interval_us <= OFFLOAD_INTERVAL_MAX_US && us >= 2 * core->timeout_us ? us : 0;
 }
 
 void config_to_core(const struct config *config, uint8_t self, struct core_config *ret)
@@ -214,7 +214,7 @@ void config_to_core(const struct config *config, uint8_t self, struct core_confi
 	if (config_has_quorum_disk(config))
 		ret->disk_timeout_us = config->quorum_disk.timeout_us;
 	ret->probes = config->kernel_support != KERNEL_SUPPORT_OFF;
-	ret->lull_us = lull_us(ret);
+	ret->offload_interval_us = compute_offload_period_us(ret);
 	ret->config_hash = config->hash;
 	ret->safety_hash = config->safety_hash;
 	ret->objects_hash = config->objects_hash;

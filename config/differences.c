@@ -10,7 +10,7 @@ struct report {
 };
 
 /* Begins a line about an object, if there is room for one. */
-static bool say_object(struct report *report, enum config_section section, const struct item *item)
+static bool start_difference_line(struct report *report, enum config_section section, const struct config_item *item)
 {
 	if (report->n == CONFIG_DIFFERENCES_MAX) {
 		report->dropped++;
@@ -25,70 +25,70 @@ static bool say_object(struct report *report, enum config_section section, const
 	return true;
 }
 
-static int compare_item(const struct config *from, const struct config *to,
-			enum config_section section, const struct item items[2],
+static int print_item_differences(const struct config *from, const struct config *to,
+			enum config_section section, const struct config_item items[2],
 			struct report *report)
 {
-	_cleanup_values_ struct values a = {0}, b = {0};
+	_cleanup_values_ struct key_values a = {0}, b = {0};
 
-	if (config_values_of(from, section, items[0].object, ALL, &a) < 0 ||
-	    config_values_of(to, section, items[1].object, ALL, &b) < 0)
+	if (config_collect_values(from, section, items[0].object, KEYS_ALL, &a) < 0 ||
+	    config_collect_values(to, section, items[1].object, KEYS_ALL, &b) < 0)
 		return -ENOMEM;
 	for_each_value(name, &a)
 	{
-		const char *old = behind(name), *new = config_find_value(&b, name);
+		const char *old = next_string(name), *new = config_find_value(&b, name);
 
-		if (!*old || strcmp(old, new) == 0 || !say_object(report, section, &items[0]))
+		if (!*old || strcmp(old, new) == 0 || !start_difference_line(report, section, &items[0]))
 			continue;
 		(void)fprintf(report->out, ": %s: %s%s%s\n", name, old, *new ? " -> " : " removed",
 			      new);
 	}
-	for_each_value(name, &b) if (*behind(name) && !*config_find_value(&a, name) &&
-				     say_object(report, section, &items[1]))(void)
-		fprintf(report->out, ": %s: %s added\n", name, behind(name));
+	for_each_value(name, &b) if (*next_string(name) && !*config_find_value(&a, name) &&
+				     start_difference_line(report, section, &items[1]))(void)
+		fprintf(report->out, ": %s: %s added\n", name, next_string(name));
 	return 0;
 }
 
-static int say_added(const struct config *to, enum config_section section, const struct item *item,
+static int print_added_item(const struct config *to, enum config_section section, const struct config_item *item,
 		     struct report *report)
 {
-	_cleanup_values_ struct values values = {0};
+	_cleanup_values_ struct key_values values = {0};
 	const char *separator = ": ";
 
-	if (config_values_of(to, section, item->object, ALL, &values) < 0)
+	if (config_collect_values(to, section, item->object, KEYS_ALL, &values) < 0)
 		return -ENOMEM;
-	if (!say_object(report, section, item))
+	if (!start_difference_line(report, section, item))
 		return 0;
 	(void)fputs(" added", report->out);
 	for_each_value(name, &values)
 	{
-		if (strcmp(name, "name") == 0 || !*behind(name))
+		if (strcmp(name, "name") == 0 || !*next_string(name))
 			continue;
-		(void)fprintf(report->out, "%s%s = %s", separator, name, behind(name));
+		(void)fprintf(report->out, "%s%s = %s", separator, name, next_string(name));
 		separator = "; ";
 	}
 	(void)fputc('\n', report->out);
 	return 0;
 }
 
-static int compare_section(const struct config *from, const struct config *to,
+static int print_section_differences(const struct config *from, const struct config *to,
 			   enum config_section section, struct report *report)
 {
-	struct item items[2];
+	struct config_item items[2];
 	int r = 0;
 
-	for (size_t i = 0; r >= 0 && config_item_at(from, section, i, &items[0]); i++)
+	for (size_t i = 0; r >= 0 && config_get_item(from, section, i, &items[0]); i++)
 		if (config_find_item(to, section, &items[0], &items[1]))
-			r = compare_item(from, to, section, items, report);
-		else if (say_object(report, section, &items[0]))
+			r = print_item_differences(from, to, section, items, report);
+		else if (start_difference_line(report, section, &items[0]))
 			(void)fputs(" removed\n", report->out);
-	for (size_t i = 0; r >= 0 && config_item_at(to, section, i, &items[1]); i++)
+	for (size_t i = 0; r >= 0 && config_get_item(to, section, i, &items[1]); i++)
 		if (!config_find_item(from, section, &items[1], &items[0]))
-			r = say_added(to, section, &items[1], report);
+			r = print_added_item(to, section, &items[1], report);
 	return r;
 }
 
-char *config_differences(const struct config *from, const struct config *to)
+char *config_format_differences(const struct config *from, const struct config *to)
 {
 	struct report report = {0};
 	char *text = NULL;
@@ -99,11 +99,11 @@ char *config_differences(const struct config *from, const struct config *to)
 	if (!report.out)
 		return NULL;
 	for (enum config_section s = CONFIG_CLUSTER; r >= 0 && s < CONFIG_SECTION_COUNT_; s++)
-		r = compare_section(from, to, s, &report);
+		r = print_section_differences(from, to, s, &report);
 	/* The same objects in another order: then their numbers are others, and the hash is too. */
 	if (report.n == 0 && from->hash != to->hash)
 		for (enum config_section s = CONFIG_CLUSTER; s < CONFIG_SECTION_COUNT_; s++)
-			if (!config_same_order(from, to, s))
+			if (!config_has_same_order(from, to, s))
 				(void)fprintf(report.out, "%ss are in another order\n",
 					      config_section_to_string(s));
 	if (report.dropped)

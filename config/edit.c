@@ -9,27 +9,27 @@
 #include <string.h>
 
 /* Behind white space and comments. */
-static const char *next_mark(const char *at)
+static const char *skip_space_and_comments(const char *at)
 {
 	while (at && (isspace((unsigned char)*at) || *at == '#' || *at == '/'))
-		at = conftext_behind(at);
+		at = conftext_token_end(at);
 	return at ? at : "";
 }
 
-static bool is_word(const char *at, const char *word)
+static bool token_is_name(const char *at, const char *word)
 {
 	size_t n = strlen(word);
 
-	return strncmp(at, word, n) == 0 && conftext_behind(at) == at + n;
+	return strncmp(at, word, n) == 0 && conftext_token_end(at) == at + n;
 }
 
 /* The string from `at` to `end`, if it is not one of several that belong together. */
-static bool is_text(const char *at, const char *end, const char *text)
+static bool token_is_string(const char *at, const char *end, const char *text)
 {
 	size_t n = strlen(text);
 
 	return end - at == (ptrdiff_t)n + 2 && strncmp(at + 1, text, n) == 0 &&
-	       *next_mark(end) != '"';
+	       *skip_space_and_comments(end) != '"';
 }
 
 struct entry {
@@ -40,46 +40,46 @@ struct scan {
 	const char *list; /* "nodes" or "groups" */
 	const char *open; /* its bracket */
 	const char *name; /* of the entry; NULL: the last one */
-	const char *word; /* the newest one; "" behind its value */
+	const char *last_name; /* the newest one; "" behind its value */
 	int depth;
 	bool inside; /* the list */
-	bool is_it;  /* the entry at hand */
-	bool whole;  /* the list has an end */
-	struct entry now, found;
+	bool matches;  /* the entry at hand */
+	bool closed;  /* the list has an end */
+	struct entry current, found;
 };
 
-static void take_mark(struct scan *s, const char *at)
+static void scan_punctuation(struct scan *s, const char *at)
 {
 	if (*at == '(' && s->depth == 0) {
-		s->inside = is_word(s->word, s->list);
+		s->inside = token_is_name(s->last_name, s->list);
 		s->open = at;
 	}
 	if (*at == '{' && s->depth == 1) {
-		s->now.begin = at;
-		s->is_it = !s->name;
+		s->current.begin = at;
+		s->matches = !s->name;
 	}
 	s->depth +=
 		(*at == '(' || *at == '{' || *at == '[') - (*at == ')' || *at == '}' || *at == ']');
-	if (s->inside && *at == '}' && s->depth == 1 && s->is_it)
-		s->found = (struct entry){s->now.begin, at + 1};
+	if (s->inside && *at == '}' && s->depth == 1 && s->matches)
+		s->found = (struct entry){s->current.begin, at + 1};
 }
 
-static struct scan scan(const char *text, const char *list, const char *name)
+static struct scan scan_list_for_entry(const char *text, const char *list, const char *name)
 {
-	struct scan s = {.list = list, .name = name, .word = ""};
+	struct scan s = {.list = list, .name = name, .last_name = ""};
 
-	for (const char *at = next_mark(text), *end; *at; at = next_mark(end)) {
-		end = conftext_behind(at);
+	for (const char *at = skip_space_and_comments(text), *end; *at; at = skip_space_and_comments(end)) {
+		end = conftext_token_end(at);
 		if (end && *at == '"') {
-			s.is_it |= name && s.inside && s.depth == 2 && is_word(s.word, "name") &&
-				   is_text(at, end, name);
-			s.word = "";
+			s.matches |= name && s.inside && s.depth == 2 && token_is_name(s.last_name, "name") &&
+				   token_is_string(at, end, name);
+			s.last_name = "";
 		} else if (isalnum((unsigned char)*at)) {
-			s.word = at;
+			s.last_name = at;
 		} else {
-			take_mark(&s, at);
-			s.whole = s.inside && s.depth == 0;
-			if (s.whole)
+			scan_punctuation(&s, at);
+			s.closed = s.inside && s.depth == 0;
+			if (s.closed)
 				break;
 		}
 	}
@@ -87,59 +87,59 @@ static struct scan scan(const char *text, const char *list, const char *name)
 }
 
 /* None also if the list is in a file that this one includes. */
-static struct entry find_node(const char *text, const char *name)
+static struct entry find_node_entry(const char *text, const char *name)
 {
-	struct scan s = scan(text, "nodes", name);
+	struct scan s = scan_list_for_entry(text, "nodes", name);
 
-	return s.whole ? s.found : (struct entry){0};
+	return s.closed ? s.found : (struct entry){0};
 }
 
-static char *put(const char *text, const char *from, const char *to, const char *entry)
+static char *splice_text(const char *text, const char *from, const char *to, const char *entry)
 {
 	char *ret = NULL;
 
 	return asprintf(&ret, "%.*s%s%s", (int)(from - text), text, entry, to) < 0 ? NULL : ret;
 }
 
-char *config_add_node(const char *text, const char *name, const char *entry)
+char *config_text_add_node(const char *text, const char *name, const char *entry)
 {
-	struct entry old = find_node(text, name), last = find_node(text, NULL);
+	struct entry old = find_node_entry(text, name), last = find_node_entry(text, NULL);
 	_cleanup_free_ char *more = NULL;
 
 	if (old.end)
-		return put(text, old.begin, old.end, entry);
+		return splice_text(text, old.begin, old.end, entry);
 	if (!last.end || asprintf(&more, ",\n\t%s", entry) < 0)
 		return NULL;
-	return put(text, last.end, last.end, more);
+	return splice_text(text, last.end, last.end, more);
 }
 
-char *config_remove_node(const char *text, const char *name)
+char *config_text_remove_node(const char *text, const char *name)
 {
-	struct entry old = find_node(text, name);
+	struct entry old = find_node_entry(text, name);
 	_cleanup_free_ char *left = NULL;
 
 	if (!old.end || asprintf(&left, "{ name = \"%s\"; removed = true; }", name) < 0)
 		return NULL;
-	return put(text, old.begin, old.end, left);
+	return splice_text(text, old.begin, old.end, left);
 }
 
-char *config_add_group(const char *text, const char *entry)
+char *config_text_add_group(const char *text, const char *entry)
 {
-	struct scan s = scan(text, "groups", NULL);
-	_cleanup_free_ char *managed = config_join("", text), *more = NULL;
+	struct scan s = scan_list_for_entry(text, "groups", NULL);
+	_cleanup_free_ char *managed = config_replace_managed_part("", text), *more = NULL;
 	const char *at;
 
 	if (!managed)
 		return NULL;
-	if (s.whole)
+	if (s.closed)
 		at = s.found.end ? s.found.end : s.open + 1;
 	else /* there is no list yet: before what agents write */
 		at = text + strlen(text) - strlen(managed);
 	if (asprintf(&more, "%s\n\t%s%s",
-		     !s.whole	   ? "\ngroups = ("
+		     !s.closed	   ? "\ngroups = ("
 		     : s.found.end ? ","
 				   : "",
-		     entry, s.whole ? "" : "\n);\n") < 0)
+		     entry, s.closed ? "" : "\n);\n") < 0)
 		return NULL;
-	return put(text, at, at, more);
+	return splice_text(text, at, at, more);
 }

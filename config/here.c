@@ -21,7 +21,7 @@
 
 /* Whether this machine lets a BPF program in at all: the shortest one, which is attached to nothing
  * and gone at once. */
-static int kernel_allowed(void)
+static int try_load_bpf_program(void)
 {
 	const struct bpf_insn program[] = {
 		{.code = BPF_ALU64 | BPF_MOV | BPF_K, .dst_reg = BPF_REG_0, .imm = 0},
@@ -44,17 +44,17 @@ static int kernel_allowed(void)
 	return 0;
 }
 
-static void check_kernel(const struct config *config, struct config_report *report)
+static void check_bpf_available(const struct config *config, struct config_report *report)
 {
 	bool needed = false;
 	int r;
 
 	for (uint16_t g = 0; g < config->n_groups; g++)
-		needed |= config_group_needs_kernel(config, g);
-	r = needed ? kernel_allowed() : 0;
+		needed |= config_group_needs_bpf(config, g);
+	r = needed ? try_load_bpf_program() : 0;
 	if (r < 0)
 		config_report_warning(
-			report, config_key_line(config, "kernel_support"),
+			report, config_cluster_key_line(config, "kernel_support"),
 			"cluster: this machine refuses BPF programs (%s). If it is a node, its "
 			"floating IPs could be active on two nodes at once if holdfastd hangs. "
 			"Allow BPF programs, or configure a watchdog",
@@ -77,20 +77,20 @@ void config_check_quorum_device(const struct config *config, struct config_repor
 /* Together with a running holdfastd, the node sends fewer than 50 pings a second (rule A20). */
 #define CHECK_PING_GAP_MS 70
 
-static bool is_own(const struct sockaddr_storage *to)
+static bool is_local_address(const struct sockaddr_storage *to)
 {
 	struct ifaddrs *all = NULL;
-	bool own = false;
+	bool found = false;
 
 	if (getifaddrs(&all) < 0)
 		return false;
-	for (const struct ifaddrs *i = all; i && !own; i = i->ifa_next)
-		own = i->ifa_addr && address_equal(i->ifa_addr, to);
+	for (const struct ifaddrs *i = all; i && !found; i = i->ifa_next)
+		found = i->ifa_addr && address_equal(i->ifa_addr, to);
 	freeifaddrs(all);
-	return own;
+	return found;
 }
 
-void config_try_arbiters(const struct config *config, bool must_answer,
+void config_ping_arbiters(const struct config *config, bool must_answer,
 			 struct config_report *report)
 {
 	bool any = false;
@@ -101,9 +101,9 @@ void config_try_arbiters(const struct config *config, bool must_answer,
 
 		if (address_parse(*a, &to) < 0)
 			continue; /* it was checked */
-		percent = is_own(&to) ? 0 : echo_percent(&to, CHECK_PING_GAP_MS);
+		percent = is_local_address(&to) ? 0 : echo_measure_reply_rate(&to, CHECK_PING_GAP_MS);
 		any |= percent > 0;
-		if (is_own(&to))
+		if (is_local_address(&to))
 			config_report_warning(
 				report, 0,
 				"cluster: arbiter = \"%s\" is an address of this machine. "
@@ -125,14 +125,14 @@ void config_try_arbiters(const struct config *config, bool must_answer,
 				*a, percent);
 	}
 	if (must_answer && config_has_arbiter(config) && !any)
-		config_report_error(report, config_key_line(config, "arbiter"),
+		config_report_error(report, config_cluster_key_line(config, "arbiter"),
 				    "cluster: no arbiter answers the pings of this node, so "
 				    "its groups would stop when the other node fails. Correct "
 				    "the address in arbiter");
 }
 
 /* An interface that this machine lacks may be one with neighbours on the nodes. */
-static bool can_be_probed(const struct ifaddrs *all, const struct net_fip_config *fip)
+static bool can_probe_fip(const struct ifaddrs *all, const struct net_fip_config *fip)
 {
 	for (const struct ifaddrs *i = all; i; i = i->ifa_next)
 		if (strcmp(i->ifa_name, fip->interface) == 0)
@@ -140,7 +140,7 @@ static bool can_be_probed(const struct ifaddrs *all, const struct net_fip_config
 	return true;
 }
 
-void config_check_probes(const struct config *config, struct config_report *report)
+void config_check_fips_probeable(const struct config *config, struct config_report *report)
 {
 	struct ifaddrs *all;
 
@@ -154,7 +154,7 @@ void config_check_probes(const struct config *config, struct config_report *repo
 			if (config->resources[i].group != g || !config->resources[i].fip)
 				continue;
 			last = &config->resources[i];
-			any |= can_be_probed(all, last->fip);
+			any |= can_probe_fip(all, last->fip);
 		}
 		if (last && !any)
 			config_report_error(
@@ -171,31 +171,31 @@ void config_check_probes(const struct config *config, struct config_report *repo
 /* ---- files that values name ---- */
 
 /* `beside` it stands the account that runs it; else it is root. */
-static void check_program(const struct config_slot *slot, struct config_report *report)
+static void check_command_executable(const struct config_slot *slot, struct config_report *report)
 {
 	char *const *argv = *(char ***)slot->field;
-	const char *user = slot->key->beside ? *(char **)config_beside(slot) : NULL;
-	char real[PATH_MAX], why[SECRET_WHY];
+	const char *user = slot->key->aux_offset ? *(char **)config_get_aux_field(slot) : NULL;
+	char real[PATH_MAX], errmsg[SECRET_ERRMSG_SIZE];
 
 	if (argv && access(argv[0], X_OK) < 0)
 		config_warning(report, slot->section, slot->object,
 			       "%s = \"%.200s\" cannot be executed on this machine: %s",
 			       slot->key->name, argv[0], strerror(errno));
-	else if (argv && !user && secret_path_check(argv[0], false, real, why) == -EINVAL)
+	else if (argv && !user && secret_check_path_perms(argv[0], false, real, errmsg) == -EINVAL)
 		config_warning(report, slot->section, slot->object, "%s runs as root, but %.300s",
-			       slot->key->name, why);
+			       slot->key->name, errmsg);
 }
 
-static void check_file(const struct config_slot *slot, const char *path,
+static void check_secret_file(const struct config_slot *slot, const char *path,
 		       struct config_report *report)
 {
-	const char *word = config_section_to_string(slot->section);
+	const char *section_name = config_section_to_string(slot->section);
 	struct stat st;
 
 	if (stat(path, &st) < 0)
 		config_warning(report, slot->section, slot->object,
 			       "cannot read the secret %.200s: %s. This machine cannot use the %s",
-			       path, strerror(errno), word);
+			       path, strerror(errno), section_name);
 	else if (!S_ISREG(st.st_mode))
 		config_warning(report, slot->section, slot->object,
 			       "the secret %.200s is not a regular file", path);
@@ -207,35 +207,35 @@ static void check_file(const struct config_slot *slot, const char *path,
 			path);
 }
 
-static void check_files(const struct config_slot *slot, struct config_report *report)
+static void check_secret_files(const struct config_slot *slot, struct config_report *report)
 {
-	char *const *words = *(char ***)slot->field;
+	char *const *secrets = *(char ***)slot->field;
 
-	for (size_t i = 0; words && words[i]; i++)
-		check_file(slot, strchr(words[i], '=') + 1, report);
+	for (size_t i = 0; secrets && secrets[i]; i++)
+		check_secret_file(slot, strchr(secrets[i], '=') + 1, report);
 }
 
-static bool find_agent(const char *agent)
+static bool is_fence_agent_installed(const char *agent)
 {
-	static const char *const places[] = {"/usr/libexec/holdfast", "/usr/sbin"};
+	static const char *const dirs[] = {"/usr/libexec/holdfast", "/usr/sbin"};
 	char path[PATH_MAX];
 
 	if (agent[0] == '/')
 		return access(agent, X_OK) == 0;
-	for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
-		(void)snprintf(path, sizeof path, "%s/%s", places[i], agent);
+	for (size_t i = 0; i < sizeof dirs / sizeof *dirs; i++) {
+		(void)snprintf(path, sizeof path, "%s/%s", dirs[i], agent);
 		if (access(path, X_OK) == 0)
 			return true;
 	}
 	return false;
 }
 
-static void check_agent(const struct config_slot *slot, struct config_report *report)
+static void check_fence_agent_installed(const struct config_slot *slot, struct config_report *report)
 {
 	static const char ours[] = "fence_holdfast_";
 	const char *agent = *(char **)slot->field;
 
-	if (!find_agent(agent))
+	if (!is_fence_agent_installed(agent))
 		config_warning(report, slot->section, slot->object,
 			       "agent = \"%.100s\" cannot be executed on this machine%s", agent,
 			       agent[0] == '/' ? ""
@@ -244,33 +244,33 @@ static void check_agent(const struct config_slot *slot, struct config_report *re
 				       : ". Many fence agents are in the package fence-agents");
 }
 
-static void check_field(const struct config_slot *slot, struct config_report *report)
+static void check_field_on_machine(const struct config_slot *slot, struct config_report *report)
 {
 	const struct config_type *type = slot->key->type;
 
 	if (type == &config_type_command)
-		check_program(slot, report);
+		check_command_executable(slot, report);
 	else if (type == &config_type_secrets || type == &config_type_fence_secrets)
-		check_files(slot, report);
+		check_secret_files(slot, report);
 	else if (type == &config_type_fence_agent)
-		check_agent(slot, report);
-	else if (type->check_here)
-		type->check_here(slot, report);
+		check_fence_agent_installed(slot, report);
+	else if (type->check_local)
+		type->check_local(slot, report);
 }
 
 /* No service hangs on scripts: they are refused when somebody wants to run one. */
-static void check_scripts(const struct config *config, struct config_report *report)
+static void check_script_dir_perms(const struct config *config, struct config_report *report)
 {
-	char why[SECRET_WHY];
+	char errmsg[SECRET_ERRMSG_SIZE];
 
-	if (secret_folder_check(config->script_directory, why) == -EINVAL)
+	if (secret_check_dir_perms(config->script_directory, errmsg) == -EINVAL)
 		config_report_warning(report, 0,
-				      "script_directory: %s. No script can be run from there", why);
+				      "script_directory: %s. No script can be run from there", errmsg);
 }
 
 /* ---- all of it ---- */
 
-void config_check_surroundings(const struct config *config, mode_t mode,
+void config_check_local_machine(const struct config *config, mode_t mode,
 			       struct config_report *report)
 {
 	if (mode & (S_IWGRP | S_IWOTH))
@@ -284,8 +284,8 @@ void config_check_surroundings(const struct config *config, mode_t mode,
 			"agent: power_command = \"%.200s\" is run instead of power off and reboot, "
 			"so the node keeps running. Remove power_command, which is only for tests",
 			config->power_command);
-	check_kernel(config, report);
-	check_scripts(config, report);
+	check_bpf_available(config, report);
+	check_script_dir_perms(config, report);
 	if (config->watchdog.device && access(config->watchdog.device, F_OK) < 0)
 		config_report_warning(
 			report, config->watchdog.line,
@@ -293,11 +293,11 @@ void config_check_surroundings(const struct config *config, mode_t mode,
 			"watchdog, or softdog if the machine has none",
 			config->watchdog.device, strerror(errno));
 	for (enum config_section s = CONFIG_CLUSTER; s < CONFIG_SECTION_COUNT_; s++)
-		config_check_fields(config, s, check_field, report);
+		config_check_each_field(config, s, check_field_on_machine, report);
 	config_report_sort(report);
 }
 
-static int load_file(const char *path, bool wait, struct config **ret, struct config_report *report,
+static int load_and_check_file(const char *path, bool wait, struct config **ret, struct config_report *report,
 		     char **ret_text)
 {
 	_cleanup_free_ char *text = NULL;
@@ -310,20 +310,20 @@ static int load_file(const char *path, bool wait, struct config **ret, struct co
 		r = config_load_text(path, text, ret, report);
 	if (r < 0)
 		return r;
-	config_check_surroundings(*ret, mode, report);
+	config_check_local_machine(*ret, mode, report);
 	*ret_text = TAKE_PTR(text);
 	return 0;
 }
 
-int config_load_keep(const char *path, struct config **ret, struct config_report *report,
+int config_load_with_text(const char *path, struct config **ret, struct config_report *report,
 		     char **ret_text)
 {
-	return load_file(path, true, ret, report, ret_text);
+	return load_and_check_file(path, true, ret, report, ret_text);
 }
 
 int config_load(const char *path, struct config **ret, struct config_report *report)
 {
 	_cleanup_free_ char *text = NULL;
 
-	return load_file(path, false, ret, report, &text);
+	return load_and_check_file(path, false, ret, report, &text);
 }

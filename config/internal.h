@@ -18,7 +18,7 @@
 #define CONFIG_INTERVAL_MIN MS(10)
 #define CONFIG_INTERVAL_MAX SECONDS(60)
 #define CONFIG_DURATION_MAX (24 * 3600 * USEC_PER_SEC)
-#define CONFIG_MANAGED_HEAD "# Holdfast writes what follows. To change it: holdfast volume --help\n"
+#define CONFIG_MANAGED_HEADER "# Holdfast writes what follows. To change it: holdfast volume --help\n"
 
 /* ---- values ---- */
 
@@ -27,16 +27,16 @@ void config_store_number(void *field, uint8_t width, uint64_t v);
 /* "key = value;", nothing if the field is empty. */
 void config_print_field(struct config_slot *slot);
 /* Whether a parameter with this name, of `n` bytes, is a secret. */
-bool config_names_secret(const char *name, size_t n);
+bool config_is_secret_name(const char *name, size_t n);
 /* Whether a value has one in it, as in "user=a,password=b" or "http://a:b@host/". */
-bool config_secret_within(const char *text);
+bool config_contains_secret(const char *text);
 
 /* For the definitions of types. */
 #define TYPE(name, ...) const struct config_type config_type_##name = {__VA_ARGS__}
 #define STRING(text)	.expect = (text), .kinds = KIND_STRING
 #define STRINGS(text)	.expect = (text), .kinds = KIND_LIST | KIND_STRING
 #define TEXT		.print = config_print_text, .free = config_free_text
-#define WORDS		.print = config_print_words, .free = config_free_words
+#define STRING_VECTOR		.print = config_print_string_list, .free = config_free_string_list
 
 extern const struct config_type config_type_name, config_type_comment, config_type_socket,
 	config_type_links, config_type_cuts, config_type_takeover, config_type_kernel_support,
@@ -60,7 +60,7 @@ extern const struct config_type config_type_members, config_type_groups, config_
 
 bool config_section_is_list(enum config_section section);
 /* One more at the end of a list, which has room. */
-void *config_object_add(void *within, enum config_section section);
+void *config_object_add(void *parent, enum config_section section);
 void config_set_line(enum config_section section, void *object, unsigned int line);
 
 extern const struct config_key *const config_section_keys[CONFIG_SECTION_COUNT_];
@@ -75,12 +75,12 @@ extern const struct config_monitor_type config_monitor_types[MONITOR_TYPE_COUNT_
 /* A table of keys: those of all objects of a section, or of one type of them. */
 struct config_keys {
 	enum config_section section;
-	const char *place; /* where they stand in the file */
+	const char *location; /* where they stand in the file */
 	const char *type;  /* NULL: of every type */
 	const struct config_key *keys;
 };
 /* False: there are fewer. */
-bool config_keys_at(size_t i, struct config_keys *ret);
+bool config_get_key_table(size_t i, struct config_keys *ret);
 /* The keys of an object, one after the other: those of its section and those of its type. `key`
  * NULL: the first. NULL: that was the last. */
 const struct config_key *config_key_next(enum config_section section, const void *object,
@@ -89,16 +89,16 @@ const struct config_key *config_key_next(enum config_section section, const void
 const struct config_key *config_key_find(enum config_section section, const void *object,
 					 const char *name);
 /* Where an object has the value. */
-void *config_field(const struct config_key *key, void *object);
-struct config_slot config_slot(const struct config *config, enum config_section section,
+void *config_get_field(const struct config_key *key, void *object);
+struct config_slot config_make_slot(const struct config *config, enum config_section section,
 			       const struct config_key *key, const void *object);
 /* The line of a key of `cluster`; 0: not set there. */
-unsigned int config_key_line(const struct config *config, const char *name);
+unsigned int config_cluster_key_line(const struct config *config, const char *name);
 /* What to say about a key that the object does not have. */
-#define CONFIG_ADVICE_SIZE 100
+#define CONFIG_HINT_SIZE 100
 typedef void config_key_guess(enum config_section section, const void *object, const char *name,
-			      char ret[CONFIG_ADVICE_SIZE]);
-config_key_guess config_guess_key;
+			      char ret[CONFIG_HINT_SIZE]);
+config_key_guess config_suggest_key;
 void config_print_key(const struct config_printer *printer, const struct config_key *key,
 		      const void *object, int depth);
 
@@ -112,7 +112,7 @@ struct config_checker {
 		      struct config_report *report);
 };
 /* All steps from libconfig on. `checker` NULL: without one. As config_load_text(). */
-_must_check_ int config_make(const char *text, const struct config_checker *checker,
+_must_check_ int config_build_from_text(const char *text, const struct config_checker *checker,
 			     struct config **ret, struct config_report *report);
 /* 0 if a configuration could be made out of the text, be it with errors in `report`. *ret_parts
  * are the parts (CHECK_...) that the errors leave something to say about. */
@@ -121,34 +121,34 @@ _must_check_ int config_parse(const char *text, const struct config_checker *che
 			      unsigned int *ret_parts);
 /* Whether objects wait for each other in a circle, by a key that lists others of their section; one
  * such circle is reported. */
-bool config_check_circle(const struct config *config, enum config_section section, const char *key,
+bool config_check_cycle(const struct config *config, enum config_section section, const char *key,
 			 struct config_report *report);
 /* Sorts the resources of each group, dependencies first, else in the order of the file. */
 void config_sort_resources(struct config *config, struct config_report *report);
 /* Of the resources, which have their order by now. */
-void config_find_databases(struct config *config, struct config_report *report);
+void config_collect_databases(struct config *config, struct config_report *report);
 /* Pure: fills what the file left unset from timing.detection_us. */
 void config_derive_timing(struct timing_config *timing);
 /* Fills hash, safety_hash and objects_hash. 0 or -ENOMEM. */
-_must_check_ int config_fill_hashes(struct config *config);
+_must_check_ int config_compute_hashes(struct config *config);
 
 #define CHECK_CLUSTER  1u
 #define CHECK_NODES    2u
 #define CHECK_GROUPS   4u
 #define CHECK_MONITORS 8u
 #define CHECK_ALL      15u
-void config_advise(const struct config *config, unsigned int parts, struct config_report *report);
+void config_add_warnings(const struct config *config, unsigned int parts, struct config_report *report);
 void config_check_timing(const struct config *config, struct config_report *report);
 
 /* By resource: where it mounts something; NULL: nowhere. */
 struct config_mounts {
 	char *path[RESOURCES_MAX];
 };
-struct config_mounts *config_find_mounts(const struct config *config);
+struct config_mounts *config_collect_mounts(const struct config *config);
 void config_free_mounts(struct config_mounts **m);
-bool config_is_inside(const char *path, const char *outer);
+bool config_path_is_inside(const char *path, const char *outer);
 /* Makes resources depend on those on whose file systems they are. */
-void config_order_mounts(struct config *config, struct config_report *report);
+void config_add_mount_dependencies(struct config *config, struct config_report *report);
 void config_check_mounts(const struct config *config, struct config_report *report);
 
 /* With devices, levels and delays; needs groups. */
@@ -159,12 +159,12 @@ void config_check_sites(const struct config *config, struct config_report *repor
 void config_check_volumes(const struct config *config, struct config_report *report);
 /* Calls `check` for each value of each object. */
 typedef void config_field_check(const struct config_slot *slot, struct config_report *report);
-void config_check_fields(const struct config *config, enum config_section section,
+void config_check_each_field(const struct config *config, enum config_section section,
 			 config_field_check *check, struct config_report *report);
 
 /* ---- questions ---- */
 
-static inline node_mask nodes_of(const struct group_config *group)
+static inline node_mask group_node_mask(const struct group_config *group)
 {
 	node_mask mask = 0;
 
@@ -173,13 +173,13 @@ static inline node_mask nodes_of(const struct group_config *group)
 	return mask;
 }
 
-static inline bool rule_has(const struct exclusion_config *exclusion, uint16_t group)
+static inline bool exclusion_has_group(const struct exclusion_config *exclusion, uint16_t group)
 {
 	return exclusion->groups[group / 8] & 1 << group % 8;
 }
 
 /* Whether voters can be parted into two equal halves. */
-bool config_tie_possible(const struct config *config);
+bool config_is_even_split_possible(const struct config *config);
 /* The least lease_margin with this watchdog (rule W3); 0: it does not count. */
 uint64_t config_watchdog_margin_us(const struct config *config,
 				   const struct watchdog_config *watchdog);

@@ -7,7 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
-static const struct config_key *keys_of_type(enum config_section section, const void *object)
+static const struct config_key *get_type_specific_keys(enum config_section section, const void *object)
 {
 	const struct resource_config *resource = object;
 
@@ -26,7 +26,7 @@ const struct config_key *config_key_next(enum config_section section, const void
 		return key;
 	while (end->name)
 		end++;
-	key = key == end ? keys_of_type(section, object) : NULL; /* those of its type come last */
+	key = key == end ? get_type_specific_keys(section, object) : NULL; /* those of its type come last */
 	return key && key->name ? key : NULL;
 }
 
@@ -41,12 +41,12 @@ const struct config_key *config_key_find(enum config_section section, const void
 	return NULL;
 }
 
-void *config_field(const struct config_key *key, void *object)
+void *config_get_field(const struct config_key *key, void *object)
 {
-	return (char *)(key->own ? ((struct resource_config *)object)->own : object) + key->offset;
+	return (char *)(key->in_priv ? ((struct resource_config *)object)->priv : object) + key->offset;
 }
 
-struct config_slot config_slot(const struct config *config, enum config_section section,
+struct config_slot config_make_slot(const struct config *config, enum config_section section,
 			       const struct config_key *key, const void *object)
 {
 	void *at = (void *)(uintptr_t)object; /* slots are for reading and for writing */
@@ -55,10 +55,10 @@ struct config_slot config_slot(const struct config *config, enum config_section 
 				    .section = section,
 				    .key = key,
 				    .object = at,
-				    .field = config_field(key, at)};
+				    .field = config_get_field(key, at)};
 }
 
-unsigned int config_key_line(const struct config *config, const char *name)
+unsigned int config_cluster_key_line(const struct config *config, const char *name)
 {
 	const struct config_key *key = config_key_find(CONFIG_CLUSTER, config, name);
 	ptrdiff_t i = key - config_section_keys[CONFIG_CLUSTER];
@@ -70,40 +70,40 @@ unsigned int config_key_line(const struct config *config, const char *name)
 /* ---- the key `type` ---- */
 
 /* NULL: there are fewer. */
-static const char *type_name(enum config_section section, size_t i)
+static const char *get_type_name(enum config_section section, size_t i)
 {
 	if (section == CONFIG_MONITOR)
 		return config_monitor_types[i].name;
 	return resource_types[i] ? resource_types[i]->name : NULL;
 }
 
-static int refuse_type(struct config_why *why, enum config_section section)
+static int reject_unknown_type(struct config_errmsg *errmsg, enum config_section section)
 {
-	char list[sizeof why->text - 32] = "";
+	char list[sizeof errmsg->text - 32] = "";
 	int n = 0;
 
-	for (size_t i = 0; type_name(section, i) && n < (int)sizeof list; i++)
+	for (size_t i = 0; get_type_name(section, i) && n < (int)sizeof list; i++)
 		n += snprintf(list + n, sizeof list - (size_t)n, "%s\"%s\"", n ? ", " : "",
-			      type_name(section, i));
-	return config_why_set(why, "must be one of %s", list);
+			      get_type_name(section, i));
+	return config_set_errmsg(errmsg, "must be one of %s", list);
 }
 
 static int parse_resource_type(const struct config_slot *slot, const char *text,
-			       struct config_why *why)
+			       struct config_errmsg *errmsg)
 {
 	struct resource_config *resource = slot->object;
 
 	for (size_t i = 0; resource_types[i]; i++) {
 		if (strcmp(resource_types[i]->name, text) != 0)
 			continue;
-		resource->own = calloc(1, resource_types[i]->own_size);
-		if (!resource->own)
+		resource->priv = calloc(1, resource_types[i]->priv_size);
+		if (!resource->priv)
 			return -ENOMEM;
 		resource->type = resource_types[i];
-		resource->fip = resource->type->address ? resource->own : NULL;
+		resource->fip = resource->type->is_address ? resource->priv : NULL;
 		return 0;
 	}
-	return refuse_type(why, CONFIG_RESOURCE);
+	return reject_unknown_type(errmsg, CONFIG_RESOURCE);
 }
 
 static void print_resource_type(struct config_slot *slot)
@@ -112,14 +112,14 @@ static void print_resource_type(struct config_slot *slot)
 }
 
 static int parse_monitor_type(const struct config_slot *slot, const char *text,
-			      struct config_why *why)
+			      struct config_errmsg *errmsg)
 {
 	for (enum monitor_type i = 0; i < MONITOR_TYPE_COUNT_; i++)
 		if (strcmp(config_monitor_types[i].name, text) == 0) {
 			*(enum monitor_type *)slot->field = i;
 			return 0;
 		}
-	return refuse_type(why, CONFIG_MONITOR);
+	return reject_unknown_type(errmsg, CONFIG_MONITOR);
 }
 
 static void print_monitor_type(struct config_slot *slot)

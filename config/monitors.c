@@ -6,7 +6,7 @@
 static const struct config_key fip_keys[] = {
 	{KEY("resource", watched), .required = true,
 	 .help = "resource of type fip that is checked"},
-	{KEY("check_link", bool), AT(monitor_config, check_link), .fallback = "true"},
+	{KEY("check_link", bool), AT(monitor_config, check_link), .default_value = "true"},
 	{.name = NULL},
 };
 
@@ -24,7 +24,7 @@ static const struct config_key link_keys[] = {
 };
 
 static const struct config_key script_keys[] = {
-	{KEY("command", command), AT(monitor_config, command), BESIDE(monitor_config, user),
+	{KEY("command", command), AT(monitor_config, command), AUX_AT(monitor_config, user),
 	 .min = 1, .max = CONFIG_ARGV_MAX,
 	 .required = true,
 	 .help = "program that checks, with arguments; exit code 0 means healthy"},
@@ -42,7 +42,7 @@ static const struct config_key process_keys[] = {
 	{KEY("process", process), AT(monitor_config, process), .required = true,
 	 .help = "name of the program, or its full path"},
 	{KEY("minimum", number32), AT(monitor_config, minimum), .min = 1, .max = 100000,
-	 .fallback = "1"},
+	 .default_value = "1"},
 	{.name = NULL},
 };
 
@@ -68,16 +68,16 @@ static const struct config_key tcp_keys[] = {
 static const struct config_key http_keys[] = {
 	{KEY("url", url), AT(monitor_config, url), .required = true,
 	 .help = "page to request, such as http://10.0.0.9:8080/health"},
-	{KEY("status", number16), AT(monitor_config, http_status), .max = 599, .fallback = "0"},
+	{KEY("status", number16), AT(monitor_config, http_status), .max = 599, .default_value = "0"},
 	{.name = NULL},
 };
 
 static const struct config_key disk_keys[] = {
 	{KEY("path", path), AT(monitor_config, path), .required = true,
 	 .help = "mount point, file or block device"},
-	{KEY("method", method), AT(monitor_config, method), .fallback = "space"},
+	{KEY("method", method), AT(monitor_config, method), .default_value = "space"},
 	{KEY("limit", percent8), AT(monitor_config, limit_percent), .min = 1, .max = 100,
-	 .fallback = "90%"},
+	 .default_value = "90%"},
 	{.name = NULL},
 };
 /* clang-format on */

@@ -38,7 +38,7 @@ static const struct {
 	[CONFIG_MONITOR] = {LIST("monitor", config, monitors, n_monitors, monitor_config)},
 	[CONFIG_STORAGE] = {ONE("storage"), .there = offsetof(struct config, storage.volume_group),
 			    .line = offsetof(struct config, storage.line)},
-	[CONFIG_OWN_SITE] = {ONE("site"), .there = offsetof(struct config, site.address),
+	[CONFIG_LOCAL_SITE] = {ONE("site"), .there = offsetof(struct config, site.address),
 			     .line = offsetof(struct config, site.line)},
 	[CONFIG_MANAGED] = {ONE("managed"), .there = offsetof(struct config, managed.uuid),
 			    .line = offsetof(struct config, managed.line)},
@@ -78,32 +78,32 @@ bool config_section_is_list(enum config_section section)
 	return layouts[section].size > 0;
 }
 
-static size_t count(const void *within, enum config_section section)
+static size_t count_section_objects(const void *parent, enum config_section section)
 {
 	size_t there = layouts[section].there;
 
 	if (config_section_is_list(section))
-		return config_load_number((const char *)within + layouts[section].count,
+		return config_load_number((const char *)parent + layouts[section].count,
 					  layouts[section].width);
-	return !there || *(char *const *)((const char *)within + there);
+	return !there || *(char *const *)((const char *)parent + there);
 }
 
-void *config_object(const void *within, enum config_section section, size_t i)
+void *config_get_object(const void *parent, enum config_section section, size_t i)
 {
-	char *at = (char *)(uintptr_t)within; /* who has it const does not write */
+	char *at = (char *)(uintptr_t)parent; /* who has it const does not write */
 
-	return i < count(within, section) ? at + layouts[section].array + i * layouts[section].size
+	return i < count_section_objects(parent, section) ? at + layouts[section].array + i * layouts[section].size
 					  : NULL;
 }
 
-void *config_object_add(void *within, enum config_section section)
+void *config_object_add(void *parent, enum config_section section)
 {
-	size_t n = count(within, section);
+	size_t n = count_section_objects(parent, section);
 
 	if (!config_section_is_list(section))
-		return within;
-	config_store_number((char *)within + layouts[section].count, layouts[section].width, n + 1);
-	return config_object(within, section, n);
+		return parent;
+	config_store_number((char *)parent + layouts[section].count, layouts[section].width, n + 1);
+	return config_get_object(parent, section, n);
 }
 
 void config_set_line(enum config_section section, void *object, unsigned int line)
@@ -112,38 +112,38 @@ void config_set_line(enum config_section section, void *object, unsigned int lin
 		*(unsigned int *)((char *)object + layouts[section].line) = line;
 }
 
-unsigned int config_line(enum config_section section, const void *object)
+unsigned int config_get_line(enum config_section section, const void *object)
 {
 	return layouts[section].line
 		       ? *(const unsigned int *)((const char *)object + layouts[section].line)
 		       : 0;
 }
 
-static int find(const struct config *config, enum config_section section, const char *name)
+static int find_object_by_name(const struct config *config, enum config_section section, const char *name)
 {
 	const char *found;
 
-	for (size_t i = 0; (found = config_object(config, section, i)); i++)
+	for (size_t i = 0; (found = config_get_object(config, section, i)); i++)
 		if (strcmp(found, name) == 0)
 			return (int)i;
 	return -ENOENT;
 }
 
-int config_find(const struct config *config, enum config_section section, const char *name)
+int config_find_object(const struct config *config, enum config_section section, const char *name)
 {
-	int i = find(config, section, name);
+	int i = find_object_by_name(config, section, name);
 
 	return section == CONFIG_NODE && i >= 0 && config->nodes[i].removed ? -ENOENT : i;
 }
 
 /* ---- nodes that were removed, and others ---- */
 
-int config_find_place(const struct config *config, const char *name)
+int config_find_node_slot(const struct config *config, const char *name)
 {
-	return find(config, CONFIG_NODE, name);
+	return find_object_by_name(config, CONFIG_NODE, name);
 }
 
-const struct node_config *config_node(const struct config *config, size_t i)
+const struct node_config *config_get_present_node(const struct config *config, size_t i)
 {
 	for (uint8_t n = 0; n < config->n_nodes; n++)
 		if (!config->nodes[n].removed && i-- == 0)
@@ -162,12 +162,12 @@ uint8_t config_count_nodes(const struct config *config)
 
 /* ---- the names of objects, for event_format() ---- */
 
-const char *names_node(const struct config *config, uint8_t node)
+const char *config_node_name(const struct config *config, uint8_t node)
 {
 	return node < config->n_nodes ? config->nodes[node].name : NULL;
 }
 
-static const char *name_of(void *userdata, enum names_kind kind, uint16_t index)
+static const char *lookup_object_name(void *userdata, enum event_name_kind kind, uint16_t index)
 {
 	static const enum config_section sections[] = {
 		[NAMED_NODE] = CONFIG_NODE,	    [NAMED_GROUP] = CONFIG_GROUP,
@@ -177,15 +177,15 @@ static const char *name_of(void *userdata, enum names_kind kind, uint16_t index)
 	const struct config *config = userdata;
 
 	if (kind == NAMED_VOLUME && index >= config->n_volumes &&
-	    index < config_core_volumes(config))
+	    index < config_count_core_volumes(config))
 		return config->resources[config->databases[index - config->n_volumes].resource]
 			.name;
-	return config_object(config, sections[kind], index); /* begins with its name */
+	return config_get_object(config, sections[kind], index); /* begins with its name */
 }
 
-struct event_names names_of(const struct config *config)
+struct event_names config_event_names(const struct config *config)
 {
 	return (struct event_names){
-		.name = name_of, .userdata = (void *)(uintptr_t)config, /* only read */
+		.name = lookup_object_name, .userdata = (void *)(uintptr_t)config, /* only read */
 	};
 }

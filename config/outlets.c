@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-const char *config_fence_parameter(const struct fence_device_config *device, const char *name)
+const char *config_get_fence_parameter(const struct fence_device_config *device, const char *name)
 {
 	size_t n = strlen(name);
 
@@ -28,7 +28,7 @@ struct outlets {
 };
 
 /* `plug` has `length` bytes. False: it does not fit. */
-static bool add(struct outlets *outlets, const struct fence_device_config *device, const char *plug,
+static bool add_outlet(struct outlets *outlets, const struct fence_device_config *device, const char *plug,
 		size_t length)
 {
 	struct fence_outlet outlet = {.device = device};
@@ -47,7 +47,7 @@ static bool add(struct outlets *outlets, const struct fence_device_config *devic
 }
 
 /* False also for an empty entry, for which an agent might act on its default outlet. */
-static bool add_list(struct outlets *outlets, const struct fence_device_config *device,
+static bool add_outlets_from_list(struct outlets *outlets, const struct fence_device_config *device,
 		     const char *list, const char *separator)
 {
 	for (;;) {
@@ -57,7 +57,7 @@ static bool add_list(struct outlets *outlets, const struct fence_device_config *
 			list++;
 		while (list < end && end[-1] == ' ')
 			end--;
-		if (list == end || !add(outlets, device, list, (size_t)(end - list)))
+		if (list == end || !add_outlet(outlets, device, list, (size_t)(end - list)))
 			return false;
 		if (!next)
 			return true;
@@ -65,28 +65,28 @@ static bool add_list(struct outlets *outlets, const struct fence_device_config *
 	}
 }
 
-static bool add_use(struct outlets *outlets, const struct fence_device_config *device,
+static bool add_device_outlets(struct outlets *outlets, const struct fence_device_config *device,
 		    const char *plug)
 {
-	const char *separator = config_fence_parameter(device, "plug_separator");
-	const char *list = plug ? plug : config_fence_parameter(device, "plug");
+	const char *separator = config_get_fence_parameter(device, "plug_separator");
+	const char *list = plug ? plug : config_get_fence_parameter(device, "plug");
 
 	if (!list)
-		list = config_fence_parameter(device, "port"); /* the former name of `plug` */
+		list = config_get_fence_parameter(device, "port"); /* the former name of `plug` */
 	if (!separator || !*separator)
 		separator = ",";
 	if (list && strstr(list, separator))
-		return add_list(outlets, device, list, separator);
-	return add(outlets, device, plug ? plug : "", plug ? strlen(plug) : 0);
+		return add_outlets_from_list(outlets, device, list, separator);
+	return add_outlet(outlets, device, plug ? plug : "", plug ? strlen(plug) : 0);
 }
 
-uint8_t config_fence_outlets(const struct config *config, const struct fence_level_config *level,
+uint8_t config_list_fence_outlets(const struct config *config, const struct fence_level_config *level,
 			     struct fence_outlet ret[FENCE_LEVEL_DEVICES_MAX])
 {
 	struct outlets outlets = {.all = ret};
 
 	for (uint8_t i = 0; i < level->n_devices; i++)
-		if (!add_use(&outlets, &config->fencing.devices[level->devices[i].device],
+		if (!add_device_outlets(&outlets, &config->fencing.devices[level->devices[i].device],
 			     level->devices[i].plug))
 			return 0;
 	return outlets.n;

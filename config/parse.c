@@ -15,7 +15,7 @@
 struct object {
 	enum config_section section;
 	const config_setting_t *setting; /* NULL: not in the file, all is at its default */
-	void *into;
+	void *dest;
 	char label[80]; /* "node \"n1\"" */
 };
 
@@ -33,196 +33,196 @@ struct parser {
 
 /* ---- the keys of an object ---- */
 
-static unsigned int line_of(const config_setting_t *setting)
+static unsigned int setting_line(const config_setting_t *setting)
 {
 	return setting ? config_setting_source_line(setting) : 0;
 }
 
-static const config_setting_t *member_of(const struct object *object, const char *key)
+static const config_setting_t *get_member_setting(const struct object *object, const char *key)
 {
 	return object->setting ? config_setting_get_member(object->setting, key) : NULL;
 }
 
-static void read_value(struct parser *parser, const struct object *object,
+static void read_key_value(struct parser *parser, const struct object *object,
 		       const struct config_key *key, const config_setting_t *setting)
 {
-	struct config_slot slot = config_slot(parser->config, object->section, key, object->into);
+	struct config_slot slot = config_make_slot(parser->config, object->section, key, object->dest);
 
 	config_read_value(&slot, object->label, setting, parser->report);
 }
 
-static void read_default(struct parser *parser, const struct object *object,
+static void read_key_default(struct parser *parser, const struct object *object,
 			 const struct config_key *key)
 {
-	struct config_slot slot = config_slot(parser->config, object->section, key, object->into);
+	struct config_slot slot = config_make_slot(parser->config, object->section, key, object->dest);
 
 	config_read_default(&slot, parser->report);
 }
 
 /* What the object does not say: defaults, and keys that it must have. */
-static void complete(struct parser *parser, const struct object *object)
+static void handle_missing_keys(struct parser *parser, const struct object *object)
 {
 	const struct config_key *key = NULL;
 
-	while ((key = config_key_next(object->section, object->into, key))) {
-		if (member_of(object, key->name))
+	while ((key = config_key_next(object->section, object->dest, key))) {
+		if (get_member_setting(object, key->name))
 			continue;
-		if (key->fallback)
-			read_default(parser, object, key);
+		if (key->default_value)
+			read_key_default(parser, object, key);
 		else if (key->required && object->setting)
-			config_report_error(parser->report, line_of(object->setting),
+			config_report_error(parser->report, setting_line(object->setting),
 					    "%s: key \"%s\" is missing (%s)", object->label,
 					    key->name, key->help);
 	}
 }
 
-static void report_unknown(struct parser *parser, const struct object *object,
+static void report_unknown_key(struct parser *parser, const struct object *object,
 			   const config_setting_t *setting)
 {
 	const char *name = config_setting_name(setting);
-	char advice[CONFIG_ADVICE_SIZE] = "";
+	char hint[CONFIG_HINT_SIZE] = "";
 
 	if (parser->checker)
-		parser->checker->guess_key(object->section, object->into, name, advice);
-	config_report_error(parser->report, line_of(setting), "%s: unknown key \"%.40s\". %s",
-			    object->label, name, advice);
+		parser->checker->guess_key(object->section, object->dest, name, hint);
+	config_report_error(parser->report, setting_line(setting), "%s: unknown key \"%.40s\". %s",
+			    object->label, name, hint);
 }
 
 /* The type of an object says which other keys it has. False: the type is not known, and nothing
  * else is read. */
-static bool read_type(struct parser *parser, const struct object *object)
+static bool read_type_key(struct parser *parser, const struct object *object)
 {
-	const struct config_key *key = config_key_find(object->section, object->into, "type");
-	const config_setting_t *type = key ? member_of(object, "type") : NULL;
+	const struct config_key *key = config_key_find(object->section, object->dest, "type");
+	const config_setting_t *type = key ? get_member_setting(object, "type") : NULL;
 	size_t before = parser->report->errors;
 
 	if (type)
-		read_value(parser, object, key, type);
+		read_key_value(parser, object, key, type);
 	else if (key)
-		config_report_error(parser->report, line_of(object->setting),
+		config_report_error(parser->report, setting_line(object->setting),
 				    "%s: key \"type\" is missing (%s)", object->label, key->help);
 	return parser->report->errors == before;
 }
 
-static void read_keys(struct parser *parser, const struct object *object)
+static void read_object_keys(struct parser *parser, const struct object *object)
 {
 	int n = object->setting ? config_setting_length(object->setting) : 0;
 
-	if (!read_type(parser, object))
+	if (!read_type_key(parser, object))
 		return;
 	for (int i = 0; i < n; i++) {
 		const config_setting_t *setting =
 			config_setting_get_elem(object->setting, (unsigned int)i);
 		const char *name = config_setting_name(setting);
-		const struct config_key *key = config_key_find(object->section, object->into, name);
+		const struct config_key *key = config_key_find(object->section, object->dest, name);
 
 		if (!key)
-			report_unknown(parser, object, setting);
+			report_unknown_key(parser, object, setting);
 		else if (key->type && strcmp(name, "type") != 0)
-			read_value(parser, object, key, setting);
+			read_key_value(parser, object, key, setting);
 		if (key && object->section == CONFIG_CLUSTER)
 			parser->config->key_line[key - config_section_keys[CONFIG_CLUSTER]] =
-				line_of(setting);
+				setting_line(setting);
 	}
-	complete(parser, object);
+	handle_missing_keys(parser, object);
 }
 
 /* ---- finding objects ---- */
 
-static void find_objects(struct parser *parser, const struct object *parent,
+static void register_child_objects(struct parser *parser, const struct object *parent,
 			 const struct config_key *key);
 
-static void name_object(struct object *object, const struct object *parent, int i)
+static void set_object_label(struct object *object, const struct object *parent, int i)
 {
-	const char *word = config_section_to_string(object->section);
+	const char *section_name = config_section_to_string(object->section);
 	const config_setting_t *name = object->setting && config_setting_is_group(object->setting)
-					       ? member_of(object, "name")
+					       ? get_member_setting(object, "name")
 					       : NULL;
 
 	if (i == 0)
-		(void)snprintf(object->label, sizeof object->label, "%s", word);
+		(void)snprintf(object->label, sizeof object->label, "%s", section_name);
 	else if (object->section == CONFIG_LEVEL)
 		(void)snprintf(object->label, sizeof object->label, "%.50s: %s %d", parent->label,
-			       word, i);
+			       section_name, i);
 	else if (name && config_setting_get_string(name))
-		(void)snprintf(object->label, sizeof object->label, "%s \"%.*s\"", word,
+		(void)snprintf(object->label, sizeof object->label, "%s \"%.*s\"", section_name,
 			       NAME_SIZE - 1, config_setting_get_string(name));
 	else
-		(void)snprintf(object->label, sizeof object->label, "%s number %d", word, i);
+		(void)snprintf(object->label, sizeof object->label, "%s number %d", section_name, i);
 }
 
 /* Puts an object in its place, so that others can name it before its keys are read. */
-static void place_object(struct parser *parser, struct object *object, const struct object *parent,
+static void allocate_object(struct parser *parser, struct object *object, const struct object *parent,
 			 int i)
 {
 	bool level = object->section == CONFIG_LEVEL;
-	const config_setting_t *name = member_of(object, "name");
+	const config_setting_t *name = get_member_setting(object, "name");
 	const char *text = name ? config_setting_get_string(name) : NULL;
 
-	object->into = config_object_add(level ? parent->into : parser->config, object->section);
-	config_set_line(object->section, object->into, line_of(object->setting));
+	object->dest = config_object_add(level ? parent->dest : parser->config, object->section);
+	config_set_line(object->section, object->dest, setting_line(object->setting));
 	if (level)
-		(void)snprintf(object->into, NAME_SIZE, "%d", i);
-	else if (i > 0 && text && parse_name(text) == 0)
-		(void)snprintf(object->into, NAME_SIZE, "%s", text);
+		(void)snprintf(object->dest, NAME_SIZE, "%d", i);
+	else if (i > 0 && text && parse_object_name(text) == 0)
+		(void)snprintf(object->dest, NAME_SIZE, "%s", text);
 	if (object->section == CONFIG_RESOURCE)
-		((struct resource_config *)object->into)->group =
-			(uint16_t)((struct group_config *)parent->into - parser->config->groups);
+		((struct resource_config *)object->dest)->group =
+			(uint16_t)((struct group_config *)parent->dest - parser->config->groups);
 }
 
 /* `i`: its place in a list, from 1; 0: there is one of its kind. */
-static void add_object(struct parser *parser, const struct object *parent,
+static void register_object(struct parser *parser, const struct object *parent,
 		       const struct config_key *key, const config_setting_t *setting, int i)
 {
 	struct object *object = &parser->objects[parser->n];
 
 	assert(parser->n < OBJECTS_MAX);
 	*object = (struct object){.section = key->section, .setting = setting};
-	name_object(object, parent, i);
+	set_object_label(object, parent, i);
 	if (setting && !config_setting_is_group(setting)) {
-		config_report_error(parser->report, line_of(setting),
+		config_report_error(parser->report, setting_line(setting),
 				    "%s must be a group of keys, such as { key = value; ... }",
 				    object->label);
 		return;
 	}
-	place_object(parser, object, parent, i);
+	allocate_object(parser, object, parent, i);
 	parser->n++;
 	for (key = config_section_keys[object->section]; key->name; key++)
 		if (!key->type)
-			find_objects(parser, object, key);
+			register_child_objects(parser, object, key);
 }
 
-static void find_listed(struct parser *parser, const struct object *parent,
+static void register_list_objects(struct parser *parser, const struct object *parent,
 			const struct config_key *key, const config_setting_t *list)
 {
-	const void *within = key->section == CONFIG_LEVEL ? parent->into : parser->config;
-	int n = config_count(key, parent->label, list, parser->report);
+	const void *container = key->section == CONFIG_LEVEL ? parent->dest : parser->config;
+	int n = config_check_list_length(key, parent->label, list, parser->report);
 
 	for (int i = 0; i < n; i++) {
 		const config_setting_t *setting = config_setting_get_elem(list, (unsigned int)i);
 
-		if (config_object(within, key->section, (size_t)key->max - 1)) {
-			config_report_error(parser->report, line_of(setting),
+		if (config_get_object(container, key->section, (size_t)key->max - 1)) {
+			config_report_error(parser->report, setting_line(setting),
 					    "%s: too many %s. The cluster can have %d in all",
 					    parent->label, key->name, (int)key->max);
 			return;
 		}
-		add_object(parser, parent, key, setting, i + 1);
+		register_object(parser, parent, key, setting, i + 1);
 	}
 }
 
-static void find_objects(struct parser *parser, const struct object *parent,
+static void register_child_objects(struct parser *parser, const struct object *parent,
 			 const struct config_key *key)
 {
-	const config_setting_t *setting = member_of(parent, key->name);
+	const config_setting_t *setting = get_member_setting(parent, key->name);
 
 	if (!config_section_is_list(key->section))
-		add_object(parser, parent, key, setting, 0);
+		register_object(parser, parent, key, setting, 0);
 	else if (setting && (config_setting_is_list(setting) || config_setting_is_array(setting)))
-		find_listed(parser, parent, key, setting);
+		register_list_objects(parser, parent, key, setting);
 	else if (setting)
 		config_report_error(
-			parser->report, line_of(setting),
+			parser->report, setting_line(setting),
 			"%s must be a list in round brackets, such as %s = ( { ... }, { ... } );",
 			key->name, key->name);
 }
@@ -230,27 +230,27 @@ static void find_objects(struct parser *parser, const struct object *parent,
 /* ---- what follows from several keys ---- */
 
 /* The socket lies in run_directory unless it is set. */
-static void place_socket(struct parser *parser)
+static void set_default_socket_path(struct parser *parser)
 {
 	struct config *config = parser->config;
 	const struct config_key *key = config_key_find(CONFIG_AGENT, config, "socket");
-	struct config_slot slot = config_slot(config, CONFIG_AGENT, key, config);
+	struct config_slot slot = config_make_slot(config, CONFIG_AGENT, key, config);
 	_cleanup_free_ char *path = NULL;
-	struct config_why why = {"out of memory"};
+	struct config_errmsg errmsg = {"out of memory"};
 
 	if (config->socket_path || !config->run_directory)
 		return;
 	if (asprintf(&path, "%s/agent.sock", config->run_directory) < 0)
 		path = NULL;
-	if (!path || key->type->parse(&slot, path, &why) < 0)
+	if (!path || key->type->parse(&slot, path, &errmsg) < 0)
 		config_report_error(
 			parser->report, 0,
 			"agent: run_directory cannot contain the socket (%s). Set socket to a "
 			"shorter path",
-			why.text);
+			errmsg.text);
 }
 
-static void all_members(const struct config *config, struct group_config *group)
+static void set_default_group_nodes(const struct config *config, struct group_config *group)
 {
 	for (uint8_t i = 0; i < config->n_nodes; i++)
 		if (!config->nodes[i].witness)
@@ -258,7 +258,7 @@ static void all_members(const struct config *config, struct group_config *group)
 }
 
 /* Where a monitor checks unless the file says it: where what it is for can be. */
-static node_mask default_nodes(const struct config *config, uint16_t group)
+static node_mask default_monitor_nodes(const struct config *config, uint16_t group)
 {
 	node_mask mask = 0;
 
@@ -271,41 +271,41 @@ static node_mask default_nodes(const struct config *config, uint16_t group)
 }
 
 /* A monitor checks always, or only while its target is online; that is also what it recovers. */
-static void finish_monitor(struct parser *parser, const struct object *object)
+static void derive_monitor_defaults(struct parser *parser, const struct object *object)
 {
-	struct monitor_config *m = object->into;
-	const config_setting_t *timing = member_of(object, "timing");
+	struct monitor_config *m = object->dest;
+	const config_setting_t *timing = get_member_setting(object, "timing");
 	bool grouped = m->active_group != UINT16_MAX, followed;
 
 	if (!grouped && m->active_resource == UINT16_MAX)
 		m->active_resource = m->resource;
 	followed = grouped || m->active_resource != UINT16_MAX;
-	if (followed && !member_of(object, "recovery")) {
+	if (followed && !get_member_setting(object, "recovery")) {
 		m->recovery = grouped ? RECOVER_GROUP : RECOVER_RESOURCE;
 		m->target = grouped ? m->active_group : m->active_resource;
 	}
 	if (!timing)
 		m->timing = followed && !m->gate;
 	if (m->timing && !followed)
-		config_report_error(parser->report, line_of(timing),
+		config_report_error(parser->report, setting_line(timing),
 				    "%s: timing = \"active\": also needs target, the resource or "
 				    "group that must be online",
 				    object->label);
-	if (m->timing && !member_of(object, "first_wait"))
+	if (m->timing && !get_member_setting(object, "first_wait"))
 		m->first_wait_us = config_monitor_types[m->type].first_wait_us;
 	if (!m->timing)
 		m->active_group = m->active_resource = UINT16_MAX;
 	if (m->nodes == 0)
-		m->nodes = default_nodes(parser->config, config_monitor_group(parser->config, m));
+		m->nodes = default_monitor_nodes(parser->config, config_get_monitor_group(parser->config, m));
 }
 
 /* What is left of a list when those who were removed are out of it: not all nodes instead. */
-static void check_some_left(struct parser *parser, const struct object *object, bool any)
+static void check_not_all_nodes_removed(struct parser *parser, const struct object *object, bool any)
 {
-	const config_setting_t *nodes = member_of(object, "nodes");
+	const config_setting_t *nodes = get_member_setting(object, "nodes");
 
 	if (!any && nodes && config_setting_length(nodes) > 0)
-		config_report_error(parser->report, line_of(nodes),
+		config_report_error(parser->report, setting_line(nodes),
 				    "%s: nodes has only nodes that were removed. Add another one, "
 				    "or remove nodes to use all",
 				    object->label);
@@ -313,17 +313,17 @@ static void check_some_left(struct parser *parser, const struct object *object, 
 
 static void read_object(struct parser *parser, const struct object *object)
 {
-	struct node_config *node = object->into;
-	struct monitor_config *monitor = object->into;
-	struct resource_config *resource = object->into;
-	struct group_config *group = object->into;
+	struct node_config *node = object->dest;
+	struct monitor_config *monitor = object->dest;
+	struct resource_config *resource = object->dest;
+	struct group_config *group = object->dest;
 	size_t before = parser->report->errors;
 
 	if (object->section == CONFIG_RESOURCE)
 		resource->volume = UINT8_MAX;
 	if (object->section == CONFIG_MONITOR)
 		monitor->active_group = monitor->active_resource = monitor->resource = UINT16_MAX;
-	read_keys(parser, object);
+	read_object_keys(parser, object);
 	if (object->section == CONFIG_RESOURCE && resource->type && resource->type->database)
 		resource->everywhere = true;
 	if (object->section == CONFIG_NODE && node->removed) {
@@ -331,23 +331,23 @@ static void read_object(struct parser *parser, const struct object *object)
 		node->votes = 0;
 	}
 	if (parser->report->errors == before && object->section == CONFIG_GROUP)
-		check_some_left(parser, object, group->n_nodes);
+		check_not_all_nodes_removed(parser, object, group->n_nodes);
 	if (parser->report->errors == before && object->section == CONFIG_MONITOR)
-		check_some_left(parser, object, monitor->nodes);
+		check_not_all_nodes_removed(parser, object, monitor->nodes);
 	if (object->section == CONFIG_AGENT)
-		place_socket(parser);
+		set_default_socket_path(parser);
 	if (object->section == CONFIG_GROUP && group->n_nodes == 0)
-		all_members(parser->config, group);
+		set_default_group_nodes(parser->config, group);
 	/* what is wrong already would only be said again, in other words */
 	if (object->section == CONFIG_MONITOR && parser->report->errors == before)
-		finish_monitor(parser, object);
+		derive_monitor_defaults(parser, object);
 }
 
 /* ---- all of it ---- */
 
 /* By parts, each of which may name what stands in those before it. Returns those that can be
  * checked. */
-static unsigned int read_file(struct parser *parser, const config_setting_t *root)
+static unsigned int read_all_parts(struct parser *parser, const config_setting_t *root)
 {
 	static const struct {
 		unsigned int check;
@@ -360,27 +360,27 @@ static unsigned int read_file(struct parser *parser, const config_setting_t *roo
 		{CHECK_MONITORS, {"monitors", NULL}},
 	};
 	const struct object file = {
-		.setting = root, .into = parser->config, .label = "the configuration"};
+		.setting = root, .dest = parser->config, .label = "the configuration"};
 	struct config_report *report = parser->report;
 	const struct node_config *first;
 	size_t before = 0;
 	unsigned int good = 0;
 
-	read_keys(parser, &file);
+	read_object_keys(parser, &file);
 	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
 		for (size_t k = 0; parts[i].keys[k]; k++)
-			find_objects(parser, &file,
+			register_child_objects(parser, &file,
 				     config_key_find(CONFIG_FILE, NULL, parts[i].keys[k]));
 		while (parser->n_read < parser->n)
 			read_object(parser, &parser->objects[parser->n_read++]);
-		first = config_node(parser->config, 0);
+		first = config_get_present_node(parser->config, 0);
 		parser->config->n_links = first ? first->n_links : 0;
 		if (parts[i].check == CHECK_GROUPS && report->errors == before)
-			config_order_mounts(parser->config, report);
+			config_add_mount_dependencies(parser->config, report);
 		if (parts[i].check == CHECK_GROUPS && report->errors == before)
 			config_sort_resources(parser->config, report);
 		if (parts[i].check == CHECK_GROUPS && report->errors == before)
-			config_find_databases(parser->config, report);
+			config_collect_databases(parser->config, report);
 		if (report->errors == before)
 			good |= parts[i].check;
 		if (parts[i].check != CHECK_GROUPS) /* monitors are about groups */
@@ -406,8 +406,8 @@ int config_parse(const char *text, const struct config_checker *checker, struct 
 	r = config_read_tree(text, &tree, report);
 	if (r < 0)
 		return r;
-	config_add_own_groups(config_root_setting(&tree));
-	*ret_parts = read_file(parser, config_root_setting(&tree));
+	config_add_implicit_groups(config_root_setting(&tree));
+	*ret_parts = read_all_parts(parser, config_root_setting(&tree));
 	config_destroy(&tree);
 	return 0;
 }

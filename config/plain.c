@@ -6,13 +6,13 @@
 #include <errno.h>
 #include <string.h>
 
-static struct config_slot slot_of(const struct config_key *key, void *object)
+static struct config_slot make_plain_slot(const struct config_key *key, void *object)
 {
 	return (struct config_slot){
 		.key = key, .object = object, .field = (char *)object + key->offset};
 }
 
-static const struct config_key *find_key(const struct config_plain *plain, const char *name)
+static const struct config_key *find_plain_key(const struct config_plain *plain, const char *name)
 {
 	const struct config_key *key = plain->keys;
 
@@ -21,7 +21,7 @@ static const struct config_key *find_key(const struct config_plain *plain, const
 	return key->name ? key : NULL;
 }
 
-static void read_plain(const struct config_plain *plain, const config_setting_t *root, void *object,
+static void read_plain_keys(const struct config_plain *plain, const config_setting_t *root, void *object,
 		       struct config_report *report)
 {
 	int n = config_setting_length(root);
@@ -29,7 +29,7 @@ static void read_plain(const struct config_plain *plain, const config_setting_t 
 	for (int i = 0; i < n; i++) {
 		const config_setting_t *setting = config_setting_get_elem(root, (unsigned int)i);
 		const char *name = config_setting_name(setting);
-		const struct config_key *key = find_key(plain, name);
+		const struct config_key *key = find_plain_key(plain, name);
 		struct config_slot slot;
 
 		if (!key) {
@@ -38,13 +38,13 @@ static void read_plain(const struct config_plain *plain, const config_setting_t 
 					    plain->label, name, plain->manual);
 			continue;
 		}
-		slot = slot_of(key, object);
+		slot = make_plain_slot(key, object);
 		config_read_value(&slot, plain->label, setting, report);
 	}
 	for (const struct config_key *key = plain->keys; key->name; key++) {
-		struct config_slot slot = slot_of(key, object);
+		struct config_slot slot = make_plain_slot(key, object);
 
-		if (key->fallback && !config_setting_get_member(root, key->name))
+		if (key->default_value && !config_setting_get_member(root, key->name))
 			config_read_default(&slot, report);
 	}
 }
@@ -54,15 +54,15 @@ int config_plain_read(const struct config_plain *plain, const char *name, const 
 {
 	struct conftext_problem problem;
 	config_t tree;
-	int r = conftext_check(name, text, CONFIG_FILE_MAX, &problem);
+	int r = conftext_precheck(name, text, CONFIG_FILE_MAX, &problem);
 
 	if (r < 0)
-		config_report_error(report, problem.line, "%s", problem.why);
+		config_report_error(report, problem.line, "%s", problem.errmsg);
 	else
 		r = config_read_tree(text, &tree, report);
 	if (r < 0)
 		return r;
-	read_plain(plain, config_root_setting(&tree), object, report);
+	read_plain_keys(plain, config_root_setting(&tree), object, report);
 	config_destroy(&tree);
 	return report->errors ? -EINVAL : 0;
 }
@@ -76,7 +76,7 @@ char *config_plain_print(const struct config_plain *plain, const void *object)
 	if (!out)
 		return NULL;
 	for (const struct config_key *key = plain->keys; key->name; key++) {
-		struct config_slot slot = slot_of(key, (void *)(uintptr_t)object);
+		struct config_slot slot = make_plain_slot(key, (void *)(uintptr_t)object);
 
 		slot.out = out;
 		config_print_field(&slot);

@@ -11,7 +11,7 @@
 
 /* ---- a file, and the library's tree of it ---- */
 
-static int load_text(const char *path, bool wait, char **ret_text, mode_t *ret_mode,
+static int load_text_file(const char *path, bool wait, char **ret_text, mode_t *ret_mode,
 		     struct config_report *report)
 {
 	_cleanup_free_ char *text = NULL;
@@ -35,17 +35,17 @@ static int load_text(const char *path, bool wait, char **ret_text, mode_t *ret_m
 int config_text_load(const char *path, char **ret_text, mode_t *ret_mode,
 		     struct config_report *report)
 {
-	return load_text(path, false, ret_text, ret_mode, report);
+	return load_text_file(path, false, ret_text, ret_mode, report);
 }
 
 int config_text_load_input(const char *path, char **ret_text, mode_t *ret_mode,
 			   struct config_report *report)
 {
-	return load_text(path, true, ret_text, ret_mode, report);
+	return load_text_file(path, true, ret_text, ret_mode, report);
 }
 
 /* The line that the library stumbled over, without what surrounds it. */
-static void report_syntax(const char *text, const config_t *tree, struct config_report *report)
+static void report_syntax_error(const char *text, const config_t *tree, struct config_report *report)
 {
 	int line = config_error_line(tree);
 	size_t n;
@@ -57,7 +57,7 @@ static void report_syntax(const char *text, const config_t *tree, struct config_
 	}
 	text = text ? text + strspn(text, " \t\r\n") : "";
 	n = strcspn(text, "\r\n");
-	if (config_names_secret(text, n)) {
+	if (config_is_secret_name(text, n)) {
 		text = "(a line with a secret, which is not shown)";
 		n = strlen(text);
 	}
@@ -82,14 +82,14 @@ int config_read_tree(const char *text, config_t *ret, struct config_report *repo
 	config_init(ret);
 	if (config_read_string(ret, lines) == CONFIG_TRUE)
 		return 0;
-	report_syntax(text, ret, report);
+	report_syntax_error(text, ret, report);
 	config_destroy(ret);
 	return -EINVAL;
 }
 
 /* ---- values ---- */
 
-static enum config_kind kind_of(const config_setting_t *setting)
+static enum config_kind get_setting_kind(const config_setting_t *setting)
 {
 	switch (config_setting_type(setting)) {
 	case CONFIG_TYPE_STRING:
@@ -108,7 +108,7 @@ static enum config_kind kind_of(const config_setting_t *setting)
 }
 
 /* The value as it stands in the file, shortened. */
-static void describe(const config_setting_t *setting, char out[SHOWN_MAX])
+static void format_setting_value(const config_setting_t *setting, char out[SHOWN_MAX])
 {
 	switch (config_setting_type(setting)) {
 	case CONFIG_TYPE_STRING:
@@ -134,35 +134,35 @@ static void describe(const config_setting_t *setting, char out[SHOWN_MAX])
 	}
 }
 
-static int parse(const struct config_slot *slot, const char *text, struct config_why *why)
+static int validate_and_parse_text(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	const struct config_type *type = slot->key->type;
 
-	if (config_text_valid(text, type->any_text) && strlen(text) <= CONFIG_TEXT_MAX)
-		return type->parse(slot, text, why);
-	return config_why_set(why,
+	if (config_is_valid_text(text, type->any_text) && strlen(text) <= CONFIG_TEXT_MAX)
+		return type->parse(slot, text, errmsg);
+	return config_set_errmsg(errmsg,
 			      "must be UTF-8 text without control characters, of at most %d bytes",
 			      CONFIG_TEXT_MAX);
 }
 
-static void read_text(const struct config_slot *slot, const char *label, const char *text,
+static void read_scalar_value(const struct config_slot *slot, const char *label, const char *text,
 		      const config_setting_t *setting, struct config_report *report)
 {
-	struct config_why why = {""};
+	struct config_errmsg errmsg = {""};
 	char shown[SHOWN_MAX];
-	int r = parse(slot, text, &why);
+	int r = validate_and_parse_text(slot, text, &errmsg);
 
 	if (r == 0)
 		return;
-	if (!slot->key->type->hidden && !config_secret_within(text))
-		describe(setting, shown);
+	if (!slot->key->type->hidden && !config_contains_secret(text))
+		format_setting_value(setting, shown);
 	else
 		(void)snprintf(shown, sizeof shown, "(not shown)");
 	config_report_error(report, config_setting_source_line(setting), "%s: %s = %s: %s", label,
-			    slot->key->name, shown, r == -ENOMEM ? "out of memory" : why.text);
+			    slot->key->name, shown, r == -ENOMEM ? "out of memory" : errmsg.text);
 }
 
-int config_count(const struct config_key *key, const char *label, const config_setting_t *list,
+int config_check_list_length(const struct config_key *key, const char *label, const config_setting_t *list,
 		 struct config_report *report)
 {
 	int n = config_setting_length(list);
@@ -178,20 +178,20 @@ int config_count(const struct config_key *key, const char *label, const config_s
 	return (uint64_t)n > key->max ? (int)key->max : n;
 }
 
-static void read_list(const struct config_slot *slot, const char *label,
+static void read_list_value(const struct config_slot *slot, const char *label,
 		      const config_setting_t *list, struct config_report *report)
 {
-	int n = config_count(slot->key, label, list, report);
+	int n = config_check_list_length(slot->key, label, list, report);
 
 	for (int i = 0; i < n; i++) {
 		const config_setting_t *element = config_setting_get_elem(list, (unsigned int)i);
 		char shown[SHOWN_MAX];
 
-		if (kind_of(element) == KIND_STRING) {
-			read_text(slot, label, config_setting_get_string(element), element, report);
+		if (get_setting_kind(element) == KIND_STRING) {
+			read_scalar_value(slot, label, config_setting_get_string(element), element, report);
 			continue;
 		}
-		describe(element, shown);
+		format_setting_value(element, shown);
 		config_report_error(report, config_setting_source_line(element),
 				    "%s: %s contains %s, but must be %s", label, slot->key->name,
 				    shown, slot->key->type->expect);
@@ -199,16 +199,16 @@ static void read_list(const struct config_slot *slot, const char *label,
 }
 
 /* Texts by name: each is read as "name=text". */
-static void read_named(const struct config_slot *slot, const char *label,
+static void read_name_value_group(const struct config_slot *slot, const char *label,
 		       const config_setting_t *group, struct config_report *report)
 {
-	int n = config_count(slot->key, label, group, report);
+	int n = config_check_list_length(slot->key, label, group, report);
 
 	for (int i = 0; i < n; i++) {
 		const config_setting_t *element = config_setting_get_elem(group, (unsigned int)i);
 		_cleanup_free_ char *text = NULL;
 
-		if (kind_of(element) != KIND_STRING)
+		if (get_setting_kind(element) != KIND_STRING)
 			config_report_error(report, config_setting_source_line(element),
 					    "%s: %s: the value of %s must be a text in quotes",
 					    label, slot->key->name, config_setting_name(element));
@@ -216,7 +216,7 @@ static void read_named(const struct config_slot *slot, const char *label,
 				  config_setting_get_string(element)) < 0)
 			config_report_error(report, 0, "out of memory");
 		else
-			read_text(slot, label, text, element, report);
+			read_scalar_value(slot, label, text, element, report);
 	}
 }
 
@@ -224,10 +224,10 @@ void config_read_value(const struct config_slot *slot, const char *label,
 		       const config_setting_t *setting, struct config_report *report)
 {
 	const struct config_key *key = slot->key;
-	enum config_kind kind = kind_of(setting);
+	enum config_kind kind = get_setting_kind(setting);
 	char shown[SHOWN_MAX];
 
-	describe(setting, shown);
+	format_setting_value(setting, shown);
 	if (key->type->hidden && kind == KIND_STRING)
 		(void)snprintf(shown, sizeof shown, "(not shown)");
 	/* one word may stand for a list of one */
@@ -238,11 +238,11 @@ void config_read_value(const struct config_slot *slot, const char *label,
 				    "%s: %s = %s: must be %s", label, key->name, shown,
 				    key->type->expect);
 	else if (kind == KIND_LIST)
-		read_list(slot, label, setting, report);
+		read_list_value(slot, label, setting, report);
 	else if (kind == KIND_GROUP)
-		read_named(slot, label, setting, report);
+		read_name_value_group(slot, label, setting, report);
 	else
-		read_text(slot, label,
+		read_scalar_value(slot, label,
 			  kind == KIND_STRING ? config_setting_get_string(setting) : shown, setting,
 			  report);
 }
@@ -250,13 +250,13 @@ void config_read_value(const struct config_slot *slot, const char *label,
 void config_read_default(const struct config_slot *slot, struct config_report *report)
 {
 	bool list = slot->key->type->kinds & KIND_LIST;
-	_cleanup_free_ char *text = strdup(slot->key->fallback);
+	_cleanup_free_ char *text = strdup(slot->key->default_value);
 	char *rest = text, *word;
-	struct config_why why;
+	struct config_errmsg errmsg;
 	int r = text ? 0 : -ENOMEM;
 
 	while (r == 0 && (word = strsep(&rest, list ? " " : "")))
-		r = slot->key->type->parse(slot, word, &why);
+		r = slot->key->type->parse(slot, word, &errmsg);
 	assert(r == 0 || r == -ENOMEM); /* the defaults of the table are good */
 	if (r < 0)
 		config_report_error(report, 0, "out of memory");

@@ -17,10 +17,10 @@ void config_read_value(const struct config_slot *slot, const char *label,
 /* What the table has for a file that does not say it. */
 void config_read_default(const struct config_slot *slot, struct config_report *report);
 /* How many elements of a list are looked at: as many as there may be. */
-int config_count(const struct config_key *key, const char *label, const config_setting_t *list,
+int config_check_list_length(const struct config_key *key, const char *label, const config_setting_t *list,
 		 struct config_report *report);
 /* To a file that was read: a group of the same name for each volume that no resource of it is.
  * Nobody writes it down, so it comes and goes with the volume. */
-void config_add_own_groups(config_setting_t *root);
+void config_add_implicit_groups(config_setting_t *root);
 
 #endif

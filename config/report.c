@@ -9,7 +9,7 @@
 #include <string.h>
 
 /* A message may quote the file: what is not plain ASCII must reach neither terminals nor JSON. */
-static void make_plain(char *text)
+static void replace_non_ascii(char *text)
 {
 	for (; *text; text++)
 		if (*text < ' ' || *text > '~')
@@ -34,7 +34,7 @@ void config_report_add(struct config_report *report, bool warning, unsigned int 
 	va_start(args, format);
 	(void)vsnprintf(problem->text, sizeof problem->text, format, args);
 	va_end(args);
-	make_plain(problem->text);
+	replace_non_ascii(problem->text);
 }
 
 void config_report_add_lines(struct config_report *report, const char *lines)
@@ -61,7 +61,7 @@ void config_report_sort(struct config_report *report)
 	}
 }
 
-const char *config_report_brief(const struct config_report *report, char ret[CONFIG_BRIEF_SIZE])
+const char *config_report_first_error(const struct config_report *report, char ret[CONFIG_BRIEF_SIZE])
 {
 	const struct config_problem *p = report->problem, *end = p + report->n;
 
@@ -81,18 +81,18 @@ void config_report_log(const struct config_report *report, const char *name)
 		enum log_level level = p->warning ? LOG_LEVEL_WARNING : LOG_LEVEL_ERR;
 
 		if (p->line)
-			log_at(level, "%s:%u: %s", name, p->line, p->text);
+			log_at_level(level, "%s:%u: %s", name, p->line, p->text);
 		else
-			log_at(level, "%s: %s", name, p->text);
+			log_at_level(level, "%s: %s", name, p->text);
 	}
 }
 
-int config_why_set(struct config_why *why, const char *format, ...)
+int config_set_errmsg(struct config_errmsg *errmsg, const char *format, ...)
 {
 	va_list args;
 
 	va_start(args, format);
-	(void)vsnprintf(why->text, sizeof why->text, format, args);
+	(void)vsnprintf(errmsg->text, sizeof errmsg->text, format, args);
 	va_end(args);
 	return -EINVAL;
 }

@@ -10,7 +10,7 @@
 
 /* A part of a name of a parameter tells that its value is a secret; the end of one that it is only
  * where to find it. */
-bool config_names_secret(const char *name, size_t n)
+bool config_is_secret_name(const char *name, size_t n)
 {
 	static const char *const parts[] = {"passw",	 "passphrase", "passcode", "secret",
 					    "community", "token",      "apikey",   "credential"};
@@ -34,7 +34,7 @@ bool config_names_secret(const char *name, size_t n)
 	return false;
 }
 
-bool config_secret_within(const char *text)
+bool config_contains_secret(const char *text)
 {
 	static const char name_chars[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 					 "0123456789_-";
@@ -45,7 +45,7 @@ bool config_secret_within(const char *text)
 
 		while (s - n > text && strchr(name_chars, s[-(ptrdiff_t)n - 1]))
 			n++;
-		if (n > 0 && s[1] && config_names_secret(s - n, n))
+		if (n > 0 && s[1] && config_is_secret_name(s - n, n))
 			return true;
 	}
 	/* user:password@host */
@@ -53,7 +53,7 @@ bool config_secret_within(const char *text)
 }
 
 /* Of fence agents, which have parameters of ours too and take less. */
-static bool is_fence(const struct config_slot *slot)
+static bool is_fence_agent_key(const struct config_slot *slot)
 {
 	return slot->key->type == &config_type_fence_parameters ||
 	       slot->key->type == &config_type_fence_secrets;
@@ -61,7 +61,7 @@ static bool is_fence(const struct config_slot *slot)
 
 /* Length of the name in "name=value", or an error. */
 static int parse_parameter_name(const struct config_slot *slot, const char *text,
-				struct config_why *why)
+				struct config_errmsg *errmsg)
 {
 	/* Said by us in each order. */
 	static const char *const ours[] = {"action", "option", "nodename"};
@@ -70,110 +70,110 @@ static int parse_parameter_name(const struct config_slot *slot, const char *text
 	size_t n = strcspn(text, "=");
 
 	if (n == 0 || n > NAME_LEN_MAX || strspn(text, allowed) != n)
-		return config_why_set(
-			why,
+		return config_set_errmsg(
+			errmsg,
 			"parameter name \"%.*s\" must have 1 to %d of the characters A-Z a-z 0-9 "
 			"_ -",
 			n < 40 ? (int)n : 40, text, NAME_LEN_MAX);
-	for (size_t i = 0; is_fence(slot) && i < sizeof ours / sizeof *ours; i++)
+	for (size_t i = 0; is_fence_agent_key(slot) && i < sizeof ours / sizeof *ours; i++)
 		if (strlen(ours[i]) == n && strncmp(ours[i], text, n) == 0)
-			return config_why_set(
-				why, "\"%s\" is set by Holdfast. Remove this parameter", ours[i]);
+			return config_set_errmsg(
+				errmsg, "\"%s\" is set by Holdfast. Remove this parameter", ours[i]);
 	return (int)n;
 }
 
 /* `text` is "name=value". */
-static int parse_parameter(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_parameter(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
-	int n = parse_parameter_name(slot, text, why);
-	bool named = n >= 0 && config_names_secret(text, (size_t)n);
+	int n = parse_parameter_name(slot, text, errmsg);
+	bool named = n >= 0 && config_is_secret_name(text, (size_t)n);
 
 	if (n < 0)
 		return n;
-	if (named || config_secret_within(text + n + 1))
-		return config_why_set(
-			why,
+	if (named || config_contains_secret(text + n + 1))
+		return config_set_errmsg(
+			errmsg,
 			"\"%.*s\" %s a secret, which must not be in this file. Write the "
 			"value into a file that only root can read (mode 0600), and set secrets = "
 			"{ %.*s = \"/etc/holdfast/...\"; }",
 			n, text, named ? "is" : "has", n, text);
-	if (is_fence(slot) && strlen(text + n + 1) > VALUE_LEN_MAX)
-		return config_why_set(why, "the value of \"%.*s\" is longer than %d bytes", n, text,
+	if (is_fence_agent_key(slot) && strlen(text + n + 1) > VALUE_LEN_MAX)
+		return config_set_errmsg(errmsg, "the value of \"%.*s\" is longer than %d bytes", n, text,
 				      VALUE_LEN_MAX);
-	return config_add_word(slot, text);
+	return config_append_string(slot, text);
 }
 
-static int parse_secret(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_secret_path(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
-	int n = parse_parameter_name(slot, text, why);
+	int n = parse_parameter_name(slot, text, errmsg);
 
 	if (n < 0)
 		return n;
 	if (text[n + 1] != '/')
-		return config_why_set(
-			why,
+		return config_set_errmsg(
+			errmsg,
 			"\"%.*s\" must be the full path of a file that only root can read, with "
 			"the secret in its first line. The secret itself must not be in this file",
 			n, text);
 	if (strlen(text + n + 1) > VALUE_LEN_MAX)
-		return config_why_set(why, "the path of \"%.*s\" is longer than %d bytes", n, text,
+		return config_set_errmsg(errmsg, "the path of \"%.*s\" is longer than %d bytes", n, text,
 				      VALUE_LEN_MAX);
-	return config_add_word(slot, text);
+	return config_append_string(slot, text);
 }
 
 /* Resource agents are many, and which of their parameters hold a secret only they know. */
-static void print_named(struct config_slot *slot)
+static void print_name_value_group(struct config_slot *slot)
 {
-	char *const *words = *(char *const *const *)slot->field;
-	bool hide = slot->hide && slot->key->type == &config_type_parameters;
+	char *const *entries = *(char *const *const *)slot->field;
+	bool hide = slot->hide_secrets && slot->key->type == &config_type_parameters;
 
-	if (!words)
+	if (!entries)
 		return;
-	config_put_plain(slot, "{ ");
-	for (size_t i = 0; words[i]; i++) {
-		int n = (int)strcspn(words[i], "=");
+	config_put_unquoted(slot, "{ ");
+	for (size_t i = 0; entries[i]; i++) {
+		int n = (int)strcspn(entries[i], "=");
 
-		config_put_plain(slot, "%.*s = ", n, words[i]);
-		config_print_string(hide ? CONFIG_HIDDEN : words[i] + n + 1, slot->out);
-		config_put_plain(slot, "; ");
+		config_put_unquoted(slot, "%.*s = ", n, entries[i]);
+		config_print_quoted(hide ? CONFIG_HIDDEN : entries[i] + n + 1, slot->out);
+		config_put_unquoted(slot, "; ");
 	}
-	config_put_plain(slot, "}");
+	config_put_unquoted(slot, "}");
 }
 
 /* ---- checks ---- */
 
-static bool names_parameter(char *const *words, const char *word)
+static bool has_parameter_named(char *const *entries, const char *entry)
 {
-	size_t n = strcspn(word, "=");
+	size_t n = strcspn(entry, "=");
 
-	for (size_t i = 0; words && words[i]; i++)
-		if (strncmp(words[i], word, n + 1) == 0)
+	for (size_t i = 0; entries && entries[i]; i++)
+		if (strncmp(entries[i], entry, n + 1) == 0)
 			return true;
 	return false;
 }
 
 /* `beside` the secrets stand the parameters. */
-static void check_secrets(const struct config_slot *slot, struct config_report *report)
+static void check_secrets_not_duplicated(const struct config_slot *slot, struct config_report *report)
 {
-	char *const *words = *(char ***)slot->field;
+	char *const *entries = *(char ***)slot->field;
 
-	for (size_t i = 0; words && words[i]; i++)
-		if (names_parameter(*(char ***)config_beside(slot), words[i]))
+	for (size_t i = 0; entries && entries[i]; i++)
+		if (has_parameter_named(*(char ***)config_get_aux_field(slot), entries[i]))
 			config_error(
 				report, slot->section, slot->object,
 				"\"%.*s\" is in both parameters and secrets. Remove one of them",
-				(int)strcspn(words[i], "="), words[i]);
+				(int)strcspn(entries[i], "="), entries[i]);
 }
 
 /* ---- types ---- */
 
-#define NAMED .kinds = KIND_GROUP, .hidden = true, .print = print_named, .free = config_free_words
+#define NAMED .kinds = KIND_GROUP, .hidden = true, .print = print_name_value_group, .free = config_free_string_list
 #define PARAMETERS                                                                          \
 	.expect = "parameters by name, such as { ip = \"10.0.0.11\"; username = \"ha\"; }", \
 	.parse = parse_parameter, NAMED
 #define SECRETS                                                                            \
 	.expect = "names of files, such as { password = \"/etc/holdfast/bmc1.secret\"; }", \
-	.parse = parse_secret, .check = check_secrets, NAMED
+	.parse = parse_secret_path, .check = check_secrets_not_duplicated, NAMED
 
 const struct config_type config_type_parameters = {PARAMETERS, .any_text = true};
 const struct config_type config_type_fence_parameters = {PARAMETERS};

@@ -15,35 +15,35 @@ struct graph {
 	const struct config *config;
 	enum config_section section;
 	const struct config_key *key; /* the list of those that an object waits for */
-	bool left[RESOURCES_MAX];     /* in a circle, or leads to one */
+	bool remaining[RESOURCES_MAX];     /* in a circle, or leads to one */
 };
 
 /* The first that `i` waits for of those that are left; UINT16_MAX: none. */
-static uint16_t next_left(const struct graph *graph, uint16_t i)
+static uint16_t first_remaining_dependency(const struct graph *graph, uint16_t i)
 {
-	const char *object = config_object(graph->config, graph->section, i);
+	const char *object = config_get_object(graph->config, graph->section, i);
 	const uint16_t *waits = (const void *)(object + graph->key->offset);
-	uint8_t n = *(const uint8_t *)(object + graph->key->beside);
+	uint8_t n = *(const uint8_t *)(object + graph->key->aux_offset);
 
 	for (uint8_t k = 0; k < n; k++)
-		if (graph->left[waits[k]])
+		if (graph->remaining[waits[k]])
 			return waits[k];
 	return UINT16_MAX;
 }
 
 /* Takes away one after the other that waits for none of those that are left. */
-static uint16_t peel(struct graph *graph)
+static uint16_t remove_acyclic_objects(struct graph *graph)
 {
 	uint16_t n = 0, left;
 	bool again = true;
 
-	while (config_object(graph->config, graph->section, n))
-		graph->left[n++] = true;
+	while (config_get_object(graph->config, graph->section, n))
+		graph->remaining[n++] = true;
 	for (left = n; again;) {
 		again = false;
 		for (uint16_t i = 0; i < n; i++)
-			if (graph->left[i] && next_left(graph, i) == UINT16_MAX) {
-				graph->left[i] = false;
+			if (graph->remaining[i] && first_remaining_dependency(graph, i) == UINT16_MAX) {
+				graph->remaining[i] = false;
 				left--;
 				again = true;
 			}
@@ -51,31 +51,31 @@ static uint16_t peel(struct graph *graph)
 	return left;
 }
 
-bool config_check_circle(const struct config *config, enum config_section section, const char *key,
+bool config_check_cycle(const struct config *config, enum config_section section, const char *key,
 			 struct config_report *report)
 {
 	struct graph graph = {config, section, config_key_find(section, config, key), {false}};
-	uint16_t left = peel(&graph), start = 0, at;
+	uint16_t left = remove_acyclic_objects(&graph), start = 0, at;
 	char path[200] = "";
 	int n = 0;
 
 	if (left == 0)
 		return false;
-	while (!graph.left[start])
+	while (!graph.remaining[start])
 		start++;
 	while (left-- > 0)
-		start = next_left(&graph, start); /* now it is surely inside */
+		start = first_remaining_dependency(&graph, start); /* now it is surely inside */
 	at = start;
 	do {
 		n += snprintf(path + n, sizeof path - (size_t)n, "%s -> ",
-			      (const char *)config_object(config, section, at));
-		at = next_left(&graph, at);
+			      (const char *)config_get_object(config, section, at));
+		at = first_remaining_dependency(&graph, at);
 	} while (at != start && n < (int)(sizeof path - NAME_SIZE - 8));
 	config_error(
-		report, section, config_object(config, section, start),
+		report, section, config_get_object(config, section, start),
 		"%s makes %ss wait for each other in a circle (%s%s). Remove one of these waits",
 		key, config_section_to_string(section), path,
-		at == start ? (const char *)config_object(config, section, start) : "...");
+		at == start ? (const char *)config_get_object(config, section, start) : "...");
 	return true;
 }
 
@@ -88,7 +88,7 @@ struct sequence {
 	bool placed[RESOURCES_MAX];
 };
 
-static bool ready(const struct resource_config *resource, const struct sequence *sequence)
+static bool are_dependencies_placed(const struct resource_config *resource, const struct sequence *sequence)
 {
 	for (uint8_t i = 0; i < resource->n_deps; i++)
 		if (!sequence->placed[resource->deps[i]])
@@ -98,12 +98,12 @@ static bool ready(const struct resource_config *resource, const struct sequence 
 
 /* Places the first resource of the group that can be started next. Taking the first one each time
  * keeps the order of the file wherever no dependency speaks against it. */
-static bool place_next(const struct config *config, uint16_t group, struct sequence *sequence)
+static bool place_next_resource(const struct config *config, uint16_t group, struct sequence *sequence)
 {
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *resource = &config->resources[i];
 
-		if (resource->group != group || sequence->placed[i] || !ready(resource, sequence))
+		if (resource->group != group || sequence->placed[i] || !are_dependencies_placed(resource, sequence))
 			continue;
 		sequence->placed[i] = true;
 		sequence->new[i] = sequence->n;
@@ -113,7 +113,7 @@ static bool place_next(const struct config *config, uint16_t group, struct seque
 	return false;
 }
 
-static void sort_deps(struct resource_config *resource)
+static void sort_dependency_indexes(struct resource_config *resource)
 {
 	for (uint8_t i = 1; i < resource->n_deps; i++) {
 		uint16_t moving = resource->deps[i];
@@ -131,10 +131,10 @@ void config_sort_resources(struct config *config, struct config_report *report)
 	struct sequence sequence = {.n = 0};
 
 	if (config->n_resources == 0 ||
-	    config_check_circle(config, CONFIG_RESOURCE, "depends", report))
+	    config_check_cycle(config, CONFIG_RESOURCE, "depends", report))
 		return;
 	for (uint16_t group = 0; group < config->n_groups; group++)
-		while (place_next(config, group, &sequence))
+		while (place_next_resource(config, group, &sequence))
 			;
 	sorted = calloc(sequence.n + 1U, sizeof *sorted);
 	if (!sorted) {
@@ -145,7 +145,7 @@ void config_sort_resources(struct config *config, struct config_report *report)
 		sorted[i] = config->resources[sequence.old[i]];
 		for (uint8_t k = 0; k < sorted[i].n_deps; k++)
 			sorted[i].deps[k] = sequence.new[sorted[i].deps[k]];
-		sort_deps(&sorted[i]);
+		sort_dependency_indexes(&sorted[i]);
 	}
 	memcpy(config->resources, sorted, sequence.n * sizeof *sorted);
 }
@@ -166,20 +166,20 @@ void config_free_mounts(struct config_mounts **m)
 	free(*m);
 }
 
-static const char *text_of(const struct resource_config *r, const char *name)
+static const char *get_resource_string(const struct resource_config *r, const char *name)
 {
 	const struct config_key *key = config_key_find(CONFIG_RESOURCE, r, name);
 
-	return key ? *(char **)config_field(key, (void *)(uintptr_t)r) : NULL;
+	return key ? *(char **)config_get_field(key, (void *)(uintptr_t)r) : NULL;
 }
 
-const char *config_mount_point(const struct resource_config *resource)
+const char *config_get_mount_point(const struct resource_config *resource)
 {
-	return text_of(resource, "mount_point");
+	return get_resource_string(resource, "mount_point");
 }
 
 /* "srv-my\x2ddb.mount" is mounted on /srv/my-db. Allocated; NULL: it is another unit. */
-static char *path_of_unit(const char *unit)
+static char *mount_unit_to_path(const char *unit)
 {
 	size_t n = strlen(unit), suffix = strlen(".mount"), to = 0;
 	char *path;
@@ -199,27 +199,27 @@ static char *path_of_unit(const char *unit)
 	return path;
 }
 
-struct config_mounts *config_find_mounts(const struct config *config)
+struct config_mounts *config_collect_mounts(const struct config *config)
 {
 	struct config_mounts *m = calloc(1, sizeof *m);
 
 	for (uint16_t i = 0; m && i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
-		const char *point = text_of(r, "mount_point"), *unit = text_of(r, "unit");
+		const char *point = get_resource_string(r, "mount_point"), *unit = get_resource_string(r, "unit");
 
-		m->path[i] = point ? strdup(point) : unit ? path_of_unit(unit) : NULL;
+		m->path[i] = point ? strdup(point) : unit ? mount_unit_to_path(unit) : NULL;
 	}
 	return m;
 }
 
-bool config_is_inside(const char *path, const char *outer)
+bool config_path_is_inside(const char *path, const char *outer)
 {
 	size_t n = strcmp(outer, "/") == 0 ? 0 : strlen(outer);
 
 	return strncmp(path, outer, n) == 0 && path[n] == '/' && path[n + 1];
 }
 
-static bool depends_on(const struct resource_config *r, uint16_t other)
+static bool resource_depends_on(const struct resource_config *r, uint16_t other)
 {
 	for (uint8_t k = 0; k < r->n_deps; k++)
 		if (r->deps[k] == other)
@@ -228,7 +228,7 @@ static bool depends_on(const struct resource_config *r, uint16_t other)
 }
 
 /* The innermost mount of its group in which `path` lies; UINT16_MAX: none. */
-static uint16_t find_around(const struct config *config, const struct config_mounts *m,
+static uint16_t find_enclosing_mount(const struct config *config, const struct config_mounts *m,
 			    uint16_t index, const char *path)
 {
 	uint16_t found = UINT16_MAX;
@@ -236,46 +236,46 @@ static uint16_t find_around(const struct config *config, const struct config_mou
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (i != index && m->path[i] &&
 		    config->resources[i].group == config->resources[index].group &&
-		    config_is_inside(path, m->path[i]) &&
-		    (found == UINT16_MAX || config_is_inside(m->path[i], m->path[found])))
+		    config_path_is_inside(path, m->path[i]) &&
+		    (found == UINT16_MAX || config_path_is_inside(m->path[i], m->path[found])))
 			found = i;
 	return found;
 }
 
-static void put_behind(struct config *config, const struct config_mounts *m, uint16_t index,
+static void add_mount_dependency(struct config *config, const struct config_mounts *m, uint16_t index,
 		       const char *path, struct config_report *report)
 {
-	uint16_t around = find_around(config, m, index, path);
+	uint16_t enclosing = find_enclosing_mount(config, m, index, path);
 	struct resource_config *r = &config->resources[index];
 
-	if (around == UINT16_MAX || depends_on(r, around))
+	if (enclosing == UINT16_MAX || resource_depends_on(r, enclosing))
 		return;
-	if (depends_on(&config->resources[around], index))
+	if (resource_depends_on(&config->resources[enclosing], index))
 		config_error(report, CONFIG_RESOURCE, r,
 			     "%.100s is on the file system of resource \"%s\", which must be "
 			     "mounted first. Remove \"%s\" from its depends",
-			     path, config->resources[around].name, r->name);
+			     path, config->resources[enclosing].name, r->name);
 	else if (r->n_deps == DEPS_MAX)
 		config_error(report, CONFIG_RESOURCE, r,
 			     "depends has no room for \"%s\", on whose file system %.100s is",
-			     config->resources[around].name, path);
+			     config->resources[enclosing].name, path);
 	else
-		r->deps[r->n_deps++] = around;
+		r->deps[r->n_deps++] = enclosing;
 }
 
-void config_order_mounts(struct config *config, struct config_report *report)
+void config_add_mount_dependencies(struct config *config, struct config_report *report)
 {
-	_cleanup_(config_free_mounts) struct config_mounts *m = config_find_mounts(config);
+	_cleanup_(config_free_mounts) struct config_mounts *m = config_collect_mounts(config);
 	static const char program[] = "program ";
-	char need[RESOURCE_NEED_SIZE];
+	char need[RESOURCE_PREREQ_SIZE];
 
 	for (uint16_t i = 0; m && i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
 
 		if (m->path[i])
-			put_behind(config, m, i, m->path[i], report);
-		for (unsigned int k = 0; r->type->need && r->type->need(r, k, need); k++)
+			add_mount_dependency(config, m, i, m->path[i], report);
+		for (unsigned int k = 0; r->type->get_prerequisite && r->type->get_prerequisite(r, k, need); k++)
 			if (strncmp(need, program, strlen(program)) == 0)
-				put_behind(config, m, i, need + strlen(program), report);
+				add_mount_dependency(config, m, i, need + strlen(program), report);
 	}
 }

@@ -13,10 +13,10 @@
 
 /* ---- texts of the file, and how fields are written back ---- */
 
-bool config_text_valid(const char *text, bool any_text)
+bool config_is_valid_text(const char *text, bool any_text)
 {
 	for (size_t n; *text; text += n) {
-		n = utf8_printable(text, strnlen(text, 4));
+		n = utf8_printable_length(text, strnlen(text, 4));
 		if (n == 0 && any_text && (*text == '\n' || *text == '\t'))
 			n = 1;
 		if (n == 0)
@@ -25,7 +25,7 @@ bool config_text_valid(const char *text, bool any_text)
 	return true;
 }
 
-void config_print_string(const char *text, FILE *out)
+void config_print_quoted(const char *text, FILE *out)
 {
 	(void)fputc('"', out);
 	while (*text) {
@@ -47,36 +47,36 @@ void config_print_string(const char *text, FILE *out)
 /* ---- fields ---- */
 
 /* Before the first thing that is printed of a key. */
-static void begin(struct config_slot *slot)
+static void print_key_prefix(struct config_slot *slot)
 {
-	if (!slot->begun && slot->depth >= 0)
+	if (!slot->started && slot->depth >= 0)
 		(void)fprintf(slot->out, "%.*s%s = ", slot->depth, "\t\t\t\t", slot->key->name);
-	slot->begun = true;
+	slot->started = true;
 }
 
 void config_put_text(struct config_slot *slot, const char *text)
 {
 	if (!text || !*text)
 		return;
-	begin(slot);
-	config_print_string(text, slot->out);
+	print_key_prefix(slot);
+	config_print_quoted(text, slot->out);
 }
 
-void config_put_plain(struct config_slot *slot, const char *format, ...)
+void config_put_unquoted(struct config_slot *slot, const char *format, ...)
 {
 	va_list args;
 
-	begin(slot);
+	print_key_prefix(slot);
 	va_start(args, format);
 	(void)vfprintf(slot->out, format, args);
 	va_end(args);
 }
 
-void config_put_element(struct config_slot *slot, const char *text)
+void config_put_list_element(struct config_slot *slot, const char *text)
 {
-	begin(slot);
+	print_key_prefix(slot);
 	(void)fputs(slot->n++ ? ", " : "[ ", slot->out);
-	config_print_string(text, slot->out);
+	config_print_quoted(text, slot->out);
 }
 
 void config_print_field(struct config_slot *slot)
@@ -84,7 +84,7 @@ void config_print_field(struct config_slot *slot)
 	slot->key->type->print(slot);
 	if (slot->n)
 		(void)fputs(" ]", slot->out);
-	if (slot->begun && slot->depth >= 0)
+	if (slot->started && slot->depth >= 0)
 		(void)fputs(";\n", slot->out);
 }
 
@@ -93,17 +93,17 @@ void config_print_text(struct config_slot *slot)
 	config_put_text(slot, *(char *const *)slot->field);
 }
 
-void config_print_words(struct config_slot *slot)
+void config_print_string_list(struct config_slot *slot)
 {
 	char *const *words = *(char *const *const *)slot->field;
 
 	for (size_t i = 0; words && words[i]; i++)
-		config_put_element(slot, words[i]);
+		config_put_list_element(slot, words[i]);
 }
 
-void *config_beside(const struct config_slot *slot)
+void *config_get_aux_field(const struct config_slot *slot)
 {
-	return (char *)slot->field - slot->key->offset + slot->key->beside;
+	return (char *)slot->field - slot->key->offset + slot->key->aux_offset;
 }
 
 int config_set_text(const struct config_slot *slot, const char *text)
@@ -117,7 +117,7 @@ int config_set_text(const struct config_slot *slot, const char *text)
 	return 0;
 }
 
-int config_add_word(const struct config_slot *slot, const char *text)
+int config_append_string(const struct config_slot *slot, const char *text)
 {
 	char ***field = slot->field, **more;
 	size_t n = 0;
@@ -138,7 +138,7 @@ void config_free_text(void *field)
 	free(*(char **)field);
 }
 
-void config_free_words(void *field)
+void config_free_string_list(void *field)
 {
 	char **words = *(char ***)field;
 
@@ -152,27 +152,27 @@ void config_free_words(void *field)
 
 /* ---- text ---- */
 
-static void print_array(struct config_slot *slot)
+static void print_char_array(struct config_slot *slot)
 {
 	config_put_text(slot, slot->field);
 }
 
 /* Clients choose it, and some want more than a name has. */
 static int parse_account_name(const struct config_slot *slot, const char *text,
-			      struct config_why *why)
+			      struct config_errmsg *errmsg)
 {
 	if (!*text || strlen(text) >= ACCOUNT_SIZE)
-		return config_why_set(why, "a name must have 1 to %d bytes", ACCOUNT_SIZE - 1);
+		return config_set_errmsg(errmsg, "a name must have 1 to %d bytes", ACCOUNT_SIZE - 1);
 	(void)snprintf(slot->field, ACCOUNT_SIZE, "%s", text);
 	return 0;
 }
 
 static int parse_name_value(const struct config_slot *slot, const char *text,
-			    struct config_why *why)
+			    struct config_errmsg *errmsg)
 {
-	if (parse_name(text) < 0)
-		return config_why_set(
-			why,
+	if (parse_object_name(text) < 0)
+		return config_set_errmsg(
+			errmsg,
 			"a name must have 1 to %d of the characters A-Z a-z 0-9 _ - . and must not "
 			"begin with - or .",
 			NAME_SIZE - 1);
@@ -180,41 +180,41 @@ static int parse_name_value(const struct config_slot *slot, const char *text,
 	return 0;
 }
 
-static int parse_comment(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_comment(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	enum { SIZE = sizeof((struct group_config *)NULL)->comment };
 
 	if (strlen(text) >= SIZE)
-		return config_why_set(why, "the text has %zu bytes, but at most %d are allowed",
+		return config_set_errmsg(errmsg, "the text has %zu bytes, but at most %d are allowed",
 				      strlen(text), SIZE - 1);
 	(void)snprintf(slot->field, SIZE, "%s", text);
 	return 0;
 }
 
-static int parse_path(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_path(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	size_t max = slot->key->type == &config_type_socket ? SOCKET_LEN_MAX : PATH_LEN_MAX;
 
 	if (text[0] != '/')
-		return config_why_set(why, "must be a full path, beginning with /");
+		return config_set_errmsg(errmsg, "must be a full path, beginning with /");
 	if (strlen(text) > max)
-		return config_why_set(why, "the path has %zu bytes, but at most %zu are allowed",
+		return config_set_errmsg(errmsg, "the path has %zu bytes, but at most %zu are allowed",
 				      strlen(text), max);
 	return config_set_text(slot, text);
 }
 
-static int parse_account(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_system_account(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
-	if (parse_name(text) < 0)
-		return config_why_set(why, "not a valid name of an account or group");
+	if (parse_object_name(text) < 0)
+		return config_set_errmsg(errmsg, "not a valid name of an account or group");
 	return config_set_text(slot, text);
 }
 
-static int parse_disk_id(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_disk_id(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	if (strlen(text) != DISK_ID_SIZE - 1 ||
 	    strspn(text, "0123456789abcdef") != DISK_ID_SIZE - 1)
-		return config_why_set(why,
+		return config_set_errmsg(errmsg,
 				      "must be the 16 digits that 'holdfast disk init' prints, and "
 				      "'holdfast disk status' shows");
 	(void)snprintf(slot->field, DISK_ID_SIZE, "%s", text);
@@ -223,34 +223,34 @@ static int parse_disk_id(const struct config_slot *slot, const char *text, struc
 
 /* ---- numbers ---- */
 
-static void store(const struct config_slot *slot, uint64_t v)
+static void store_slot_number(const struct config_slot *slot, uint64_t v)
 {
 	config_store_number(slot->field, slot->key->type->width, v);
 }
 
-static uint64_t load(const struct config_slot *slot)
+static uint64_t load_slot_number(const struct config_slot *slot)
 {
 	return config_load_number(slot->field, slot->key->type->width);
 }
 
-static int parse_number(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_number(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	const struct config_key *key = slot->key;
 	uint64_t v;
 
 	if (parse_u64(text, key->min, key->max, &v) < 0)
-		return config_why_set(why, "must be a number from %" PRIu64 " to %" PRIu64,
+		return config_set_errmsg(errmsg, "must be a number from %" PRIu64 " to %" PRIu64,
 				      key->min, key->max);
-	store(slot, v);
+	store_slot_number(slot, v);
 	return 0;
 }
 
 static void print_number(struct config_slot *slot)
 {
-	config_put_plain(slot, "%" PRIu64, load(slot));
+	config_put_unquoted(slot, "%" PRIu64, load_slot_number(slot));
 }
 
-static int parse_percent(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_percent(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	const struct config_key *key = slot->key;
 	char digits[8];
@@ -261,19 +261,19 @@ static int parse_percent(const struct config_slot *slot, const char *text, struc
 		n--;
 	(void)snprintf(digits, sizeof digits, "%.*s", (int)n, text);
 	if (n >= sizeof digits || parse_u64(digits, key->min, key->max, &v) < 0)
-		return config_why_set(
-			why, "must be a percentage from \"%" PRIu64 "%%\" to \"%" PRIu64 "%%\"",
+		return config_set_errmsg(
+			errmsg, "must be a percentage from \"%" PRIu64 "%%\" to \"%" PRIu64 "%%\"",
 			key->min, key->max);
-	store(slot, v);
+	store_slot_number(slot, v);
 	return 0;
 }
 
 static void print_percent(struct config_slot *slot)
 {
-	config_put_plain(slot, "\"%" PRIu64 "%%\"", load(slot));
+	config_put_unquoted(slot, "\"%" PRIu64 "%%\"", load_slot_number(slot));
 }
 
-static int parse_duration(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_duration(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	const struct config_key *key = slot->key;
 	char min[DURATION_STRLEN], max[DURATION_STRLEN];
@@ -281,17 +281,17 @@ static int parse_duration(const struct config_slot *slot, const char *text, stru
 	int r = parse_duration_us(text, &us);
 
 	if (r == -EINVAL)
-		return config_why_set(
-			why,
+		return config_set_errmsg(
+			errmsg,
 			"must be a number with a unit (us, ms, s, m, h, d), such as \"500ms\"");
 	if (r < 0 || us < key->min || us > key->max)
-		return config_why_set(why, "must be from \"%s\" to \"%s\"",
+		return config_set_errmsg(errmsg, "must be from \"%s\" to \"%s\"",
 				      format_duration(min, key->min),
 				      format_duration(max, key->max));
 	if (us % key->type->unit)
-		return config_why_set(why, "must be a whole number of %s",
+		return config_set_errmsg(errmsg, "must be a whole number of %s",
 				      key->type->unit == USEC_PER_SEC ? "seconds" : "milliseconds");
-	store(slot, us / key->type->unit);
+	store_slot_number(slot, us / key->type->unit);
 	return 0;
 }
 
@@ -299,26 +299,26 @@ static void print_duration(struct config_slot *slot)
 {
 	char text[DURATION_STRLEN];
 
-	config_put_text(slot, format_duration(text, load(slot) * slot->key->type->unit));
+	config_put_text(slot, format_duration(text, load_slot_number(slot) * slot->key->type->unit));
 }
 
-static int parse_failovers(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_failovers(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	const struct config_key *key = slot->key;
 	uint64_t v = FAILOVERS_NODES;
 
 	if (strcmp(text, "nodes") != 0 && parse_u64(text, key->min, key->max, &v) < 0)
-		return config_why_set(why,
+		return config_set_errmsg(errmsg,
 				      "must be a number from %" PRIu64 " to %" PRIu64
 				      ", or \"nodes\" for the number of nodes of the group",
 				      key->min, key->max);
-	store(slot, v);
+	store_slot_number(slot, v);
 	return 0;
 }
 
 static void print_failovers(struct config_slot *slot)
 {
-	if (load(slot) == FAILOVERS_NODES)
+	if (load_slot_number(slot) == FAILOVERS_NODES)
 		config_put_text(slot, "nodes");
 	else
 		print_number(slot);
@@ -326,48 +326,48 @@ static void print_failovers(struct config_slot *slot)
 
 /* ---- words ---- */
 
-static int parse_bool(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_bool(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
-	(void)why; /* the library has seen to it that it is a boolean */
+	(void)errmsg; /* the library has seen to it that it is a boolean */
 	*(bool *)slot->field = strcmp(text, "true") == 0;
 	return 0;
 }
 
 static void print_bool(struct config_slot *slot)
 {
-	config_put_plain(slot, "%s", *(const bool *)slot->field ? "true" : "false");
+	config_put_unquoted(slot, "%s", *(const bool *)slot->field ? "true" : "false");
 }
 
 static const char *const gates[] = {
-	[GATE_NONE] = "false",
-	[GATE_REQUIRED] = "true",
-	[GATE_PREFER] = "prefer",
+	[LOCATION_NONE] = "false",
+	[LOCATION_REQUIRED] = "true",
+	[LOCATION_PREFERRED] = "prefer",
 };
 
-static int parse_gate(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_gate(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	for (size_t i = 0; i < sizeof gates / sizeof *gates; i++)
 		if (strcmp(text, gates[i]) == 0) {
-			store(slot, i);
+			store_slot_number(slot, i);
 			return 0;
 		}
-	return config_why_set(why, "must be true, false or \"prefer\"");
+	return config_set_errmsg(errmsg, "must be true, false or \"prefer\"");
 }
 
 static void print_gate(struct config_slot *slot)
 {
-	uint64_t gate = load(slot);
+	uint64_t gate = load_slot_number(slot);
 
-	if (gate == GATE_PREFER)
+	if (gate == LOCATION_PREFERRED)
 		config_put_text(slot, gates[gate]);
 	else
-		config_put_plain(slot, "%s", gates[gate]);
+		config_put_unquoted(slot, "%s", gates[gate]);
 }
 
 /* The number of a word; or -EINVAL, and `why` lists all that there are. */
-static int find_word(const char *const *words, const char *text, struct config_why *why)
+static int find_keyword(const char *const *words, const char *text, struct config_errmsg *errmsg)
 {
-	char list[sizeof why->text - 16] = "";
+	char list[sizeof errmsg->text - 16] = "";
 	size_t n = 0;
 
 	for (int i = 0; words[i]; i++) {
@@ -380,48 +380,48 @@ static int find_word(const char *const *words, const char *text, struct config_w
 							     : " or ",
 					      words[i]);
 	}
-	return config_why_set(why, "must be %s", list);
+	return config_set_errmsg(errmsg, "must be %s", list);
 }
 
-int config_parse_word(const struct config_slot *slot, const char *text, struct config_why *why)
+int config_parse_keyword(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
-	int i = find_word(slot->key->type->words, text, why);
+	int i = find_keyword(slot->key->type->choices, text, errmsg);
 
 	if (i < 0)
 		return i;
-	store(slot, (uint64_t)i);
+	store_slot_number(slot, (uint64_t)i);
 	return 0;
 }
 
-void config_print_word(struct config_slot *slot)
+void config_print_keyword(struct config_slot *slot)
 {
-	config_put_text(slot, slot->key->type->words[load(slot)]);
+	config_put_text(slot, slot->key->type->choices[load_slot_number(slot)]);
 }
 
 /* Word i is the bit of value 1 << i. */
-static int parse_set(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_keyword_set(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
-	int i = find_word(slot->key->type->words, text, why);
+	int i = find_keyword(slot->key->type->choices, text, errmsg);
 
 	if (i < 0)
 		return i;
-	if (load(slot) & 1U << i)
-		return config_why_set(why, "\"%s\" is listed twice", text);
-	store(slot, load(slot) | 1U << i);
+	if (load_slot_number(slot) & 1U << i)
+		return config_set_errmsg(errmsg, "\"%s\" is listed twice", text);
+	store_slot_number(slot, load_slot_number(slot) | 1U << i);
 	return 0;
 }
 
-static void print_set(struct config_slot *slot)
+static void print_keyword_set(struct config_slot *slot)
 {
-	for (size_t i = 0; slot->key->type->words[i]; i++)
-		if (load(slot) & 1U << i)
-			config_put_element(slot, slot->key->type->words[i]);
+	for (size_t i = 0; slot->key->type->choices[i]; i++)
+		if (load_slot_number(slot) & 1U << i)
+			config_put_list_element(slot, slot->key->type->choices[i]);
 }
 
 /* ---- final actions ---- */
 
 /* Which there are, by the type of the key. */
-static bool final_fits(const struct config_type *type, enum final_action action)
+static bool is_final_action_allowed(const struct config_type *type, enum final_action action)
 {
 	if (type == &config_type_quorum_loss)
 		return action != FINAL_NONE && action != FINAL_CONTINUE &&
@@ -434,38 +434,38 @@ static bool final_fits(const struct config_type *type, enum final_action action)
 	return action != FINAL_CONTINUE || type != &config_type_monitor_final;
 }
 
-static const char *final_word(const struct config_type *type, enum final_action action)
+static const char *final_action_keyword(const struct config_type *type, enum final_action action)
 {
 	return type == &config_type_quorum_loss && action == FINAL_STOP_GROUP
 		       ? "stop-groups"
 		       : final_action_to_string(action);
 }
 
-static int parse_final(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_final_action(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	const struct config_type *type = slot->key->type;
-	char list[sizeof why->text - 24] = "";
+	char list[sizeof errmsg->text - 24] = "";
 	size_t n = 0;
 
 	for (enum final_action i = 0; i < FINAL_ACTION_COUNT_; i++) {
-		const char *word = final_word(type, i);
+		const char *word = final_action_keyword(type, i);
 
-		if (!final_fits(type, i))
+		if (!is_final_action_allowed(type, i))
 			continue;
 		if (strcmp(word, text) == 0) {
-			store(slot, i);
+			store_slot_number(slot, i);
 			return 0;
 		}
 		if (n < sizeof list)
 			n += (size_t)snprintf(list + n, sizeof list - n, "%s%s", n ? ", " : "",
 					      word);
 	}
-	return config_why_set(why, "must be one of %s", list);
+	return config_set_errmsg(errmsg, "must be one of %s", list);
 }
 
-static void print_final(struct config_slot *slot)
+static void print_final_action(struct config_slot *slot)
 {
-	config_put_text(slot, final_word(slot->key->type, (enum final_action)load(slot)));
+	config_put_text(slot, final_action_keyword(slot->key->type, (enum final_action)load_slot_number(slot)));
 }
 
 /* ---- types ---- */
@@ -480,23 +480,23 @@ static void print_final(struct config_slot *slot)
 	.expect = "a duration in quotes, such as \"500ms\"", .kinds = KIND_STRING | KIND_NUMBER, \
 	.width = (w), .unit = (u), .parse = parse_duration, .print = print_duration
 #define WORD(w, ...)                                                                           \
-	STRING("a word in quotes"), .width = (w), .parse = config_parse_word,                  \
-				    .print = config_print_word, .words = (const char *const[]) \
+	STRING("a word in quotes"), .width = (w), .parse = config_parse_keyword,                  \
+				    .print = config_print_keyword, .choices = (const char *const[]) \
 	{                                                                                      \
 		__VA_ARGS__, NULL                                                              \
 	}
 #define FINAL                                                                             \
-	STRING("a word in quotes, such as \"reboot\""), .width = 1, .parse = parse_final, \
-							.print = print_final
+	STRING("a word in quotes, such as \"reboot\""), .width = 1, .parse = parse_final_action, \
+							.print = print_final_action
 
-TYPE(name, STRING("a name in quotes"), .parse = parse_name_value, .print = print_array);
-TYPE(account_name, STRING("a name in quotes"), .parse = parse_account_name, .print = print_array);
-TYPE(comment, STRING("a text in quotes"), .parse = parse_comment, .print = print_array);
+TYPE(name, STRING("a name in quotes"), .parse = parse_name_value, .print = print_char_array);
+TYPE(account_name, STRING("a name in quotes"), .parse = parse_account_name, .print = print_char_array);
+TYPE(comment, STRING("a text in quotes"), .parse = parse_comment, .print = print_char_array);
 TYPE(path, STRING("a path in quotes"), .parse = parse_path, TEXT);
 TYPE(socket, STRING("a path in quotes"), .parse = parse_path, TEXT);
-TYPE(account, STRING("a name in quotes"), .parse = parse_account, TEXT);
+TYPE(account, STRING("a name in quotes"), .parse = parse_system_account, TEXT);
 TYPE(disk_id, STRING("the identity of a disk in quotes"), .parse = parse_disk_id,
-     .print = print_array);
+     .print = print_char_array);
 TYPE(number8, NUMBER(1));
 TYPE(number16, NUMBER(2));
 TYPE(number32, NUMBER(4));
@@ -525,8 +525,8 @@ TYPE(wait_end, WORD(1, "cancel", "continue"));
 TYPE(exclusion, WORD(1, "normal", "absolute"));
 TYPE(method, WORD(sizeof(enum disk_method), "space", "read", "write"));
 TYPE(stop_wait, .expect = "a list of the words \"cluster\", \"server\" and \"group\"",
-     .kinds = KIND_LIST | KIND_STRING, .width = 1, .parse = parse_set, .print = print_set,
-     .words = (const char *const[]){"cluster", "server", "group", NULL});
+     .kinds = KIND_LIST | KIND_STRING, .width = 1, .parse = parse_keyword_set, .print = print_keyword_set,
+     .choices = (const char *const[]){"cluster", "server", "group", NULL});
 TYPE(quorum_loss, FINAL);
 TYPE(start_final, FINAL);
 TYPE(stop_final, FINAL);

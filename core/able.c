@@ -2,69 +2,69 @@
 /* Which nodes could take a group, and what keeps others from it (rules G5, G11, G16, M8). */
 #include "core/internal.h"
 
-static bool is_of(const struct core_exclusion_config *rule, uint16_t group)
+static bool exclusion_includes_group(const struct core_exclusion_config *rule, uint16_t group)
 {
 	return rule->groups[group / 8] & 1U << group % 8;
 }
 
 /* The group may use that node, or may still be there. */
-static bool stands_on(const struct core *c, uint16_t group, unsigned int node)
+static bool group_occupies_node(const struct core *c, uint16_t group, unsigned int node)
 {
 	return c->desired.groups[group].owner == node ||
 	       c->peers[node].groups[group].state != GROUP_OFFLINE;
 }
 
-static bool collides(const struct core *c, uint16_t group, unsigned int node, bool absolute)
+static bool violates_exclusion(const struct core *c, uint16_t group, unsigned int node, bool absolute)
 {
 	for (uint8_t i = 0; i < c->cfg.n_exclusions; i++) {
 		const struct core_exclusion_config *rule = &c->cfg.exclusions[i];
 
-		if (rule->absolute != absolute || !is_of(rule, group))
+		if (rule->absolute != absolute || !exclusion_includes_group(rule, group))
 			continue;
 		for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-			if (g != group && is_of(rule, g) && stands_on(c, g, node))
+			if (g != group && exclusion_includes_group(rule, g) && group_occupies_node(c, g, node))
 				return true;
 	}
 	return false;
 }
 
-bool exclude_parts(const struct core *c, uint16_t group, uint16_t other)
+bool exclusion_separates_groups(const struct core *c, uint16_t group, uint16_t other)
 {
 	for (uint8_t i = 0; i < c->cfg.n_exclusions; i++) {
 		const struct core_exclusion_config *rule = &c->cfg.exclusions[i];
 
-		if (rule->absolute && is_of(rule, group) && is_of(rule, other))
+		if (rule->absolute && exclusion_includes_group(rule, group) && exclusion_includes_group(rule, other))
 			return true;
 	}
 	return false;
 }
 
-bool exclude_forbids(const struct core *c, uint16_t group, unsigned int node)
+bool exclusion_forbids_node(const struct core *c, uint16_t group, unsigned int node)
 {
-	return collides(c, group, node, true);
+	return violates_exclusion(c, group, node, true);
 }
 
-bool exclude_avoids(const struct core *c, uint16_t group, unsigned int node)
+bool exclusion_discourages_node(const struct core *c, uint16_t group, unsigned int node)
 {
-	return collides(c, group, node, false);
+	return violates_exclusion(c, group, node, false);
 }
 
-bool place_misses_hold(const struct core *c, unsigned int node)
+bool placement_lacks_disk_lock(const struct core *c, unsigned int node)
 {
 	const struct quorum_disk *d = &c->qdisk;
 
-	if (!c->cfg.disk_timeout_us || core_majority(c, own(c)->installed.members))
+	if (!c->cfg.disk_timeout_us || votes_is_majority(c, local_hb(c)->installed.members))
 		return false;
-	return is_self(c, node) ? !d->hold_until.us
-				: !node_mask_has(d->fresh, node) || !d->seen[node].beat.hold_us;
+	return is_self(c, node) ? !d->lock_until.us
+				: !node_mask_has(d->writers, node) || !d->seen[node].slot.lock_us;
 }
 
 /* The node can get no lease; also since something of its is not proven stopped (rule L8). */
-static bool cannot_lease(const struct core *c, unsigned int node)
+static bool node_cannot_get_lease(const struct core *c, unsigned int node)
 {
-	bool leased = c->peers[node].head.lease_epoch != 0;
+	bool leased = c->peers[node].header.lease_epoch != 0;
 
-	if (place_misses_hold(c, node) || connectivity_lacks_lease(c, node))
+	if (placement_lacks_disk_lock(c, node) || connectivity_lacks_lease(c, node))
 		return true;
 	for (uint16_t g = 0; !leased && g < c->cfg.n_groups; g++)
 		if (c->peers[node].groups[g].state != GROUP_OFFLINE)
@@ -72,76 +72,76 @@ static bool cannot_lease(const struct core *c, unsigned int node)
 	return false;
 }
 
-bool place_recorded_off(const struct core *c, unsigned int node)
+bool placement_is_recorded_off(const struct core *c, unsigned int node)
 {
-	uint64_t incarnation = c->peers[node].head.incarnation;
+	uint64_t incarnation = c->peers[node].header.incarnation;
 	unsigned int n;
 
 	/* A pair revokes the record (A13), and a node survives being cut off from storage (X13). */
 	if (c->cfg.arbiter || c->cfg.nodes[node].storage_levels || !incarnation)
 		return false;
-	node_mask_for_each (n, own(c)->installed.members & ~node_bit(node)) {
-		if (c->peers[n].fences[node].off == incarnation)
+	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(node)) {
+		if (c->peers[n].fences[node].off_incarnation == incarnation)
 			return true;
 	}
 	return false;
 }
 
 /* A candidate, leaving aside monitors, exclusion rules, and whether its agent stalls (K11). */
-static bool able_awake(const struct core *c, uint16_t group, unsigned int node)
+static bool is_available_if_responsive(const struct core *c, uint16_t group, unsigned int node)
 {
-	return node_mask_has(own(c)->installed.members, node) && c->cfg.nodes[node].hosts &&
-	       c->peers[node].head.mode == NODE_MODE_ONLINE && !place_leaves(c, node) &&
-	       !place_failed(c, group, node) && !cannot_lease(c, node) &&
-	       !place_recorded_off(c, node);
+	return node_mask_has(local_hb(c)->installed.members, node) && c->cfg.nodes[node].hosts &&
+	       c->peers[node].header.mode == NODE_MODE_ONLINE && !node_is_leaving(c, node) &&
+	       !node_has_failed_group(c, group, node) && !node_cannot_get_lease(c, node) &&
+	       !placement_is_recorded_off(c, node);
 }
 
-static bool able(const struct core *c, uint16_t group, unsigned int node)
+static bool is_node_available(const struct core *c, uint16_t group, unsigned int node)
 {
-	return able_awake(c, group, node) && !c->peers[node].stalled;
+	return is_available_if_responsive(c, group, node) && !c->peers[node].unresponsive;
 }
 
 /* A node of the group's list could take it, if that node were not stalled. */
-bool place_waits_for_stalled(const struct core *c, uint16_t group)
+bool placement_awaits_unresponsive(const struct core *c, uint16_t group)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
 
 	for (uint8_t i = 0; i < g->n_nodes; i++)
-		if (c->peers[g->nodes[i]].stalled && able_awake(c, group, g->nodes[i]))
+		if (c->peers[g->nodes[i]].unresponsive && is_available_if_responsive(c, group, g->nodes[i]))
 			return true;
 	return false;
 }
 
 /* Rule G16: `node` lacks something that the group needs, so a start would fail there. */
-static bool misses(const struct core *c, uint16_t group, unsigned int node)
+static bool lacks_prerequisite(const struct core *c, uint16_t group, unsigned int node)
 {
-	return c->peers[node].groups[group].obstacle == OBSTACLE_MISSING;
+	return c->peers[node].groups[group].unmet_prereq == PREREQ_MISSING;
 }
 
-static bool is_in_use(const struct core *c, uint16_t group, unsigned int node)
+static bool is_disk_used_externally(const struct core *c, uint16_t group, unsigned int node)
 {
-	return c->peers[node].groups[group].obstacle == OBSTACLE_IN_USE;
+	return c->peers[node].groups[group].unmet_prereq == PREREQ_DISK_IN_USE;
 }
 
-node_mask place_in_use(const struct core *c, uint16_t group)
+node_mask placement_disk_in_use_nodes(const struct core *c, uint16_t group)
 {
 	node_mask mask = 0;
 	unsigned int n;
 
-	node_mask_for_each (n, core_all(c)) {
-		if ((is_self(c, n) || c->peers[n].heard) && is_in_use(c, group, n))
+	node_mask_for_each (n, votes_all_nodes(c)) {
+		if ((is_self(c, n) || c->peers[n].reachable) && is_disk_used_externally(c, group, n))
 			mask |= node_bit(n);
 	}
 	return mask;
 }
 
-bool place_barred(const struct core *c, uint16_t group, unsigned int node)
+bool placement_has_unmet_prereq(const struct core *c, uint16_t group, unsigned int node)
 {
-	return misses(c, group, node) || place_in_use(c, group) ||
-	       c->peers[node].groups[group].obstacle == OBSTACLE_LINK;
+	return lacks_prerequisite(c, group, node) || placement_disk_in_use_nodes(c, group) ||
+	       c->peers[node].groups[group].unmet_prereq == PREREQ_NO_LINK;
 }
 
-bool place_listed(const struct core *c, uint16_t group, unsigned int node)
+bool placement_group_lists_node(const struct core *c, uint16_t group, unsigned int node)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
 
@@ -151,58 +151,58 @@ bool place_listed(const struct core *c, uint16_t group, unsigned int node)
 	return false;
 }
 
-bool place_unfit(const struct core *c, uint16_t group, unsigned int node)
+bool placement_is_banned_by_monitor(const struct core *c, uint16_t group, unsigned int node)
 {
-	return monitor_critical_error(c, node) ||
-	       node_mask_has(c->groups.entries[group].shut, node);
+	return node_has_critical_error(c, node) ||
+	       node_mask_has(c->groups.entries[group].banned_on, node);
 }
 
-static bool unchecked(const struct core *c, uint16_t group, unsigned int node)
+static bool has_pending_checks(const struct core *c, uint16_t group, unsigned int node)
 {
 	return node_mask_has(c->groups.entries[group].unchecked, node) ||
-	       copies_unknown(c, group, node);
+	       replicas_unreported_on(c, group, node);
 }
 
-bool place_candidate(const struct core *c, uint16_t group, unsigned int node)
+bool placement_is_eligible(const struct core *c, uint16_t group, unsigned int node)
 {
-	return able(c, group, node) && !place_unfit(c, group, node) && !unchecked(c, group, node) &&
-	       !exclude_forbids(c, group, node) && !misses(c, group, node) &&
-	       !place_in_use(c, group) && copies_complete(c, group, node);
+	return is_node_available(c, group, node) && !placement_is_banned_by_monitor(c, group, node) && !has_pending_checks(c, group, node) &&
+	       !exclusion_forbids_node(c, group, node) && !lacks_prerequisite(c, group, node) &&
+	       !placement_disk_in_use_nodes(c, group) && replicas_up_to_date_on(c, group, node);
 }
 
-bool place_possible(const struct core *c, uint16_t group, node_mask nodes)
+bool placement_any_eligible(const struct core *c, uint16_t group, node_mask nodes)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
 
 	for (uint8_t i = 0; i < g->n_nodes; i++)
-		if (node_mask_has(nodes, g->nodes[i]) && place_candidate(c, group, g->nodes[i]) &&
-		    !place_barred(c, group, g->nodes[i]))
+		if (node_mask_has(nodes, g->nodes[i]) && placement_is_eligible(c, group, g->nodes[i]) &&
+		    !placement_has_unmet_prereq(c, group, g->nodes[i]))
 			return true;
 	return false;
 }
 
-node_mask place_left_out(const struct core *c, uint16_t group, enum group_block block)
+node_mask placement_nodes_blocked_by(const struct core *c, uint16_t group, enum group_block block)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
 	node_mask mask = 0;
 
 	if (block == GROUP_BLOCK_IN_USE)
-		return place_in_use(c, group);
+		return placement_disk_in_use_nodes(c, group);
 	for (uint8_t i = 0; i < g->n_nodes; i++) {
 		uint8_t n = g->nodes[i];
-		bool out = block == GROUP_BLOCK_EXCLUDED    ? exclude_forbids(c, group, n)
-			   : block == GROUP_BLOCK_MISSING   ? misses(c, group, n)
-			   : block == GROUP_BLOCK_UNCHECKED ? unchecked(c, group, n)
-			   : block == GROUP_BLOCK_DATA	    ? !copies_complete(c, group, n)
-							    : place_unfit(c, group, n);
+		bool out = block == GROUP_BLOCK_EXCLUDED    ? exclusion_forbids_node(c, group, n)
+			   : block == GROUP_BLOCK_MISSING   ? lacks_prerequisite(c, group, n)
+			   : block == GROUP_BLOCK_UNCHECKED ? has_pending_checks(c, group, n)
+			   : block == GROUP_BLOCK_DATA	    ? !replicas_up_to_date_on(c, group, n)
+							    : placement_is_banned_by_monitor(c, group, n);
 
-		if (able(c, group, n) && out)
+		if (is_node_available(c, group, n) && out)
 			mask |= node_bit(n);
 	}
 	return mask;
 }
 
-bool place_worn_out(const struct core *c, uint16_t group)
+bool placement_at_failover_limit(const struct core *c, uint16_t group)
 {
 	uint8_t limit = c->cfg.groups[group].failover_limit;
 
@@ -213,55 +213,55 @@ bool place_worn_out(const struct core *c, uint16_t group)
  * A resource that was to be stopped alone does not show in the state of its group (G12). Alone,
  * this node asks whether an address is still answered for (A5).
  */
-static bool stop_failed_on(const struct core *c, uint16_t group, unsigned int node)
+static bool group_stop_failed_on_node(const struct core *c, uint16_t group, unsigned int node)
 {
 	const struct group *g = &c->groups.entries[group];
-	bool asks = alone_in_view(c);
+	bool probes_addresses = arbiter_in_single_node_view(c);
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
 		if (c->peers[node].resources[i].state == RESOURCE_STOP_FAILED &&
-		    !(asks && c->cfg.resources[i].address))
+		    !(probes_addresses && c->cfg.resources[i].address))
 			return true;
-	return !asks && c->peers[node].groups[group].state == GROUP_STOP_FAILED;
+	return !probes_addresses && c->peers[node].groups[group].state == GROUP_STOP_FAILED;
 }
 
 /*
  * Rule Q6: the group is nothing but floating IPs, and the kernel of `node` answers for none. Not if
  * the node has told that only its agent enforces the lease, or of an obstacle that may hide that.
  */
-static bool is_dark(const struct core *c, uint16_t group, unsigned int node)
+static bool are_group_fips_blocked(const struct core *c, uint16_t group, unsigned int node)
 {
 	const struct group *g = &c->groups.entries[group];
-	const struct group_actual *told = &c->peers[node].groups[group];
+	const struct group_observed *observed = &c->peers[node].groups[group];
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
 		if (!c->cfg.resources[i].address)
 			return false;
-	return place_is_dark(c, node) && told->state != GROUP_UNKNOWN &&
-	       told->obstacle == OBSTACLE_NONE;
+	return down_fips_are_blocked(c, node) && observed->state != GROUP_UNKNOWN &&
+	       observed->unmet_prereq == PREREQ_OK;
 }
 
 /* Rules Q4, G30: absent `node` has told that the group did not stop there, or that somebody else
  * uses the group's disk, and is not known to be off. */
-static bool is_stuck(const struct core *c, uint16_t group, unsigned int node)
+static bool may_be_stuck_on_absent_node(const struct core *c, uint16_t group, unsigned int node)
 {
 	ha_time at;
 
-	return (stop_failed_on(c, group, node) || is_in_use(c, group, node)) &&
-	       !proof_is_off(place_proof(c, node, &at));
+	return (group_stop_failed_on_node(c, group, node) || is_disk_used_externally(c, group, node)) &&
+	       !down_implies_stopped(down_get_confirmation(c, node, &at));
 }
 
-uint8_t place_may_run_on(const struct core *c, uint16_t group, node_mask unproven)
+uint8_t placement_find_blocking_absentee(const struct core *c, uint16_t group, node_mask unconfirmed)
 {
 	uint8_t found = NODE_NONE;
 	unsigned int a;
 
-	node_mask_for_each (a, unproven)
-		found = is_dark(c, group, a) ? found : (uint8_t)a;
+	node_mask_for_each (a, unconfirmed)
+		found = are_group_fips_blocked(c, group, a) ? found : (uint8_t)a;
 	if (found != NODE_NONE)
 		return found;
-	node_mask_for_each (a, core_all(c) & ~own(c)->installed.members) {
-		if (is_stuck(c, group, a))
+	node_mask_for_each (a, votes_all_nodes(c) & ~local_hb(c)->installed.members) {
+		if (may_be_stuck_on_absent_node(c, group, a))
 			return (uint8_t)a;
 	}
 	return NODE_NONE;

@@ -9,21 +9,21 @@
 
 #define STEADY_TIMEOUTS 4 /* of replies without a break, after which an arbiter counts as back */
 
-static const struct peer *other_node(const struct core *c)
+static const struct peer *get_pair_peer(const struct core *c)
 {
-	return &c->peers[core_other(c)];
+	return &c->peers[core_pair_peer(c)];
 }
 
 /* A person has confirmed that the other node is off, and it was not heard since (X11). */
-static bool is_confirmed_off(const struct core *c)
+static bool is_peer_confirmed_off(const struct core *c)
 {
-	const struct peer *other = other_node(c);
+	const struct peer *other = get_pair_peer(c);
 
-	return node_mask_has(c->quorum.admin_confirmed, core_other(c)) && !other->heard &&
+	return node_mask_has(c->quorum.admin_confirmed, core_pair_peer(c)) && !other->reachable &&
 	       other->echo_incarnation <= other->fenced_incarnation;
 }
 
-void alone_confirmed(struct core *c)
+void arbiter_on_admin_confirm(struct core *c)
 {
 	c->arbiter.pair.confirmed_lease = c->lease.number + !c->lease.valid;
 	c->arbiter.pair.arbiter_is_back = false;
@@ -33,58 +33,58 @@ void alone_confirmed(struct core *c)
  * Rule A13. Once this node has lost its lease, a peer that was switched on again may have taken
  * over unheard. Replies count again from then on.
  */
-bool alone_ignores_replies(const struct core *c)
+bool arbiter_ignores_probe_replies(const struct core *c)
 {
-	return c->cfg.arbiter && is_confirmed_off(c) &&
+	return c->cfg.arbiter && is_peer_confirmed_off(c) &&
 	       c->lease.number <= c->arbiter.pair.confirmed_lease;
 }
 
 /* The peer has told this incarnation that it stops, and nothing of a later life was heard. */
-bool alone_peer_has_left(const struct core *c)
+bool arbiter_peer_has_left(const struct core *c)
 {
-	const struct peer *other = other_node(c);
+	const struct peer *other = get_pair_peer(c);
 
 	return other->verified && other->left_incarnation &&
-	       other->left_incarnation == other->head.incarnation &&
+	       other->left_incarnation == other->header.incarnation &&
 	       other->echo_incarnation <= other->left_incarnation &&
-	       other->head.peer[c->self].incarnation == own(c)->incarnation;
+	       other->header.peer[c->self].incarnation == local_hb(c)->incarnation;
 }
 
 /* Rules A12, A13. */
-static bool needs_no_arbiter(const struct core *c)
+static bool is_quorate_without_arbiter(const struct core *c)
 {
-	return alone_peer_has_left(c) || (is_confirmed_off(c) && !c->arbiter.pair.arbiter_is_back);
+	return arbiter_peer_has_left(c) || (is_peer_confirmed_off(c) && !c->arbiter.pair.arbiter_is_back);
 }
 
-bool alone_receives_peer(const struct core *c)
+bool arbiter_receives_peer_heartbeats(const struct core *c)
 {
-	const struct peer *other = other_node(c);
+	const struct peer *other = get_pair_peer(c);
 
-	return other->heard || (other->echo_incarnation &&
-				ha_time_since(c->now, other->echo_received) < own(c)->timeout_us);
+	return other->reachable || (other->echo_incarnation &&
+				ha_time_since(c->now, other->echo_received) < local_hb(c)->timeout_us);
 }
 
 /* ---- a clean stop (rule A12) ---- */
 
-static bool is_leaving(const struct core *c)
+static bool is_local_node_leaving(const struct core *c)
 {
-	return own(c)->mode == NODE_MODE_STOPPING || own(c)->mode == NODE_MODE_STOPPED;
+	return local_hb(c)->mode == NODE_MODE_STOPPING || local_hb(c)->mode == NODE_MODE_STOPPED;
 }
 
-bool alone_awaits_peer(const struct core *c)
+bool arbiter_must_await_peer(const struct core *c)
 {
-	return c->cfg.arbiter && c->arbiter.pair.stop_mark && !is_leaving(c);
+	return c->cfg.arbiter && c->arbiter.pair.stop_mark && !is_local_node_leaving(c);
 }
 
-bool alone_may_announce_stop(const struct core *c)
+bool arbiter_may_announce_stop(const struct core *c)
 {
-	return !c->cfg.arbiter || alone_peer_has_left(c) ||
+	return !c->cfg.arbiter || arbiter_peer_has_left(c) ||
 	       (c->arbiter.pair.stop_mark && c->arbiter.pair.stop_mark_stored);
 }
 
-bool alone_stop_mark_is_pending(const struct core *c)
+bool arbiter_stop_mark_is_pending(const struct core *c)
 {
-	return c->cfg.arbiter && !own(c)->store_failed &&
+	return c->cfg.arbiter && !local_hb(c)->store_failed &&
 	       (c->arbiter.pair.stop_mark != c->arbiter.pair.stop_mark_stored ||
 		c->arbiter.pair.stop_mark != c->arbiter.pair.stop_mark_in_flight);
 }
@@ -94,22 +94,22 @@ static bool needs_stop_mark(const struct core *c)
 {
 	const struct peer *other;
 
-	if (!c->cfg.arbiter || alone_peer_has_left(c))
+	if (!c->cfg.arbiter || arbiter_peer_has_left(c))
 		return false;
-	other = other_node(c);
-	if (is_leaving(c))
-		return c->arbiter.pair.stop_mark || alone_receives_peer(c);
-	return c->arbiter.pair.stop_mark && !is_confirmed_off(c) &&
-	       !(other->verified && other->head.peer[c->self].incarnation == own(c)->incarnation);
+	other = get_pair_peer(c);
+	if (is_local_node_leaving(c))
+		return c->arbiter.pair.stop_mark || arbiter_receives_peer_heartbeats(c);
+	return c->arbiter.pair.stop_mark && !is_peer_confirmed_off(c) &&
+	       !(other->verified && other->header.peer[c->self].incarnation == local_hb(c)->incarnation);
 }
 
 static void update_stop_mark(struct core *c)
 {
 	if (c->arbiter.pair.stop_mark != needs_stop_mark(c)) {
 		c->arbiter.pair.stop_mark = !c->arbiter.pair.stop_mark;
-		todo(c, TODO_PERSIST | TODO_AGAIN);
+		core_set_pending(c, TODO_PERSIST | TODO_AGAIN);
 	}
-	if (!alone_awaits_peer(c)) {
+	if (!arbiter_must_await_peer(c)) {
 		c->arbiter.pair.awaits_since = HA_TIME_ZERO;
 		c->arbiter.pair.awaits_logged = false;
 	} else if (!c->arbiter.pair.awaits_since.us) {
@@ -117,7 +117,7 @@ static void update_stop_mark(struct core *c)
 	} else if (!c->arbiter.pair.awaits_logged &&
 		   ha_time_since(c->now, c->arbiter.pair.awaits_since) >= c->cfg.startup_wait_us) {
 		c->arbiter.pair.awaits_logged = true;
-		core_say(c, EVENT_AWAITING_PEER, core_other(c));
+		core_log(c, EVENT_AWAITING_PEER, core_pair_peer(c));
 	}
 }
 
@@ -125,24 +125,24 @@ static void update_stop_mark(struct core *c)
 
 /* The other node is heard, and says itself that it holds nothing and has no view: it hears nobody,
  * or waits. */
-static bool is_idle(const struct peer *other)
+static bool peer_has_no_view_or_lease(const struct peer *other)
 {
-	const struct vector_head *h = &other->head;
+	const struct heartbeat_header *h = &other->header;
 
-	return other->heard && other->verified && !other->mismatch && h->empty && !h->lease_epoch &&
+	return other->reachable && other->verified && !other->mismatch && h->holds_nothing && !h->lease_epoch &&
 	       !h->installed.epoch;
 }
 
 /* An arbiter has answered a question of the last timeout. */
-static bool is_reached(const struct core *c)
+static bool is_arbiter_reachable(const struct core *c)
 {
 	return c->arbiter.last_ping_at.us &&
-	       ha_time_since(c->now, c->arbiter.last_ping_at) < own(c)->timeout_us;
+	       ha_time_since(c->now, c->arbiter.last_ping_at) < local_hb(c)->timeout_us;
 }
 
-void alone_arbiter_replied(struct core *c, const struct core_event *event)
+void arbiter_record_ping_reply(struct core *c, const struct core_event *event)
 {
-	if (!is_reached(c))
+	if (!is_arbiter_reachable(c))
 		c->arbiter.pair.reached_since = event->arbiter.asked;
 	c->arbiter.last_ping_at = ha_time_max(c->arbiter.last_ping_at, event->arbiter.asked);
 	if (ha_time_since(c->arbiter.last_ping_at, c->arbiter.pair.reached_since) >=
@@ -151,94 +151,94 @@ void alone_arbiter_replied(struct core *c, const struct core_event *event)
 }
 
 /* Rule A3. */
-bool alone_is_enough(const struct core *c)
+bool arbiter_gives_quorum(const struct core *c)
 {
 	const struct peer *other;
 
-	if (!c->cfg.arbiter || c->desired.cluster.regroups ||
-	    alone_awaits_peer(c)) /* rules J4, A12 */
+	if (!c->cfg.arbiter || c->desired.cluster.changes_members ||
+	    arbiter_must_await_peer(c)) /* rules J4, A12 */
 		return false;
-	other = other_node(c);
-	return needs_no_arbiter(c) || (is_reached(c) && (!other->heard || is_idle(other)));
+	other = get_pair_peer(c);
+	return is_quorate_without_arbiter(c) || (is_arbiter_reachable(c) && (!other->reachable || peer_has_no_view_or_lease(other)));
 }
 
 /* Rule A13: after a confirmation the lease stays long, but only while the arbiter answers. */
 static bool has_long_lease(const struct core *c)
 {
-	return needs_no_arbiter(c) || (is_confirmed_off(c) && is_reached(c));
+	return is_quorate_without_arbiter(c) || (is_peer_confirmed_off(c) && is_arbiter_reachable(c));
 }
 
 /* A lease that needs no arbiter has nobody to renew it during a restart of holdfastd, and nobody
  * waits for it to expire. So it lasts as long as a stalled daemon keeps its groups (K16a). */
 static uint64_t unattended_lease_us(const struct core *c)
 {
-	bool longer = c->cfg.kernel && c->cfg.stall_timeout_us > own(c)->lease_us;
+	bool longer = c->cfg.kernel && c->cfg.stall_timeout_us > local_hb(c)->lease_us;
 
-	return longer ? c->cfg.stall_timeout_us : own(c)->lease_us;
+	return longer ? c->cfg.stall_timeout_us : local_hb(c)->lease_us;
 }
 
 /* A peer that has returned waits only one ordinary lease before a takeover (A5). The long lease is
  * therefore cut back in the step that first hears the peer, before a heartbeat says so (K16a). */
-ha_time alone_lease_limit(const struct core *c)
+ha_time arbiter_lease_limit(const struct core *c)
 {
-	if (!c->cfg.arbiter || (has_long_lease(c) && !c->desired.cluster.regroups))
+	if (!c->cfg.arbiter || (has_long_lease(c) && !c->desired.cluster.changes_members))
 		return HA_TIME_NEVER;
-	return ha_time_max(c->lease.quorum_until, ha_time_add(c->now, own(c)->lease_us));
+	return ha_time_max(c->lease.quorum_until, ha_time_add(c->now, local_hb(c)->lease_us));
 }
 
 bool core_lease_needs_daemon(const struct core *c)
 {
-	return alone_in_view(c) && c->lease.valid && !mode_is_empty(c) &&
-	       ha_time_since(c->lease.until, c->now) <= own(c)->lease_us;
+	return arbiter_in_single_node_view(c) && c->lease.valid && !node_local_holds_nothing(c) &&
+	       ha_time_since(c->lease.until, c->now) <= local_hb(c)->lease_us;
 }
 
 /* Rule A3: the lease, by this agent's word. HA_TIME_ZERO: none. */
-ha_time alone_until(const struct core *c)
+ha_time arbiter_lease_until(const struct core *c)
 {
 	ha_time from = c->arbiter.last_ping_at;
 
-	if (!c->cfg.arbiter || c->desired.cluster.regroups)
+	if (!c->cfg.arbiter || c->desired.cluster.changes_members)
 		return HA_TIME_ZERO;
 	if (has_long_lease(c))
 		return ha_time_add(c->now, unattended_lease_us(c));
-	if (!from.us || ha_time_reached(ha_time_add(from, own(c)->lease_us), c->now))
+	if (!from.us || ha_time_reached(ha_time_add(from, local_hb(c)->lease_us), c->now))
 		return HA_TIME_ZERO;
-	return ha_time_add(from, own(c)->lease_us);
+	return ha_time_add(from, local_hb(c)->lease_us);
 }
 
 /* The installed view is this node alone, and the other node may have such a view, too. Not while
  * nodes, votes or takeover change (rules J4, J9). */
-bool alone_in_view(const struct core *c)
+bool arbiter_in_single_node_view(const struct core *c)
 {
-	return c->cfg.arbiter && !c->desired.cluster.regroups && own(c)->installed.epoch &&
-	       own(c)->installed.members == node_bit(c->self);
+	return c->cfg.arbiter && !c->desired.cluster.changes_members && local_hb(c)->installed.epoch &&
+	       local_hb(c)->installed.members == node_bit(c->self);
 }
 
 /* Rule A4: the other has gone on since; no row may be written before there is a newer view. */
-bool alone_is_overtaken(const struct core *c, const struct view *v)
+bool arbiter_is_view_superseded(const struct core *c, const struct view *v)
 {
 	return c->cfg.arbiter && c->membership.highest_epoch > v->epoch;
 }
 
 /* Rule A4: one node takes even epochs and the other odd ones, so no two views have the same. */
-uint64_t alone_epoch(const struct core *c, uint64_t epoch)
+uint64_t arbiter_next_local_epoch(const struct core *c, uint64_t epoch)
 {
-	return c->cfg.arbiter && epoch % 2 != core_is_second(c) ? epoch + 1 : epoch;
+	return c->cfg.arbiter && epoch % 2 != core_is_higher_of_pair(c) ? epoch + 1 : epoch;
 }
 
 /*
  * The other node is heard and does not hear this one: for longer than it takes to say so when a
  * link comes back.
  */
-static bool is_unheard(const struct core *c)
+static bool is_link_one_way(const struct core *c)
 {
-	const struct peer *other = other_node(c);
+	const struct peer *other = get_pair_peer(c);
 
-	return other->heard && !other->head.peer[c->self].heard &&
-	       ha_time_since(c->now, other->heard_since) >= 2 * c->cfg.interval_us;
+	return other->reachable && !other->header.peer[c->self].reachable &&
+	       ha_time_since(c->now, other->reachable_since) >= 2 * c->cfg.interval_us;
 }
 
-bool alone_has_address(const struct core *c, uint16_t group)
+bool arbiter_group_has_fip(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
 
@@ -249,10 +249,10 @@ bool alone_has_address(const struct core *c, uint16_t group)
 }
 
 /* Rule A5: until a heartbeat of the other is overdue. */
-static uint64_t overdue_left(const struct core *c)
+static uint64_t time_until_heartbeat_overdue(const struct core *c)
 {
 	uint64_t limit = c->cfg.interval_us + c->cfg.interval_us / 4;
-	uint64_t silence = other_node(c)->silence_us;
+	uint64_t silence = get_pair_peer(c)->silence_us;
 
 	return silence < limit ? limit - silence : 0;
 }
@@ -261,48 +261,48 @@ static uint64_t overdue_left(const struct core *c)
  * The wait of rule A5 begins with the first overdue heartbeat, before the timeout. But a lost
  * heartbeat says little by itself: so only if every group has an address to ask for.
  */
-static bool counts_already(const struct core *c)
+static bool may_start_takeover_wait_early(const struct core *c)
 {
-	if (!c->cfg.arbiter || c->desired.cluster.regroups || alone_awaits_peer(c) ||
-	    !is_reached(c) || overdue_left(c))
+	if (!c->cfg.arbiter || c->desired.cluster.changes_members || arbiter_must_await_peer(c) ||
+	    !is_arbiter_reachable(c) || time_until_heartbeat_overdue(c))
 		return false;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (!alone_has_address(c, g))
+		if (!arbiter_group_has_fip(c, g))
 			return false;
 	return true;
 }
 
 /* The peer is heard, but the two do not share a view: each may have started groups by itself. */
-static bool is_apart(const struct core *c)
+static bool is_peer_in_other_view(const struct core *c)
 {
-	return other_node(c)->heard &&
-	       !view_equal(&own(c)->installed, &other_node(c)->head.installed);
+	return get_pair_peer(c)->reachable &&
+	       !view_equal(&local_hb(c)->installed, &get_pair_peer(c)->header.installed);
 }
 
 /* Since when nothing has broken the time that rule A5 asks for. */
-void alone_step(struct core *c)
+void arbiter_update_quorum_state(struct core *c)
 {
-	bool alone;
+	bool without_peer;
 
 	if (c->cfg.arbiter || c->arbiter.pair.stop_mark)
 		update_stop_mark(c);
-	alone = alone_is_enough(c) || counts_already(c);
-	if (c->cfg.arbiter && (is_unheard(c) || is_apart(c)))
-		todo(c, TODO_GROUPS); /* alone_may_hold() */
-	if (alone && c->arbiter.quorate_since.us &&
+	without_peer = arbiter_gives_quorum(c) || may_start_takeover_wait_early(c);
+	if (c->cfg.arbiter && (is_link_one_way(c) || is_peer_in_other_view(c)))
+		core_set_pending(c, TODO_GROUPS); /* alone_may_hold() */
+	if (without_peer && c->arbiter.quorate_since.us &&
 	    !ha_time_before(c->arbiter.quorate_since, c->node.gap_end))
 		return;
-	if (!alone && !c->arbiter.quorate_since.us)
+	if (!without_peer && !c->arbiter.quorate_since.us)
 		return;
-	c->arbiter.quorate_since = alone ? c->now : HA_TIME_ZERO;
-	todo(c, TODO_PLACE | TODO_GROUPS);
+	c->arbiter.quorate_since = without_peer ? c->now : HA_TIME_ZERO;
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
 }
 
-ha_time alone_deadline(const struct core *c)
+ha_time arbiter_next_deadline(const struct core *c)
 {
-	if (!c->cfg.arbiter || c->arbiter.quorate_since.us || !overdue_left(c))
+	if (!c->cfg.arbiter || c->arbiter.quorate_since.us || !time_until_heartbeat_overdue(c))
 		return HA_TIME_NEVER;
-	return ha_time_add(c->now, overdue_left(c));
+	return ha_time_add(c->now, time_until_heartbeat_overdue(c));
 }
 
 /* ---- groups that both may have (rule A8) ---- */
@@ -314,72 +314,72 @@ ha_time alone_deadline(const struct core *c)
  * The clock of a paused virtual machine stands still, so its heartbeats look as old. But they keep
  * coming, whereas a node that was cut off reported its groups online for a lease at most.
  */
-static bool was_sent_before(const struct core *c, ha_time at)
+static bool peer_heartbeat_predates(const struct core *c, ha_time at)
 {
-	const struct peer *other = other_node(c);
-	const struct peer_entry *echo = &other->head.peer[c->self];
+	const struct peer *other = get_pair_peer(c);
+	const struct peer_entry *echo = &other->header.peer[c->self];
 	uint64_t age_us = echo->age_us + (uint64_t)echo->age_us * c->cfg.drift_ppm / 1000000;
 
 	return echo->age_us < UINT32_MAX - 1 && /* else it has saturated */
-	       ha_time_since(other->head_received, other->heard_since) < own(c)->lease_us &&
+	       ha_time_since(other->header_received, other->reachable_since) < local_hb(c)->lease_us &&
 	       ha_time_before(ha_time_add(echo->stamp, age_us), at);
 }
 
 /* A heartbeat from before the group was started here is no evidence of two owners. */
-static bool runs_elsewhere(const struct core *c, uint16_t group)
+static bool peer_also_runs_group(const struct core *c, uint16_t group)
 {
-	const struct peer *other = other_node(c);
+	const struct peer *other = get_pair_peer(c);
 	const struct group *g = &c->groups.entries[group];
 	uint8_t state = other->groups[group].state;
 
-	return other->heard && !other->mismatch && !other->objects_differ &&
+	return other->reachable && !other->mismatch && !other->objects_differ &&
 	       (state == GROUP_STARTING || state == GROUP_ONLINE) &&
-	       !(g->run && was_sent_before(c, g->goal_since));
+	       !(g->run && peer_heartbeat_predates(c, g->goal_since));
 }
 
-static struct connectivity report_of(const struct core *c, uint8_t node)
+static struct connectivity get_connectivity_report(const struct core *c, uint8_t node)
 {
-	return is_self(c, node) ? c->connectivity.own : vector_connectivity(&c->peers[node].head);
+	return is_self(c, node) ? c->connectivity.local : heartbeat_connectivity(&c->peers[node].header);
 }
 
 /* The factor keeps a busy arbiter, which loses the pings of both nodes, from deciding. */
-static bool is_lossier(const struct core *c, uint8_t a, uint8_t b)
+static bool has_worse_ping_loss(const struct core *c, uint8_t a, uint8_t b)
 {
-	return report_of(c, b).arbiter != ARBITER_REACH_UNKNOWN &&
-	       report_of(c, b).arbiter != ARBITER_REACH_LOST &&
-	       report_of(c, a).loss_percent >=
-		       2U * report_of(c, b).loss_percent + PAIR_LOSSY_PERCENT;
+	return get_connectivity_report(c, b).arbiter != ARBITER_REACH_UNKNOWN &&
+	       get_connectivity_report(c, b).arbiter != ARBITER_REACH_LOST &&
+	       get_connectivity_report(c, a).loss_percent >=
+		       2U * get_connectivity_report(c, b).loss_percent + PAIR_LOSSY_PERCENT;
 }
 
 /*
  * A lossy peer gives way as soon as one heartbeat reaches it, or loses its lease. If it does
  * neither, heartbeats do not pass at all, and only this node can end the conflict.
  */
-static bool outlasts_lossy_peer(const struct core *c, uint16_t group)
+static bool should_wait_for_lossy_peer(const struct core *c, uint16_t group)
 {
-	const struct peer *other = other_node(c);
-	uint64_t limit_us = PAIR_ROUNDS_MAX * pair_round_us(c->cfg.timeout_us);
+	const struct peer *other = get_pair_peer(c);
+	uint64_t limit_us = PAIR_ROUNDS_MAX * pair_probe_interval_us(c->cfg.timeout_us);
 
-	return is_lossier(c, core_other(c), c->self) &&
-	       (ha_time_since(c->now, other->heard_since) < limit_us ||
-		ha_time_since(other->head.stamp, other->groups[group].since) < limit_us);
+	return has_worse_ping_loss(c, core_pair_peer(c), c->self) &&
+	       (ha_time_since(c->now, other->reachable_since) < limit_us ||
+		ha_time_since(other->header.stamp, other->groups[group].since) < limit_us);
 }
 
-bool alone_may_hold(const struct core *c, uint16_t group)
+bool arbiter_may_keep_group(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->desired.groups[group];
-	bool ours = row->owner == c->self;
+	const struct group_desired *record = &c->desired.groups[group];
+	bool ours = record->owner == c->self;
 
-	if (c->groups.entries[group].ask.yields)
+	if (c->groups.entries[group].address_probe.yields)
 		return false;
 	/* a row that the other wrote alone takes nothing away that it does not run */
-	if (!ours && row->version.epoch == own(c)->installed.epoch)
+	if (!ours && record->version.epoch == local_hb(c)->installed.epoch)
 		return false;
-	if (!runs_elsewhere(c, group))
+	if (!peer_also_runs_group(c, group))
 		return true;
-	if (is_apart(c) && is_lossier(c, c->self, core_other(c)))
+	if (is_peer_in_other_view(c) && has_worse_ping_loss(c, c->self, core_pair_peer(c)))
 		return false;
-	if (is_apart(c) && outlasts_lossy_peer(c, group))
+	if (is_peer_in_other_view(c) && should_wait_for_lossy_peer(c, group))
 		return true;
-	return ours && !is_unheard(c);
+	return ours && !is_link_one_way(c);
 }

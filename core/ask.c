@@ -15,7 +15,7 @@
 #define NO_GROUP       UINT16_MAX
 #define FOREIGN_ROUNDS 3 /* valid ones, after which a third machine counts as gone */
 
-static bool may_run_on(const struct core *c, uint16_t group, uint8_t node)
+static bool group_lists_node(const struct core *c, uint16_t group, uint8_t node)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
 
@@ -25,49 +25,49 @@ static bool may_run_on(const struct core *c, uint16_t group, uint8_t node)
 	return false;
 }
 
-static bool runs_here(const struct core *c, uint16_t group)
+static bool is_group_active_locally(const struct core *c, uint16_t group)
 {
 	return c->groups.entries[group].run || c->groups.entries[group].state != GROUP_OFFLINE;
 }
 
-bool ask_is_free(const struct core *c, uint16_t group)
+bool address_probe_allows_start(const struct core *c, uint16_t group)
 {
 	ha_time at;
 
-	if (!alone_in_view(c))
+	if (!arbiter_in_single_node_view(c))
 		return true;
-	return place_proof(c, core_other(c), &at) != PROOF_NOT_CONFIRMED &&
-	       (c->groups.entries[group].ask.claimed || alone_ignores_replies(c));
+	return down_get_confirmation(c, core_pair_peer(c), &at) != DOWN_UNCONFIRMED &&
+	       (c->groups.entries[group].address_probe.claimed || arbiter_ignores_probe_replies(c));
 }
 
-static bool is_alone(const struct core *c)
+static bool is_without_peer(const struct core *c)
 {
-	return alone_in_view(c) || own(c)->wanted == node_bit(c->self);
+	return arbiter_in_single_node_view(c) || local_hb(c)->proposed == node_bit(c->self);
 }
 
 /*
  * This node probes from the first overdue heartbeat on. It also probes in a view of its own if it
  * hears a peer with other objects, whose rows do not tell what that peer serves (rules A8, C3).
  */
-static bool may_probe(const struct core *c)
+static bool may_probe_addresses(const struct core *c)
 {
-	unsigned int other = core_other(c);
+	unsigned int other = core_pair_peer(c);
 
-	return !alone_ignores_replies(c) &&
+	return !arbiter_ignores_probe_replies(c) &&
 	       (c->arbiter.quorate_since.us ||
-		(alone_in_view(c) && c->peers[other].heard && !core_same_objects(c, other)));
+		(arbiter_in_single_node_view(c) && c->peers[other].reachable && !node_has_same_objects(c, other)));
 }
 
 /* False if replies may have been missed since `at`: the agent stalled or was not alone. */
 static bool has_listened_since(const struct core *c, ha_time at)
 {
-	return may_probe(c) && !ha_time_before(at, c->arbiter.quorate_since) &&
+	return may_probe_addresses(c) && !ha_time_before(at, c->arbiter.quorate_since) &&
 	       !ha_time_before(at, c->node.gap_end);
 }
 
 /* ---- the evidence ---- */
 
-static void reset_count(struct core *c, enum probe_set set)
+static void reset_set_evidence(struct core *c, enum probe_set set)
 {
 	struct probe_count *count = &c->arbiter.probing.count[set];
 
@@ -75,16 +75,16 @@ static void reset_count(struct core *c, enum probe_set set)
 	count->valid = count->lost = 0;
 }
 
-static void reset_counts(struct core *c)
+static void reset_takeover_evidence(struct core *c)
 {
-	reset_count(c, PROBE_SET_PEER);
-	reset_count(c, PROBE_SET_UNKNOWN);
+	reset_set_evidence(c, PROBE_SET_PEER);
+	reset_set_evidence(c, PROBE_SET_UNKNOWN);
 }
 
-static unsigned int rounds_needed(const struct core *c, enum probe_set set)
+static unsigned int probe_rounds_needed(const struct core *c, enum probe_set set)
 {
 	const struct probe_count *count = &c->arbiter.probing.count[set];
-	unsigned int recent = c->connectivity.own.loss_percent * PAIR_RECENT_PINGS / 100;
+	unsigned int recent = c->connectivity.local.loss_percent * PAIR_RECENT_PINGS / 100;
 	unsigned int lost = count->lost > recent ? count->lost : recent;
 	unsigned int n = PAIR_ROUNDS_CLEAN + PAIR_ROUNDS_PER_LOSS * lost;
 	unsigned int sweep = set == PROBE_SET_UNKNOWN ? PAIR_ROUNDS_A_GROUP * count->addressed : 0;
@@ -95,114 +95,114 @@ static unsigned int rounds_needed(const struct core *c, enum probe_set set)
 }
 
 /* Rule A5: whether the evidence for `set` is complete at `at`, after `more` further rounds. */
-static bool is_proven(const struct core *c, enum probe_set set, unsigned int more, ha_time at)
+static bool is_evidence_complete(const struct core *c, enum probe_set set, unsigned int more, ha_time at)
 {
 	const struct probe_count *count = &c->arbiter.probing.count[set];
 
-	return count->since.us && count->valid + more >= rounds_needed(c, set) &&
-	       ha_time_reached(ha_time_add(count->since, place_silence_us(c)), at);
+	return count->since.us && count->valid + more >= probe_rounds_needed(c, set) &&
+	       ha_time_reached(ha_time_add(count->since, down_arbiter_wait_us(c)), at);
 }
 
 /* The peer has said itself that it holds nothing, so that a claim is enough (rule A6). */
 static bool peer_holds_nothing(const struct core *c)
 {
 	ha_time at;
-	enum proof proof = place_proof(c, core_other(c), &at);
+	enum down_confirmation proof = down_get_confirmation(c, core_pair_peer(c), &at);
 
-	return proof == PROOF_RELEASED || proof == PROOF_NEVER_HELD ||
-	       (proof == PROOF_LEFT && alone_peer_has_left(c));
+	return proof == DOWN_RELEASED || proof == DOWN_NEVER_HOSTS ||
+	       (proof == DOWN_LEFT && arbiter_peer_has_left(c));
 }
 
 /* The evidence for its set applies to this group. */
-static bool is_covered(const struct core *c, uint16_t group)
+static bool evidence_covers_group(const struct core *c, uint16_t group)
 {
-	const struct question *q = &c->groups.entries[group].ask;
+	const struct address_probe_state *q = &c->groups.entries[group].address_probe;
 
-	return q->set == PROBE_SET_PEER || (q->set == PROBE_SET_UNKNOWN && q->n > 0);
+	return q->set == PROBE_SET_PEER || (q->set == PROBE_SET_UNKNOWN && q->valid_rounds > 0);
 }
 
 /* ---- the sets ---- */
 
-static void note_holder(struct core *c, uint16_t group)
+static void update_address_holder(struct core *c, uint16_t group)
 {
-	const struct peer *other = &c->peers[core_other(c)];
-	struct question *q = &c->groups.entries[group].ask;
-	bool reported = other->verified && other->head_received.us == c->now.us &&
-			core_same_objects(c, core_other(c));
+	const struct peer *other = &c->peers[core_pair_peer(c)];
+	struct address_probe_state *q = &c->groups.entries[group].address_probe;
+	bool reported = other->verified && other->header_received.us == c->now.us &&
+			node_has_same_objects(c, core_pair_peer(c));
 
 	if (reported && other->groups[group].state == GROUP_ONLINE)
 		q->holder = PROBE_SET_PEER;
-	else if (q->holder == PROBE_SET_PEER ? reported : !may_probe(c))
+	else if (q->holder == PROBE_SET_PEER ? reported : !may_probe_addresses(c))
 		q->holder = PROBE_SET_NONE;
 	if (c->groups.entries[group].run)
 		q->holder = PROBE_SET_NONE;
 }
 
-static enum probe_set set_of(const struct core *c, uint16_t group)
+static enum probe_set choose_probe_set(const struct core *c, uint16_t group)
 {
-	const struct question *q = &c->groups.entries[group].ask;
+	const struct address_probe_state *q = &c->groups.entries[group].address_probe;
 
 	/* A group that failed to stop here needs evidence too before it may continue (rule G17). */
-	if (!may_probe(c) || c->groups.entries[group].run ||
-	    (runs_here(c, group) && !is_alone(c)) ||
-	    c->desired.groups[group].wanted != WANTED_ONLINE || !may_run_on(c, group, c->self))
+	if (!may_probe_addresses(c) || c->groups.entries[group].run ||
+	    (is_group_active_locally(c, group) && !is_without_peer(c)) ||
+	    c->desired.groups[group].target_state != TARGET_ONLINE || !group_lists_node(c, group, c->self))
 		return PROBE_SET_NONE;
-	if (!alone_has_address(c, group))
+	if (!arbiter_group_has_fip(c, group))
 		return PROBE_SET_PEER;
 	return q->holder == PROBE_SET_NONE ? PROBE_SET_UNKNOWN : (enum probe_set)q->holder;
 }
 
 /* Earlier rounds say nothing about a group that has just joined a set. */
-static void sort_group(struct core *c, uint16_t group)
+static void assign_to_probe_set(struct core *c, uint16_t group)
 {
-	struct question *q = &c->groups.entries[group].ask;
-	enum probe_set set = set_of(c, group);
+	struct address_probe_state *q = &c->groups.entries[group].address_probe;
+	enum probe_set set = choose_probe_set(c, group);
 
 	if (set != q->set) {
 		q->set = (uint8_t)set;
-		q->n = 0;
+		q->valid_rounds = 0;
 		q->next = HA_TIME_ZERO;
-		q->answered = q->answered && set != PROBE_SET_NONE;
-		reset_count(c, set);
+		q->replied = q->replied && set != PROBE_SET_NONE;
+		reset_set_evidence(c, set);
 	}
 	c->arbiter.probing.count[set].members++;
-	if (alone_has_address(c, group))
+	if (arbiter_group_has_fip(c, group))
 		c->arbiter.probing.count[set].addressed++;
 }
 
-static void sort_groups(struct core *c)
+static void rebuild_probe_sets(struct core *c)
 {
 	for (enum probe_set set = 0; set < PROBE_SET_COUNT_; set++) {
 		struct probe_count *count = &c->arbiter.probing.count[set];
 
 		count->members = count->addressed = 0;
 		if (!has_listened_since(c, count->since) && count->since.us)
-			reset_count(c, set);
+			reset_set_evidence(c, set);
 	}
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		struct question *q = &c->groups.entries[g].ask;
+		struct address_probe_state *q = &c->groups.entries[g].address_probe;
 
 		q->claimed = false; /* a claim is good only for the step in which it ends */
 		q->yields = q->yields && c->groups.entries[g].run;
-		q->answered = q->answered && may_probe(c);
+		q->replied = q->replied && may_probe_addresses(c);
 		if (q->operation && ha_time_since(c->now, q->sent) >= c->cfg.request_timeout_us)
 			q->operation = 0; /* its result was lost */
-		note_holder(c, g);
-		sort_group(c, g);
+		update_address_holder(c, g);
+		assign_to_probe_set(c, g);
 	}
-	if (!alone_in_view(c) && c->peers[core_other(c)].heard)
+	if (!arbiter_in_single_node_view(c) && c->peers[core_pair_peer(c)].reachable)
 		c->arbiter.probing.peer_alive = false;
 }
 
 /* ---- starting a round ---- */
 
-static uint64_t round_us(const struct core *c)
+static uint64_t probe_round_interval_us(const struct core *c)
 {
-	return pair_round_us(c->cfg.timeout_us);
+	return pair_probe_interval_us(c->cfg.timeout_us);
 }
 
 /* On a slow path the round waits longer, or no control ping would ever return in time. */
-static uint64_t wait_us(const struct core *c, bool claim)
+static uint64_t probe_reply_wait_us(const struct core *c, bool claim)
 {
 	uint64_t us = 2 * c->arbiter.probing.rtt_us;
 
@@ -210,159 +210,159 @@ static uint64_t wait_us(const struct core *c, bool claim)
 		us = c->cfg.timeout_us;
 	if (claim && us < c->cfg.interval_us)
 		us = c->cfg.interval_us;
-	return us > round_us(c) ? us : round_us(c);
+	return us > probe_round_interval_us(c) ? us : probe_round_interval_us(c);
 }
 
-static struct core_action *ask(struct core *c, uint16_t group, uint64_t us)
+static struct core_action *emit_address_probe(struct core *c, uint16_t group, uint64_t us)
 {
-	struct question *q = &c->groups.entries[group].ask;
-	struct core_action *a = core_act(c, CORE_ACTION_ASK);
+	struct address_probe_state *q = &c->groups.entries[group].address_probe;
+	struct core_action *a = core_emit_action(c, CORE_ACTION_PROBE_ADDRESS);
 
-	q->operation = operation_next(c);
+	q->operation = core_next_operation_id(c);
 	q->sent = c->now;
-	q->held = c->groups.entries[group].run;
-	a->ask.operation = q->operation;
-	a->ask.group = group;
-	a->ask.wait_us = us;
-	a->ask.turn = q->turn;
+	q->assigned = c->groups.entries[group].run;
+	a->address_probe.operation = q->operation;
+	a->address_probe.group = group;
+	a->address_probe.wait_us = us;
+	a->address_probe.address_index = q->address_index;
 	/* The rounds may not have reached the one address that the peer still serves (rule A6). */
-	a->ask.unicast = !q->held && c->arbiter.probing.round.claim && !peer_holds_nothing(c);
-	a->ask.peer = c->peers[core_other(c)].head.macs;
+	a->address_probe.unicast = !q->assigned && c->arbiter.probing.round.claim && !peer_holds_nothing(c);
+	a->address_probe.peer = c->peers[core_pair_peer(c)].header.macs;
 	return a;
 }
 
-static bool can_probe(const struct core *c, uint16_t group, enum probe_set set)
+static bool can_probe_group(const struct core *c, uint16_t group, enum probe_set set)
 {
-	const struct question *q = &c->groups.entries[group].ask;
+	const struct address_probe_state *q = &c->groups.entries[group].address_probe;
 
 	return q->set == set && !q->operation && ha_time_reached(q->next, c->now) &&
-	       alone_has_address(c, group);
+	       arbiter_group_has_fip(c, group);
 }
 
 /* The groups of a set take turns. */
-static uint16_t next_target(const struct core *c, enum probe_set set)
+static uint16_t next_group_to_probe(const struct core *c, enum probe_set set)
 {
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
 		uint16_t g =
 			(uint16_t)((c->arbiter.probing.count[set].cursor + i) % c->cfg.n_groups);
 
-		if (can_probe(c, g, set))
+		if (can_probe_group(c, g, set))
 			return g;
 	}
 	return NO_GROUP;
 }
 
 /* The peer listens only for the addresses of groups that it may run. */
-static uint16_t claim_target(const struct core *c, enum probe_set set)
+static uint16_t choose_group_to_claim(const struct core *c, enum probe_set set)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (can_probe(c, g, set) && may_run_on(c, g, core_other(c)))
+		if (can_probe_group(c, g, set) && group_lists_node(c, g, core_pair_peer(c)))
 			return g;
-	return next_target(c, set);
+	return next_group_to_probe(c, set);
 }
 
-static bool is_ready(const struct core *c, enum probe_set set)
+static bool is_set_ready_to_probe(const struct core *c, enum probe_set set)
 {
 	const struct probe_count *count = &c->arbiter.probing.count[set];
 
 	return count->members && ha_time_reached(count->next, c->now) &&
-	       (!count->addressed || next_target(c, set) != NO_GROUP);
+	       (!count->addressed || next_group_to_probe(c, set) != NO_GROUP);
 }
 
-static bool would_take(const struct core *c, uint16_t group)
+static bool would_place_group_locally(const struct core *c, uint16_t group)
 {
 	uint16_t waits_for;
 
-	return place_block(c, group, &waits_for) == GROUP_BLOCK_NONE &&
-	       place_choose(c, group) == c->self;
+	return placement_blocking_reason(c, group, &waits_for) == GROUP_BLOCK_NONE &&
+	       placement_select_node(c, group) == c->self;
 }
 
 /* Rule A6: one more valid round would let this node take a group of the set. */
 static bool claim_is_due(const struct core *c, enum probe_set set)
 {
-	ha_time end = ha_time_add(c->now, wait_us(c, true)), at;
+	ha_time end = ha_time_add(c->now, probe_reply_wait_us(c, true)), at;
 	bool free;
 
-	if (!own(c)->warm || !alone_in_view(c) || !is_ready(c, set))
+	if (!local_hb(c)->startup_done || !arbiter_in_single_node_view(c) || !is_set_ready_to_probe(c, set))
 		return false;
 	free = peer_holds_nothing(c);
-	if (place_proof(c, core_other(c), &at) == PROOF_NOT_CONFIRMED && !ha_time_reached(at, end))
+	if (down_get_confirmation(c, core_pair_peer(c), &at) == DOWN_UNCONFIRMED && !ha_time_reached(at, end))
 		return false;
-	if (!free && !is_proven(c, set, 1, end))
+	if (!free && !is_evidence_complete(c, set, 1, end))
 		return false;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->groups.entries[g].ask.set == set && (free || is_covered(c, g)) &&
-		    would_take(c, g))
+		if (c->groups.entries[g].address_probe.set == set && (free || evidence_covers_group(c, g)) &&
+		    would_place_group_locally(c, g))
 			return true;
 	return false;
 }
 
 /* The peer's groups come first, because their clients are waiting. */
-static enum probe_set next_set(const struct core *c)
+static enum probe_set choose_next_probe_set(const struct core *c)
 {
-	bool peer = is_ready(c, PROBE_SET_PEER), unknown = is_ready(c, PROBE_SET_UNKNOWN);
+	bool peer = is_set_ready_to_probe(c, PROBE_SET_PEER), unknown = is_set_ready_to_probe(c, PROBE_SET_UNKNOWN);
 	enum probe_set last = (enum probe_set)c->arbiter.probing.round.set;
 
-	if (is_ready(c, PROBE_SET_FOREIGN) && last != PROBE_SET_FOREIGN)
+	if (is_set_ready_to_probe(c, PROBE_SET_FOREIGN) && last != PROBE_SET_FOREIGN)
 		return PROBE_SET_FOREIGN;
 	if (peer &&
-	    (!unknown || last != PROBE_SET_PEER || !is_proven(c, PROBE_SET_PEER, 0, c->now)))
+	    (!unknown || last != PROBE_SET_PEER || !is_evidence_complete(c, PROBE_SET_PEER, 0, c->now)))
 		return PROBE_SET_PEER;
 	if (unknown)
 		return PROBE_SET_UNKNOWN;
-	return is_ready(c, PROBE_SET_FOREIGN) ? PROBE_SET_FOREIGN : PROBE_SET_NONE;
+	return is_set_ready_to_probe(c, PROBE_SET_FOREIGN) ? PROBE_SET_FOREIGN : PROBE_SET_NONE;
 }
 
 /*
  * One address is probed, but the node listens for all that it could take. It thus notices a late
  * reply to an earlier round, an announcement, and a claim for any of them.
  */
-static void begin_round(struct core *c, enum probe_set set, bool claim)
+static void begin_probe_round(struct core *c, enum probe_set set, bool claim)
 {
 	struct probe_round *round = &c->arbiter.probing.round;
-	uint16_t target = claim ? claim_target(c, set) : next_target(c, set);
-	uint64_t us = wait_us(c, claim);
+	uint16_t target = claim ? choose_group_to_claim(c, set) : next_group_to_probe(c, set);
+	uint64_t us = probe_reply_wait_us(c, claim);
 
-	*round = (struct probe_round){.operation = operation_next(c),
+	*round = (struct probe_round){.operation = core_next_operation_id(c),
 				      .sent = c->now,
 				      .ends = ha_time_add(c->now, us),
 				      .target = target,
 				      .set = (uint8_t)set,
 				      .claim = claim};
 	c->arbiter.probing.next_round =
-		ha_time_add(c->now, (claim ? PAIR_CLAIM_ROUNDS : 1) * round_us(c));
+		ha_time_add(c->now, (claim ? PAIR_CLAIM_ROUNDS : 1) * probe_round_interval_us(c));
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		struct question *q = &c->groups.entries[g].ask;
+		struct address_probe_state *q = &c->groups.entries[g].address_probe;
 
 		if (q->set == PROBE_SET_NONE || q->operation || g == target)
 			continue;
 		q->sent = c->now;
-		if (alone_has_address(c, g))
-			ask(c, g, us)->ask.listen = true;
+		if (arbiter_group_has_fip(c, g))
+			emit_address_probe(c, g, us)->address_probe.listen = true;
 	}
 	/* The probe and the ping leave back to back, so that a burst of loss hits both. */
 	if (target != NO_GROUP) {
-		ask(c, target, us)->ask.claim = claim;
-		c->groups.entries[target].ask.turn++;
+		emit_address_probe(c, target, us)->address_probe.claim = claim;
+		c->groups.entries[target].address_probe.address_index++;
 		c->arbiter.probing.count[set].cursor = (uint16_t)(target + 1);
 	}
-	core_act(c, CORE_ACTION_PING)->ping.operation = round->operation;
+	core_emit_action(c, CORE_ACTION_PING)->ping.operation = round->operation;
 }
 
-static void step_rounds(struct core *c)
+static void schedule_probe_rounds(struct core *c)
 {
 	struct probing *p = &c->arbiter.probing;
 
 	if (!p->round.operation && p->count[PROBE_SET_NONE].members == c->cfg.n_groups)
 		return;
 	if (!p->round.operation && ha_time_reached(p->next_round, c->now)) {
-		p->next_round = ha_time_add(c->now, round_us(c));
+		p->next_round = ha_time_add(c->now, probe_round_interval_us(c));
 		if (claim_is_due(c, PROBE_SET_PEER))
-			begin_round(c, PROBE_SET_PEER, true);
+			begin_probe_round(c, PROBE_SET_PEER, true);
 		else if (claim_is_due(c, PROBE_SET_UNKNOWN))
-			begin_round(c, PROBE_SET_UNKNOWN, true);
-		else if (next_set(c) != PROBE_SET_NONE)
-			begin_round(c, next_set(c), false);
+			begin_probe_round(c, PROBE_SET_UNKNOWN, true);
+		else if (choose_next_probe_set(c) != PROBE_SET_NONE)
+			begin_probe_round(c, choose_next_probe_set(c), false);
 	}
 	if (!p->round.operation)
 		c->arbiter.probe_deadline = p->next_round;
@@ -370,118 +370,118 @@ static void step_rounds(struct core *c)
 		c->arbiter.probe_deadline = p->round.ends;
 }
 
-static bool is_held(const struct core *c, uint16_t group)
+static bool has_assigned_fip(const struct core *c, uint16_t group)
 {
-	return c->groups.entries[group].run && alone_has_address(c, group);
+	return c->groups.entries[group].run && arbiter_group_has_fip(c, group);
 }
 
 /* Rule A8: each held group at least once in a timeout, but at most at half the rate of rounds. */
-static void step_held(struct core *c)
+static void probe_assigned_fips(struct core *c)
 {
 	struct probing *p = &c->arbiter.probing;
 	bool any = false;
 	uint64_t gap_us;
 
-	for (uint16_t g = 0; may_probe(c) && is_alone(c) && g < c->cfg.n_groups; g++)
-		any |= is_held(c, g);
+	for (uint16_t g = 0; may_probe_addresses(c) && is_without_peer(c) && g < c->cfg.n_groups; g++)
+		any |= has_assigned_fip(c, g);
 	if (!any)
 		return;
 	gap_us = c->cfg.timeout_us / c->cfg.n_groups;
-	if (gap_us < 2 * round_us(c))
-		gap_us = 2 * round_us(c);
-	if (ha_time_reached(p->next_held, c->now)) {
-		p->next_held = ha_time_add(c->now, gap_us);
+	if (gap_us < 2 * probe_round_interval_us(c))
+		gap_us = 2 * probe_round_interval_us(c);
+	if (ha_time_reached(p->next_assigned_probe, c->now)) {
+		p->next_assigned_probe = ha_time_add(c->now, gap_us);
 		do
-			p->last_held = (uint16_t)((p->last_held + 1) % c->cfg.n_groups);
-		while (!is_held(c, p->last_held));
-		if (!c->groups.entries[p->last_held].ask.operation) {
-			(void)ask(c, p->last_held, wait_us(c, true));
-			c->groups.entries[p->last_held].ask.turn++;
+			p->last_assigned_group = (uint16_t)((p->last_assigned_group + 1) % c->cfg.n_groups);
+		while (!has_assigned_fip(c, p->last_assigned_group));
+		if (!c->groups.entries[p->last_assigned_group].address_probe.operation) {
+			(void)emit_address_probe(c, p->last_assigned_group, probe_reply_wait_us(c, true));
+			c->groups.entries[p->last_assigned_group].address_probe.address_index++;
 		}
 	}
-	c->arbiter.probe_deadline = ha_time_min(c->arbiter.probe_deadline, p->next_held);
+	c->arbiter.probe_deadline = ha_time_min(c->arbiter.probe_deadline, p->next_assigned_probe);
 }
 
-void ask_step(struct core *c)
+void address_probe_schedule(struct core *c)
 {
 	c->arbiter.probe_deadline = HA_TIME_NEVER;
 	if (!c->cfg.arbiter)
 		return;
-	sort_groups(c);
-	step_rounds(c);
-	step_held(c);
+	rebuild_probe_sets(c);
+	schedule_probe_rounds(c);
+	probe_assigned_fips(c);
 }
 
 /* ---- replies ---- */
 
-static void note_reply(struct core *c, uint16_t group, const struct core_event *event)
+static void record_probe_reply(struct core *c, uint16_t group, const struct core_event *event)
 {
-	struct question *q = &c->groups.entries[group].ask;
-	uint64_t outcome = !runs_here(c, group) ? 0 : q->yields ? 2 : 1;
+	struct address_probe_state *q = &c->groups.entries[group].address_probe;
+	uint64_t outcome = !is_group_active_locally(c, group) ? 0 : q->yields ? 2 : 1;
 	bool by_peer =
-		event->asked.result == ASKED_ANSWERED && c->peers[core_other(c)].head.macs.n > 0;
+		event->asked.result == ADDRESS_PROBE_REPLIED && c->peers[core_pair_peer(c)].header.macs.n > 0;
 
-	if (!is_alone(c))
+	if (!is_without_peer(c))
 		return; /* a heartbeat is late, which is not worth an event */
-	memset(q->by, 0, sizeof q->by);
+	memset(q->replier, 0, sizeof q->replier);
 	if (event->asked.text)
-		(void)strncpy(q->by, event->asked.text, sizeof q->by - 1);
-	if (!q->answered || q->by_peer != by_peer || q->yields)
-		core_say_text(
-			group_say(c, EVENT_ADDRESS_ANSWERED, group, c->self, outcome, by_peer),
+		(void)strncpy(q->replier, event->asked.text, sizeof q->replier - 1);
+	if (!q->replied || q->replier_is_peer != by_peer || q->yields)
+		core_set_event_text(
+			core_log_group(c, EVENT_ADDRESS_ANSWERED, group, c->self, outcome, by_peer),
 			event->asked.text);
-	q->answered = true;
-	q->by_peer = by_peer;
+	q->replied = true;
+	q->replier_is_peer = by_peer;
 }
 
 /* Rule A5: one reply from the peer covers all of its groups. */
-static void peer_replied(struct core *c, uint16_t group, const struct core_event *event)
+static void on_reply_from_peer(struct core *c, uint16_t group, const struct core_event *event)
 {
 	struct probing *p = &c->arbiter.probing;
 
-	if (c->groups.entries[group].ask.holder != PROBE_SET_PEER)
-		reset_count(c, PROBE_SET_UNKNOWN);
-	c->groups.entries[group].ask.holder = PROBE_SET_PEER;
-	reset_count(c, PROBE_SET_PEER);
+	if (c->groups.entries[group].address_probe.holder != PROBE_SET_PEER)
+		reset_set_evidence(c, PROBE_SET_UNKNOWN);
+	c->groups.entries[group].address_probe.holder = PROBE_SET_PEER;
+	reset_set_evidence(c, PROBE_SET_PEER);
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (g == group || c->groups.entries[g].ask.set == PROBE_SET_PEER)
-			note_reply(c, g, event);
+		if (g == group || c->groups.entries[g].address_probe.set == PROBE_SET_PEER)
+			record_probe_reply(c, g, event);
 	/* The kernel of a peer whose agent has died still replies until its lease ends. */
-	if (!alone_in_view(c) ||
-	    ha_time_since(c->now, c->membership.installed_at) < place_silence_us(c))
+	if (!arbiter_in_single_node_view(c) ||
+	    ha_time_since(c->now, c->membership.installed_at) < down_arbiter_wait_us(c))
 		return;
 	p->peer_alive = true;
 	p->count[PROBE_SET_PEER].next = ha_time_add(c->now, c->cfg.timeout_us);
 }
 
-static void third_machine_replied(struct core *c, uint16_t group, const struct core_event *event)
+static void on_reply_from_third_machine(struct core *c, uint16_t group, const struct core_event *event)
 {
-	c->groups.entries[group].ask.holder = PROBE_SET_FOREIGN;
-	c->groups.entries[group].ask.n = 0;
+	c->groups.entries[group].address_probe.holder = PROBE_SET_FOREIGN;
+	c->groups.entries[group].address_probe.valid_rounds = 0;
 	c->arbiter.probing.count[PROBE_SET_FOREIGN].next = ha_time_add(c->now, c->cfg.timeout_us);
-	note_reply(c, group, event);
+	record_probe_reply(c, group, event);
 }
 
-static void take_round_result(struct core *c, uint16_t group, const struct core_event *event)
+static void apply_takeover_probe_result(struct core *c, uint16_t group, const struct core_event *event)
 {
 	struct probe_round *round = &c->arbiter.probing.round;
-	struct question *q = &c->groups.entries[group].ask;
+	struct address_probe_state *q = &c->groups.entries[group].address_probe;
 
 	switch (event->asked.result) {
-	case ASKED_NOBODY:
+	case ADDRESS_PROBE_NO_REPLY:
 		break;
-	case ASKED_ANSWERED:
-		peer_replied(c, group, event);
+	case ADDRESS_PROBE_REPLIED:
+		on_reply_from_peer(c, group, event);
 		round->spoiled = true;
 		break;
-	case ASKED_FOREIGN:
-		third_machine_replied(c, group, event);
+	case ADDRESS_PROBE_FOREIGN:
+		on_reply_from_third_machine(c, group, event);
 		round->spoiled |= group == round->target;
 		break;
-	case ASKED_CLAIMED:
-		if (round->claim && !core_is_second(c))
+	case ADDRESS_PROBE_CLAIMED:
+		if (round->claim && !core_is_higher_of_pair(c))
 			break; /* of two simultaneous claims the first node's wins (rule A6) */
-		reset_counts(c);
+		reset_takeover_evidence(c);
 		round->spoiled = true;
 		break;
 	default: /* No address of the group can be probed now. Other groups get its turns. */
@@ -491,47 +491,47 @@ static void take_round_result(struct core *c, uint16_t group, const struct core_
 }
 
 /* Rule A8: the second node gives way to the peer, but never to a third machine. */
-static void take_held_result(struct core *c, uint16_t group, const struct core_event *event)
+static void apply_assigned_probe_result(struct core *c, uint16_t group, const struct core_event *event)
 {
-	struct question *q = &c->groups.entries[group].ask;
+	struct address_probe_state *q = &c->groups.entries[group].address_probe;
 	uint8_t result = event->asked.result;
-	bool may_be_peer = c->peers[core_other(c)].head.macs.n > 0 || !alone_peer_has_left(c);
+	bool may_be_peer = c->peers[core_pair_peer(c)].header.macs.n > 0 || !arbiter_peer_has_left(c);
 
-	if (result == ASKED_NOBODY)
-		q->answered = false;
-	if (result != ASKED_ANSWERED && result != ASKED_FOREIGN)
+	if (result == ADDRESS_PROBE_NO_REPLY)
+		q->replied = false;
+	if (result != ADDRESS_PROBE_REPLIED && result != ADDRESS_PROBE_FOREIGN)
 		return;
 	q->yields =
-		result == ASKED_ANSWERED && may_be_peer && core_is_second(c) && alone_in_view(c);
+		result == ADDRESS_PROBE_REPLIED && may_be_peer && core_is_higher_of_pair(c) && arbiter_in_single_node_view(c);
 	c->arbiter.probing.peer_alive |= q->yields;
-	note_reply(c, group, event);
+	record_probe_reply(c, group, event);
 }
 
-void ask_answered(struct core *c, const struct core_event *event)
+void address_probe_on_result(struct core *c, const struct core_event *event)
 {
 	for (uint16_t g = 0; event->asked.operation && g < c->cfg.n_groups; g++) {
-		struct question *q = &c->groups.entries[g].ask;
+		struct address_probe_state *q = &c->groups.entries[g].address_probe;
 
 		if (q->operation != event->asked.operation)
 			continue;
 		q->operation = 0;
 		if (!has_listened_since(c, q->sent))
 			return;
-		if (!q->held)
-			take_round_result(c, g, event);
+		if (!q->assigned)
+			apply_takeover_probe_result(c, g, event);
 		else if (c->groups.entries[g].run)
-			take_held_result(c, g, event);
-		if (event->asked.result != ASKED_NOBODY)
-			todo(c, TODO_PLACE | TODO_GROUPS);
+			apply_assigned_probe_result(c, g, event);
+		if (event->asked.result != ADDRESS_PROBE_NO_REPLY)
+			core_set_pending(c, TODO_PLACE | TODO_GROUPS);
 		return;
 	}
 }
 
-void ask_arbiter_answered(struct core *c, const struct core_event *event)
+void address_probe_on_ping_reply(struct core *c, const struct core_event *event)
 {
 	if (!ha_time_reached(event->arbiter.asked, c->now))
 		return; /* a time in the future is not of this clock */
-	alone_arbiter_replied(c, event);
+	arbiter_record_ping_reply(c, event);
 	c->arbiter.probing.rtt_us = ha_time_since(c->now, event->arbiter.asked);
 	if (event->arbiter.operation &&
 	    event->arbiter.operation == c->arbiter.probing.round.operation)
@@ -540,7 +540,7 @@ void ask_arbiter_answered(struct core *c, const struct core_event *event)
 
 /* ---- the end of a round ---- */
 
-static void count_round(struct core *c)
+static void count_finished_round(struct core *c)
 {
 	const struct probe_round *round = &c->arbiter.probing.round;
 	struct probe_count *count = &c->arbiter.probing.count[round->set];
@@ -553,58 +553,58 @@ static void count_round(struct core *c)
 	}
 	count->valid = (uint16_t)(count->valid + (count->valid < UINT16_MAX));
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		struct question *q = &c->groups.entries[g].ask;
+		struct address_probe_state *q = &c->groups.entries[g].address_probe;
 
-		if (g == round->target && q->n < UINT8_MAX)
-			q->n++;
-		if (q->set == PROBE_SET_FOREIGN && q->n >= FOREIGN_ROUNDS)
+		if (g == round->target && q->valid_rounds < UINT8_MAX)
+			q->valid_rounds++;
+		if (q->set == PROBE_SET_FOREIGN && q->valid_rounds >= FOREIGN_ROUNDS)
 			q->holder = PROBE_SET_NONE;
 		else if (q->set == round->set && q->set != PROBE_SET_FOREIGN)
-			q->answered = q->answered && count->valid < PAIR_ROUNDS_CLEAN;
+			q->replied = q->replied && count->valid < PAIR_ROUNDS_CLEAN;
 	}
 }
 
 /* Rule A6. Without an arbiter there is no control ping, and after a clean stop none is needed. */
-static void end_claim(struct core *c)
+static void finish_address_claim(struct core *c)
 {
 	const struct probe_round *round = &c->arbiter.probing.round;
 	const struct probe_count *count = &c->arbiter.probing.count[round->set];
 	bool free = peer_holds_nothing(c);
 
-	if (!round->echoed && !alone_peer_has_left(c))
+	if (!round->echoed && !arbiter_peer_has_left(c))
 		return;
-	if (!free && !is_proven(c, (enum probe_set)round->set, 0, c->now))
+	if (!free && !is_evidence_complete(c, (enum probe_set)round->set, 0, c->now))
 		return;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		struct question *q = &c->groups.entries[g].ask;
+		struct address_probe_state *q = &c->groups.entries[g].address_probe;
 
 		if (q->set != round->set || q->holder == PROBE_SET_FOREIGN ||
-		    q->sent.us != round->sent.us || !(free || is_covered(c, g)))
+		    q->sent.us != round->sent.us || !(free || evidence_covers_group(c, g)))
 			continue;
 		q->claimed = true;
-		q->answered = false;
+		q->replied = false;
 	}
 	if (!free)
-		core_say(c, EVENT_PROBES_UNANSWERED, core_other(c), count->valid, count->lost,
+		core_log(c, EVENT_PROBES_UNANSWERED, core_pair_peer(c), count->valid, count->lost,
 			 ha_time_since(c->now, count->since));
 	if (round->set == PROBE_SET_PEER)
 		c->arbiter.probing.peer_alive = false;
-	todo(c, TODO_PLACE | TODO_GROUPS);
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
 }
 
-void ask_end_round(struct core *c)
+void address_probe_finish_round(struct core *c)
 {
 	struct probe_round *round = &c->arbiter.probing.round;
 
 	if (!round->operation || !ha_time_reached(round->ends, c->now))
 		return;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->groups.entries[g].ask.operation && !c->groups.entries[g].ask.held)
+		if (c->groups.entries[g].address_probe.operation && !c->groups.entries[g].address_probe.assigned)
 			return;
 	round->operation = 0;
 	if (round->spoiled || !has_listened_since(c, round->sent))
 		return;
-	count_round(c);
+	count_finished_round(c);
 	if (round->claim)
-		end_claim(c);
+		finish_address_claim(c);
 }

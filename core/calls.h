@@ -33,112 +33,112 @@
 #include "core/sites.h"
 
 /* ---- say.c: acting and saying, and what is left to be done (enum todo, as bits) ---- */
-void todo(struct core *c, unsigned int what);
-void todo_done(struct core *c, unsigned int what);
-bool todo_is(const struct core *c, enum todo what);
-struct core_action *core_act(struct core *c, enum core_action_type type);
+void core_set_pending(struct core *c, unsigned int work);
+void core_clear_pending(struct core *c, unsigned int work);
+bool core_is_pending(const struct core *c, enum pending_work work);
+struct core_action *core_emit_action(struct core *c, enum core_action_type type);
 /* An event with these arguments, as the catalogue has them. The caller may fill in more. */
-#define core_say(c, id, node, ...) core_say_with(c, id, node, (const uint64_t[4]){__VA_ARGS__})
-#define group_say(c, id, group, node, ...) \
-	group_say_with(c, id, group, node, (const uint64_t[4]){__VA_ARGS__})
+#define core_log(c, id, node, ...) core_log_event(c, id, node, (const uint64_t[4]){__VA_ARGS__})
+#define core_log_group(c, id, group, node, ...) \
+	core_log_group_event(c, id, group, node, (const uint64_t[4]){__VA_ARGS__})
 /* The monitor is the first argument. */
-#define monitor_say(c, id, ...) core_say(c, id, (c)->self, __VA_ARGS__)
-struct event *core_say_with(struct core *c, enum event_id id, uint8_t node, const uint64_t arg[4]);
-struct event *group_say_with(struct core *c, enum event_id id, uint16_t group, uint8_t node,
+#define core_log_monitor(c, id, ...) core_log(c, id, (c)->self, __VA_ARGS__)
+struct event *core_log_event(struct core *c, enum event_id id, uint8_t node, const uint64_t arg[4]);
+struct event *core_log_group_event(struct core *c, enum event_id id, uint16_t group, uint8_t node,
 			     const uint64_t arg[4]);
-void core_say_text(struct event *e, const char *text); /* what there is room for; NULL: none */
-struct event *resource_say(struct core *c, enum event_id id, uint16_t index);
-uint32_t operation_next(struct core *c);
+void core_set_event_text(struct event *e, const char *text); /* what there is room for; NULL: none */
+struct event *core_log_resource_event(struct core *c, enum event_id id, uint16_t index);
+uint32_t core_next_operation_id(struct core *c);
 
 /* ---- known.c: questions about any node, this one included ---- */
 /* What we tell of our configuration, and whose head this is. */
-void core_identify(struct core *c);
+void core_init_local_header(struct core *c);
 /* The newest vector of `node` has accepted exactly the view that is installed here. */
-bool core_settled(const struct core *c, unsigned int node);
+bool node_has_accepted_view(const struct core *c, unsigned int node);
 /* Rule C3: rows of this peer mean what ours mean. */
-bool core_same_objects(const struct core *c, unsigned int node);
-bool core_suspended(const struct core *c);
+bool node_has_same_objects(const struct core *c, unsigned int node);
+bool core_in_maintenance_mode(const struct core *c);
 /* Rule K11: what is taken away now would wait for that member to say that it has stopped. */
-bool core_any_stalled(const struct core *c);
+bool core_has_unresponsive_member(const struct core *c);
 /* This node is the coordinator, and may write rows now (N2, N3). */
-bool core_decides(const struct core *c);
-bool place_failed(const struct core *c, uint16_t group, unsigned int node);
-node_mask place_failed_on(const struct core *c, uint16_t group); /* members where it failed */
+bool core_may_write_records(const struct core *c);
+bool node_has_failed_group(const struct core *c, uint16_t group, unsigned int node);
+node_mask node_set_where_group_failed(const struct core *c, uint16_t group); /* members where it failed */
 /* A start has failed there for good, and what was started stays as it is (rule G14). */
-bool place_gave_up(const struct core *c, uint16_t group, unsigned int node);
+bool node_gave_up_group_start(const struct core *c, uint16_t group, unsigned int node);
 /* `node` leaves in good order, by its own word or by its row (rules S3, O2). */
-bool place_leaves(const struct core *c, unsigned int node);
-bool place_has_permit(const struct core *c, unsigned int node);
-bool monitor_critical_error(const struct core *c, unsigned int node);
-bool monitor_any_error(const struct core *c, unsigned int node);
-bool mode_holds_nothing(const struct core *c); /* every group here is OFFLINE */
-bool mode_is_empty(const struct core *c);      /* so is every resource, and there is no lease */
+bool node_is_leaving(const struct core *c, unsigned int node);
+bool node_has_reboot_lock(const struct core *c, unsigned int node);
+bool node_has_critical_error(const struct core *c, unsigned int node);
+bool node_has_monitor_error(const struct core *c, unsigned int node);
+bool node_local_groups_offline(const struct core *c); /* every group here is OFFLINE */
+bool node_local_holds_nothing(const struct core *c);      /* so is every resource, and there is no lease */
 /* `node` has a new head; a restart, ours too, changes whom all others hear. */
-void view_heard(struct core *c, uint8_t node, bool restarted);
+void view_update_reachability(struct core *c, uint8_t node, bool restarted);
 /* The members of the newest installed view that anybody tells. */
 node_mask view_newest_members(const struct core *c);
-uint64_t waive_newest_known(const struct core *c, unsigned int n);
-uint64_t lease_clear_us(const struct core *c, uint64_t lease_us);
+uint64_t node_newest_known_incarnation(const struct core *c, unsigned int n);
+uint64_t lease_expiry_wait_us(const struct core *c, uint64_t lease_us);
 /* Newest epoch accepted here without `node`: no older lease of that node is prolonged (L8). */
-uint64_t lease_excluded(const struct core *c, unsigned int node);
+uint64_t lease_exclusion_epoch(const struct core *c, unsigned int node);
 
 /* ---- rows.c ---- */
-int version_compare(const struct version *a, const struct version *b); /* -1, 0, 1 */
+int record_version_compare(const struct record_version *a, const struct record_version *b); /* -1, 0, 1 */
 /* No view may be proposed with this epoch any more. */
-void epoch_heard(struct core *c, uint64_t epoch);
-void intent_changed(struct core *c);
-struct version intent_next_version(struct core *c);
-uint64_t rows_newest(const struct core *c); /* the epoch of the newest one */
-uint64_t intent_digest(const struct core *c);
+void records_observe_epoch(struct core *c, uint64_t epoch);
+void records_on_desired_change(struct core *c);
+struct record_version records_next_version(struct core *c);
+uint64_t records_newest_epoch(const struct core *c); /* the epoch of the newest one */
+uint64_t records_desired_digest(const struct core *c);
 /* Of the rows that this peer, or we, tell of its groups, resources and monitors. */
-uint64_t actual_digest(const struct core *c, const struct peer *p);
-bool peer_actual_complete(struct core *c, unsigned int node);
+uint64_t records_observed_digest(const struct core *c, const struct peer *p);
+bool records_peer_is_complete(struct core *c, unsigned int node);
 /* Whether all rows that are known here are on the disk of every member (rule N4). */
 enum durability { DURABLE_NOT_YET, DURABLE_EVERYWHERE, DURABLE_FAILED };
-enum durability rows_durability(const struct core *c);
+enum durability records_durability(const struct core *c);
 /* The rows are on enough disks for every later view to know them (docs/volumes.md, U4a). */
-bool rows_are_kept(const struct core *c);
+bool records_survive_view_change(const struct core *c);
 
 /* ---- restore.c: rows of a former run ---- */
-void restore_intents(struct core *c, const struct durable_state *durable);
-void restore_defaults(struct core *c);
+void restore_initial_state(struct core *c, const struct durable_state *durable);
+void restore_default_records(struct core *c);
 /* Takes in what is newer of what another node has on the quorum disk (rule B12). */
-void restore_merge(struct core *c, const struct durable_state *durable);
+void restore_merge_peer_state(struct core *c, const struct durable_state *durable);
 /* By name; UINT16_MAX: none. */
 uint16_t restore_find_group(const struct core_config *cfg, const char name[NAME_SIZE]);
 uint16_t restore_find_monitor(const struct core_config *cfg, const char name[NAME_SIZE]);
 uint16_t restore_find_volume(const struct core_config *cfg, const char name[NAME_SIZE],
 			     uint32_t id);
 /* Rule P5: the row of a volume that leaves the configuration, and may come back. */
-void restore_put_away(struct core *c, const struct volume_row *row);
-void restore_take_out(struct core *c, uint16_t volume);
+void restore_archive_volume_record(struct core *c, const struct stored_volume_record *record);
+void restore_unarchive_volume_record(struct core *c, uint16_t volume);
 
 /* ---- operate.c: the cluster row, and commands about nodes and the whole cluster ---- */
-void operate_merge(struct core *c, uint8_t node, const struct vector_head *h);
-void operate_reaffirm(struct core *c);
-uint8_t operate_node_come(struct core *c, const struct request *r);
-uint8_t operate_node_leave(struct core *c, const struct request *r);
-uint8_t operate_cluster_come(struct core *c, const struct request *r);
-uint8_t operate_cluster_leave(struct core *c, const struct request *r);
-uint8_t operate_set_mode(struct core *c, const struct request *r);
-uint8_t operate_set_ratio(struct core *c, const struct request *r);
-uint8_t operate_reset_ratio(struct core *c, const struct request *r);
-uint8_t operate_set_config(struct core *c, const struct request *r);
-bool operate_written(const struct core *c, const struct request *r);
-void operate_config_ready(struct core *c, const struct core_event *event);
-void operate_config_step(struct core *c);
+void cluster_merge_peer_record(struct core *c, uint8_t node, const struct heartbeat_header *h);
+void cluster_recommit_record(struct core *c);
+uint8_t cluster_handle_node_start(struct core *c, const struct request *r);
+uint8_t cluster_handle_node_stop(struct core *c, const struct request *r);
+uint8_t cluster_handle_start_all(struct core *c, const struct request *r);
+uint8_t cluster_handle_stop_all(struct core *c, const struct request *r);
+uint8_t cluster_set_maintenance_mode(struct core *c, const struct request *r);
+uint8_t cluster_set_timeout_ratio(struct core *c, const struct request *r);
+uint8_t cluster_reset_timeout_ratio(struct core *c, const struct request *r);
+uint8_t cluster_commit_config(struct core *c, const struct request *r);
+bool cluster_request_is_applied(const struct core *c, const struct request *r);
+void cluster_on_config_staged(struct core *c, const struct core_event *event);
+void cluster_apply_agreed_config(struct core *c);
 
 /* ---- request.c: admin commands ---- */
-void request_enter(struct core *c, const struct core_event *event);
-void request_tell(const struct core *c, struct vector_head *h); /* in a heartbeat */
-void request_step(struct core *c);
-ha_time request_deadline(const struct core *c);
+void request_submit(struct core *c, const struct core_event *event);
+void request_fill_heartbeat(const struct core *c, struct heartbeat_header *h); /* in a heartbeat */
+void request_process_pending(struct core *c);
+ha_time request_next_deadline(const struct core *c);
 /* The group and those of its team that have a node are sent to `target`. True if any is. */
-bool command_set_target(struct core *c, uint16_t group, uint8_t target, uint8_t cause);
+bool request_set_group_target(struct core *c, uint16_t group, uint8_t target, uint8_t cause);
 
 /* ---- persist.c: what goes to disk ---- */
-void persist_step(struct core *c);
-void persist_done(struct core *c, uint64_t generation, int result);
+void persist_start_write_if_needed(struct core *c);
+void persist_on_write_done(struct core *c, uint64_t generation, int result);
 
 /* ---- core.c ---- */
 _must_check_ int core_config_validate(const struct core_config *cfg);

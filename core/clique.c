@@ -7,59 +7,59 @@
  */
 #include "core/internal.h"
 
-struct search {
+struct clique_search {
 	const struct core *c;
 	const struct clique_input *in;
 	node_mask best;
-	uint64_t best_worth;
+	uint64_t best_score;
 };
 
 /* Never less for a larger set: that bounds the search. Each count fits its bits (NODES_MAX). */
-static uint64_t worth(const struct search *s, node_mask mask)
+static uint64_t score_node_set(const struct clique_search *s, node_mask mask)
 {
-	uint64_t groups = 0, votes = core_votes(s->c, mask);
+	uint64_t groups = 0, votes = votes_sum(s->c, mask);
 	unsigned int n;
 
 	node_mask_for_each (n, mask)
 		groups += s->in->groups[n];
-	return (uint64_t)core_quorate(s->c, mask) << 63 | groups << 48 | votes << 12 |
+	return (uint64_t)votes_is_quorate(s->c, mask) << 63 | groups << 48 | votes << 12 |
 	       (uint64_t)node_mask_count(mask) << 6 | node_mask_count(mask & s->in->preferred);
 }
 
 /* The one with the lowest id that is not in both; a total order, so that all nodes agree. */
-static bool lower_ids(node_mask a, node_mask b)
+static bool has_lower_node_ids(node_mask a, node_mask b)
 {
 	node_mask differ = a ^ b;
 
 	return differ && node_mask_has(a, node_mask_first(differ));
 }
 
-static void consider(struct search *s, node_mask clique)
+static void update_best_clique(struct clique_search *s, node_mask clique)
 {
-	uint64_t w = worth(s, clique);
+	uint64_t w = score_node_set(s, clique);
 
-	if (w < s->best_worth || (w == s->best_worth && !lower_ids(clique, s->best)))
+	if (w < s->best_score || (w == s->best_score && !has_lower_node_ids(clique, s->best)))
 		return;
 	s->best = clique;
-	s->best_worth = w;
+	s->best_score = w;
 }
 
 /* `clique` is one; every node of `open` is a neighbour of all of it. Depth is at most 32. */
-static void extend(struct search *s, node_mask clique, node_mask open)
+static void extend_clique(struct clique_search *s, node_mask clique, node_mask open)
 {
-	consider(s, clique);
+	update_best_clique(s, clique);
 	while (open) {
 		unsigned int n = node_mask_first(open);
 
-		if (worth(s, clique | open) < s->best_worth)
+		if (score_node_set(s, clique | open) < s->best_score)
 			return;
-		extend(s, clique | node_bit(n), open & s->in->edges[n]);
+		extend_clique(s, clique | node_bit(n), open & s->in->edges[n]);
 		open &= ~node_bit(n);
 	}
 }
 
 /* The nodes of `among` that all of `clique` hear, and that hear all of it. */
-static node_mask neighbours(const struct clique_input *in, node_mask clique, node_mask among)
+static node_mask common_neighbours(const struct clique_input *in, node_mask clique, node_mask among)
 {
 	unsigned int n;
 
@@ -68,7 +68,7 @@ static node_mask neighbours(const struct clique_input *in, node_mask clique, nod
 	return among;
 }
 
-bool clique_is(const struct clique_input *in, node_mask set)
+bool clique_is_fully_connected(const struct clique_input *in, node_mask set)
 {
 	unsigned int n;
 
@@ -79,15 +79,15 @@ bool clique_is(const struct clique_input *in, node_mask set)
 	return true;
 }
 
-node_mask clique_best(const struct core *c, const struct clique_input *in, node_mask base,
+node_mask clique_find_best(const struct core *c, const struct clique_input *in, node_mask base,
 		      node_mask candidates)
 {
-	struct search s = {.c = c, .in = in, .best = base};
-	node_mask open = neighbours(in, base, candidates & ~base);
+	struct clique_search s = {.c = c, .in = in, .best = base};
+	node_mask open = common_neighbours(in, base, candidates & ~base);
 
-	if (clique_is(in, open)) /* the usual case: everybody hears everybody */
+	if (clique_is_fully_connected(in, open)) /* the usual case: everybody hears everybody */
 		return base | open;
-	s.best_worth = worth(&s, base);
-	extend(&s, base, open);
+	s.best_score = score_node_set(&s, base);
+	extend_clique(&s, base, open);
 	return s.best;
 }

@@ -10,31 +10,31 @@
 #define LOSSY_FROM_PERCENT  21
 #define LOSSY_UNTIL_PERCENT 10
 
-struct connectivity connectivity_of(const struct core *c, unsigned int node)
+struct connectivity connectivity_get_report(const struct core *c, unsigned int node)
 {
-	return is_self(c, node) ? c->connectivity.own : vector_connectivity(&c->peers[node].head);
+	return is_self(c, node) ? c->connectivity.local : heartbeat_connectivity(&c->peers[node].header);
 }
 
 bool connectivity_lacks_lease(const struct core *c, unsigned int node)
 {
-	return connectivity_of(c, node).starved && !c->peers[node].head.lease_epoch;
+	return connectivity_get_report(c, node).starved && !c->peers[node].header.lease_epoch;
 }
 
 /* The part of a report that placement depends on; the figures are only for the status. */
-uint8_t connectivity_summary(const struct vector_head *head, struct connectivity report)
+uint8_t connectivity_placement_bits(const struct heartbeat_header *header, struct connectivity report)
 {
 	return (uint8_t)(report.arbiter << 2 | report.starved << 1 |
-			 (report.starved && !head->lease_epoch));
+			 (report.starved && !header->lease_epoch));
 }
 
 /* How long a fault must have been absent before the node counts as recovered. */
-static uint64_t stable_us(uint64_t timeout_us)
+static uint64_t recovery_period_us(uint64_t timeout_us)
 {
 	return 2 * timeout_us > STABLE_US ? 2 * timeout_us : STABLE_US;
 }
 
 /* Time since `at`, but not from before this daemon started or last stalled (rule D3). */
-static uint64_t observed_us(const struct core *c, ha_time at)
+static uint64_t observed_time_since(const struct core *c, ha_time at)
 {
 	return ha_time_since(c->now,
 			     ha_time_max(at, ha_time_max(c->node.started_at, c->node.gap_end)));
@@ -44,22 +44,22 @@ static uint64_t observed_us(const struct core *c, ha_time at)
 
 static uint64_t arbiter_timeout_us(const struct core *c)
 {
-	uint64_t us = own(c)->timeout_us;
+	uint64_t us = local_hb(c)->timeout_us;
 
 	return c->cfg.arbiter || us > ARBITER_NO_VOTE_TIMEOUT_US ? us : ARBITER_NO_VOTE_TIMEOUT_US;
 }
 
-void connectivity_arbiter_replied(struct core *c, const struct core_event *event)
+void connectivity_on_ping_reply(struct core *c, const struct core_event *event)
 {
 	struct connectivity_state *s = &c->connectivity;
 	uint8_t loss = event->arbiter.loss_percent;
 
-	s->own.loss_percent = loss < 100 ? loss : 100;
+	s->local.loss_percent = loss < 100 ? loss : 100;
 	s->lossy = s->lossy ? loss > LOSSY_UNTIL_PERCENT : loss >= LOSSY_FROM_PERCENT;
 }
 
 /* Rule A22. */
-static enum arbiter_reach judge_arbiter(struct core *c)
+static enum arbiter_reach evaluate_arbiter_reach(struct core *c)
 {
 	struct connectivity_state *s = &c->connectivity;
 	uint64_t timeout_us = arbiter_timeout_us(c);
@@ -68,13 +68,13 @@ static enum arbiter_reach judge_arbiter(struct core *c)
 
 	if (!c->cfg.arbiter && !c->cfg.pings_arbiter)
 		return ARBITER_REACH_UNKNOWN;
-	if (!replied && (s->own.arbiter == ARBITER_REACH_LOST ||
-			 observed_us(c, c->arbiter.last_ping_at) >= timeout_us)) {
+	if (!replied && (s->local.arbiter == ARBITER_REACH_LOST ||
+			 observed_time_since(c, c->arbiter.last_ping_at) >= timeout_us)) {
 		s->lost_at = c->now;
 		return ARBITER_REACH_LOST;
 	}
 	if (s->lossy ||
-	    (s->lost_at.us && ha_time_since(c->now, s->lost_at) < stable_us(timeout_us)))
+	    (s->lost_at.us && ha_time_since(c->now, s->lost_at) < recovery_period_us(timeout_us)))
 		return ARBITER_REACH_UNSTABLE;
 	return replied ? ARBITER_REACH_GOOD : ARBITER_REACH_UNKNOWN;
 }
@@ -90,9 +90,9 @@ static bool other_reaches_arbiter(const struct core *c, ha_time since)
 	node_mask_for_each (n, c->membership.configured & ~node_bit(c->self)) {
 		const struct peer *p = &c->peers[n];
 
-		if (p->heard && !p->stalled && !p->mismatch && c->cfg.nodes[n].hosts &&
-		    connectivity_of(c, n).arbiter == ARBITER_REACH_GOOD &&
-		    ha_time_reached(since, p->head.peer[c->self].stamp))
+		if (p->reachable && !p->unresponsive && !p->mismatch && c->cfg.nodes[n].hosts &&
+		    connectivity_get_report(c, n).arbiter == ARBITER_REACH_GOOD &&
+		    ha_time_reached(since, p->header.peer[c->self].stamp))
 			return true;
 	}
 	return false;
@@ -102,11 +102,11 @@ static bool other_reaches_arbiter(const struct core *c, ha_time since)
  * Rule A23: the fault is on this node's side. When the arbiter itself fails, the nodes notice it at
  * slightly different times, so the difference must last for another timeout.
  */
-static bool is_cut_off(struct core *c)
+static bool is_cut_off_from_arbiter(struct core *c)
 {
 	struct connectivity_state *s = &c->connectivity;
 
-	if (s->own.arbiter != ARBITER_REACH_LOST || !other_reaches_arbiter(c, HA_TIME_ZERO)) {
+	if (s->local.arbiter != ARBITER_REACH_LOST || !other_reaches_arbiter(c, HA_TIME_ZERO)) {
 		s->behind_since = HA_TIME_ZERO;
 		return false;
 	}
@@ -125,11 +125,11 @@ static void set_group_cut_off(struct core *c, uint16_t group, bool cut_off)
 	if (g->cut_off == cut_off)
 		return;
 	g->cut_off = cut_off;
-	todo(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
-	if (g->obstacle >= OBSTACLE_LINK) /* the daemon has logged a more precise reason */
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
+	if (g->unmet_prereq >= PREREQ_NO_LINK) /* the daemon has logged a more precise reason */
 		return;
-	core_say_text(group_say(c, cut_off ? EVENT_GROUP_OBSTACLE : EVENT_GROUP_CLEAR, group,
-				c->self, OBSTACLE_LINK, serves ? ha_time_since(c->now, since) : 0),
+	core_set_event_text(core_log_group(c, cut_off ? EVENT_GROUP_OBSTACLE : EVENT_GROUP_CLEAR, group,
+				c->self, PREREQ_NO_LINK, serves ? ha_time_since(c->now, since) : 0),
 		      cut_off ? "the arbiter answers another node, but not this one" : NULL);
 }
 
@@ -137,12 +137,12 @@ static void set_group_cut_off(struct core *c, uint16_t group, bool cut_off)
  * Rule A24: groups treat this like a lost link (G16). A group that still runs here may stay as soon
  * as the evidence ends, but no group returns before the connection is stable.
  */
-static void judge_groups(struct core *c)
+static void update_cut_off_groups(struct core *c)
 {
 	struct connectivity_state *s = &c->connectivity;
-	bool cut_off = is_cut_off(c), was = s->recovering;
+	bool cut_off = is_cut_off_from_arbiter(c), was = s->recovering;
 
-	s->recovering = cut_off || (was && s->own.arbiter > ARBITER_REACH_GOOD);
+	s->recovering = cut_off || (was && s->local.arbiter > ARBITER_REACH_GOOD);
 	for (uint16_t g = 0; (was || s->recovering) && g < c->cfg.n_groups; g++) {
 		const struct core_group_config *config = &c->cfg.groups[g];
 
@@ -159,93 +159,93 @@ static void judge_groups(struct core *c)
  */
 static uint64_t round_trip_limit_us(const struct core *c, enum lease_phase phase)
 {
-	uint64_t lease_us = own(c)->lease_us, waits_us = 2 * c->cfg.interval_us;
+	uint64_t lease_us = local_hb(c)->lease_us, waits_us = 2 * c->cfg.interval_us;
 	uint64_t us = lease_us - (waits_us < lease_us / 2 ? waits_us : lease_us / 2);
 
 	return phase == LEASE_RENEW ? us : us / 2;
 }
 
-void connectivity_heard(struct core *c, uint8_t node)
+void connectivity_measure_round_trip(struct core *c, uint8_t node)
 {
-	const struct peer_entry *echo = &c->peers[node].head.peer[c->self];
+	const struct peer_entry *echo = &c->peers[node].header.peer[c->self];
 	struct round_trip *trip = &c->connectivity.round_trips[node];
 	uint64_t us = ha_time_since(c->now, echo->stamp);
 
 	if (ha_time_before(echo->stamp,
 			   c->node.gap_end)) /* our own stall is not the network's delay */
 		return;
-	trip->us = echo->heard && us > echo->age_us ? us - echo->age_us : 0;
+	trip->us = echo->reachable && us > echo->age_us ? us - echo->age_us : 0;
 	for (enum lease_phase phase = 0; phase < LEASE_PHASE_COUNT_; phase++) {
 		if (trip->us < round_trip_limit_us(c, phase))
 			trip->slow_since[phase] = HA_TIME_ZERO;
-		else if (!trip->slow_since[phase].us || !c->peers[node].heard)
+		else if (!trip->slow_since[phase].us || !c->peers[node].reachable)
 			trip->slow_since[phase] = c->now;
 	}
 }
 
-uint64_t connectivity_delay_us(const struct core *c, unsigned int node, enum lease_phase phase)
+uint64_t connectivity_excess_rtt_us(const struct core *c, unsigned int node, enum lease_phase phase)
 {
 	const struct round_trip *trip = &c->connectivity.round_trips[node];
 	const struct peer *p = &c->peers[node];
 	ha_time since = trip->slow_since[phase];
-	bool lasts = since.us && ha_time_since(p->head_received, since) >= c->cfg.timeout_us;
+	bool lasts = since.us && ha_time_since(p->header_received, since) >= c->cfg.timeout_us;
 
-	return p->heard && lasts ? trip->us : 0;
+	return p->reachable && lasts ? trip->us : 0;
 }
 
 /* The shortest of the excessive round trips, if the other nodes are no majority; otherwise 0. */
-static uint64_t majority_delay_us(const struct core *c, enum lease_phase phase)
+static uint64_t majority_excess_rtt_us(const struct core *c, enum lease_phase phase)
 {
 	node_mask prompt = node_bit(c->self);
 	uint64_t shortest = 0;
 	unsigned int n;
 
 	node_mask_for_each (n, c->membership.configured & ~node_bit(c->self)) {
-		uint64_t us = connectivity_delay_us(c, n, phase);
+		uint64_t us = connectivity_excess_rtt_us(c, n, phase);
 
 		if (us && (!shortest || us < shortest))
 			shortest = us;
-		prompt |= c->peers[n].heard && !us ? node_bit(n) : 0;
+		prompt |= c->peers[n].reachable && !us ? node_bit(n) : 0;
 	}
-	return shortest && !core_majority(c, prompt) ? shortest : 0;
+	return shortest && !votes_is_majority(c, prompt) ? shortest : 0;
 }
 
 /* Rule L21. The stricter limit is not certain to fail, so it applies only after a lost lease. */
-static void judge_lease(struct core *c)
+static void detect_lease_starvation(struct core *c)
 {
 	struct connectivity_state *s = &c->connectivity;
 	bool has_lost = !c->lease.valid && c->lease.number > 1;
-	bool watches = own(c)->wanted && (!c->lease.valid || s->own.starved);
+	bool watches = local_hb(c)->proposed && (!c->lease.valid || s->local.starved);
 	uint64_t delay_us =
-		watches ? majority_delay_us(c, has_lost ? LEASE_BEGIN : LEASE_RENEW) : 0;
+		watches ? majority_excess_rtt_us(c, has_lost ? LEASE_BEGIN : LEASE_RENEW) : 0;
 	uint64_t delay_ms = delay_us / USEC_PER_MSEC;
 
 	if (delay_us) {
-		if (!s->own.starved)
-			core_say(c, EVENT_LEASE_STARVED, c->self, delay_us, own(c)->lease_us);
-		s->own.starved = true;
-		s->own.delay_ms = delay_ms < UINT16_MAX ? (uint16_t)delay_ms : UINT16_MAX;
+		if (!s->local.starved)
+			core_log(c, EVENT_LEASE_STARVED, c->self, delay_us, local_hb(c)->lease_us);
+		s->local.starved = true;
+		s->local.delay_ms = delay_ms < UINT16_MAX ? (uint16_t)delay_ms : UINT16_MAX;
 		s->starved_at = c->now;
-	} else if (s->own.starved &&
-		   ha_time_since(c->now, s->starved_at) >= stable_us(c->cfg.timeout_us)) {
-		core_say(c, EVENT_LEASE_STARVED_END, c->self);
-		s->own.starved = false;
-		s->own.delay_ms = 0;
+	} else if (s->local.starved &&
+		   ha_time_since(c->now, s->starved_at) >= recovery_period_us(c->cfg.timeout_us)) {
+		core_log(c, EVENT_LEASE_STARVED_END, c->self);
+		s->local.starved = false;
+		s->local.delay_ms = 0;
 	}
 }
 
 /* Needs no deadline: a node that pings the arbiter, or has no lease, steps with each heartbeat. */
-void connectivity_step(struct core *c)
+void connectivity_update_report(struct core *c)
 {
 	struct connectivity_state *s = &c->connectivity;
 	uint8_t summary;
 
-	s->own.checks_paths = true;
-	s->own.arbiter = (uint8_t)judge_arbiter(c);
-	judge_groups(c);
-	judge_lease(c);
-	summary = connectivity_summary(own(c), s->own);
+	s->local.checks_paths = true;
+	s->local.arbiter = (uint8_t)evaluate_arbiter_reach(c);
+	update_cut_off_groups(c);
+	detect_lease_starvation(c);
+	summary = connectivity_placement_bits(local_hb(c), s->local);
 	if (summary != s->summary)
-		todo(c, TODO_PLACE | TODO_SEND);
+		core_set_pending(c, TODO_PLACE | TODO_SEND);
 	s->summary = summary;
 }

@@ -29,28 +29,28 @@
  */
 #include "core/internal.h"
 
-static const struct core_volume_config *config_of(const struct core *c, unsigned int v)
+static const struct core_volume_config *get_volume_config(const struct core *c, unsigned int v)
 {
 	return &c->cfg.volumes[v];
 }
 
 /* What `node` last reported of volume `v`. */
-static const struct volume_actual *told_by(const struct core *c, unsigned int v, unsigned int node)
+static const struct volume_observed *get_observed_volume(const struct core *c, unsigned int v, unsigned int node)
 {
 	return &c->peers[node].volumes[v];
 }
 
 /* The volume's resource is promoted on `node`, or may be: starting, stopping, failed, unknown. */
-static bool is_promoted_on(const struct core *c, uint16_t resource, unsigned int node)
+static bool may_be_promoted_on(const struct core *c, uint16_t resource, unsigned int node)
 {
 	uint8_t state = c->peers[node].resources[resource].state;
 
 	return state != RESOURCE_OFFLINE && state != RESOURCE_STANDBY;
 }
 
-struct event *copies_say(const struct core *c, struct event *e)
+struct event *replicas_adapt_database_event(const struct core *c, struct event *e)
 {
-	const struct core_volume_config *cfg = config_of(c, (unsigned int)e->arg[0]);
+	const struct core_volume_config *cfg = get_volume_config(c, (unsigned int)e->arg[0]);
 
 	if (!cfg->database)
 		return e;
@@ -63,11 +63,11 @@ struct event *copies_say(const struct core *c, struct event *e)
 
 /* ---- who knows the newest row (rule U11) ---- */
 
-void copies_forget(struct core *c)
+void replicas_mark_records_stale(struct core *c)
 {
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
-		c->replicas.entries[v].doubt = UINT64_MAX;
-	todo(c, TODO_PERSIST);
+		c->replicas.entries[v].maybe_stale_before = UINT64_MAX;
+	core_set_pending(c, TODO_PERSIST);
 }
 
 /*
@@ -75,21 +75,21 @@ void copies_forget(struct core *c)
  * in since it forgot, for the writer knew of the doubt. With a quorum disk any member may go on
  * alone after a restart, so each takes on the doubt of its view.
  */
-void copies_recall(struct core *c)
+void replicas_update_staleness(struct core *c)
 {
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++) {
-		uint64_t *doubt = &c->replicas.entries[v].doubt;
+		uint64_t *stale_before = &c->replicas.entries[v].maybe_stale_before;
 
-		if (!*doubt && c->cfg.disk_timeout_us && copies_in_doubt(c, v)) {
-			*doubt = own(c)->installed.epoch;
-			todo(c, TODO_PERSIST);
+		if (!*stale_before && c->cfg.disk_timeout_us && replicas_record_maybe_stale(c, v)) {
+			*stale_before = local_hb(c)->installed.epoch;
+			core_set_pending(c, TODO_PERSIST);
 		}
-		if (*doubt == UINT64_MAX && own(c)->installed.epoch)
-			*doubt = own(c)->installed.epoch;
-		if (!*doubt || c->desired.volumes[v].version.epoch < *doubt)
+		if (*stale_before == UINT64_MAX && local_hb(c)->installed.epoch)
+			*stale_before = local_hb(c)->installed.epoch;
+		if (!*stale_before || c->desired.volumes[v].version.epoch < *stale_before)
 			continue;
-		*doubt = 0;
-		todo(c, TODO_PERSIST);
+		*stale_before = 0;
+		core_set_pending(c, TODO_PERSIST);
 	}
 }
 
@@ -97,53 +97,53 @@ void copies_recall(struct core *c)
  * What this node reports. A coordinator has written every known row in its epoch; an older row
  * means that the whole view is in doubt.
  */
-uint8_t copies_doubt(const struct core *c, unsigned int v)
+uint8_t replicas_local_staleness(const struct core *c, unsigned int v)
 {
-	if (core_decides(c) && c->desired.volumes[v].version.epoch != own(c)->installed.epoch)
-		return DOUBT_VIEW;
-	return c->replicas.entries[v].doubt ? DOUBT_HERE : DOUBT_NONE;
+	if (core_may_write_records(c) && c->desired.volumes[v].version.epoch != local_hb(c)->installed.epoch)
+		return MAYBE_STALE_VIEW;
+	return c->replicas.entries[v].maybe_stale_before ? MAYBE_STALE_LOCAL : MAYBE_STALE_NO;
 }
 
 /* The coordinator's verdict; without a view, this node's own. */
-bool copies_in_doubt(const struct core *c, unsigned int v)
+bool replicas_record_maybe_stale(const struct core *c, unsigned int v)
 {
-	const struct view *view = &own(c)->installed;
+	const struct view *view = &local_hb(c)->installed;
 
 	if (view->epoch && !is_coordinator(c))
-		return told_by(c, v, view->coordinator)->doubt != DOUBT_NONE;
-	return copies_doubt(c, v) != DOUBT_NONE;
+		return get_observed_volume(c, v, view->coordinator)->maybe_stale != MAYBE_STALE_NO;
+	return replicas_local_staleness(c, v) != MAYBE_STALE_NO;
 }
 
-bool copies_are_known(const struct core *c)
+bool replicas_records_are_current(const struct core *c)
 {
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
-		if (c->desired.volumes[v].version.epoch != own(c)->installed.epoch)
+		if (c->desired.volumes[v].version.epoch != local_hb(c)->installed.epoch)
 			return false;
-	return core_settled(c, c->self);
+	return node_has_accepted_view(c, c->self);
 }
 
 /* The members that have not lost their row of the volume. */
-static node_mask who_remembers(const struct core *c, unsigned int v)
+static node_mask members_with_volume_record(const struct core *c, unsigned int v)
 {
 	node_mask mask = 0;
 	unsigned int n;
 
-	node_mask_for_each (n, own(c)->installed.members) {
-		if (is_self(c, n) ? !c->replicas.entries[v].doubt
-				  : told_by(c, v, n)->doubt != DOUBT_HERE)
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		if (is_self(c, n) ? !c->replicas.entries[v].maybe_stale_before
+				  : get_observed_volume(c, v, n)->maybe_stale != MAYBE_STALE_LOCAL)
 			mask |= node_bit(n);
 	}
 	return mask;
 }
 
 /* The member that the row names has the volume online, so no other node was given it since. */
-static bool is_had(const struct core *c, unsigned int v)
+static bool is_online_on_last_owner(const struct core *c, unsigned int v)
 {
-	uint8_t by = c->desired.volumes[v].by;
-	uint16_t resource = config_of(c, v)->resource;
+	uint8_t last_owner = c->desired.volumes[v].last_owner;
+	uint16_t resource = get_volume_config(c, v)->resource;
 
-	return resource != UINT16_MAX && node_mask_has(own(c)->installed.members, by) &&
-	       c->peers[by].resources[resource].state == RESOURCE_ONLINE;
+	return resource != UINT16_MAX && node_mask_has(local_hb(c)->installed.members, last_owner) &&
+	       c->peers[last_owner].resources[resource].state == RESOURCE_ONLINE;
 }
 
 /*
@@ -152,117 +152,117 @@ static bool is_had(const struct core *c, unsigned int v)
  * so one was in each former view; or all members remember and, where fencing lets half of the votes
  * go on, this node has known all rows since it was with each absent voter (`sure`).
  */
-static bool is_known(const struct core *c, unsigned int v)
+static bool is_record_known_newest(const struct core *c, unsigned int v)
 {
-	node_mask members = own(c)->installed.members, knowing = who_remembers(c, v);
+	node_mask members = local_hb(c)->installed.members, with_record = members_with_volume_record(c, v);
 
 	if ((c->replicas.source_epoch &&
 	     c->desired.volumes[v].version.epoch >= c->replicas.source_epoch) ||
-	    is_had(c, v))
+	    is_online_on_last_owner(c, v))
 		return true;
-	return core_majority(c, knowing) ||
-	       (knowing == members && (!(c->cfg.fence_tie || core_fences_halves(c)) ||
-				       !(core_voters(c) & ~members & ~c->replicas.known_peers)));
+	return votes_is_majority(c, with_record) ||
+	       (with_record == members && (!(c->cfg.fence_tie || votes_fencing_decides_split(c)) ||
+				       !(votes_voting_nodes(c) & ~members & ~c->replicas.known_peers)));
 }
 
 /* ---- who has the data (rule U5) ---- */
 
 /* By its own metadata. Of two copies that were written apart (SPLIT), the row says which counts. */
-bool copy_is_whole(uint8_t copy)
+bool replica_is_consistent(uint8_t state)
 {
-	return copy == COPY_WHOLE || copy == COPY_SPLIT;
+	return state == REPLICA_CONSISTENT || state == REPLICA_SPLIT_BRAIN;
 }
 
 /* The copy holds data, however old: `primary --force` could use it. */
-static bool is_there(uint8_t copy)
+static bool replica_has_data(uint8_t state)
 {
-	return copy_is_whole(copy) || copy == COPY_OLD || copy == COPY_PARTIAL;
+	return replica_is_consistent(state) || state == REPLICA_OUTDATED || state == REPLICA_PARTIAL;
 }
 
-bool copies_usable(const struct core *c, unsigned int v, unsigned int node)
+bool replicas_usable_on(const struct core *c, unsigned int v, unsigned int node)
 {
-	uint8_t copy = c->peers[node].volumes[v].copy;
+	uint8_t state = c->peers[node].volumes[v].replica_state;
 
-	return copy_is_whole(copy) || (c->desired.volumes[v].force && is_there(copy));
+	return replica_is_consistent(state) || (c->desired.volumes[v].force && replica_has_data(state));
 }
 
 /* The copy on `node` has every acknowledged write, or an administrator has chosen it. */
-static bool is_complete(const struct core *c, unsigned int v, unsigned int node)
+static bool is_replica_up_to_date(const struct core *c, unsigned int v, unsigned int node)
 {
-	return node_mask_has(c->desired.volumes[v].current & config_of(c, v)->copies, node) &&
-	       copies_usable(c, v, node) && !copies_in_doubt(c, v);
+	return node_mask_has(c->desired.volumes[v].up_to_date & get_volume_config(c, v)->replica_nodes, node) &&
+	       replicas_usable_on(c, v, node) && !replicas_record_maybe_stale(c, v);
 }
 
-bool copies_complete(const struct core *c, uint16_t group, unsigned int node)
+bool replicas_up_to_date_on(const struct core *c, uint16_t group, unsigned int node)
 {
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
-		uint16_t resource = config_of(c, v)->resource;
+		uint16_t resource = get_volume_config(c, v)->resource;
 
 		if (resource != UINT16_MAX && c->cfg.resources[resource].group == group &&
-		    !is_complete(c, v, node))
+		    !is_replica_up_to_date(c, v, node))
 			return false;
 	}
 	return true;
 }
 
-bool copies_unused(const struct core *c, unsigned int v)
+bool replicas_never_assigned(const struct core *c, unsigned int v)
 {
-	const struct volume_intent *row = &c->desired.volumes[v];
+	const struct volume_desired *record = &c->desired.volumes[v];
 
-	return row->by == NODE_NONE && !row->word && !row->request.number;
+	return record->last_owner == NODE_NONE && !record->report_seq && !record->request.number;
 }
 
 /* Never used, and no row can have been forgotten that says otherwise: there are no data to lose. */
-static bool is_fresh(const struct core *c, unsigned int v)
+static bool is_volume_never_used(const struct core *c, unsigned int v)
 {
-	return copies_unused(c, v) && !c->replicas.entries[v].doubt && !copies_in_doubt(c, v);
+	return replicas_never_assigned(c, v) && !c->replicas.entries[v].maybe_stale_before && !replicas_record_maybe_stale(c, v);
 }
 
 /* Only copies that the row names count: no report could make another one complete. */
-bool copies_unknown(const struct core *c, uint16_t group, unsigned int node)
+bool replicas_unreported_on(const struct core *c, uint16_t group, unsigned int node)
 {
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
-		uint16_t resource = config_of(c, v)->resource;
-		uint8_t copy = c->peers[node].volumes[v].copy;
+		uint16_t resource = get_volume_config(c, v)->resource;
+		uint8_t state = c->peers[node].volumes[v].replica_state;
 
 		if (resource != UINT16_MAX && c->cfg.resources[resource].group == group &&
-		    node_mask_has(c->desired.volumes[v].current, node) &&
-		    (copy == COPY_UNKNOWN || (is_fresh(c, v) && !copies_usable(c, v, node))))
+		    node_mask_has(c->desired.volumes[v].up_to_date, node) &&
+		    (state == REPLICA_UNKNOWN || (is_volume_never_used(c, v) && !replicas_usable_on(c, v, node))))
 			return true;
 	}
 	return false;
 }
 
-bool copies_lost(const struct core *c, uint16_t group, unsigned int node)
+bool replicas_unavailable_on(const struct core *c, uint16_t group, unsigned int node)
 {
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
-		uint16_t resource = config_of(c, v)->resource;
+		uint16_t resource = get_volume_config(c, v)->resource;
 
 		if (resource != UINT16_MAX && c->cfg.resources[resource].group == group &&
-		    !is_promoted_on(c, resource, node) && !is_complete(c, v, node))
+		    !may_be_promoted_on(c, resource, node) && !is_replica_up_to_date(c, v, node))
 			return true;
 	}
 	return false;
 }
 
-bool copies_away(const struct core *c, uint16_t group)
+bool replicas_used_by_other_site(const struct core *c, uint16_t group)
 {
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
-		const struct core_volume_config *cfg = config_of(c, v);
-		const struct copy *k = &c->replicas.entries[v];
+		const struct core_volume_config *cfg = get_volume_config(c, v);
+		const struct local_replica *replica = &c->replicas.entries[v];
 
 		if (cfg->paired && cfg->resource != UINT16_MAX &&
 		    c->cfg.resources[cfg->resource].group == group &&
-		    !(k->reported && k->report.serves))
+		    !(replica->reported && replica->report.site_may_use))
 			return true;
 	}
 	return false;
 }
 
-bool copies_paired(const struct core *c, uint16_t group)
+bool replicas_span_sites(const struct core *c, uint16_t group)
 {
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
-		const struct core_volume_config *cfg = config_of(c, v);
+		const struct core_volume_config *cfg = get_volume_config(c, v);
 
 		if (cfg->paired && cfg->resource != UINT16_MAX &&
 		    c->cfg.resources[cfg->resource].group == group)
@@ -271,69 +271,69 @@ bool copies_paired(const struct core *c, uint16_t group)
 	return false;
 }
 
-bool copies_is_volume(const struct core *c, uint16_t resource)
+bool replicas_resource_is_volume(const struct core *c, uint16_t resource)
 {
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++)
-		if (config_of(c, v)->resource == resource)
+		if (get_volume_config(c, v)->resource == resource)
 			return true;
 	return false;
 }
 
-bool copies_complete_in(const struct core *c, uint16_t group, node_mask nodes)
+bool replicas_up_to_date_on_any(const struct core *c, uint16_t group, node_mask nodes)
 {
 	unsigned int n;
 
 	node_mask_for_each (n, nodes) {
-		if (copies_complete(c, group, n))
+		if (replicas_up_to_date_on(c, group, n))
 			return true;
 	}
 	return false;
 }
 
-bool copies_old_in(const struct core *c, uint16_t group, node_mask nodes)
+bool replicas_all_stale_on(const struct core *c, uint16_t group, node_mask nodes)
 {
-	node_mask there = 0;
+	node_mask with_data = 0;
 	unsigned int n;
 
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
-		uint16_t resource = config_of(c, v)->resource;
+		uint16_t resource = get_volume_config(c, v)->resource;
 
 		if (resource == UINT16_MAX || c->cfg.resources[resource].group != group)
 			continue;
-		node_mask_for_each (n, nodes & config_of(c, v)->copies)
-			there |= is_there(c->peers[n].volumes[v].copy) ? node_bit(n) : 0;
+		node_mask_for_each (n, nodes & get_volume_config(c, v)->replica_nodes)
+			with_data |= replica_has_data(c->peers[n].volumes[v].replica_state) ? node_bit(n) : 0;
 	}
-	return there && !copies_complete_in(c, group, there);
+	return with_data && !replicas_up_to_date_on_any(c, group, with_data);
 }
 
 /* ---- the row, written by the coordinator (rules U3, U4) ---- */
 
 /* Writes a newer word of the node that was given the volume into the row (U4). True if it did. */
-static bool take_word(struct core *c, unsigned int v)
+static bool apply_owner_report(struct core *c, unsigned int v)
 {
-	struct volume_intent *row = &c->desired.volumes[v];
-	const struct volume_actual *told;
+	struct volume_desired *record = &c->desired.volumes[v];
+	const struct volume_observed *observed;
 
-	if (!node_mask_has(own(c)->installed.members, row->by) || !core_settled(c, row->by) ||
-	    !core_same_objects(c, row->by))
+	if (!node_mask_has(local_hb(c)->installed.members, record->last_owner) || !node_has_accepted_view(c, record->last_owner) ||
+	    !node_has_same_objects(c, record->last_owner))
 		return false;
-	told = &c->peers[row->by].volumes[v];
-	if (!told->with || told->word <= row->word)
+	observed = &c->peers[record->last_owner].volumes[v];
+	if (!observed->in_sync || observed->report_seq <= record->report_seq)
 		return false;
-	row->current = told->with;
-	row->word = told->word;
-	row->lost_s = told->lost_s;
-	row->force = row->force && !copy_is_whole(told->copy);
-	if (node_mask_count(told->with) > 1)
-		row->request = (struct request_id){.node = NODE_NONE}; /* the command is history */
-	row->version = intent_next_version(c);
+	record->up_to_date = observed->in_sync;
+	record->report_seq = observed->report_seq;
+	record->lost_s = observed->lost_s;
+	record->force = record->force && !replica_is_consistent(observed->replica_state);
+	if (node_mask_count(observed->in_sync) > 1)
+		record->request = (struct request_id){.node = NODE_NONE}; /* the command is history */
+	record->version = records_next_version(c);
 	return true;
 }
 
 /* The volume's group has an owner. */
-static bool is_given(const struct core *c, unsigned int v)
+static bool volume_group_has_owner(const struct core *c, unsigned int v)
 {
-	uint16_t resource = config_of(c, v)->resource;
+	uint16_t resource = get_volume_config(c, v)->resource;
 
 	return resource != UINT16_MAX &&
 	       c->desired.groups[c->cfg.resources[resource].group].owner != NODE_NONE;
@@ -343,23 +343,23 @@ static bool is_given(const struct core *c, unsigned int v)
  * Ends a doubt (U11b): the group has no owner, all nodes with a copy are members, and one reports
  * that all copies are the same. Then the row begins anew and names them all. True if so.
  */
-static bool take_same(struct core *c, unsigned int v)
+static bool reset_record_if_all_in_sync(struct core *c, unsigned int v)
 {
-	node_mask copies = config_of(c, v)->copies;
+	node_mask replica_nodes = get_volume_config(c, v)->replica_nodes;
 	unsigned int n;
 
-	if ((copies & ~own(c)->installed.members) || is_given(c, v))
+	if ((replica_nodes & ~local_hb(c)->installed.members) || volume_group_has_owner(c, v))
 		return false;
-	node_mask_for_each (n, copies) {
-		const struct volume_actual *told = told_by(c, v, n);
+	node_mask_for_each (n, replica_nodes) {
+		const struct volume_observed *observed = get_observed_volume(c, v, n);
 
-		if (!core_settled(c, n) || !core_same_objects(c, n) || told->with != copies)
+		if (!node_has_accepted_view(c, n) || !node_has_same_objects(c, n) || observed->in_sync != replica_nodes)
 			continue;
-		c->desired.volumes[v] = (struct volume_intent){.version = intent_next_version(c),
+		c->desired.volumes[v] = (struct volume_desired){.version = records_next_version(c),
 							       .request.node = NODE_NONE,
-							       .current = copies,
-							       .by = NODE_NONE,
-							       .word = told->word};
+							       .up_to_date = replica_nodes,
+							       .last_owner = NODE_NONE,
+							       .report_seq = observed->report_seq};
 		return true;
 	}
 	return false;
@@ -370,71 +370,71 @@ static bool take_same(struct core *c, unsigned int v)
  * added to the configuration later, or its row was in doubt. Only if the owner's copy is complete,
  * no member uses the volume, and the node that had it last is not absent. True if it did.
  */
-static bool give_to_owner(struct core *c, unsigned int v)
+static bool assign_volume_to_group_owner(struct core *c, unsigned int v)
 {
-	uint16_t resource = config_of(c, v)->resource;
+	uint16_t resource = get_volume_config(c, v)->resource;
 	uint16_t group = resource == UINT16_MAX ? 0 : c->cfg.resources[resource].group;
-	uint8_t owner = c->desired.groups[group].owner, by = c->desired.volumes[v].by;
+	uint8_t owner = c->desired.groups[group].owner, last_owner = c->desired.volumes[v].last_owner;
 	unsigned int n;
 
-	node_mask_for_each (n, own(c)->installed.members)
-		if (!core_settled(c, n) || !core_same_objects(c, n))
+	node_mask_for_each (n, local_hb(c)->installed.members)
+		if (!node_has_accepted_view(c, n) || !node_has_same_objects(c, n))
 			return false;
-	if (resource == UINT16_MAX || owner == by || owner == NODE_NONE ||
-	    (by != NODE_NONE && !node_mask_has(own(c)->installed.members, by)) ||
-	    !is_complete(c, v, owner) || copies_in_use(c, v))
+	if (resource == UINT16_MAX || owner == last_owner || owner == NODE_NONE ||
+	    (last_owner != NODE_NONE && !node_mask_has(local_hb(c)->installed.members, last_owner)) ||
+	    !is_replica_up_to_date(c, v, owner) || replicas_volume_in_use(c, v))
 		return false;
-	copies_given(c, group, owner);
+	replicas_assign_to_node(c, group, owner);
 	return true;
 }
 
-bool copies_take(struct core *c)
+bool replicas_update_records(struct core *c)
 {
 	bool changed = false;
 
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
-		struct volume_intent *row = &c->desired.volumes[v];
+		struct volume_desired *record = &c->desired.volumes[v];
 
-		if (row->version.epoch == own(c)->installed.epoch) {
-			changed |= take_word(c, v) || give_to_owner(c, v);
-		} else if (is_known(c, v)) { /* first in this view: the row gets its epoch (N3) */
-			row->version = intent_next_version(c);
-			(void)take_word(c, v);
+		if (record->version.epoch == local_hb(c)->installed.epoch) {
+			changed |= apply_owner_report(c, v) || assign_volume_to_group_owner(c, v);
+		} else if (is_record_known_newest(c, v)) { /* first in this view: the row gets its epoch (N3) */
+			record->version = records_next_version(c);
+			(void)apply_owner_report(c, v);
 			changed = true;
 		} else { /* in doubt: the old epoch stays, or it would beat an absent node's row */
-			changed |= take_same(c, v);
+			changed |= reset_record_if_all_in_sync(c, v);
 		}
 	}
 	return changed;
 }
 
-void copies_given(struct core *c, uint16_t group, uint8_t node)
+void replicas_assign_to_node(struct core *c, uint16_t group, uint8_t node)
 {
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
-		struct volume_intent *row = &c->desired.volumes[v];
-		uint16_t resource = config_of(c, v)->resource;
+		struct volume_desired *record = &c->desired.volumes[v];
+		uint16_t resource = get_volume_config(c, v)->resource;
 
 		if (resource == UINT16_MAX || c->cfg.resources[resource].group != group ||
-		    row->by == node || copies_in_doubt(c, v))
+		    record->last_owner == node || replicas_record_maybe_stale(c, v))
 			continue;
-		row->by = node;
-		row->word = c->peers[node].volumes[v].word; /* only its later words count */
-		row->version = intent_next_version(c);
+		record->last_owner = node;
+		record->report_seq = c->peers[node].volumes[v].report_seq; /* only its later words count */
+		record->version = records_next_version(c);
 	}
 }
 
 /* ---- old data by command (rule U12) ---- */
 
 /* A member has promoted the volume or may have, or still gives its word on the copies. */
-bool copies_in_use(const struct core *c, unsigned int v)
+bool replicas_volume_in_use(const struct core *c, unsigned int v)
 {
-	uint16_t resource = config_of(c, v)->resource;
+	uint16_t resource = get_volume_config(c, v)->resource;
 	unsigned int n;
 
 	if (resource == UINT16_MAX)
 		return false;
-	node_mask_for_each (n, own(c)->installed.members) {
-		if (is_promoted_on(c, resource, n) || c->peers[n].volumes[v].with)
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		if (may_be_promoted_on(c, resource, n) || c->peers[n].volumes[v].in_sync)
 			return true;
 	}
 	return false;
@@ -444,73 +444,73 @@ bool copies_in_use(const struct core *c, unsigned int v)
  * The command `volume promote`: the row names the target's copy alone, though it is not complete.
  * What only other copies have is given up. Returns an enum answer_code; ANSWER_NONE: written.
  */
-uint8_t copies_promote(struct core *c, const struct request *r)
+uint8_t replicas_handle_promote_request(struct core *c, const struct request *r)
 {
-	struct volume_intent *row = &c->desired.volumes[r->object];
-	uint8_t copy = c->peers[r->target].volumes[r->object].copy;
+	struct volume_desired *record = &c->desired.volumes[r->object];
+	uint8_t state = c->peers[r->target].volumes[r->object].replica_state;
 
-	if (!node_mask_has(config_of(c, r->object)->copies, r->target))
-		return ANSWER_BAD_TARGET;
-	if (!node_mask_has(own(c)->installed.members, r->target) || place_leaves(c, r->target))
-		return ANSWER_TARGET_DOWN;
-	if (is_complete(c, r->object, r->target))
-		return ANSWER_NOTHING_TO_DO;
-	if (!is_there(copy))
-		return ANSWER_OBSTACLE;
-	if (is_given(c, r->object) || copies_in_use(c, r->object))
-		return ANSWER_ELSEWHERE;
-	*row = (struct volume_intent){
-		.version = intent_next_version(c),
+	if (!node_mask_has(get_volume_config(c, r->object)->replica_nodes, r->target))
+		return REPLY_BAD_TARGET;
+	if (!node_mask_has(local_hb(c)->installed.members, r->target) || node_is_leaving(c, r->target))
+		return REPLY_TARGET_DOWN;
+	if (is_replica_up_to_date(c, r->object, r->target))
+		return REPLY_NOTHING_TO_DO;
+	if (!replica_has_data(state))
+		return REPLY_UNMET_PREREQ;
+	if (volume_group_has_owner(c, r->object) || replicas_volume_in_use(c, r->object))
+		return REPLY_RUNS_ELSEWHERE;
+	*record = (struct volume_desired){
+		.version = records_next_version(c),
 		.request = r->id,
-		.current = node_bit(r->target),
-		.by = NODE_NONE,
-		.word = row->word,
+		.up_to_date = node_bit(r->target),
+		.last_owner = NODE_NONE,
+		.report_seq = record->report_seq,
 		.lost_s = r->value,
-		.force = !copy_is_whole(copy),
+		.force = !replica_is_consistent(state),
 	};
-	copies_say(c, core_say(c, EVENT_VOLUME_OLD_COPY, r->target, r->object, r->id.number));
-	intent_changed(c);
-	return ANSWER_NONE;
+	replicas_adapt_database_event(c, core_log(c, EVENT_VOLUME_OLD_COPY, r->target, r->object, r->id.number));
+	records_on_desired_change(c);
+	return REPLY_NONE;
 }
 
-bool copies_written(const struct core *c, const struct request *r)
+bool replicas_request_is_applied(const struct core *c, const struct request *r)
 {
 	return r->kind == REQUEST_VOLUME_PROMOTE &&
-	       request_is(&c->desired.volumes[r->object].request, &r->id);
+	       request_id_equal(&c->desired.volumes[r->object].request, &r->id);
 }
 
 /* ---- queries ---- */
 
 /* The other site may use a volume of the group, and all that must stop here for that has (Y5). */
-static bool is_quiet(const struct core *c, uint16_t group)
+static bool is_quiesced_for_other_site(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
 		if (c->groups.resources[i].stop && c->groups.resources[i].state != RESOURCE_OFFLINE)
 			return false;
-	return copies_away(c, group);
+	return replicas_used_by_other_site(c, group);
 }
 
-void core_volume_info(const struct core *c, uint8_t volume, struct core_volume_info *ret)
+void core_get_volume_info(const struct core *c, uint8_t volume, struct core_volume_info *ret)
 {
-	const struct volume_intent *row = &c->desired.volumes[volume];
-	uint16_t resource = config_of(c, volume)->resource;
+	const struct volume_desired *record = &c->desired.volumes[volume];
+	uint16_t resource = get_volume_config(c, volume)->resource;
 	unsigned int n;
 
 	*ret = (struct core_volume_info){
-		.intent = *row,
-		.fresh = is_fresh(c, volume),
-		.doubt = copies_in_doubt(c, volume),
+		.desired = *record,
+		.never_used = is_volume_never_used(c, volume),
+		.maybe_stale = replicas_record_maybe_stale(c, volume),
 		.frozen = c->replicas.entries[volume].reported &&
 			  c->replicas.entries[volume].report.frozen,
 	};
 	if (resource != UINT16_MAX) {
-		ret->away = copies_away(c, c->cfg.resources[resource].group);
-		ret->quiet = is_quiet(c, c->cfg.resources[resource].group);
+		ret->at_other_site = replicas_used_by_other_site(c, c->cfg.resources[resource].group);
+		ret->quiesced = is_quiesced_for_other_site(c, c->cfg.resources[resource].group);
 	}
-	node_mask_for_each (n, own(c)->installed.members | node_bit(c->self)) {
+	node_mask_for_each (n, local_hb(c)->installed.members | node_bit(c->self)) {
 		ret->on[n] = c->peers[n].volumes[volume];
-		ret->complete |= is_complete(c, volume, n) ? node_bit(n) : 0;
+		ret->up_to_date |= is_replica_up_to_date(c, volume, n) ? node_bit(n) : 0;
 	}
 }

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
-static bool group_valid(const struct core_config *cfg, const struct core_group_config *g)
+static bool is_group_config_valid(const struct core_config *cfg, const struct core_group_config *g)
 {
 	if (g->n_nodes > NODES_MAX || g->n_start_after > GROUP_WAITS_MAX ||
 	    g->n_stop_after > GROUP_WAITS_MAX)
@@ -22,7 +22,7 @@ static bool group_valid(const struct core_config *cfg, const struct core_group_c
 	return true;
 }
 
-static bool resource_valid(const struct core_config *cfg, uint16_t i)
+static bool is_resource_config_valid(const struct core_config *cfg, uint16_t i)
 {
 	const struct core_resource_config *r = &cfg->resources[i];
 
@@ -37,7 +37,7 @@ static bool resource_valid(const struct core_config *cfg, uint16_t i)
 	return true;
 }
 
-static bool volumes_valid(const struct core_config *cfg)
+static bool are_volume_configs_valid(const struct core_config *cfg)
 {
 	/* rule U11: alone, each of two nodes could write a row of its own */
 	if (cfg->n_volumes > VOLUMES_MAX || (cfg->n_volumes && cfg->arbiter))
@@ -45,7 +45,7 @@ static bool volumes_valid(const struct core_config *cfg)
 	for (uint8_t v = 0; v < cfg->n_volumes; v++) {
 		const struct core_volume_config *volume = &cfg->volumes[v];
 
-		if ((cfg->n_nodes < NODES_MAX && volume->copies >> cfg->n_nodes) ||
+		if ((cfg->n_nodes < NODES_MAX && volume->replica_nodes >> cfg->n_nodes) ||
 		    (volume->resource >= cfg->n_resources && volume->resource != UINT16_MAX))
 			return false;
 	}
@@ -53,7 +53,7 @@ static bool volumes_valid(const struct core_config *cfg)
 }
 
 /* Rule A1. */
-static bool arbiter_valid(const struct core_config *cfg)
+static bool is_arbiter_config_valid(const struct core_config *cfg)
 {
 	uint32_t votes[2] = {0};
 	uint8_t n = 0;
@@ -64,7 +64,7 @@ static bool arbiter_valid(const struct core_config *cfg)
 	return n == 2 && votes[0] == votes[1] && cfg->takeover == TAKEOVER_LEASE;
 }
 
-static bool node_valid(const struct core_config *cfg, uint8_t i)
+static bool is_node_config_valid(const struct core_config *cfg, uint8_t i)
 {
 	const struct core_node_config *n = &cfg->nodes[i];
 
@@ -92,11 +92,11 @@ int core_config_validate(const struct core_config *cfg)
 	if ((cfg->stall_timeout_us && cfg->stall_timeout_us < cfg->timeout_us) ||
 	    cfg->stall_timeout_us > LEASE_CONFIG_MAX_US)
 		return -EINVAL;
-	if (cfg->lull_us && (cfg->lull_us < cfg->timeout_us || cfg->lull_us > LEASE_CONFIG_MAX_US))
+	if (cfg->offload_interval_us && (cfg->offload_interval_us < cfg->timeout_us || cfg->offload_interval_us > LEASE_CONFIG_MAX_US))
 		return -EINVAL;
 	for (uint8_t i = 0; i < cfg->n_nodes; i++) {
 		votes += cfg->nodes[i].votes;
-		if (!node_valid(cfg, i))
+		if (!is_node_config_valid(cfg, i))
 			return -EINVAL;
 	}
 	if (cfg->quorum_loss >= FINAL_ACTION_COUNT_ ||
@@ -104,7 +104,7 @@ int core_config_validate(const struct core_config *cfg)
 		return -EINVAL;
 	if (votes == 0 || votes > UINT32_MAX / 2)
 		return -EINVAL;
-	if (cfg->arbiter && !arbiter_valid(cfg))
+	if (cfg->arbiter && !is_arbiter_config_valid(cfg))
 		return -EINVAL;
 	/* docs/disk.md, B5: only one of disk, arbiter and fencing decides between two halves */
 	if (cfg->disk_timeout_us &&
@@ -112,41 +112,41 @@ int core_config_validate(const struct core_config *cfg)
 	     cfg->arbiter || cfg->fence_tie))
 		return -EINVAL;
 	for (uint16_t g = 0; g < cfg->n_groups; g++)
-		if (!group_valid(cfg, &cfg->groups[g]))
+		if (!is_group_config_valid(cfg, &cfg->groups[g]))
 			return -EINVAL;
 	for (uint16_t i = 0; i < cfg->n_resources; i++)
-		if (!resource_valid(cfg, i))
+		if (!is_resource_config_valid(cfg, i))
 			return -EINVAL;
-	return volumes_valid(cfg) ? 0 : -EINVAL;
+	return are_volume_configs_valid(cfg) ? 0 : -EINVAL;
 }
 
-static void init_epochs(struct core *c, const struct durable_state *durable)
+static void init_epochs_and_grants(struct core *c, const struct durable_state *durable)
 {
 	uint64_t lease_before = durable ? durable->lease_max_us : 0;
 
-	own(c)->incarnation = c->node.first_incarnation = (durable ? durable->incarnation : 0) + 1;
+	local_hb(c)->incarnation = c->node.first_incarnation = (durable ? durable->incarnation : 0) + 1;
 	c->persist.generation = durable ? durable->generation : 0;
 	/* promises up to the reserve were not written one by one: any may have been made (P2) */
-	own(c)->promised = durable ? durable->epoch_reserve : 0;
-	c->membership.highest_epoch = own(c)->promised;
+	local_hb(c)->promised = durable ? durable->epoch_reserve : 0;
+	c->membership.highest_epoch = local_hb(c)->promised;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		epoch_heard(c, c->desired.groups[g].version.epoch);
-	epoch_heard(c, c->desired.cluster.version.epoch);
+		records_observe_epoch(c, c->desired.groups[g].version.epoch);
+	records_observe_epoch(c, c->desired.cluster.version.epoch);
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
-		epoch_heard(c, c->desired.volumes[v].version.epoch);
+		records_observe_epoch(c, c->desired.volumes[v].version.epoch);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		/* rules L8, Q5: a view with it, or without it, may have been accepted */
-		c->peers[n].excluded = c->peers[n].included = own(c)->promised;
+		c->peers[n].excluded = c->peers[n].included = local_hb(c)->promised;
 	c->lease.longest_us = lease_before > c->cfg.lease_us ? lease_before : c->cfg.lease_us;
 	c->lease.shortened_at = c->now;
 	/* rule L5: whoever ran before us may have granted up to the moment of its death */
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		c->peers[n].granted_clear =
-			ha_time_add(c->now, lease_clear_us(c, c->lease.longest_us));
+		c->peers[n].grant_expiry =
+			ha_time_add(c->now, lease_expiry_wait_us(c, c->lease.longest_us));
 }
 
 int core_new(const struct core_config *config, const struct durable_state *durable,
-	     const bool *leftovers, ha_time now, struct core **ret)
+	     const bool *orphans, ha_time now, struct core **ret)
 {
 	_cleanup_free_ struct core *c = NULL;
 	int r = core_config_validate(config);
@@ -158,29 +158,29 @@ int core_new(const struct core_config *config, const struct durable_state *durab
 		return -ENOMEM;
 	c->cfg = *config;
 	c->self = config->self;
-	core_count_votes(c);
+	votes_load_from_config(c);
 	c->now = c->node.started_at = c->heartbeat.next_at = c->lease.grants_after = now;
-	c->peers[c->self].life_since = now;
-	core_identify(c);
-	own(c)->mode = NODE_MODE_STARTING;
+	c->peers[c->self].incarnation_since = now;
+	core_init_local_header(c);
+	local_hb(c)->mode = NODE_MODE_STARTING;
 	c->monitors.deadline = HA_TIME_NEVER;
-	own(c)->timeout_us = config->timeout_us;
-	own(c)->lease_us = config->lease_us;
+	local_hb(c)->timeout_us = config->timeout_us;
+	local_hb(c)->lease_us = config->lease_us;
 	c->ratio.applied = 1;
 	c->lease.number = 1;
 	c->ratio.since_shrink_us = UINT64_MAX / 2; /* it never did */
-	restore_intents(c, durable);
-	init_epochs(c, durable);
-	group_init(c, leftovers);
-	own(c)->intent_digest = intent_digest(c);
-	todo(c, TODO_PERSIST | TODO_MONITORS);
+	restore_initial_state(c, durable);
+	init_epochs_and_grants(c, durable);
+	group_init_all(c, orphans);
+	local_hb(c)->desired_digest = records_desired_digest(c);
+	core_set_pending(c, TODO_PERSIST | TODO_MONITORS);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		for (uint8_t t = 0; t < c->cfg.n_nodes; t++)
-			c->peers[n].fences[t].by = NODE_NONE;
+			c->peers[n].fences[t].executor = NODE_NONE;
 		c->peers[c->self].fences[n].check = n != c->self && c->cfg.nodes[n].n_fence_levels
 							    ? FENCE_CHECK_UNKNOWN
 							    : FENCE_CHECK_NONE;
-		c->peers[n].actual_stale = true;
+		c->peers[n].observed_digest_stale = true;
 	}
 	fence_reset_verification(c);
 	*ret = TAKE_PTR(c);
@@ -193,59 +193,59 @@ struct core *core_free(struct core *core)
 	return NULL;
 }
 
-static void take_fenced(struct core *c, const struct core_event *event)
+static void on_node_fenced(struct core *c, const struct core_event *event)
 {
 	uint8_t node = event->fenced.node;
 
 	if (node >= c->cfg.n_nodes || is_self(c, node))
 		return;
-	if (!fence_is_verified(c, node, event->fenced.level))
+	if (!fence_level_is_verified(c, node, event->fenced.level))
 		return;
-	fence_is_off(c, node, event->fenced.incarnation, event->fenced.since);
-	if (!event->fenced.by_person)
+	down_record_node_off(c, node, event->fenced.incarnation, event->fenced.since);
+	if (!event->fenced.by_admin)
 		return;
 	c->quorum.admin_confirmed |= node_bit(node);
-	alone_confirmed(c);
+	arbiter_on_admin_confirm(c);
 }
 
 /* This node is to stop: for good (LEAVE), or until a newer order, as after a final action. */
-static void told_to_stop(struct core *c, const struct core_event *event)
+static void on_stop_event(struct core *c, const struct core_event *event)
 {
-	const struct node_intent *row = &c->desired.nodes[c->self];
+	const struct node_desired *record = &c->desired.nodes[c->self];
 
 	if (event->type == CORE_EVENT_LEAVE) {
 		c->node.leave_requested = true;
 		return;
 	}
-	c->node.stop_request = row->request;
+	c->node.stop_request = record->request;
 	c->node.stop_latched = true;
-	c->node.stopped_incarnation = row->incarnation ? row->incarnation : own(c)->incarnation;
+	c->node.stopped_incarnation = record->incarnation ? record->incarnation : local_hb(c)->incarnation;
 }
 
 /* Returns false if the event is not about the resources or monitors of this node. */
-static bool take_resource_event(struct core *c, const struct core_event *event)
+static bool dispatch_resource_event(struct core *c, const struct core_event *event)
 {
 	switch ((unsigned int)event->type) {
 	case CORE_EVENT_RESOURCE_DONE:
-		resource_done(c, event);
+		group_on_resource_done(c, event);
 		break;
 	case CORE_EVENT_RESOURCE_LOST:
-		resource_lost(c, event);
+		group_on_resource_lost(c, event);
 		break;
 	case CORE_EVENT_MONITOR:
-		monitor_verdict(c, event);
+		monitor_on_check_result(c, event);
 		break;
 	case CORE_EVENT_SCRIPT_DONE:
-		recover_script_done(c, event);
+		recovery_on_hook_done(c, event);
 		break;
-	case CORE_EVENT_OBSTACLE:
-		group_obstacle(c, event);
+	case CORE_EVENT_PREREQ:
+		group_on_prereq_change(c, event);
 		break;
 	case CORE_EVENT_STORAGE:
-		storage_report(c, event);
+		storage_loss_on_report(c, event);
 		break;
-	case CORE_EVENT_FOUND:
-		found_note(c, event);
+	case CORE_EVENT_UNMANAGED:
+		unmanaged_on_probe_result(c, event);
 		break;
 	default:
 		return false;
@@ -253,67 +253,67 @@ static bool take_resource_event(struct core *c, const struct core_event *event)
 	return true;
 }
 
-static void take_event(struct core *c, const struct core_event *event)
+static void dispatch_core_event(struct core *c, const struct core_event *event)
 {
-	if (take_resource_event(c, event))
+	if (dispatch_resource_event(c, event))
 		return;
 	switch ((unsigned int)event->type) {
-	case CORE_EVENT_VECTOR:
-		vector_heard(c, event->vector.vector, event->vector.link);
+	case CORE_EVENT_HEARTBEAT:
+		heartbeat_receive(c, event->heartbeat.heartbeat, event->heartbeat.link);
 		break;
 	case CORE_EVENT_PERSISTED:
-		persist_done(c, event->persisted.generation, event->persisted.result);
+		persist_on_write_done(c, event->persisted.generation, event->persisted.result);
 		break;
 	case CORE_EVENT_REQUEST:
-		request_enter(c, event);
+		request_submit(c, event);
 		break;
 	case CORE_EVENT_FENCED:
-		take_fenced(c, event);
+		on_node_fenced(c, event);
 		break;
 	case CORE_EVENT_LEAVE:
 	case CORE_EVENT_STAY_STOPPED:
-		told_to_stop(c, event);
+		on_stop_event(c, event);
 		break;
-	case CORE_EVENT_WAS_ALONE:
+	case CORE_EVENT_PEER_WAS_ABSENT:
 		c->node.was_alone = c->cfg.arbiter;
-		todo(c, TODO_PLACE);
+		core_set_pending(c, TODO_PLACE);
 		break;
 	case CORE_EVENT_CONFIG_READY:
-		operate_config_ready(c, event);
+		cluster_on_config_staged(c, event);
 		break;
-	case CORE_EVENT_PROBE_ANSWER:
-		kernel_answer(c, event);
+	case CORE_EVENT_PROBE_REPLY:
+		responder_on_probe_reply(c, event);
 		break;
-	case CORE_EVENT_TAKEN_BACK:
-		delegate_taken_back(c, event);
+	case CORE_EVENT_DELEGATION_REVOKED:
+		delegation_on_revoked(c, event);
 		break;
 	case CORE_EVENT_FENCE_DONE:
-		execute_done(c, event);
+		fence_exec_on_result(c, event);
 		break;
 	case CORE_EVENT_FENCE_CHECK:
-		fence_checked(c, event);
+		fence_on_device_check(c, event);
 		break;
 	case CORE_EVENT_ARBITER:
-		ask_arbiter_answered(c, event);
-		connectivity_arbiter_replied(c, event);
+		address_probe_on_ping_reply(c, event);
+		connectivity_on_ping_reply(c, event);
 		break;
-	case CORE_EVENT_ASKED:
-		ask_answered(c, event);
+	case CORE_EVENT_ADDRESS_PROBED:
+		address_probe_on_result(c, event);
 		break;
 	case CORE_EVENT_MACS:
-		own(c)->macs = event->macs;
+		local_hb(c)->macs = event->macs;
 		break;
-	case CORE_EVENT_DISK_ROWS:
-		disk_rows(c, event);
+	case CORE_EVENT_DISK_RECORDS:
+		qdisk_on_peer_records(c, event);
 		break;
 	case CORE_EVENT_DISK:
-		disk_done(c, event);
+		qdisk_on_cycle_done(c, event);
 		break;
 	case CORE_EVENT_VOLUME:
-		volume_heard(c, event);
+		replica_on_drbd_report(c, event);
 		break;
 	default: /* KERNEL has been looked at */
-		site_event(c, event);
+		site_dispatch_event(c, event);
 		break;
 	}
 }
@@ -326,66 +326,66 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 	c->actions = actions;
 	actions->n = 0;
 	c->now = ha_time_max(now, c->now);
-	elapsed_us = lull_advance(c, event, elapsed_us);
-	if (event->type == CORE_EVENT_KERNEL)
-		lease_kernel_heard(c, event, elapsed_us);
-	lease_check(c); /* rule T3: before anything is taken in */
-	detect_advance(c, elapsed_us);
-	resource_expire(c);
-	take_event(c, event);
-	ask_end_round(c);
-	todo(c, TODO_AGAIN);
-	for (int pass = 0; todo_is(c, TODO_AGAIN) && pass < SETTLE_MAX; pass++) {
-		todo_done(c, TODO_AGAIN);
-		ratio_step(c);
-		detect_judge(c);
-		mode_step(c);
-		alone_step(c);
-		view_step(c); /* and what is waived */
-		disk_step(c);
-		lease_step(c);
-		connectivity_step(c);
-		proof_step(c);
-		request_step(c);
-		site_step(c);
-		place_step(c);
-		forget_step(c);
-		fence_step(c);
-		storage_step(c);
-		group_step(c);
-		monitor_step(c);
-		persist_step(c);
-		volume_step(c); /* goes by what is on the disks */
-		operate_config_step(c);
+	elapsed_us = offload_advance_time(c, event, elapsed_us);
+	if (event->type == CORE_EVENT_BPF_STATE)
+		lease_apply_bpf_grants(c, event, elapsed_us);
+	lease_end_if_expired(c); /* rule T3: before anything is taken in */
+	detector_advance_time(c, elapsed_us);
+	group_time_out_operations(c);
+	dispatch_core_event(c, event);
+	address_probe_finish_round(c);
+	core_set_pending(c, TODO_AGAIN);
+	for (int pass = 0; core_is_pending(c, TODO_AGAIN) && pass < STEP_PASSES_MAX; pass++) {
+		core_clear_pending(c, TODO_AGAIN);
+		timeout_ratio_update(c);
+		detector_evaluate_peers(c);
+		node_mode_advance(c);
+		arbiter_update_quorum_state(c);
+		view_run_membership_protocol(c); /* and what is waived */
+		qdisk_update_state(c);
+		lease_acquire_or_extend(c);
+		connectivity_update_report(c);
+		down_update_released_nodes(c);
+		request_process_pending(c);
+		site_update_role(c);
+		scheduler_place_groups(c);
+		state_loss_update_recovery(c);
+		fence_plan_and_execute(c);
+		storage_loss_update_groups(c);
+		group_reconcile_all(c);
+		monitor_update_all(c);
+		persist_start_write_if_needed(c);
+		replica_update_all_local(c); /* goes by what is on the disks */
+		cluster_apply_agreed_config(c);
 	}
-	c->not_converged |= todo_is(c, TODO_AGAIN);
-	ask_step(c);
-	disk_send(c);
-	delegate_step(c); /* rule K9: before anything is sent */
-	send_step(c);
+	c->not_converged |= core_is_pending(c, TODO_AGAIN);
+	address_probe_schedule(c);
+	qdisk_start_cycle_if_due(c);
+	delegation_update(c); /* rule K9: before anything is sent */
+	heartbeat_send_if_due(c);
 	c->actions = NULL;
 }
 
-ha_time core_deadline(const struct core *c)
+ha_time core_next_deadline(const struct core *c)
 {
-	ha_time t = ha_time_min(send_deadline(c), view_deadline(c));
+	ha_time t = ha_time_min(heartbeat_next_deadline(c), view_next_deadline(c));
 
-	if (!core_sleeps(c)) /* asleep, the kernel watches silence and lease (K21) */
-		t = ha_time_min(t, detect_deadline(c));
-	if (!core_sleeps(c) && c->lease.valid)
+	if (!core_is_offload_idle(c)) /* asleep, the kernel watches silence and lease (K21) */
+		t = ha_time_min(t, detector_next_deadline(c));
+	if (!core_is_offload_idle(c) && c->lease.valid)
 		t = ha_time_min(t, c->lease.until);
-	t = ha_time_min(t, request_deadline(c));
-	t = ha_time_min(t, ratio_deadline(c));
-	t = ha_time_min(t, mode_deadline(c));
+	t = ha_time_min(t, request_next_deadline(c));
+	t = ha_time_min(t, timeout_ratio_next_deadline(c));
+	t = ha_time_min(t, node_mode_next_deadline(c));
 	t = ha_time_min(t, c->placement.deadline);
-	t = ha_time_min(t, execute_deadline(c));
-	t = ha_time_min(t, disk_deadline(c));
-	t = ha_time_min(t, site_deadline(c));
+	t = ha_time_min(t, fence_exec_next_deadline(c));
+	t = ha_time_min(t, qdisk_next_deadline(c));
+	t = ha_time_min(t, site_next_deadline(c));
 	t = ha_time_min(t, c->groups.deadline);
 	t = ha_time_min(t, c->monitors.deadline);
 	if (c->cfg.arbiter)
-		t = ha_time_min(t, ha_time_min(c->arbiter.probe_deadline, alone_deadline(c)));
-	if (todo_is(c, TODO_PERSIST) && !c->persist.busy)
+		t = ha_time_min(t, ha_time_min(c->arbiter.probe_deadline, arbiter_next_deadline(c)));
+	if (core_is_pending(c, TODO_PERSIST) && !c->persist.busy)
 		t = ha_time_min(t, c->persist.retry_at);
 	return t;
 }

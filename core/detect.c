@@ -5,7 +5,7 @@
 
 /* ---- quarantine: nodes that left too often are kept out of views for a while (rule D5) ---- */
 
-void detect_departed(struct core *c, node_mask departed)
+void quarantine_count_departures(struct core *c, node_mask departed)
 {
 	unsigned int n;
 
@@ -27,12 +27,12 @@ void detect_departed(struct core *c, node_mask departed)
 		p->strikes++;
 		p->n_flaps = 0;
 		p->quarantine_until = ha_time_add(c->now, us);
-		core_say(c, EVENT_NODE_QUARANTINED, (uint8_t)n, us, recent);
+		core_log(c, EVENT_NODE_QUARANTINED, (uint8_t)n, us, recent);
 	}
 }
 
 /* Who was needed and let in is not kept out any more; its strikes stay. */
-void detect_admitted(struct core *c, node_mask members)
+void quarantine_end_for_members(struct core *c, node_mask members)
 {
 	unsigned int n;
 
@@ -40,41 +40,41 @@ void detect_admitted(struct core *c, node_mask members)
 		if (!c->peers[n].quarantine_until.us)
 			continue;
 		c->peers[n].quarantine_until = HA_TIME_ZERO;
-		core_say(c, EVENT_NODE_RELEASED, (uint8_t)n);
+		core_log(c, EVENT_NODE_RELEASED, (uint8_t)n);
 	}
 }
 
-void detect_release(struct core *c, uint8_t node)
+void quarantine_release_node(struct core *c, uint8_t node)
 {
 	struct peer *p = &c->peers[node];
 
 	if (p->quarantine_until.us)
-		core_say(c, EVENT_NODE_RELEASED, node);
+		core_log(c, EVENT_NODE_RELEASED, node);
 	p->quarantine_until = HA_TIME_ZERO;
 	p->n_flaps = p->strikes = 0;
-	todo(c, TODO_AGAIN);
+	core_set_pending(c, TODO_AGAIN);
 }
 
 /* Only a member of an installed view judges (rule D5). */
-node_mask detect_quarantined_here(const struct core *c)
+node_mask quarantine_local_set(const struct core *c)
 {
 	node_mask mask = 0;
 
-	for (uint8_t n = 0; own(c)->installed.epoch && n < c->cfg.n_nodes; n++)
+	for (uint8_t n = 0; local_hb(c)->installed.epoch && n < c->cfg.n_nodes; n++)
 		mask |= c->peers[n].quarantine_until.us ? node_bit(n) : 0;
 	return mask;
 }
 
 /* Ours, and what those say whom we hear (rule D5 for who is kept out of a view). */
-node_mask detect_quarantined(const struct core *c)
+node_mask quarantine_cluster_set(const struct core *c)
 {
-	node_mask mask = detect_quarantined_here(c);
+	node_mask mask = quarantine_local_set(c);
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		const struct peer *p = &c->peers[n];
 
-		if (!is_self(c, n) && p->heard && !p->mismatch)
-			mask |= p->head.quarantined;
+		if (!is_self(c, n) && p->reachable && !p->mismatch)
+			mask |= p->header.quarantined;
 	}
 	return mask & ~view_newest_members(c);
 }
@@ -82,14 +82,14 @@ node_mask detect_quarantined(const struct core *c)
 /* ---- silence ---- */
 
 /* A step that comes late adds at most this much silence (rule D3). */
-static uint64_t advance_cap_us(const struct core *c)
+static uint64_t max_silence_per_step_us(const struct core *c)
 {
 	return 2 * c->cfg.interval_us;
 }
 
-static uint64_t late_us(const struct core *c, uint8_t node)
+static uint64_t late_warning_threshold_us(const struct core *c, uint8_t node)
 {
-	return c->cfg.late_percent ? peer_timeout_us(c, node) / 100 * c->cfg.late_percent
+	return c->cfg.late_percent ? timeout_for_peer_us(c, node) / 100 * c->cfg.late_percent
 				   : UINT64_MAX;
 }
 
@@ -97,19 +97,19 @@ static uint64_t late_us(const struct core *c, uint8_t node)
  * Rule D3: what came while this agent did not run may have been lost, and may not have been read
  * yet. The next beat shall be in time to say so.
  */
-static uint64_t silence_after(const struct core *c, uint8_t node, uint64_t add_us, bool late)
+static uint64_t compute_peer_silence(const struct core *c, uint8_t node, uint64_t add_us, bool late)
 {
 	uint64_t was = c->peers[node].silence_us, is = was + add_us;
-	uint64_t most = peer_timeout_us(c, node) - c->cfg.interval_us * 3 / 2;
+	uint64_t max_us = timeout_for_peer_us(c, node) - c->cfg.interval_us * 3 / 2;
 
-	if (!late || is <= most)
+	if (!late || is <= max_us)
 		return is;
-	return was > most ? was : most;
+	return was > max_us ? was : max_us;
 }
 
-void detect_advance(struct core *c, uint64_t elapsed_us)
+void detector_advance_time(struct core *c, uint64_t elapsed_us)
 {
-	uint64_t add = elapsed_us < advance_cap_us(c) ? elapsed_us : advance_cap_us(c);
+	uint64_t add = elapsed_us < max_silence_per_step_us(c) ? elapsed_us : max_silence_per_step_us(c);
 	bool late = elapsed_us > add || c->node.input_missed;
 
 	c->node.input_missed = false;
@@ -117,36 +117,36 @@ void detect_advance(struct core *c, uint64_t elapsed_us)
 		c->node.gap_end = c->now;
 		c->node.gap_us = elapsed_us - add;
 	}
-	if (elapsed_us > own(c)->timeout_us && c->node.incarnation_stored)
-		core_say(c, EVENT_AGENT_STALLED, c->self, elapsed_us);
+	if (elapsed_us > local_hb(c)->timeout_us && c->node.incarnation_stored)
+		core_log(c, EVENT_AGENT_STALLED, c->self, elapsed_us);
 	c->ratio.since_shrink_us += c->ratio.since_shrink_us < UINT64_MAX / 2 ? add : 0;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		struct peer *p = &c->peers[n];
 
-		p->silence_us = silence_after(c, n, add, late);
+		p->silence_us = compute_peer_silence(c, n, add, late);
 		for (uint8_t k = 0; k < c->cfg.n_links; k++)
 			p->link_silence_us[k] += add;
 	}
-	kernel_advance(c, add);
+	responder_advance_time(c, add);
 }
 
-static void judge_links(struct core *c, uint8_t node)
+static void update_link_states(struct core *c, uint8_t node)
 {
 	struct peer *p = &c->peers[node];
 
 	for (uint8_t k = 0; k < c->cfg.n_links; k++) {
 		bool was = p->paths & (1U << k);
 		bool up = (p->links_known & (1U << k)) && p->verified &&
-			  (was || !p->link_silence_us[k]) && link_silence_left(c, node, k);
+			  (was || !p->link_silence_us[k]) && timeout_link_remaining_us(c, node, k);
 
 		if (was == up)
 			continue;
 		p->paths = (uint8_t)(p->paths ^ (1U << k));
-		core_say(c, up ? EVENT_LINK_UP : EVENT_LINK_DOWN, node, k, p->link_silence_us[k]);
+		core_log(c, up ? EVENT_LINK_UP : EVENT_LINK_DOWN, node, k, p->link_silence_us[k]);
 	}
 }
 
-static uint64_t groups_held(const struct core *c, uint8_t node)
+static uint64_t count_active_groups(const struct core *c, uint8_t node)
 {
 	uint64_t n = 0;
 
@@ -159,74 +159,74 @@ static uint64_t groups_held(const struct core *c, uint8_t node)
  * A member whose kernel answers for an agent that does not run is waited for: it still has its
  * lease, and its groups serve (K11).
  */
-static void judge_stall(struct core *c, uint8_t node, bool beats, bool stalled)
+static void update_unresponsive_state(struct core *c, uint8_t node, bool heartbeats_arrive, bool unresponsive)
 {
 	struct peer *p = &c->peers[node];
-	uint64_t limit_us = kernel_stall_limit(c), age_us = kernel_stall_age(c, node);
+	uint64_t limit_us = responder_stall_timeout_us(c), age_us = responder_stall_age_us(c, node);
 
-	if (p->stalled == stalled)
+	if (p->unresponsive == unresponsive)
 		return;
-	p->stalled = stalled;
-	todo(c, TODO_PLACE | TODO_AGAIN);
-	if (stalled) {
-		core_say(c, EVENT_NODE_STALLED, node, age_us, limit_us, groups_held(c, node));
-		p->stall_since = p->head_received;
-		if (vector_pacers(&p->head)) /* its last beat was no vector (K20) */
-			p->stall_since =
-				ha_time_max(p->stall_since, (ha_time){c->now.us - p->silence_us});
-	} else if (beats) {
-		if (p->kernel.incarnation == p->head.incarnation) /* else: restarted */
-			core_say(c, EVENT_NODE_RESUMED, node,
-				 ha_time_since(c->now, p->stall_since));
+	p->unresponsive = unresponsive;
+	core_set_pending(c, TODO_PLACE | TODO_AGAIN);
+	if (unresponsive) {
+		core_log(c, EVENT_NODE_STALLED, node, age_us, limit_us, count_active_groups(c, node));
+		p->unresponsive_since = p->header_received;
+		if (heartbeat_offload_probers(&p->header)) /* its last beat was no vector (K20) */
+			p->unresponsive_since =
+				ha_time_max(p->unresponsive_since, (ha_time){c->now.us - p->silence_us});
+	} else if (heartbeats_arrive) {
+		if (p->responder.incarnation == p->header.incarnation) /* else: restarted */
+			core_log(c, EVENT_NODE_RESUMED, node,
+				 ha_time_since(c->now, p->unresponsive_since));
 	} else if (age_us >= limit_us) {
-		core_say(c, EVENT_NODE_STALL_EXPIRED, node, age_us, limit_us);
+		core_log(c, EVENT_NODE_STALL_EXPIRED, node, age_us, limit_us);
 	}
 }
 
-static void judge_silence(struct core *c, uint8_t node)
+static void update_reachability(struct core *c, uint8_t node)
 {
 	struct peer *p = &c->peers[node];
-	uint64_t timeout_us = peer_timeout_us(c, node);
-	bool lively = p->heard && !p->stalled;
+	uint64_t timeout_us = timeout_for_peer_us(c, node);
+	bool responsive = p->reachable && !p->unresponsive;
 	/* only a beat brings it back: a limit that grows does not */
-	bool beats = p->verified && (lively || !p->silence_us) && peer_silence_left(c, node);
-	bool stalled = !beats && p->heard && kernel_stalled(c, node);
-	bool heard = beats || stalled;
+	bool heartbeats_arrive = p->verified && (responsive || !p->silence_us) && timeout_peer_remaining_us(c, node);
+	bool unresponsive = !heartbeats_arrive && p->reachable && responder_peer_is_unresponsive(c, node);
+	bool reachable = heartbeats_arrive || unresponsive;
 
-	judge_stall(c, node, beats, stalled);
+	update_unresponsive_state(c, node, heartbeats_arrive, unresponsive);
 
-	if (p->heard && heard && !p->late && p->silence_us >= late_us(c, node)) {
-		core_say(c, EVENT_NODE_LATE, node, p->silence_us, timeout_us);
+	if (p->reachable && reachable && !p->late && p->silence_us >= late_warning_threshold_us(c, node)) {
+		core_log(c, EVENT_NODE_LATE, node, p->silence_us, timeout_us);
 		p->late = true;
 	}
-	if (p->heard == heard)
+	if (p->reachable == reachable)
 		return;
-	p->heard = heard;
+	p->reachable = reachable;
 	p->late = false;
-	todo(c, TODO_PLACE | TODO_AGAIN);
-	if (heard) {
-		p->heard_since = c->now;
-		core_say(c, EVENT_NODE_HEARD, node, p->head.incarnation);
+	core_set_pending(c, TODO_PLACE | TODO_AGAIN);
+	if (reachable) {
+		p->reachable_since = c->now;
+		core_log(c, EVENT_NODE_HEARD, node, p->header.incarnation);
 		return;
 	}
-	if (p->left_incarnation == p->head.incarnation)
+	if (p->left_incarnation == p->header.incarnation)
 		return; /* it said that it goes */
-	core_say(c, EVENT_NODE_SILENT, node, p->silence_us, timeout_us, p->paths,
+	core_log(c, EVENT_NODE_SILENT, node, p->silence_us, timeout_us, p->paths,
 		 c->cfg.interval_us);
 }
 
 /* Heard, but outside the clique for longer than a timeout: for the status and an event. Who has
  * just come has yet to hear the others. */
-static void judge_isolation(struct core *c, uint8_t node)
+static void update_isolation_state(struct core *c, uint8_t node)
 {
 	struct peer *p = &c->peers[node];
-	bool isolated = p->heard && own(c)->installed.epoch && !p->left_incarnation &&
-			!p->mismatch && !node_mask_has(own(c)->wanted, node) &&
-			!node_mask_has(detect_quarantined(c), node) &&
+	bool isolated = p->reachable && local_hb(c)->installed.epoch && !p->left_incarnation &&
+			!p->mismatch && !node_mask_has(local_hb(c)->proposed, node) &&
+			!node_mask_has(quarantine_cluster_set(c), node) &&
 			ha_time_since(c->now, c->membership.proposed_since) > c->cfg.timeout_us &&
-			ha_time_since(c->now, p->heard_since) > c->cfg.timeout_us &&
-			ha_time_since(c->now, p->life_since) > c->cfg.timeout_us;
-	node_mask hears = 0;
+			ha_time_since(c->now, p->reachable_since) > c->cfg.timeout_us &&
+			ha_time_since(c->now, p->incarnation_since) > c->cfg.timeout_us;
+	node_mask reaches = 0;
 
 	if (isolated == p->isolated)
 		return;
@@ -234,64 +234,64 @@ static void judge_isolation(struct core *c, uint8_t node)
 	if (!isolated || p->objects_differ) /* it is not the network, but its configuration (C3) */
 		return;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		hears |= p->head.peer[n].heard ? node_bit(n) : 0;
-	core_say(c, EVENT_NODE_ISOLATED, node, hears);
+		reaches |= p->header.peer[n].reachable ? node_bit(n) : 0;
+	core_log(c, EVENT_NODE_ISOLATED, node, reaches);
 }
 
 /* Rule C2: one of the two is about to apply what the cluster has agreed on. */
-static bool is_applying(const struct core *c, const struct peer *p)
+static bool is_config_rollout_pending(const struct core *c, const struct peer *p)
 {
 	uint64_t agreed = c->desired.cluster.config_hash;
 
-	return agreed && (p->head.config_hash == agreed || c->cfg.config_hash == agreed) &&
+	return agreed && (p->header.config_hash == agreed || c->cfg.config_hash == agreed) &&
 	       ha_time_since(c->now, p->config_since) < c->cfg.request_timeout_us;
 }
 
-static void judge_config(struct core *c, uint8_t node)
+static void log_config_mismatch(struct core *c, uint8_t node)
 {
 	struct peer *p = &c->peers[node];
 	bool differs = p->config_differs;
 
-	if (differs == p->config_said || !p->verified || (differs && is_applying(c, p)))
+	if (differs == p->config_diff_logged || !p->verified || (differs && is_config_rollout_pending(c, p)))
 		return;
-	p->config_said = differs;
-	core_say(c, differs ? EVENT_CONFIG_MISMATCH : EVENT_CONFIG_MATCH, node, p->head.config_hash,
+	p->config_diff_logged = differs;
+	core_log(c, differs ? EVENT_CONFIG_MISMATCH : EVENT_CONFIG_MATCH, node, p->header.config_hash,
 		 c->cfg.config_hash);
 }
 
-void detect_judge(struct core *c)
+void detector_evaluate_peers(struct core *c)
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		struct peer *p = &c->peers[n];
 
 		if (is_self(c, n))
 			continue;
-		judge_silence(c, n);
-		judge_links(c, n);
-		kernel_judge_links(c, n);
-		judge_isolation(c, n);
-		judge_config(c, n);
+		update_reachability(c, n);
+		update_link_states(c, n);
+		responder_expire_links(c, n);
+		update_isolation_state(c, n);
+		log_config_mismatch(c, n);
 		if (p->quarantine_until.us && ha_time_reached(p->quarantine_until, c->now)) {
 			p->quarantine_until = HA_TIME_ZERO;
-			core_say(c, EVENT_NODE_RELEASED, n);
-			todo(c, TODO_AGAIN);
+			core_log(c, EVENT_NODE_RELEASED, n);
+			core_set_pending(c, TODO_AGAIN);
 		}
 	}
 }
 
-ha_time detect_deadline(const struct core *c)
+ha_time detector_next_deadline(const struct core *c)
 {
 	uint64_t soonest = UINT64_MAX;
 	ha_time t = HA_TIME_NEVER;
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		const struct peer *p = &c->peers[n];
-		uint64_t left = p->stalled ? kernel_stall_left(c, n) : peer_silence_left(c, n);
-		uint64_t late = late_us(c, n);
+		uint64_t left = p->unresponsive ? responder_stall_left_us(c, n) : timeout_peer_remaining_us(c, n);
+		uint64_t late = late_warning_threshold_us(c, n);
 
 		if (p->quarantine_until.us)
 			t = ha_time_min(t, p->quarantine_until);
-		if (is_self(c, n) || !p->heard)
+		if (is_self(c, n) || !p->reachable)
 			continue;
 		if (!p->late && p->silence_us < late && late - p->silence_us < left)
 			left = late - p->silence_us;

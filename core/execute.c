@@ -14,98 +14,98 @@
  * Rule X10: by how much the others come before us, who may shoot back. Whoever could serve nothing
  * that is wanted comes last: it would switch off the one that could.
  */
-static uint64_t priority_us(const struct core *c)
+static uint64_t priority_delay_us(const struct core *c)
 {
 	uint64_t wait_us = c->cfg.fence_priority_us;
 
-	return (half_goes_first(c, own(c)->wanted) ? 0 : wait_us) +
-	       (half_could_serve(c, own(c)->wanted) ? 0 : 2 * wait_us);
+	return (split_half_has_priority(c, local_hb(c)->proposed) ? 0 : wait_us) +
+	       (split_half_can_serve(c, local_hb(c)->proposed) ? 0 : 2 * wait_us);
 }
 
-static void delay(struct core *c, uint8_t target, bool tie)
+static void apply_fence_delay(struct core *c, uint8_t target, bool even_split)
 {
-	const struct peer_kernel *kernel = &c->peers[target].kernel;
+	const struct peer_responder *responder = &c->peers[target].responder;
 	struct fence_job *job = &c->fencing.jobs[target];
-	uint64_t own_us = c->cfg.nodes[target].fence_delay_us;
-	uint64_t wait_us = priority_us(c);
+	uint64_t node_delay_us = c->cfg.nodes[target].fence_delay_us;
+	uint64_t wait_us = priority_delay_us(c);
 
 	job->due = c->now;
-	if (!tie || (kernel->gone && kernel->paths) || !(own_us + wait_us))
+	if (!even_split || (responder->daemon_gone && responder->paths) || !(node_delay_us + wait_us))
 		return;
-	job->due = ha_time_add(c->now, own_us + wait_us);
-	core_say(c, EVENT_FENCE_DELAYED, target, own_us + wait_us, own_us, wait_us);
+	job->due = ha_time_add(c->now, node_delay_us + wait_us);
+	core_log(c, EVENT_FENCE_DELAYED, target, node_delay_us + wait_us, node_delay_us, wait_us);
 }
 
-static struct core_action *act(struct core *c, uint8_t target, uint8_t level, enum fence_order what)
+static struct core_action *emit_fence_action(struct core *c, uint8_t target, uint8_t level, enum core_fence_command command)
 {
-	struct core_action *a = core_act(c, CORE_ACTION_FENCE);
+	struct core_action *a = core_emit_action(c, CORE_ACTION_FENCE);
 
-	a->fence.operation = operation_next(c);
+	a->fence.operation = core_next_operation_id(c);
 	a->fence.target = target;
 	a->fence.level = level;
-	a->fence.order = (uint8_t)what;
+	a->fence.command = (uint8_t)command;
 	return a;
 }
 
-static ha_time limit(const struct core *c, uint8_t target, uint8_t level)
+static ha_time fence_attempt_deadline(const struct core *c, uint8_t target, uint8_t level)
 {
 	return ha_time_add(c->now, c->cfg.nodes[target].fence_timeout_us[level] + KILL_GRACE_US);
 }
 
-static void exhausted(struct core *c, uint8_t target);
+static void on_all_levels_failed(struct core *c, uint8_t target);
 
-static void try_level(struct core *c, uint8_t target)
+static void start_fence_attempt(struct core *c, uint8_t target)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
 
 	/* An unverified level would prove nothing, and might switch off another machine (X16). */
-	while (!fence_is_verified(c, target, job->level)) {
-		core_say_text(core_say(c, EVENT_FENCE_FAILED, target, job->level + 1U, 1),
+	while (!fence_level_is_verified(c, target, job->level)) {
+		core_set_event_text(core_log(c, EVENT_FENCE_FAILED, target, job->level + 1U, 1),
 			      "its devices are not verified, so they are not used");
 		job->tries = 0;
 		if (++job->level >= c->cfg.nodes[target].n_fence_levels) {
-			exhausted(c, target);
-			todo(c, TODO_AGAIN);
+			on_all_levels_failed(c, target);
+			core_set_pending(c, TODO_AGAIN);
 			return;
 		}
 	}
 	job->state = FENCE_RUNNING;
 	job->started = c->now;
-	job->deadline = limit(c, target, job->level);
-	job->incarnation = waive_newest_known(c, target);
+	job->deadline = fence_attempt_deadline(c, target, job->level);
+	job->incarnation = node_newest_known_incarnation(c, target);
 	job->cancelled = false;
-	core_say(c, EVENT_FENCE_STARTED, target, job->level + 1U, job->tries + 1U, job->incarnation,
+	core_log(c, EVENT_FENCE_STARTED, target, job->level + 1U, job->tries + 1U, job->incarnation,
 		 c->peers[target].silence_us);
-	job->operation = act(c, target, job->level, FENCE_ORDER_OFF)->fence.operation;
+	job->operation = emit_fence_action(c, target, job->level, FENCE_COMMAND_OFF)->fence.operation;
 }
 
-static void cancel(struct core *c, uint32_t operation, uint8_t target)
+static void cancel_fence_operation(struct core *c, uint32_t operation, uint8_t target)
 {
-	struct core_action *a = core_act(c, CORE_ACTION_FENCE_CANCEL);
+	struct core_action *a = core_emit_action(c, CORE_ACTION_FENCE_CANCEL);
 
 	a->fence.operation = operation;
 	a->fence.target = target;
 }
 
-static void begin(struct core *c, uint8_t target, enum fence_told told)
+static void begin_fence_job(struct core *c, uint8_t target, enum fence_mandate mandate)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
 	bool waits = job->rounds && !ha_time_reached(job->due, c->now);
 
 	job->since = c->now;
-	job->epoch = own(c)->installed.epoch;
+	job->epoch = local_hb(c)->installed.epoch;
 	job->level = job->tries = 0;
-	if (told == FENCE_TOLD_BY_TIE)
-		fence_say_ordered(c, target, c->self, FENCE_WHY_TIE);
+	if (mandate == FENCE_MANDATE_EVEN_SPLIT)
+		fence_exec_log_request(c, target, c->self, FENCE_REASON_EVEN_SPLIT);
 	if (waits) { /* it has failed just now, for somebody else's order */
 		job->state = FENCE_FAILED;
 		return;
 	}
 	job->state = FENCE_DELAYED;
-	delay(c, target, told != FENCE_TOLD_BY_VIEW);
+	apply_fence_delay(c, target, mandate != FENCE_MANDATE_VIEW);
 }
 
-static uint64_t retry_wait(const struct core *c, uint32_t rounds)
+static uint64_t fence_backoff_us(const struct core *c, uint32_t rounds)
 {
 	uint64_t first_us = c->cfg.fence_retry_wait_us;
 
@@ -113,20 +113,20 @@ static uint64_t retry_wait(const struct core *c, uint32_t rounds)
 }
 
 /* All levels have failed. It is tried again for ever: time alone never proves it off (X7). */
-static void exhausted(struct core *c, uint8_t target)
+static void on_all_levels_failed(struct core *c, uint8_t target)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
 	uint64_t wait_us;
 
 	job->rounds++;
-	wait_us = retry_wait(c, job->rounds);
+	wait_us = fence_backoff_us(c, job->rounds);
 	job->state = FENCE_FAILED;
 	job->due = ha_time_add(c->now, wait_us);
-	core_say(c, EVENT_FENCE_EXHAUSTED, target, c->cfg.nodes[target].n_fence_levels, job->rounds,
+	core_log(c, EVENT_FENCE_EXHAUSTED, target, c->cfg.nodes[target].n_fence_levels, job->rounds,
 		 wait_us);
 }
 
-static void next_try(struct core *c, uint8_t target)
+static void schedule_next_attempt(struct core *c, uint8_t target)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
 
@@ -137,20 +137,20 @@ static void next_try(struct core *c, uint8_t target)
 		job->level++;
 	}
 	if (job->level >= c->cfg.nodes[target].n_fence_levels) {
-		exhausted(c, target);
+		on_all_levels_failed(c, target);
 		return;
 	}
 	/* work() begins it, if this node still has the order, and no news to read first (X3) */
 	job->state = FENCE_DELAYED;
 	job->due = c->now;
-	todo(c, TODO_AGAIN);
+	core_set_pending(c, TODO_AGAIN);
 }
 
 /*
  * Rule X7b. Nothing waits for this. A target that was heard a moment ago, or whose order was ended
  * for that, may be off all the same: to switch on what is on changes nothing.
  */
-static void switch_on(struct core *c, uint8_t target, uint8_t level)
+static void power_target_on(struct core *c, uint8_t target, uint8_t level)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
 
@@ -158,58 +158,58 @@ static void switch_on(struct core *c, uint8_t target, uint8_t level)
 		return; /* who has left in good order may be off for a reason */
 	if (c->cfg.nodes[target].storage_levels & 1U << level)
 		return; /* the node gets back to its storage by itself (X14) */
-	job->on_deadline = limit(c, target, level);
+	job->on_deadline = fence_attempt_deadline(c, target, level);
 	job->on_level = level;
-	job->on_operation = act(c, target, level, FENCE_ORDER_ON)->fence.operation;
-	core_say(c, EVENT_FENCE_ON, target, SWITCHING_ON, level + 1U);
+	job->on_operation = emit_fence_action(c, target, level, FENCE_COMMAND_ON)->fence.operation;
+	core_log(c, EVENT_FENCE_ON, target, FENCE_ON_STARTED, level + 1U);
 }
 
-static void failed(struct core *c, uint8_t target, const char *text)
+static void on_fence_attempt_failed(struct core *c, uint8_t target, const char *text)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
 
 	job->operation = 0;
-	core_say_text(core_say(c, EVENT_FENCE_FAILED, target, job->level + 1U, job->tries + 1U,
+	core_set_event_text(core_log(c, EVENT_FENCE_FAILED, target, job->level + 1U, job->tries + 1U,
 			       ha_time_since(c->now, job->started)),
 		      text);
 	if (!job->cancelled) {
-		next_try(c, target);
+		schedule_next_attempt(c, target);
 		return;
 	}
 	job->state = FENCE_IDLE;
-	if (job->why == CANCEL_HEARD)
-		switch_on(c, target, job->level);
+	if (job->cancel_reason == CANCEL_REACHABLE)
+		power_target_on(c, target, job->level);
 }
 
-static void confirmed(struct core *c, uint8_t target, const char *text)
+static void on_fence_confirmed(struct core *c, uint8_t target, const char *text)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
 
 	job->operation = 0;
 	job->rounds = 0;
 	job->state = FENCE_CONFIRMED;
-	core_say_text(core_say(c, EVENT_FENCE_CONFIRMED, target, job->level + 1U,
+	core_set_event_text(core_log(c, EVENT_FENCE_CONFIRMED, target, job->level + 1U,
 			       ha_time_since(c->now, job->started), job->incarnation,
 			       ha_time_since(c->now, job->since)),
 		      text);
 	c->quorum.admin_confirmed &= ~node_bit(target);
-	fence_is_off(c, target, job->incarnation, job->started);
+	down_record_node_off(c, target, job->incarnation, job->started);
 	/* Not in maintenance mode, nor after a person's word: somebody may be working in it. */
-	if (!job->cancelled || job->why == CANCEL_HEARD || job->why == CANCEL_GONE)
-		switch_on(c, target, job->level);
+	if (!job->cancelled || job->cancel_reason == CANCEL_REACHABLE || job->cancel_reason == CANCEL_WITHDRAWN)
+		power_target_on(c, target, job->level);
 }
 
-static void switched_on(struct core *c, uint8_t target, bool ok, const char *text)
+static void on_power_on_done(struct core *c, uint8_t target, bool ok, const char *text)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
 
 	job->on_operation = 0;
-	core_say_text(core_say(c, EVENT_FENCE_ON, target, ok ? SWITCHED_ON : NOT_SWITCHED_ON,
+	core_set_event_text(core_log(c, EVENT_FENCE_ON, target, ok ? FENCE_ON_SUCCEEDED : FENCE_ON_FAILED,
 			       job->on_level + 1U),
 		      text);
 }
 
-void execute_done(struct core *c, const struct core_event *event)
+void fence_exec_on_result(struct core *c, const struct core_event *event)
 {
 	uint32_t operation = event->fence_done.operation;
 	bool ok = event->fence_done.result == RESOURCE_RESULT_OK;
@@ -219,17 +219,17 @@ void execute_done(struct core *c, const struct core_event *event)
 		struct fence_job *job = &c->fencing.jobs[n];
 
 		if (job->on_operation == operation)
-			switched_on(c, n, ok, text);
-		else if (job->operation == operation && ok && !fence_is_verified(c, n, job->level))
-			failed(c, n, "its devices lost their verification meanwhile");
+			on_power_on_done(c, n, ok, text);
+		else if (job->operation == operation && ok && !fence_level_is_verified(c, n, job->level))
+			on_fence_attempt_failed(c, n, "its devices lost their verification meanwhile");
 		else if (job->operation == operation && ok)
-			confirmed(c, n, text); /* rule X3: also when it was cancelled */
+			on_fence_confirmed(c, n, text); /* rule X3: also when it was cancelled */
 		else if (job->operation == operation)
-			failed(c, n, text);
+			on_fence_attempt_failed(c, n, text);
 	}
 }
 
-void execute_set_unverified(struct core *c, uint8_t target, uint8_t levels)
+void fence_exec_set_unverified(struct core *c, uint8_t target, uint8_t levels)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
 
@@ -239,67 +239,67 @@ void execute_set_unverified(struct core *c, uint8_t target, uint8_t levels)
 }
 
 /* The reason for the order has gone. A result that still comes counts (X3). */
-static void give_up(struct core *c, uint8_t target)
+static void cancel_fence_job(struct core *c, uint8_t target)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
-	enum cancel why = c->peers[target].heard			? CANCEL_HEARD
-			  : core_suspended(c)				? CANCEL_SUSPENDED
-			  : node_mask_has(c->quorum.discounted, target) ? CANCEL_PROVEN
-									: CANCEL_GONE;
+	enum fence_cancel_reason reason = c->peers[target].reachable			? CANCEL_REACHABLE
+			  : core_in_maintenance_mode(c)				? CANCEL_SUSPENDED
+			  : node_mask_has(c->quorum.discounted, target) ? CANCEL_CONFIRMED_DOWN
+									: CANCEL_WITHDRAWN;
 
 	if (job->state == FENCE_RUNNING) {
 		if (job->cancelled)
 			return;
 		job->cancelled = true;
-		job->why = (uint8_t)why;
-		cancel(c, job->operation, target);
+		job->cancel_reason = (uint8_t)reason;
+		cancel_fence_operation(c, job->operation, target);
 	} else {
 		job->state = FENCE_IDLE;
 	}
-	core_say(c, EVENT_FENCE_CANCELLED, target, why);
+	core_log(c, EVENT_FENCE_CANCELLED, target, reason);
 }
 
 /* The target has been confirmed off in this view, and no newer life was heard of: once is
  * enough. */
-static bool is_done(const struct core *c, uint8_t target)
+static bool is_already_fenced(const struct core *c, uint8_t target)
 {
 	return c->fencing.jobs[target].state == FENCE_CONFIRMED &&
-	       c->fencing.jobs[target].epoch == own(c)->installed.epoch &&
-	       c->peers[target].fenced_incarnation >= waive_newest_known(c, target);
+	       c->fencing.jobs[target].epoch == local_hb(c)->installed.epoch &&
+	       c->peers[target].fenced_incarnation >= node_newest_known_incarnation(c, target);
 }
 
 /* Rule X3: who was not scheduled has not read yet what would end the order. */
-static bool is_blind(const struct core *c)
+static bool has_just_stalled(const struct core *c)
 {
 	return c->node.gap_end.us &&
 	       ha_time_since(c->now, c->node.gap_end) < 2 * c->cfg.interval_us;
 }
 
-static void wait_for_news(struct core *c, struct fence_job *job)
+static void defer_job_after_stall(struct core *c, struct fence_job *job)
 {
 	ha_time until = ha_time_add(c->node.gap_end, 2 * c->cfg.interval_us);
 
-	if ((job->state == FENCE_DELAYED || job->state == FENCE_FAILED) && is_blind(c) &&
+	if ((job->state == FENCE_DELAYED || job->state == FENCE_FAILED) && has_just_stalled(c) &&
 	    ha_time_before(job->due, until))
 		job->due = until;
 }
 
-static void work(struct core *c, uint8_t target)
+static void run_due_fence_work(struct core *c, uint8_t target)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
 
-	wait_for_news(c, job);
+	defer_job_after_stall(c, job);
 	if (job->state == FENCE_RUNNING && ha_time_reached(job->deadline, c->now)) {
 		if (!job->cancelled)
-			cancel(c, job->operation, target);
-		failed(c, target, "no answer");
+			cancel_fence_operation(c, job->operation, target);
+		on_fence_attempt_failed(c, target, "no answer");
 	} else if (job->state == FENCE_FAILED && ha_time_reached(job->due, c->now)) {
 		job->level = job->tries = 0;
-		try_level(c, target);
+		start_fence_attempt(c, target);
 	} else if (job->state == FENCE_DELAYED && ha_time_reached(job->due, c->now)) {
 		if (job->on_operation) /* off and on must not meet */
-			cancel(c, job->on_operation, target);
-		try_level(c, target);
+			cancel_fence_operation(c, job->on_operation, target);
+		start_fence_attempt(c, target);
 	}
 }
 
@@ -307,37 +307,37 @@ static void work(struct core *c, uint8_t target)
  * Rule X5: who has failed says so until it would try again, also when it is not told to any more.
  * Else two who both fail would hand the order to and fro without end.
  */
-static bool is_sore(const struct core *c, uint8_t target)
+static bool is_in_failure_backoff(const struct core *c, uint8_t target)
 {
 	const struct fence_job *job = &c->fencing.jobs[target];
 
-	return job->state == FENCE_FAILED && !c->peers[target].heard &&
+	return job->state == FENCE_FAILED && !c->peers[target].reachable &&
 	       !ha_time_reached(job->due, c->now);
 }
 
-void execute_order(struct core *c, uint8_t target, enum fence_told told)
+void fence_exec_update_job(struct core *c, uint8_t target, enum fence_mandate mandate)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
 
 	if (job->on_operation && ha_time_reached(job->on_deadline, c->now)) {
-		cancel(c, job->on_operation, target);
-		switched_on(c, target, false, "no answer");
+		cancel_fence_operation(c, job->on_operation, target);
+		on_power_on_done(c, target, false, "no answer");
 	}
-	if (!told && is_sore(c, target))
+	if (!mandate && is_in_failure_backoff(c, target))
 		return;
-	if (!told && job->state != FENCE_IDLE && job->state != FENCE_CONFIRMED)
-		give_up(c, target);
-	else if (told && (job->state == FENCE_IDLE || job->state == FENCE_CONFIRMED) &&
-		 !is_done(c, target))
-		begin(c, target, told);
-	if (job->state == FENCE_CONFIRMED && c->peers[target].heard)
+	if (!mandate && job->state != FENCE_IDLE && job->state != FENCE_CONFIRMED)
+		cancel_fence_job(c, target);
+	else if (mandate && (job->state == FENCE_IDLE || job->state == FENCE_CONFIRMED) &&
+		 !is_already_fenced(c, target))
+		begin_fence_job(c, target, mandate);
+	if (job->state == FENCE_CONFIRMED && c->peers[target].reachable)
 		job->state = FENCE_IDLE;
-	if (c->peers[target].heard)
+	if (c->peers[target].reachable)
 		job->rounds = 0;
-	work(c, target);
+	run_due_fence_work(c, target);
 }
 
-ha_time execute_deadline(const struct core *c)
+ha_time fence_exec_next_deadline(const struct core *c)
 {
 	ha_time t = HA_TIME_NEVER;
 
@@ -350,14 +350,14 @@ ha_time execute_deadline(const struct core *c)
 			t = ha_time_min(t, job->deadline);
 		if (job->on_operation)
 			t = ha_time_min(t, job->on_deadline);
-		if (job->look_at.us)
-			t = ha_time_min(t, job->look_at);
+		if (job->power_check_at.us)
+			t = ha_time_min(t, job->power_check_at);
 	}
 	return t;
 }
 
-void fence_say_ordered(struct core *c, uint8_t target, uint8_t by, enum fence_why why)
+void fence_exec_log_request(struct core *c, uint8_t target, uint8_t executor, enum fence_reason reason)
 {
-	core_say(c, EVENT_FENCE_ORDERED, target, by, why, c->peers[target].silence_us,
-		 own(c)->installed.members);
+	core_log(c, EVENT_FENCE_ORDERED, target, executor, reason, c->peers[target].silence_us,
+		 local_hb(c)->installed.members);
 }

@@ -15,7 +15,7 @@ const char *fence_verification_to_string(enum fence_verification verification)
 }
 
 /* A running node draws power through at least one device of each level (X17). */
-static bool is_contradicted(const struct fence_evidence *evidence,
+static bool level_reads_off(const struct fence_evidence *evidence,
 			    const struct fence_reading *readings)
 {
 	bool off = false;
@@ -28,7 +28,7 @@ static bool is_contradicted(const struct fence_evidence *evidence,
 	return off;
 }
 
-static enum fence_verification next_state(enum fence_verification state,
+static enum fence_verification next_verification_state(enum fence_verification state,
 					  const struct fence_reading *reading, bool alive)
 {
 	if (reading->match == FENCE_MATCH_NO)
@@ -43,23 +43,23 @@ static enum fence_verification next_state(enum fence_verification state,
 		return state;
 	/* An outlet that never read "on" may be an unused one, not a dead power supply (X17). */
 	if (reading->power == FENCE_READ_OFF)
-		return fence_is_trusted(state) ? state : FENCE_READS_OFF;
+		return fence_verification_is_trusted(state) ? state : FENCE_READS_OFF;
 	if (reading->power == FENCE_READ_UNKNOWN)
 		return FENCE_SCRIPT_ANSWERED;
 	return reading->match == FENCE_MATCH_YES ? FENCE_IDENTIFIED : FENCE_SEEN_ON;
 }
 
-void fence_evidence_add(struct fence_evidence *evidence, const struct fence_reading *readings,
+void fence_evidence_add_check(struct fence_evidence *evidence, const struct fence_reading *readings,
 			bool alive)
 {
-	bool contradicted = alive && is_contradicted(evidence, readings);
+	bool contradicted = alive && level_reads_off(evidence, readings);
 
 	for (uint8_t i = 0; i < evidence->n_devices; i++) {
 		enum fence_verification state = evidence->device[i];
 
-		if (contradicted && fence_is_trusted(state))
+		if (contradicted && fence_verification_is_trusted(state))
 			state = FENCE_UNVERIFIED;
-		evidence->device[i] = (uint8_t)next_state(state, &readings[i], alive);
+		evidence->device[i] = (uint8_t)next_verification_state(state, &readings[i], alive);
 	}
 	if (contradicted && evidence->test == FENCE_TEST_PASSED)
 		(void)fence_evidence_add_test(evidence, evidence->test_number + 1, FENCE_UNTESTED);
@@ -69,11 +69,11 @@ bool fence_evidence_add_test(struct fence_evidence *evidence, uint32_t number,
 			     enum fence_test_result result)
 {
 	/* Two nodes may number their tests alike. The less favourable result counts then. */
-	static const uint8_t doubt[] = {
+	static const uint8_t severity[] = {
 		[FENCE_TEST_PASSED] = 0, [FENCE_UNTESTED] = 1, [FENCE_TEST_NOT_PASSED] = 2};
 
 	if (number < evidence->test_number ||
-	    (number == evidence->test_number && doubt[result] <= doubt[evidence->test]))
+	    (number == evidence->test_number && severity[result] <= severity[evidence->test]))
 		return false;
 	evidence->test_number = number;
 	evidence->test = (uint8_t)result;
@@ -90,7 +90,7 @@ enum fence_verification fence_evidence_grade(const struct fence_evidence *eviden
 
 		if (state == FENCE_WRONG_MACHINE)
 			return state;
-		any_trusted = any_trusted || fence_is_trusted(state);
+		any_trusted = any_trusted || fence_verification_is_trusted(state);
 		any_off = any_off || state == FENCE_READS_OFF;
 		weakest = state < weakest ? state : weakest;
 	}

@@ -7,27 +7,27 @@
 #include "core/internal.h"
 
 /* ---- execute.c: this node as executor of orders to fence ---- */
-void execute_order(struct core *c, uint8_t target, enum fence_told told);
-void execute_done(struct core *c, const struct core_event *event);
-ha_time execute_deadline(const struct core *c);
-void fence_say_ordered(struct core *c, uint8_t target, uint8_t by, enum fence_why why);
+void fence_exec_update_job(struct core *c, uint8_t target, enum fence_mandate mandate);
+void fence_exec_on_result(struct core *c, const struct core_event *event);
+ha_time fence_exec_next_deadline(const struct core *c);
+void fence_exec_log_request(struct core *c, uint8_t target, uint8_t executor, enum fence_reason reason);
 
 /* ---- rouse.c: `nodes` go on, and have switched on whom they cannot do without (X15) ---- */
-void rouse_step(struct core *c, node_mask nodes);
+void power_on_needed_nodes(struct core *c, node_mask nodes);
 
 /* ---- fence.c: who is to be fenced, and by whom ---- */
-void fence_step(struct core *c);
+void fence_plan_and_execute(struct core *c);
 /* A group that starts anew would wait for a proof that no device can give, as far as is known. */
-bool fence_is_stuck(const struct core *c);
+bool fence_has_unfenceable_node(const struct core *c);
 /* Rule X16: whether this node trusts a level (from 0) of the devices of `target`. */
-bool fence_is_verified(const struct core *c, unsigned int target, unsigned int level);
+bool fence_level_is_verified(const struct core *c, unsigned int target, unsigned int level);
 /* For a new daemon or configuration, whose levels may mean other devices. */
 void fence_reset_verification(struct core *c);
 /* `levels`: bit by level, those of `target` that are not verified from now on. */
-void execute_set_unverified(struct core *c, uint8_t target, uint8_t levels);
-void fence_checked(struct core *c, const struct core_event *event);
+void fence_exec_set_unverified(struct core *c, uint8_t target, uint8_t levels);
+void fence_on_device_check(struct core *c, const struct core_event *event);
 /* From when on `n`, which no installed view has, may be fenced though it is heard (rule X3a). */
-ha_time fence_patience(const struct core *c, unsigned int n);
-void fence_heard(struct core *c, uint8_t node, const struct vector *v);
+ha_time fence_grace_period_end(const struct core *c, unsigned int n);
+void fence_merge_peer_records(struct core *c, uint8_t node, const struct heartbeat *v);
 
 #endif

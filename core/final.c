@@ -9,7 +9,7 @@
  */
 #include "core/internal.h"
 
-static void leave(struct core *c, enum final_action power, const struct final_origin *origin)
+static void request_service_stop(struct core *c, enum final_action power, const struct final_origin *origin)
 {
 	if (!c->node.stop_latched)
 		c->node.stop_request = c->desired.nodes[c->self].request;
@@ -18,35 +18,35 @@ static void leave(struct core *c, enum final_action power, const struct final_or
 		c->node.power_action = (uint8_t)power;
 		c->node.power_origin = *origin;
 	}
-	todo(c, TODO_AGAIN);
+	core_set_pending(c, TODO_AGAIN);
 }
 
 /* Rule F2: another member could take over what this one gives up, and will not lose its lease. */
-static bool another_is_healthy(const struct core *c)
+static bool has_other_healthy_node(const struct core *c)
 {
-	node_mask others = own(c)->installed.members & ~node_bit(c->self);
+	node_mask others = local_hb(c)->installed.members & ~node_bit(c->self);
 	unsigned int n;
 
-	node_mask_for_each (n, own(c)->installed.members) /* perhaps for the same reason */
-		if (place_leaves(c, n))
+	node_mask_for_each (n, local_hb(c)->installed.members) /* perhaps for the same reason */
+		if (node_is_leaving(c, n))
 			others &= ~node_bit(n);
-	if (!core_can_go_on(c, others))
+	if (!votes_keep_quorum_after_leave(c, others))
 		return false;
 	node_mask_for_each (n, others) {
 		const struct peer *p = &c->peers[n];
 
-		if (c->cfg.nodes[n].hosts && p->heard && !p->stalled &&
-		    p->head.mode == NODE_MODE_ONLINE && p->head.lease_epoch &&
-		    !monitor_critical_error(c, n))
+		if (c->cfg.nodes[n].hosts && p->reachable && !p->unresponsive &&
+		    p->header.mode == NODE_MODE_ONLINE && p->header.lease_epoch &&
+		    !node_has_critical_error(c, n))
 			return true;
 	}
 	return false;
 }
 
-static struct event *say(struct core *c, enum event_id id, enum final_action action,
+static struct event *log_final_action(struct core *c, enum event_id id, enum final_action action,
 			 const struct final_origin *origin)
 {
-	struct event *e = group_say(c, id, origin->group, c->self);
+	struct event *e = core_log_group(c, id, origin->group, c->self);
 
 	e->resource = origin->resource;
 	e->arg[0] = action;
@@ -55,9 +55,9 @@ static struct event *say(struct core *c, enum event_id id, enum final_action act
 }
 
 /* Rule F1: at once. The driver says what became of it. */
-void final_give_power(struct core *c, enum final_action action, const struct final_origin *origin)
+void final_action_emit_power(struct core *c, enum final_action action, const struct final_origin *origin)
 {
-	struct core_action *a = core_act(c, CORE_ACTION_POWER);
+	struct core_action *a = core_emit_action(c, CORE_ACTION_POWER);
 
 	a->power.action = (uint8_t)action;
 	a->power.resource = origin->resource;
@@ -65,15 +65,15 @@ void final_give_power(struct core *c, enum final_action action, const struct fin
 }
 
 /* Ends the service of this node: all that is stronger than the group. */
-static void end_service(struct core *c, enum final_action action, const struct final_origin *origin)
+static void apply_node_level_action(struct core *c, enum final_action action, const struct final_origin *origin)
 {
 	switch (action) {
 	case FINAL_STOP_SERVICE:
-		leave(c, FINAL_NONE, origin);
+		request_service_stop(c, FINAL_NONE, origin);
 		break;
 	case FINAL_SHUTDOWN:
 	case FINAL_REBOOT:
-		leave(c, action, origin);
+		request_service_stop(c, action, origin);
 		break;
 	case FINAL_PANIC:
 	case FINAL_WATCHDOG_RESET:
@@ -83,7 +83,7 @@ static void end_service(struct core *c, enum final_action action, const struct f
 	case FINAL_BMC_CYCLE:
 	case FINAL_BMC_NMI:
 	case FINAL_IO_FENCE:
-		final_give_power(c, action, origin);
+		final_action_emit_power(c, action, origin);
 		break;
 	case FINAL_NONE:
 	case FINAL_CONTINUE:
@@ -94,34 +94,34 @@ static void end_service(struct core *c, enum final_action action, const struct f
 	}
 }
 
-bool final_take(struct core *c, enum final_action action, bool alone,
+bool final_action_execute(struct core *c, enum final_action action, bool even_if_last,
 		const struct final_origin *origin)
 {
-	bool here = action == FINAL_NONE || action == FINAL_CONTINUE ||
+	bool group_level = action == FINAL_NONE || action == FINAL_CONTINUE ||
 		    action == FINAL_STOP_GROUP || action == FINAL_STOP_RESOURCE;
 
-	if (!here && !alone && !another_is_healthy(c)) {
-		say(c, EVENT_FINAL_SUPPRESSED, action, origin)->arg[2] =
-			own(c)->installed.members & ~node_bit(c->self);
+	if (!group_level && !even_if_last && !has_other_healthy_node(c)) {
+		log_final_action(c, EVENT_FINAL_SUPPRESSED, action, origin)->arg[2] =
+			local_hb(c)->installed.members & ~node_bit(c->self);
 		return false;
 	}
-	say(c, EVENT_FINAL_ACTION, action, origin);
-	end_service(c, action, origin);
+	log_final_action(c, EVENT_FINAL_ACTION, action, origin);
+	apply_node_level_action(c, action, origin);
 	return true;
 }
 
 /* The groups are stopped in any case: this is what comes on top of it. Nothing, in a cluster that
  * is suspended (rule O1). */
-void final_quorum_lost(struct core *c)
+void final_action_on_quorum_loss(struct core *c)
 {
-	static const struct final_origin nobody = {UINT16_MAX, UINT16_MAX, UINT16_MAX};
+	static const struct final_origin no_origin = {UINT16_MAX, UINT16_MAX, UINT16_MAX};
 	enum final_action action = c->cfg.quorum_loss;
 
-	if (!c->lease.valid || own(c)->mode != NODE_MODE_ONLINE || core_suspended(c))
+	if (!c->lease.valid || local_hb(c)->mode != NODE_MODE_ONLINE || core_in_maintenance_mode(c))
 		return;
 	if (action == FINAL_NONE || action == FINAL_CONTINUE || action == FINAL_STOP_GROUP ||
 	    action == FINAL_STOP_RESOURCE)
 		return;
-	core_say(c, EVENT_QUORUM_LOSS, c->self, action);
-	(void)final_take(c, action, true, &nobody);
+	core_log(c, EVENT_QUORUM_LOSS, c->self, action);
+	(void)final_action_execute(c, action, true, &no_origin);
 }

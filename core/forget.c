@@ -7,9 +7,9 @@
 #include "util/hash.h"
 
 /* More than a node can have accepted that others have not heard of. */
-#define FORGOTTEN_EPOCHS (1ULL << 20)
+#define LOST_EPOCHS_BOUND (1ULL << 20)
 
-static uint64_t *stamp_word(struct core *c, ha_time stamp, uint64_t *ret_bit)
+static uint64_t *locate_stamp_filter_bit(struct core *c, ha_time stamp, uint64_t *ret_bit)
 {
 	uint64_t hash = hash64_u64(HASH64_INIT, stamp.us);
 
@@ -18,43 +18,43 @@ static uint64_t *stamp_word(struct core *c, ha_time stamp, uint64_t *ret_bit)
 }
 
 /* Notes the stamps sent before the first view: the echo of another one shows a forgotten life. */
-void forget_sends(struct core *c, ha_time stamp)
+void state_loss_record_sent_stamp(struct core *c, ha_time stamp)
 {
-	uint64_t bit, *word = stamp_word(c, stamp, &bit);
+	uint64_t bit, *word = locate_stamp_filter_bit(c, stamp, &bit);
 
 	if (!c->node.has_joined)
 		*word |= bit;
 }
 
 /* May be true of a stamp that was not sent, but is never false of one that was. */
-static bool was_sent(struct core *c, ha_time stamp)
+static bool stamp_may_have_been_sent(struct core *c, ha_time stamp)
 {
-	uint64_t bit, *word = stamp_word(c, stamp, &bit);
+	uint64_t bit, *word = locate_stamp_filter_bit(c, stamp, &bit);
 
 	return *word & bit;
 }
 
-static bool is_own_stamp(struct core *c, const struct peer_entry *mine)
+static bool echoes_local_stamp(struct core *c, const struct peer_entry *our_entry)
 {
-	return ha_time_reached(c->node.started_at, mine->stamp) &&
-	       ha_time_reached(mine->stamp, c->now) && was_sent(c, mine->stamp);
+	return ha_time_reached(c->node.started_at, our_entry->stamp) &&
+	       ha_time_reached(our_entry->stamp, c->now) && stamp_may_have_been_sent(c, our_entry->stamp);
 }
 
 /*
  * A life of this node that we do not remember: a newer one, one that had our number before, or any
  * that others knew before anybody heard this blank one.
  */
-static bool is_forgotten_life(struct core *c, const struct peer_entry *mine)
+static bool echoes_unknown_incarnation(struct core *c, const struct peer_entry *our_entry)
 {
-	bool ours = mine->incarnation >= c->node.first_incarnation &&
-		    mine->incarnation <= own(c)->incarnation && is_own_stamp(c, mine);
+	bool ours = our_entry->incarnation >= c->node.first_incarnation &&
+		    our_entry->incarnation <= local_hb(c)->incarnation && echoes_local_stamp(c, our_entry);
 
-	if (!mine->incarnation || ours)
-		return mine->incarnation && own(c)->blank && mine->age_us == UINT32_MAX;
-	return own(c)->blank || mine->incarnation >= own(c)->incarnation;
+	if (!our_entry->incarnation || ours)
+		return our_entry->incarnation && local_hb(c)->never_joined && our_entry->age_us == UINT32_MAX;
+	return local_hb(c)->never_joined || our_entry->incarnation >= local_hb(c)->incarnation;
 }
 
-static void assume_grants(struct core *c, uint64_t lease_us)
+static void assume_outstanding_grants(struct core *c, uint64_t lease_us)
 {
 	if (lease_us > c->lease.longest_us)
 		c->lease.longest_us = lease_us;
@@ -62,140 +62,140 @@ static void assume_grants(struct core *c, uint64_t lease_us)
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		struct peer *p = &c->peers[n];
 
-		p->granted_clear =
-			ha_time_max(p->granted_clear,
-				    ha_time_add(c->now, lease_clear_us(c, c->lease.longest_us)));
+		p->grant_expiry =
+			ha_time_max(p->grant_expiry,
+				    ha_time_add(c->now, lease_expiry_wait_us(c, c->lease.longest_us)));
 	}
-	todo(c, TODO_PERSIST);
+	core_set_pending(c, TODO_PERSIST);
 }
 
 /* What can have been promised and granted is counted at its worst. */
-static void assume_the_worst(struct core *c, uint64_t lease_us)
+static void assume_worst_case_promises(struct core *c, uint64_t lease_us)
 {
-	c->membership.highest_epoch += FORGOTTEN_EPOCHS;
-	own(c)->promised = c->membership.highest_epoch;
-	own(c)->accepted.members = 0;
+	c->membership.highest_epoch += LOST_EPOCHS_BOUND;
+	local_hb(c)->promised = c->membership.highest_epoch;
+	local_hb(c)->accepted.members = 0;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		c->peers[n].excluded = c->peers[n].included = own(c)->promised;
-	assume_grants(c, lease_us);
+		c->peers[n].excluded = c->peers[n].included = local_hb(c)->promised;
+	assume_outstanding_grants(c, lease_us);
 }
 
 /*
  * The node does not know yet that it has been here before: nothing of it is taken in, so that we go
  * on telling it of its former life. It may have started alone more often than that one had.
  */
-bool forget_is_stranger(struct core *c, uint8_t node, const struct vector_head *h)
+bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heartbeat_header *h)
 {
 	struct peer *p = &c->peers[node];
 
-	if (h->blank && p->known && !p->blank &&
-	    (rows_newest(c) || h->intent_digest != own(c)->intent_digest))
+	if (h->never_joined && p->last_seen && !p->never_joined &&
+	    (records_newest_epoch(c) || h->desired_digest != local_hb(c)->desired_digest))
 		return true;
-	if (p->blank != h->blank)
-		todo(c, TODO_PERSIST);
-	p->blank = h->blank;
+	if (p->never_joined != h->never_joined)
+		core_set_pending(c, TODO_PERSIST);
+	p->never_joined = h->never_joined;
 	return false;
 }
 
 /* Who was in a view remembers all since. */
-static bool may_have_forgotten(const struct core *c)
+static bool may_have_lost_state(const struct core *c)
 {
-	return (own(c)->mode == NODE_MODE_STARTING || own(c)->mode == NODE_MODE_ONLINE) &&
+	return (local_hb(c)->mode == NODE_MODE_STARTING || local_hb(c)->mode == NODE_MODE_ONLINE) &&
 	       !c->node.has_joined && !c->node.leave_requested;
 }
 
-static void begin_above(struct core *c, uint64_t incarnation, uint64_t lease_us)
+static void restart_above_incarnation(struct core *c, uint64_t incarnation, uint64_t lease_us)
 {
-	core_say(c, EVENT_STATE_LOST, c->self, incarnation, own(c)->incarnation);
-	own(c)->forgetful = true;
-	own(c)->blank = false;
-	copies_forget(c);
-	if (incarnation > own(c)->incarnation)
-		own(c)->incarnation = incarnation;
+	core_log(c, EVENT_STATE_LOST, c->self, incarnation, local_hb(c)->incarnation);
+	local_hb(c)->lost_state = true;
+	local_hb(c)->never_joined = false;
+	replicas_mark_records_stale(c);
+	if (incarnation > local_hb(c)->incarnation)
+		local_hb(c)->incarnation = incarnation;
 	if (c->lease.valid)
-		lease_end(c); /* it was alone until now */
-	assume_the_worst(c, lease_us);
-	mode_restart(c);
-	c->node.first_incarnation = own(c)->incarnation;
+		lease_terminate(c); /* it was alone until now */
+	assume_worst_case_promises(c, lease_us);
+	node_mode_start_incarnation(c);
+	c->node.first_incarnation = local_hb(c)->incarnation;
 }
 
-void forget_heard(struct core *c, const struct vector_head *h)
+void state_loss_check_heartbeat(struct core *c, const struct heartbeat_header *h)
 {
-	const struct peer_entry *mine = &h->peer[c->self];
+	const struct peer_entry *our_entry = &h->peer[c->self];
 
 	/* with other nodes, that entry may be about somebody else (rule D4) */
-	if ((h->safety_hash != c->cfg.safety_hash && !regroup_has_newer(c, h)) ||
-	    !may_have_forgotten(c))
+	if ((h->safety_hash != c->cfg.safety_hash && !member_change_sender_is_newer(c, h)) ||
+	    !may_have_lost_state(c))
 		return;
-	if (own(c)->forgetful && h->lease_us > c->lease.longest_us)
-		assume_grants(c, h->lease_us); /* the disk did not tell how long leases were */
-	if (!is_forgotten_life(c, mine))
+	if (local_hb(c)->lost_state && h->lease_us > c->lease.longest_us)
+		assume_outstanding_grants(c, h->lease_us); /* the disk did not tell how long leases were */
+	if (!echoes_unknown_incarnation(c, our_entry))
 		return;
-	epoch_heard(c, h->promised);
-	epoch_heard(c, h->installed.epoch);
-	begin_above(c, mine->incarnation, h->lease_us);
+	records_observe_epoch(c, h->promised);
+	records_observe_epoch(c, h->installed.epoch);
+	restart_above_incarnation(c, our_entry->incarnation, h->lease_us);
 }
 
-void forget_read(struct core *c, const struct disk_beat *slot)
+void state_loss_on_unknown_slot(struct core *c, const struct qdisk_heartbeat *slot)
 {
-	if (!may_have_forgotten(c))
+	if (!may_have_lost_state(c))
 		return;
-	epoch_heard(c, slot->epoch);
-	epoch_heard(c, slot->installed);
-	begin_above(c, slot->incarnation, 0);
+	records_observe_epoch(c, slot->epoch);
+	records_observe_epoch(c, slot->installed);
+	restart_above_incarnation(c, slot->incarnation, 0);
 }
 
-ha_time forget_waits_until(const struct core *c)
+ha_time state_loss_qdisk_wait_until(const struct core *c)
 {
-	ha_time until = ha_time_add(c->node.started_at, hold_length_us(c));
+	ha_time until = ha_time_add(c->node.started_at, qdisk_lock_duration_us(c));
 
-	return c->cfg.disk_timeout_us && own(c)->blank && !c->qdisk.answered.us &&
+	return c->cfg.disk_timeout_us && local_hb(c)->never_joined && !c->qdisk.succeeded_at.us &&
 			       !ha_time_reached(until, c->now)
 		       ? until
 		       : HA_TIME_ZERO;
 }
 
-bool forget_has_caught_up(const struct core *c)
+bool state_loss_has_caught_up(const struct core *c)
 {
 	unsigned int n;
 
-	if (!own(c)->installed.epoch || own(c)->durable_digest != own(c)->intent_digest)
+	if (!local_hb(c)->installed.epoch || local_hb(c)->durable_digest != local_hb(c)->desired_digest)
 		return false;
-	node_mask_for_each (n, own(c)->installed.members) {
-		if (!core_settled(c, n) || c->peers[n].head.intent_digest != own(c)->intent_digest)
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		if (!node_has_accepted_view(c, n) || c->peers[n].header.desired_digest != local_hb(c)->desired_digest)
 			return false;
 	}
 	return true;
 }
 
-void forget_step(struct core *c)
+void state_loss_update_recovery(struct core *c)
 {
 	/* alone it hears nothing of what it has forgotten (rule A4) */
-	c->node.has_joined |= own(c)->installed.epoch != 0 && !alone_in_view(c);
-	copies_recall(c);
-	own(c)->blank = own(c)->blank && !c->node.has_joined;
-	if (!own(c)->forgetful || !forget_has_caught_up(c))
+	c->node.has_joined |= local_hb(c)->installed.epoch != 0 && !arbiter_in_single_node_view(c);
+	replicas_update_staleness(c);
+	local_hb(c)->never_joined = local_hb(c)->never_joined && !c->node.has_joined;
+	if (!local_hb(c)->lost_state || !state_loss_has_caught_up(c))
 		return;
-	own(c)->forgetful = false;
-	todo(c, TODO_PERSIST | TODO_AGAIN);
+	local_hb(c)->lost_state = false;
+	core_set_pending(c, TODO_PERSIST | TODO_AGAIN);
 }
 
-node_mask forget_who(const struct core *c)
+node_mask state_loss_affected_nodes(const struct core *c)
 {
-	node_mask mask = own(c)->forgetful ? node_bit(c->self) : 0;
+	node_mask mask = local_hb(c)->lost_state ? node_bit(c->self) : 0;
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		mask |= c->peers[n].heard && c->peers[n].head.forgetful ? node_bit(n) : 0;
+		mask |= c->peers[n].reachable && c->peers[n].header.lost_state ? node_bit(n) : 0;
 	return mask;
 }
 
 /* A whole view that is installed knows all that was accepted before it. */
-static bool has_a_view(const struct core *c, node_mask nodes)
+static bool contains_installed_view(const struct core *c, node_mask nodes)
 {
 	unsigned int n;
 
 	node_mask_for_each (n, nodes) {
-		const struct view *v = &c->peers[n].head.installed;
+		const struct view *v = &c->peers[n].header.installed;
 
 		if (v->members && !(v->members & ~nodes))
 			return true;
@@ -203,10 +203,10 @@ static bool has_a_view(const struct core *c, node_mask nodes)
 	return false;
 }
 
-bool forget_knows_all(const struct core *c, node_mask members)
+bool state_loss_allows_view(const struct core *c, node_mask members)
 {
-	node_mask knowing = members & ~forget_who(c);
+	node_mask intact = members & ~state_loss_affected_nodes(c);
 
-	return knowing == members || c->cfg.arbiter || core_quorate(c, knowing) ||
-	       has_a_view(c, knowing) || !(core_voters(c) & ~members);
+	return intact == members || c->cfg.arbiter || votes_is_quorate(c, intact) ||
+	       contains_installed_view(c, intact) || !(votes_voting_nodes(c) & ~members);
 }

@@ -5,32 +5,32 @@
  */
 #include "core/internal.h"
 
-static bool could_serve(const struct core *c, uint16_t group, unsigned int node)
+static bool node_could_run_group(const struct core *c, uint16_t group, unsigned int node)
 {
-	return c->peers[node].head.mode != NODE_MODE_STARTING && /* it has yet to clean up */
-	       !place_barred(c, group, node) && !place_unfit(c, group, node) &&
-	       !place_failed(c, group, node) && copies_complete(c, group, node) &&
+	return c->peers[node].header.mode != NODE_MODE_STARTING && /* it has yet to clean up */
+	       !placement_has_unmet_prereq(c, group, node) && !placement_is_banned_by_monitor(c, group, node) &&
+	       !node_has_failed_group(c, group, node) && replicas_up_to_date_on(c, group, node) &&
 	       c->peers[node].groups[group].state != GROUP_STOP_FAILED;
 }
 
 /* A disk that failed just now may work again before the hold ends. */
-static node_mask who_writes(const struct core *c)
+static node_mask get_disk_writers(const struct core *c)
 {
-	bool here = c->qdisk.state == DISK_STATE_WORKS || c->qdisk.hold_until.us;
+	bool here = c->qdisk.state == QDISK_STATE_OK || c->qdisk.lock_until.us;
 
-	return c->qdisk.fresh | (here ? node_bit(c->self) : 0);
+	return c->qdisk.writers | (here ? node_bit(c->self) : 0);
 }
 
-bool half_could_serve(const struct core *c, node_mask nodes)
+bool split_half_can_serve(const struct core *c, node_mask nodes)
 {
 	bool any = false;
 	unsigned int n;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		if (c->desired.groups[g].wanted != WANTED_ONLINE)
+		if (c->desired.groups[g].target_state != TARGET_ONLINE)
 			continue;
 		node_mask_for_each (n, nodes) {
-			if (place_listed(c, g, n) && could_serve(c, g, n))
+			if (placement_group_lists_node(c, g, n) && node_could_run_group(c, g, n))
 				return true;
 		}
 		any = true;
@@ -39,32 +39,32 @@ bool half_could_serve(const struct core *c, node_mask nodes)
 }
 
 /* Rule B10: without the hold none of them has a lease. */
-bool half_is_fit(const struct core *c, node_mask nodes)
+bool split_writers_can_serve(const struct core *c, node_mask nodes)
 {
-	node_mask able = nodes & who_writes(c);
+	node_mask writers = nodes & get_disk_writers(c);
 
-	return able && half_could_serve(c, able);
+	return writers && split_half_can_serve(c, writers);
 }
 
-uint8_t half_proposer(const struct core *c, node_mask nodes)
+uint8_t split_choose_proposer(const struct core *c, node_mask nodes)
 {
-	node_mask able = 0;
+	node_mask writers = 0;
 	unsigned int n;
 
-	node_mask_for_each (n, core_majority(c, nodes) ? 0 : nodes)
-		able |= c->peers[n].head.on_disk ? node_bit(n) : 0;
-	return (uint8_t)node_mask_first(able ? able : nodes);
+	node_mask_for_each (n, votes_is_majority(c, nodes) ? 0 : nodes)
+		writers |= c->peers[n].header.qdisk_ok ? node_bit(n) : 0;
+	return (uint8_t)node_mask_first(writers ? writers : nodes);
 }
 
-bool half_goes_first(const struct core *c, node_mask half)
+bool split_half_has_priority(const struct core *c, node_mask half)
 {
 	int more = 0;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		const struct group_intent *row = &c->desired.groups[g];
+		const struct group_desired *record = &c->desired.groups[g];
 
-		if (row->wanted == WANTED_ONLINE && row->owner < c->cfg.n_nodes)
-			more += node_mask_has(half, row->owner) ? 1 : -1;
+		if (record->target_state == TARGET_ONLINE && record->owner < c->cfg.n_nodes)
+			more += node_mask_has(half, record->owner) ? 1 : -1;
 	}
 	return more > 0 ||
 	       (more == 0 && node_mask_has(half, node_mask_first(c->membership.configured)));
@@ -73,18 +73,18 @@ bool half_goes_first(const struct core *c, node_mask half)
 /* ---- who is late ---- */
 
 /* For how long `n` is silent, or has not heard us: its last echo is older than usual. */
-static uint64_t unanswered_us(const struct core *c, unsigned int n)
+static uint64_t time_without_echo_us(const struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];
 	uint64_t usual_us = 2 * c->cfg.interval_us;
-	uint64_t echo_us = p->verified ? ha_time_since(c->now, p->head.peer[c->self].stamp) : 0;
+	uint64_t echo_us = p->verified ? ha_time_since(c->now, p->header.peer[c->self].stamp) : 0;
 
 	echo_us = echo_us > usual_us ? echo_us - usual_us : 0;
 	return echo_us > p->silence_us ? echo_us : p->silence_us;
 }
 
 /* More than one lost beat, and time enough for rounds on the disk before the lease ends. */
-static uint64_t late_us(const struct core *c, unsigned int n, bool first)
+static uint64_t late_threshold_us(const struct core *c, unsigned int n, bool first)
 {
 	uint64_t us = c->peers[n].limit_us / 4 * (first ? 2 : 3);
 	uint64_t beats_us = (first ? 2 : 3) * c->cfg.interval_us;
@@ -92,97 +92,97 @@ static uint64_t late_us(const struct core *c, unsigned int n, bool first)
 	return us > beats_us ? us : beats_us;
 }
 
-static node_mask in_time(const struct core *c, bool first)
+static node_mask get_timely_nodes(const struct core *c, bool first)
 {
-	node_mask mask = own(c)->wanted;
+	node_mask mask = local_hb(c)->proposed;
 	unsigned int n;
 
-	node_mask_for_each (n, own(c)->wanted & ~node_bit(c->self)) {
-		if (unanswered_us(c, n) >= late_us(c, n, first))
+	node_mask_for_each (n, local_hb(c)->proposed & ~node_bit(c->self)) {
+		if (time_without_echo_us(c, n) >= late_threshold_us(c, n, first))
 			mask &= ~node_bit(n);
 	}
 	return mask;
 }
 
 /* What runs here would be stopped if the lease ended. */
-static bool has_to_go_on(const struct core *c)
+static bool runs_groups_under_lease(const struct core *c)
 {
-	return c->lease.valid && !mode_holds_nothing(c);
+	return c->lease.valid && !node_local_groups_offline(c);
 }
 
-static node_mask find(const struct core *c)
+static node_mask find_candidate_half(const struct core *c)
 {
-	node_mask half = own(c)->wanted, first = in_time(c, true), second = in_time(c, false);
+	node_mask half = local_hb(c)->proposed, first = get_timely_nodes(c, true), second = get_timely_nodes(c, false);
 
-	if (core_half(c, half))
+	if (votes_is_decidable_half(c, half))
 		return half;
-	if (core_half(c, first) && half_goes_first(c, first) && half_is_fit(c, first))
+	if (votes_is_decidable_half(c, first) && split_half_has_priority(c, first) && split_writers_can_serve(c, first))
 		return first;
-	if (core_half(c, second) && has_to_go_on(c) && half_is_fit(c, second))
+	if (votes_is_decidable_half(c, second) && runs_groups_under_lease(c) && split_writers_can_serve(c, second))
 		return second;
 	return 0;
 }
 
 /* Who is cut off loses the others one after the other: who is left must have been heard since. */
-static bool is_whole(const struct core *c, node_mask half)
+static bool is_half_fully_reachable(const struct core *c, node_mask half)
 {
 	unsigned int n;
 
 	node_mask_for_each (n, half & ~node_bit(c->self)) {
-		if (unanswered_us(c, n) > c->cfg.interval_us * 3 / 2)
+		if (time_without_echo_us(c, n) > c->cfg.interval_us * 3 / 2)
 			return false;
 	}
 	return true;
 }
 
-node_mask half_find(const struct core *c)
+node_mask split_find_local_half(const struct core *c)
 {
-	node_mask half = find(c);
+	node_mask half = find_candidate_half(c);
 
-	return half == c->qdisk.half || is_whole(c, half) ? half : 0;
+	return half == c->qdisk.half || is_half_fully_reachable(c, half) ? half : 0;
 }
 
 /* ---- when it claims ---- */
 
-ha_time half_listened_at(const struct core *c)
+ha_time split_listening_done_at(const struct core *c)
 {
-	return ha_time_add(c->membership.active_since, own(c)->timeout_us);
+	return ha_time_add(c->membership.active_since, local_hb(c)->timeout_us);
 }
 
 /* Two that outbid each other wait ever longer, but for the one that goes first. */
-static uint64_t yield_us(const struct core *c, bool first)
+static uint64_t claim_backoff_us(const struct core *c, bool first)
 {
 	uint64_t rank =
 		c->self - node_mask_first(c->membership.configured) + (first ? 0U : c->cfg.n_nodes);
-	uint64_t us = c->qdisk.yields * rank * 2 * c->qdisk.took_us, most = c->cfg.disk_timeout_us;
+	uint64_t us = c->qdisk.yields * rank * 2 * c->qdisk.took_us, max_us = c->cfg.disk_timeout_us;
 
-	return us < most ? us : most;
+	return us < max_us ? us : max_us;
 }
 
-ha_time half_claims_at(const struct core *c)
+ha_time split_lock_claim_time(const struct core *c)
 {
 	const struct quorum_disk *d = &c->qdisk;
-	bool first = half_goes_first(c, d->half);
-	uint64_t wait_us = first || !core_half(c, own(c)->wanted) ? 0 : 2 * c->cfg.interval_us;
+	bool first = split_half_has_priority(c, d->half);
+	uint64_t wait_us = first || !votes_is_decidable_half(c, local_hb(c)->proposed) ? 0 : 2 * c->cfg.interval_us;
 
-	if (!d->fit)
-		wait_us = own(c)->timeout_us / 2;
-	return ha_time_add(ha_time_max(half_listened_at(c), d->half_since),
-			   wait_us + yield_us(c, first));
+	if (!d->can_serve)
+		wait_us = local_hb(c)->timeout_us / 2;
+	return ha_time_add(ha_time_max(split_listening_done_at(c), d->half_since),
+			   wait_us + claim_backoff_us(c, first));
 }
 
-ha_time half_deadline(const struct core *c)
+ha_time split_next_deadline(const struct core *c)
 {
 	ha_time at = HA_TIME_NEVER;
 	unsigned int n;
 
-	node_mask_for_each (n, own(c)->wanted & ~node_bit(c->self)) {
-		uint64_t us = unanswered_us(c, n);
+	node_mask_for_each (n, local_hb(c)->proposed & ~node_bit(c->self)) {
+		uint64_t us = time_without_echo_us(c, n);
 
 		for (int first = 0; first < 2; first++)
-			if (us < late_us(c, n, first))
+			if (us < late_threshold_us(c, n, first))
 				at = ha_time_min(at,
-						 ha_time_add(c->now, late_us(c, n, first) - us));
+						 ha_time_add(c->now, late_threshold_us(c, n, first) - us));
 	}
 	return at;
 }

@@ -5,41 +5,41 @@
  */
 #include "core/internal.h"
 
-#define BEATS_PER_HOLD 5
+#define CYCLES_PER_LOCK 5
 
-uint64_t hold_length_us(const struct core *c)
+uint64_t qdisk_lock_duration_us(const struct core *c)
 {
 	return c->cfg.disk_timeout_us * c->ratio.applied;
 }
 
-uint64_t hold_interval_us(const struct core *c)
+uint64_t qdisk_cycle_interval_us(const struct core *c)
 {
-	return hold_length_us(c) / BEATS_PER_HOLD;
+	return qdisk_lock_duration_us(c) / CYCLES_PER_LOCK;
 }
 
-bool hold_lasts(const struct core *c, node_mask outside)
+bool qdisk_lock_is_held(const struct core *c, node_mask outside)
 {
-	return !(outside & ~c->qdisk.against) && ha_time_before(c->now, c->qdisk.hold_until);
+	return !(outside & ~c->qdisk.against) && ha_time_before(c->now, c->qdisk.lock_until);
 }
 
-bool hold_is_steady(const struct core *c, node_mask outside)
+bool qdisk_lock_has_time_left(const struct core *c, node_mask outside)
 {
-	return hold_lasts(c, outside) &&
-	       ha_time_since(c->qdisk.hold_until, c->now) > c->qdisk.beat.hold_us / 2;
+	return qdisk_lock_is_held(c, outside) &&
+	       ha_time_since(c->qdisk.lock_until, c->now) > c->qdisk.slot.lock_us / 2;
 }
 
-bool hold_outlives_halves(const struct core *c)
+bool qdisk_lock_delays_member_change(const struct core *c)
 {
-	return c->cfg.disk_timeout_us && c->desired.cluster.regroups &&
-	       !c->desired.cluster.fences && c->lease.valid &&
+	return c->cfg.disk_timeout_us && c->desired.cluster.changes_members &&
+	       !c->desired.cluster.changes_takeover && c->lease.valid &&
 	       ha_time_before(c->lease.quorum_until, c->lease.until);
 }
 
-bool hold_is_given_back(const struct core *c)
+bool qdisk_lock_is_released(const struct core *c)
 {
 	const struct quorum_disk *d = &c->qdisk;
 
 	/* and that is written, too: nothing is under way, or due */
-	return d->state != DISK_STATE_WORKS ||
-	       (!d->beat.hold_us && !d->round && ha_time_before(c->now, d->next));
+	return d->state != QDISK_STATE_OK ||
+	       (!d->slot.lock_us && !d->round && ha_time_before(c->now, d->next));
 }

@@ -6,179 +6,179 @@
 #include <string.h>
 
 /* The end of the lease; or of the site's right, if earlier and a group here needs it. */
-static ha_time held_until(const struct core *c)
+static ha_time groups_may_run_until(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		if (c->cfg.groups[g].site && c->groups.entries[g].state != GROUP_OFFLINE)
-			return ha_time_min(c->lease.until, site_until(c));
+			return ha_time_min(c->lease.until, site_lease_end(c));
 	return c->lease.until;
 }
 
-void core_self_info(const struct core *c, ha_time now, struct core_self_info *ret)
+void core_get_self_info(const struct core *c, ha_time now, struct core_self_info *ret)
 {
-	ha_time warm_at = ha_time_add(c->node.started_at, core_startup_wait_us(c));
+	ha_time startup_end = ha_time_add(c->node.started_at, core_startup_wait_us(c));
 
 	*ret = (struct core_self_info){
-		.incarnation = own(c)->incarnation,
-		.mode = own(c)->mode,
-		.view = own(c)->installed,
+		.incarnation = local_hb(c)->incarnation,
+		.mode = local_hb(c)->mode,
+		.view = local_hb(c)->installed,
 		.lease_until = c->lease.until,
-		.held_until = c->lease.valid ? held_until(c) : HA_TIME_ZERO,
+		.may_run_until = c->lease.valid ? groups_may_run_until(c) : HA_TIME_ZERO,
 		.lease_valid =
-			c->lease.valid && (core_sleeps(c) || ha_time_before(now, c->lease.until)),
-		.quorate = own(c)->installed.epoch != 0,
-		.warm = own(c)->warm,
-		.store_failed = own(c)->store_failed,
-		.told_off =
-			(own(c)->mode == NODE_MODE_STOPPING || own(c)->mode == NODE_MODE_STOPPED) &&
+			c->lease.valid && (core_is_offload_idle(c) || ha_time_before(now, c->lease.until)),
+		.quorate = local_hb(c)->installed.epoch != 0,
+		.startup_done = local_hb(c)->startup_done,
+		.store_failed = local_hb(c)->store_failed,
+		.service_stopped =
+			(local_hb(c)->mode == NODE_MODE_STOPPING || local_hb(c)->mode == NODE_MODE_STOPPED) &&
 			!c->node.leave_requested && c->node.power_action == FINAL_NONE,
-		.wanted = own(c)->wanted,
+		.proposed = local_hb(c)->proposed,
 		.votes_total = c->quorum.votes_total,
-		.votes_view = core_votes(c, own(c)->installed.members),
-		.lease_by_half = c->lease.by_even_split,
-		.holds_nothing = mode_holds_nothing(c),
-		.tie = own(c)->installed.epoch && core_tie(c, own(c)->wanted) &&
-		       !core_quorate(c, own(c)->wanted),
-		.forgetful = forget_who(c),
-		.alone = alone_in_view(c),
-		.awaits_peer = alone_awaits_peer(c),
-		.arbiter_asked = c->arbiter.last_ping_at,
-		.startup_left_us = own(c)->warm ? 0 : ha_time_since(warm_at, now),
+		.votes_view = votes_sum(c, local_hb(c)->installed.members),
+		.lease_by_even_split = c->lease.by_even_split,
+		.holds_nothing = node_local_groups_offline(c),
+		.even_split = local_hb(c)->installed.epoch && votes_is_fencing_split(c, local_hb(c)->proposed) &&
+		       !votes_is_quorate(c, local_hb(c)->proposed),
+		.lost_state = state_loss_affected_nodes(c),
+		.arbiter_quorum = arbiter_in_single_node_view(c),
+		.awaits_peer = arbiter_must_await_peer(c),
+		.arbiter_reached_at = c->arbiter.last_ping_at,
+		.startup_left_us = local_hb(c)->startup_done ? 0 : ha_time_since(startup_end, now),
 	};
 }
 
-void core_cluster_info(const struct core *c, ha_time now, struct core_cluster_info *ret)
+void core_get_cluster_info(const struct core *c, ha_time now, struct core_cluster_info *ret)
 {
-	const struct cluster_intent *newest = regroup_agreed(c);
+	const struct cluster_desired *newest = member_change_newest_record(c);
 
 	*ret = (struct core_cluster_info){
-		.intent = c->desired.cluster,
-		.ratio_left_us = ratio_left_us(c, now),
-		.timeout_us = own(c)->timeout_us,
-		.lease_us = own(c)->lease_us,
+		.desired = c->desired.cluster,
+		.ratio_left_us = timeout_ratio_remaining_us(c, now),
+		.timeout_us = local_hb(c)->timeout_us,
+		.lease_us = local_hb(c)->lease_us,
 	};
-	ret->intent.config_generation = newest->config_generation;
-	ret->intent.config_hash = newest->config_hash;
+	ret->desired.config_generation = newest->config_generation;
+	ret->desired.config_hash = newest->config_hash;
 }
 
-void core_disk_info(const struct core *c, ha_time now, struct core_disk_info *ret)
+void core_get_disk_info(const struct core *c, ha_time now, struct core_disk_info *ret)
 {
 	const struct quorum_disk *d = &c->qdisk;
 
 	*ret = (struct core_disk_info){
-		.state = c->cfg.disk_timeout_us && d->state == DISK_STATE_NONE ? DISK_STATE_STARTING
+		.state = c->cfg.disk_timeout_us && d->state == QDISK_STATE_NONE ? QDISK_STATE_STARTING
 									       : d->state,
-		.held = ha_time_before(now, d->hold_until),
+		.locked = ha_time_before(now, d->lock_until),
 		.against = d->against,
-		.hold_left_us = ha_time_since(d->hold_until, now),
-		.answered_us = d->answered.us ? ha_time_since(now, d->answered) : UINT64_MAX,
+		.lock_left_us = ha_time_since(d->lock_until, now),
+		.since_success_us = d->succeeded_at.us ? ha_time_since(now, d->succeeded_at) : UINT64_MAX,
 		.round_us = d->took_us,
-		.fresh = d->fresh,
-		.cut_off = d->shown,
+		.writers = d->writers,
+		.cut_off = d->disk_only,
 	};
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
-		ret->beats[n] = is_self(c, n) ? d->beat : d->seen[n].beat;
-		if (!is_self(c, n) && ha_time_before(now, beats_free_at(c, n)))
+		ret->slots[n] = is_self(c, n) ? d->slot : d->seen[n].slot;
+		if (!is_self(c, n) && ha_time_before(now, qdisk_peer_lock_expiry(c, n)))
 			ret->holders |= node_bit(n);
 	}
 }
 
-static enum peer_state peer_state(const struct core *c, uint8_t node)
+static enum peer_state classify_peer(const struct core *c, uint8_t node)
 {
 	const struct peer *p = &c->peers[node];
 
 	if (is_self(c, node))
-		return own(c)->mode == NODE_MODE_STOPPED ? PEER_LEFT
-		       : own(c)->installed.epoch	 ? PEER_MEMBER
-							 : PEER_HEARD;
+		return local_hb(c)->mode == NODE_MODE_STOPPED ? PEER_LEFT
+		       : local_hb(c)->installed.epoch	 ? PEER_MEMBER
+							 : PEER_REACHABLE;
 	if (!p->verified)
 		return PEER_UNKNOWN;
-	if (p->left_incarnation == p->head.incarnation)
+	if (p->left_incarnation == p->header.incarnation)
 		return PEER_LEFT;
-	if (!p->heard)
-		return node_mask_has(detect_quarantined(c), node) ? PEER_QUARANTINED : PEER_SILENT;
+	if (!p->reachable)
+		return node_mask_has(quarantine_cluster_set(c), node) ? PEER_QUARANTINED : PEER_UNREACHABLE;
 	if (p->mismatch)
 		return PEER_MISMATCH;
-	if (node_mask_has(own(c)->installed.members, node))
-		return p->stalled ? PEER_STALLED : PEER_MEMBER;
-	if (node_mask_has(detect_quarantined(c), node))
+	if (node_mask_has(local_hb(c)->installed.members, node))
+		return p->unresponsive ? PEER_UNRESPONSIVE : PEER_MEMBER;
+	if (node_mask_has(quarantine_cluster_set(c), node))
 		return PEER_QUARANTINED;
-	return p->isolated ? PEER_ISOLATED : PEER_HEARD;
+	return p->isolated ? PEER_ISOLATED : PEER_REACHABLE;
 }
 
 /* The row of the node is an order that it has not heard yet: later it has obeyed, or will not. */
-static bool is_ordered(const struct core *c, uint8_t node, uint8_t wanted)
+static bool has_unseen_node_request(const struct core *c, uint8_t node, uint8_t target_state)
 {
-	const struct node_intent *row = &c->desired.nodes[node];
+	const struct node_desired *record = &c->desired.nodes[node];
 	const struct peer *p = &c->peers[node];
 
-	return !is_self(c, node) && p->heard && p->head.intent_digest != own(c)->intent_digest &&
-	       row->version.epoch && row->incarnation == p->head.incarnation &&
-	       row->wanted == wanted;
+	return !is_self(c, node) && p->reachable && p->header.desired_digest != local_hb(c)->desired_digest &&
+	       record->version.epoch && record->incarnation == p->header.incarnation &&
+	       record->target_state == target_state;
 }
 
 /* The node has just come, and waits for a view (rule V3). If that takes longer, something is
  * wrong. */
-static bool is_joining(const struct core *c, uint8_t node, uint8_t state, ha_time now)
+static bool is_node_joining(const struct core *c, uint8_t node, uint8_t state, ha_time now)
 {
-	ha_time since = is_self(c, node) ? c->membership.proposed_since : c->peers[node].life_since;
+	ha_time since = is_self(c, node) ? c->membership.proposed_since : c->peers[node].incarnation_since;
 
-	return (state == PEER_HEARD || state == PEER_ISOLATED) && core_quorate(c, own(c)->wanted) &&
+	return (state == PEER_REACHABLE || state == PEER_ISOLATED) && votes_is_quorate(c, local_hb(c)->proposed) &&
 	       ha_time_since(now, since) < c->cfg.request_timeout_us;
 }
 
-static uint8_t phase(const struct core *c, uint8_t node, const struct core_peer_info *info,
+static uint8_t displayed_node_mode(const struct core *c, uint8_t node, const struct core_peer_info *info,
 		     ha_time now)
 {
 	if (info->mode == NODE_MODE_STOPPED)
-		return is_ordered(c, node, WANTED_ONLINE) ? NODE_MODE_STARTING : info->mode;
-	if (is_ordered(c, node, WANTED_OFFLINE))
+		return has_unseen_node_request(c, node, TARGET_ONLINE) ? NODE_MODE_STARTING : info->mode;
+	if (has_unseen_node_request(c, node, TARGET_OFFLINE))
 		return NODE_MODE_STOPPING;
-	return is_joining(c, node, info->state, now) ? NODE_MODE_STARTING : info->mode;
+	return is_node_joining(c, node, info->state, now) ? NODE_MODE_STARTING : info->mode;
 }
 
-void core_peer_info(const struct core *c, uint8_t node, ha_time now, struct core_peer_info *ret)
+void core_get_peer_info(const struct core *c, uint8_t node, ha_time now, struct core_peer_info *ret)
 {
 	const struct peer *p = &c->peers[node];
-	const struct vector_head *h = &p->head;
-	node_mask hears = 0;
+	const struct heartbeat_header *h = &p->header;
+	node_mask reaches = 0;
 	ha_time at;
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		hears |=
-			(is_self(c, node) ? c->peers[n].heard : h->peer[n].heard) ? node_bit(n) : 0;
+		reaches |=
+			(is_self(c, node) ? c->peers[n].reachable : h->peer[n].reachable) ? node_bit(n) : 0;
 	*ret = (struct core_peer_info){
-		.state = (uint8_t)peer_state(c, node),
+		.state = (uint8_t)classify_peer(c, node),
 		.mode = h->mode,
 		.paths = p->paths,
-		.kernel_paths = p->kernel.paths,
-		.kernel_known = p->verified && p->kernel.incarnation == h->incarnation,
-		.agent_gone = p->kernel.paths && p->kernel.gone,
-		.stalled_us =
-			p->stalled ? kernel_stall_age(c, node) + ha_time_since(now, c->now) : 0,
-		.kernel_rtt_us = p->kernel.rtt_us,
-		.heard_by_peer = p->verified && h->peer[c->self].heard,
+		.kernel_paths = p->responder.paths,
+		.kernel_known = p->verified && p->responder.incarnation == h->incarnation,
+		.daemon_gone = p->responder.paths && p->responder.daemon_gone,
+		.unresponsive_us =
+			p->unresponsive ? responder_stall_age_us(c, node) + ha_time_since(now, c->now) : 0,
+		.kernel_rtt_us = p->responder.rtt_us,
+		.reaches_us = p->verified && h->peer[c->self].reachable,
 		.incarnation = h->incarnation,
 		.alive_at = p->verified ? h->peer[c->self].stamp : HA_TIME_ZERO,
 		.silence_us = is_self(c, node) ? 0 : p->silence_us + ha_time_since(now, c->now),
 		.quarantine_us =
 			p->quarantine_until.us ? ha_time_since(p->quarantine_until, now) : 0,
-		.keeps_us_out = p->heard && node_mask_has(h->quarantined, c->self),
+		.quarantines_us = p->reachable && node_mask_has(h->quarantined, c->self),
 		.config_differs = p->verified && p->config_differs,
 		.grants_us = ha_time_before(now, p->lease_until) ||
-			     (core_sleeps(c) && lull_may_sleep(c, node)), /* when it is asked */
-		.we_grant = lease_grants(c, node),
-		.permit = place_has_permit(c, node),
+			     (core_is_offload_idle(c) && offload_peer_may_be_idle(c, node)), /* when it is asked */
+		.we_grant = lease_is_granted_to(c, node),
+		.has_reboot_lock = node_has_reboot_lock(c, node),
 		.installed = h->installed,
-		.order = c->desired.nodes[node].request,
-		.hears = hears,
-		.connectivity = connectivity_of(c, node),
+		.last_request = c->desired.nodes[node].request,
+		.reachable_peers = reaches,
+		.connectivity = connectivity_get_report(c, node),
 		.lacks_lease = connectivity_lacks_lease(c, node),
-		.delay_us = connectivity_delay_us(c, node, LEASE_RENEW),
+		.delay_us = connectivity_excess_rtt_us(c, node, LEASE_RENEW),
 	};
-	ret->phase = phase(c, node, ret, now);
-	if (own(c)->installed.epoch && !node_mask_has(own(c)->installed.members, node))
-		ret->proof = (uint8_t)place_proof(c, node, &at);
+	ret->phase = displayed_node_mode(c, node, ret, now);
+	if (local_hb(c)->installed.epoch && !node_mask_has(local_hb(c)->installed.members, node))
+		ret->down_confirmation = (uint8_t)down_get_confirmation(c, node, &at);
 }
 
 bool core_resource_must_stop(const struct core *c, uint16_t resource)
@@ -189,52 +189,52 @@ bool core_resource_must_stop(const struct core *c, uint16_t resource)
 		return false;
 	return !c->groups.entries[c->cfg.resources[resource].group].run || r->stop || r->restart ||
 	       r->state == RESOURCE_STOPPING || r->state == RESOURCE_STOP_FAILED ||
-	       (r->state == RESOURCE_START_FAILED && !r->passed);
+	       (r->state == RESOURCE_START_FAILED && !r->failure_ignored);
 }
 
-node_mask core_resource_unconfirmed(const struct core *c, uint16_t resource)
+node_mask core_nodes_not_confirmed_stopped(const struct core *c, uint16_t resource)
 {
 	const struct core_group_config *group = &c->cfg.groups[c->cfg.resources[resource].group];
-	node_mask found = 0;
+	node_mask unconfirmed = 0;
 
 	for (uint8_t i = 0; i < group->n_nodes; i++) {
 		uint8_t n = group->nodes[i];
-		enum proof proof = PROOF_NOT_CONFIRMED;
+		enum down_confirmation confirmation = DOWN_UNCONFIRMED;
 		bool stopped;
 		ha_time at;
 
 		if (is_self(c, n))
 			continue;
-		if (own(c)->installed.epoch && node_mask_has(own(c)->installed.members, n)) {
+		if (local_hb(c)->installed.epoch && node_mask_has(local_hb(c)->installed.members, n)) {
 			/* A version without path checks also reports a failed stop as done. */
 			stopped = c->peers[n].resources[resource].state == RESOURCE_OFFLINE &&
-				  connectivity_of(c, n).checks_paths;
+				  connectivity_get_report(c, n).checks_paths;
 		} else {
-			if (own(c)->installed.epoch)
-				proof = place_proof(c, n, &at);
+			if (local_hb(c)->installed.epoch)
+				confirmation = down_get_confirmation(c, n, &at);
 			/* A node that is cut off from its storage needs the reservation (X13). */
-			stopped = proof_is_off(proof) && proof != PROOF_CUT_OFF;
+			stopped = down_implies_stopped(confirmation) && confirmation != DOWN_STORAGE_FENCED;
 		}
-		found |= stopped ? 0 : node_bit(n);
+		unconfirmed |= stopped ? 0 : node_bit(n);
 	}
-	return found;
+	return unconfirmed;
 }
 
-uint8_t core_paths(const struct core *c, uint8_t from, uint8_t to)
+uint8_t core_get_working_links(const struct core *c, uint8_t from, uint8_t to)
 {
 	if (from == to)
 		return 0;
-	return is_self(c, from) ? c->peers[to].paths : c->peers[from].head.peer[to].paths;
+	return is_self(c, from) ? c->peers[to].paths : c->peers[from].header.peer[to].paths;
 }
 
 /* The member (outside of a view: this node) on which the group is nearest to ONLINE. */
-static uint8_t best_holder(const struct core *c, uint16_t group)
+static uint8_t find_most_active_node(const struct core *c, uint16_t group)
 {
 	static const uint8_t rank[GROUP_STATE_COUNT_] = {
 		[GROUP_ONLINE] = 5,	 [GROUP_STARTING] = 4, [GROUP_STOPPING] = 3,
 		[GROUP_STOP_FAILED] = 2, [GROUP_UNKNOWN] = 1,
 	};
-	node_mask members = own(c)->installed.epoch ? own(c)->installed.members : node_bit(c->self);
+	node_mask members = local_hb(c)->installed.epoch ? local_hb(c)->installed.members : node_bit(c->self);
 	uint8_t best = NODE_NONE, best_rank = 0;
 	unsigned int n;
 
@@ -250,88 +250,88 @@ static uint8_t best_holder(const struct core *c, uint16_t group)
 }
 
 /* Why it is wanted and not placed; whom it waits for. */
-static void group_block_info(const struct core *c, uint16_t group, struct core_group_info *ret)
+static void fill_block_reason(const struct core *c, uint16_t group, struct core_group_info *ret)
 {
-	const struct group_intent *row = &c->desired.groups[group];
-	bool halted = row->failovers == FAILOVERS_HALTED;
+	const struct group_desired *record = &c->desired.groups[group];
+	bool halted = record->failovers == FAILOVERS_HALTED;
 
-	if (row->wanted == WANTED_OFFLINE || team_is_sent(row) ||
-	    (row->paused && row->owner != NODE_NONE) ||
-	    (row->owner != NODE_NONE && place_leaves(c, row->owner)))
-		ret->waits_for = wait_stop_for(c, group);
-	else if (own(c)->installed.epoch && (row->owner == NODE_NONE || halted))
-		ret->blocked = (uint8_t)place_block(c, group, &ret->waits_for);
+	if (record->target_state == TARGET_OFFLINE || colocation_move_is_pending(record) ||
+	    (record->paused && record->owner != NODE_NONE) ||
+	    (record->owner != NODE_NONE && node_is_leaving(c, record->owner)))
+		ret->waits_for = ordering_group_to_stop_first(c, group);
+	else if (local_hb(c)->installed.epoch && (record->owner == NODE_NONE || halted))
+		ret->blocked = (uint8_t)placement_blocking_reason(c, group, &ret->waits_for);
 }
 
 /* Rule K11: a start or stop waits until a stalled member runs again or has failed. */
-static void stall_info(const struct core *c, const struct group_intent *row,
+static void fill_unresponsive_block(const struct core *c, const struct group_desired *record,
 		       struct core_group_info *ret)
 {
 	bool pending =
-		row->wanted == WANTED_ONLINE ? row->owner == NODE_NONE : ret->current != NODE_NONE;
+		record->target_state == TARGET_ONLINE ? record->owner == NODE_NONE : ret->current != NODE_NONE;
 	unsigned int n;
 
-	if (!pending || (ret->blocked != GROUP_BLOCK_NONE && ret->blocked != GROUP_BLOCK_STALLED) ||
+	if (!pending || (ret->blocked != GROUP_BLOCK_NONE && ret->blocked != GROUP_BLOCK_UNRESPONSIVE) ||
 	    ret->waits_for != UINT16_MAX)
 		return;
-	node_mask_for_each (n, own(c)->installed.members) {
-		if (!c->peers[n].stalled)
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		if (!c->peers[n].unresponsive)
 			continue;
-		ret->blocked = GROUP_BLOCK_STALLED;
+		ret->blocked = GROUP_BLOCK_UNRESPONSIVE;
 		ret->waits_node = (uint8_t)n;
 		return;
 	}
 }
 
-void core_group_info(const struct core *c, uint16_t group, ha_time now, struct core_group_info *ret)
+void core_get_group_info(const struct core *c, uint16_t group, ha_time now, struct core_group_info *ret)
 {
-	const struct group_intent *row = &c->desired.groups[group];
-	uint8_t holder = best_holder(c, group);
+	const struct group_desired *record = &c->desired.groups[group];
+	uint8_t holder = find_most_active_node(c, group);
 	unsigned int n;
 
 	*ret = (struct core_group_info){
-		.intent = *row,
+		.desired = *record,
 		.state = GROUP_OFFLINE,
 		.current = holder,
 		.may_run_on = NODE_NONE,
 		.waits_for = UINT16_MAX,
 		.waits_node = NODE_NONE,
-		.answered_by = "",
-		.local_obstacle = c->groups.entries[group].obstacle,
+		.address_holder = "",
+		.local_unmet_prereq = c->groups.entries[group].unmet_prereq,
 		.storage_access = c->groups.entries[group].storage.access,
 	};
-	if (is_coordinator(c) && row->wanted == WANTED_ONLINE && holder == NODE_NONE)
+	if (is_coordinator(c) && record->target_state == TARGET_ONLINE && holder == NODE_NONE)
 		ret->may_run_on = c->groups.entries[group].may_run_on;
-	ret->shut_out = c->groups.entries[group].shut;
+	ret->banned_on = c->groups.entries[group].banned_on;
 	if (is_coordinator(c) && c->groups.entries[group].retry_at.us)
 		ret->retry_us = ha_time_since(c->groups.entries[group].retry_at, now) + 1;
-	ret->failed_on = place_failed_on(c, group);
+	ret->failed_on = node_set_where_group_failed(c, group);
 	node_mask_for_each (n,
-			    own(c)->installed.members | node_bit(c->self) | place_in_use(c, group))
-		ret->obstacle[n] = c->peers[n].groups[group].obstacle;
-	group_block_info(c, group, ret);
-	stall_info(c, row, ret);
-	if (row->wanted == WANTED_ONLINE && holder == NODE_NONE &&
-	    c->groups.entries[group].ask.answered) {
-		ret->blocked = GROUP_BLOCK_ANSWERED;
-		ret->answered_by = c->groups.entries[group].ask.by;
-		if (c->groups.entries[group].ask.by_peer)
-			ret->waits_node = core_other(c);
+			    local_hb(c)->installed.members | node_bit(c->self) | placement_disk_in_use_nodes(c, group))
+		ret->unmet_prereq[n] = c->peers[n].groups[group].unmet_prereq;
+	fill_block_reason(c, group, ret);
+	fill_unresponsive_block(c, record, ret);
+	if (record->target_state == TARGET_ONLINE && holder == NODE_NONE &&
+	    c->groups.entries[group].address_probe.replied) {
+		ret->blocked = GROUP_BLOCK_ADDRESS_IN_USE;
+		ret->address_holder = c->groups.entries[group].address_probe.replier;
+		if (c->groups.entries[group].address_probe.replier_is_peer)
+			ret->waits_node = core_pair_peer(c);
 	}
-	ret->failed = row->wanted == WANTED_ONLINE && holder == NODE_NONE && ret->failed_on &&
-		      place_choose(c, group) == NODE_NONE;
+	ret->failed = record->target_state == TARGET_ONLINE && holder == NODE_NONE && ret->failed_on &&
+		      placement_select_node(c, group) == NODE_NONE;
 	if (holder == NODE_NONE)
 		return;
-	const struct group_actual *a = &c->peers[holder].groups[group];
+	const struct group_observed *a = &c->peers[holder].groups[group];
 	ret->state = a->state;
-	if (place_gave_up(c, group, holder)) {
-		ret->failed = row->wanted == WANTED_ONLINE;
+	if (node_gave_up_group_start(c, group, holder)) {
+		ret->failed = record->target_state == TARGET_ONLINE;
 		ret->failed_on |= node_bit(holder);
 	}
 	if (a->state != GROUP_ONLINE)
 		return;
 	ret->online_us = is_self(c, holder)
 				 ? ha_time_since(now, a->since)
-				 : ha_time_since(c->peers[holder].head.stamp, a->since) +
-					   ha_time_since(now, c->peers[holder].head_received);
+				 : ha_time_since(c->peers[holder].header.stamp, a->since) +
+					   ha_time_since(now, c->peers[holder].header_received);
 }

@@ -14,9 +14,9 @@
 #include "core/internal.h"
 #include "util/backoff.h"
 
-#define AGAIN_US      (10 * USEC_PER_SEC)
-#define AGAIN_MOST_US (300 * USEC_PER_SEC)
-#define DOUBLINGS     5
+#define RETRY_FIRST_US      (10 * USEC_PER_SEC)
+#define RETRY_MAX_US (300 * USEC_PER_SEC)
+#define RETRY_DOUBLINGS     5
 
 enum { MARK_UP = 1, MARK_DIRTY = 2, MARK_PROMOTED = 4 };
 
@@ -24,25 +24,25 @@ enum { MARK_UP = 1, MARK_DIRTY = 2, MARK_PROMOTED = 4 };
 
 /* The rows are those of the view that is installed here. That of a group which has come with a
  * configuration is not written before the group is given to somebody. */
-static bool is_settled(const struct core *c, uint16_t group)
+static bool may_manage_clones(const struct core *c, uint16_t group)
 {
 	uint64_t epoch = c->desired.groups[group].version.epoch;
 
-	return own(c)->installed.epoch && c->lease.valid && own(c)->mode == NODE_MODE_ONLINE &&
-	       !core_suspended(c) &&
-	       (epoch ? epoch == own(c)->installed.epoch : forget_has_caught_up(c));
+	return local_hb(c)->installed.epoch && c->lease.valid && local_hb(c)->mode == NODE_MODE_ONLINE &&
+	       !core_in_maintenance_mode(c) &&
+	       (epoch ? epoch == local_hb(c)->installed.epoch : state_loss_has_caught_up(c));
 }
 
 /* The row stays paused until the group is given to a node, which may wait for its instances. */
-static bool is_paused(const struct core *c, uint16_t group)
+static bool is_group_paused(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->desired.groups[group];
+	const struct group_desired *record = &c->desired.groups[group];
 
-	return row->paused &&
-	       (row->owner != NODE_NONE || own(c)->pending_hash || pause_lasts(c, group));
+	return record->paused &&
+	       (record->owner != NODE_NONE || local_hb(c)->pending_hash || config_pause_is_active(c, group));
 }
 
-static bool depends(const struct core_resource_config *cfg, uint16_t on)
+static bool depends_directly_on(const struct core_resource_config *cfg, uint16_t on)
 {
 	for (uint8_t d = 0; d < cfg->n_deps; d++)
 		if (cfg->deps[d] == on)
@@ -50,198 +50,198 @@ static bool depends(const struct core_resource_config *cfg, uint16_t on)
 	return false;
 }
 
-void core_instance_facts(const struct core *c, uint16_t resource, struct instance_facts *ret)
+void core_get_clone_input(const struct core *c, uint16_t resource, struct clone_input *ret)
 {
 	uint16_t group = c->cfg.resources[resource].group;
 	const struct group *g = &c->groups.entries[group];
-	const struct group_intent *row = &c->desired.groups[group];
+	const struct group_desired *record = &c->desired.groups[group];
 
-	*ret = (struct instance_facts){
-		.settled = is_settled(c, group),
-		.wanted = row->wanted == WANTED_ONLINE && !is_paused(c, group) &&
-			  !row_stops(row, (unsigned int)resource - g->first) &&
-			  place_listed(c, group, c->self) && site_may_run(c, group),
-		.leaves = own(c)->mode == NODE_MODE_STOPPING || own(c)->mode == NODE_MODE_STOPPED,
-		.needed = row->wanted == WANTED_ONLINE &&
-			  (row->owner == NODE_NONE || copies_is_volume(c, resource)),
+	*ret = (struct clone_input){
+		.may_act = may_manage_clones(c, group),
+		.should_run = record->target_state == TARGET_ONLINE && !is_group_paused(c, group) &&
+			  !record_stops_resource(record, (unsigned int)resource - g->first) &&
+			  placement_group_lists_node(c, group, c->self) && site_group_may_run(c, group),
+		.node_leaving = local_hb(c)->mode == NODE_MODE_STOPPING || local_hb(c)->mode == NODE_MODE_STOPPED,
+		.urgent = record->target_state == TARGET_ONLINE &&
+			  (record->owner == NODE_NONE || replicas_resource_is_volume(c, resource)),
 	};
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
-		ret->alone |=
-			depends(&c->cfg.resources[resource], i) && !c->groups.resources[i].standby;
-		ret->used |=
-			depends(&c->cfg.resources[i], resource) && c->groups.resources[i].standby;
+		ret->dependency_down |=
+			depends_directly_on(&c->cfg.resources[resource], i) && !c->groups.resources[i].standby;
+		ret->dependent_up |=
+			depends_directly_on(&c->cfg.resources[i], resource) && c->groups.resources[i].standby;
 	}
 }
 
 /* ---- what comes next ---- */
 
-static enum instance_step begin(struct instance *i, enum instance_step step)
+static enum clone_step begin_clone_operation(struct clone_instance *i, enum clone_step step)
 {
-	i->doing = (uint8_t)step;
-	i->promoted |= step == INSTANCE_PROMOTE;
+	i->in_progress = (uint8_t)step;
+	i->promoted |= step == CLONE_PROMOTE;
 	return step;
 }
 
-static enum instance_step answer(struct instance *i, bool ok)
+static enum clone_step finish_clone_command(struct clone_instance *i, bool ok)
 {
-	i->order = INSTANCE_NOTHING;
-	return ok ? INSTANCE_SUCCEEDED : INSTANCE_FAILED;
+	i->command = CLONE_NOTHING;
+	return ok ? CLONE_SUCCEEDED : CLONE_FAILED;
 }
 
 /* Its start may go on without the core, which has given up on the promotion. */
-static bool is_over(const struct instance *i)
+static bool is_command_aborted(const struct clone_instance *i)
 {
-	return i->failed ||
-	       (i->given_up &&
-		(!i->doing || (i->order == INSTANCE_PROMOTE && i->doing != INSTANCE_PROMOTE)));
+	return i->command_failed ||
+	       (i->cancelled &&
+		(!i->in_progress || (i->command == CLONE_PROMOTE && i->in_progress != CLONE_PROMOTE)));
 }
 
 /* The shell may be faster than the core, which has not seen yet that the lease is over (T3). */
-static enum instance_step next_to_promote(struct instance *i, const struct instance_facts *facts)
+static enum clone_step next_promotion_step(struct clone_instance *i, const struct clone_input *input)
 {
-	if (is_over(i))
-		return answer(i, false);
-	if (i->doing)
-		return INSTANCE_NOTHING;
-	if (i->ended)
-		return answer(i, true);
-	if (!facts->leased)
-		return answer(i, false);
-	return begin(i, i->dirty ? INSTANCE_STOP : !i->up ? INSTANCE_START : INSTANCE_PROMOTE);
+	if (is_command_aborted(i))
+		return finish_clone_command(i, false);
+	if (i->in_progress)
+		return CLONE_NOTHING;
+	if (i->command_done)
+		return finish_clone_command(i, true);
+	if (!input->lease_valid)
+		return finish_clone_command(i, false);
+	return begin_clone_operation(i, i->dirty ? CLONE_STOP : !i->up ? CLONE_START : CLONE_PROMOTE);
 }
 
-static enum instance_step next_to_demote(struct instance *i)
+static enum clone_step next_demotion_step(struct clone_instance *i)
 {
 	if (!i->promoted)
-		return answer(i, true);
-	if (is_over(i))
-		return answer(i, false);
-	if (i->doing)
-		return INSTANCE_NOTHING;
-	return begin(i, i->up && !i->dirty ? INSTANCE_DEMOTE : INSTANCE_STOP);
+		return finish_clone_command(i, true);
+	if (is_command_aborted(i))
+		return finish_clone_command(i, false);
+	if (i->in_progress)
+		return CLONE_NOTHING;
+	return begin_clone_operation(i, i->up && !i->dirty ? CLONE_DEMOTE : CLONE_STOP);
 }
 
 /* A group that nobody serves does not wait for long. */
-static bool may_try(const struct instance *i, const struct instance_facts *facts, ha_time now)
+static bool is_retry_due(const struct clone_instance *i, const struct clone_input *input, ha_time now)
 {
-	return ha_time_reached(i->again, now) ||
-	       (facts->needed && ha_time_since(now, i->since) >= USEC_PER_SEC);
+	return ha_time_reached(i->retry_at, now) ||
+	       (input->urgent && ha_time_since(now, i->since) >= USEC_PER_SEC);
 }
 
-enum instance_step instance_next(struct instance *i, const struct instance_facts *facts,
+enum clone_step clone_next_step(struct clone_instance *i, const struct clone_input *input,
 				 ha_time now)
 {
-	bool run = facts->wanted && !facts->leaves;
+	bool run = input->should_run && !input->node_leaving;
 
-	if (i->order == INSTANCE_PROMOTE)
-		return next_to_promote(i, facts);
-	if (i->order == INSTANCE_DEMOTE)
-		return next_to_demote(i);
-	if (i->doing || i->promoted || !(facts->settled || facts->leaves))
-		return INSTANCE_NOTHING;
-	if ((i->dirty || (i->up && !run && !facts->used)) && (!i->stuck || may_try(i, facts, now)))
-		return begin(i, INSTANCE_STOP);
-	if (!i->up && !i->dirty && run && !facts->alone && may_try(i, facts, now))
-		return begin(i, INSTANCE_START);
-	return INSTANCE_NOTHING;
+	if (i->command == CLONE_PROMOTE)
+		return next_promotion_step(i, input);
+	if (i->command == CLONE_DEMOTE)
+		return next_demotion_step(i);
+	if (i->in_progress || i->promoted || !(input->may_act || input->node_leaving))
+		return CLONE_NOTHING;
+	if ((i->dirty || (i->up && !run && !input->dependent_up)) && (!i->stop_failed || is_retry_due(i, input, now)))
+		return begin_clone_operation(i, CLONE_STOP);
+	if (!i->up && !i->dirty && run && !input->dependency_down && is_retry_due(i, input, now))
+		return begin_clone_operation(i, CLONE_START);
+	return CLONE_NOTHING;
 }
 
 /* ---- what has happened ---- */
 
-void instance_order(struct instance *i, enum instance_step order)
+void clone_set_command(struct clone_instance *i, enum clone_step command)
 {
-	i->order = (uint8_t)order;
-	i->ended = i->failed = i->given_up = false;
+	i->command = (uint8_t)command;
+	i->command_done = i->command_failed = i->cancelled = false;
 }
 
-bool instance_give_up(struct instance *i)
+bool clone_cancel_command(struct clone_instance *i)
 {
-	i->given_up = i->order != INSTANCE_NOTHING;
-	return i->given_up && !is_over(i);
+	i->cancelled = i->command != CLONE_NOTHING;
+	return i->cancelled && !is_command_aborted(i);
 }
 
-static uint64_t wait_us(unsigned int failed_times)
+static uint64_t retry_backoff_us(unsigned int failures)
 {
-	if (!failed_times)
+	if (!failures)
 		return 0;
-	return backoff_delay_us(failed_times - 1, AGAIN_US, AGAIN_MOST_US);
+	return backoff_delay_us(failures - 1, RETRY_FIRST_US, RETRY_MAX_US);
 }
 
 /* Tried again at once, then ever more slowly, until it was up for as long as the last wait. */
-static void note_failure(struct instance *i, ha_time now)
+static void record_clone_failure(struct clone_instance *i, ha_time now)
 {
-	if (i->up && ha_time_since(now, i->since) >= wait_us(i->failed_times))
-		i->failed_times = 0;
-	i->again = ha_time_add(now, wait_us(i->failed_times));
+	if (i->up && ha_time_since(now, i->since) >= retry_backoff_us(i->failures))
+		i->failures = 0;
+	i->retry_at = ha_time_add(now, retry_backoff_us(i->failures));
 	i->since = now;
-	if (i->failed_times <= DOUBLINGS)
-		i->failed_times++;
+	if (i->failures <= RETRY_DOUBLINGS)
+		i->failures++;
 }
 
-void instance_done(struct instance *i, bool ok, ha_time now)
+void clone_on_operation_done(struct clone_instance *i, bool ok, ha_time now)
 {
-	enum instance_step step = i->doing;
+	enum clone_step step = i->in_progress;
 
-	i->doing = INSTANCE_NOTHING;
-	if (!ok && (step == INSTANCE_START || step == INSTANCE_STOP))
-		note_failure(i, now);
+	i->in_progress = CLONE_NOTHING;
+	if (!ok && (step == CLONE_START || step == CLONE_STOP))
+		record_clone_failure(i, now);
 	switch (step) {
-	case INSTANCE_START:
+	case CLONE_START:
 		i->up = ok;
 		i->dirty = !ok;
 		i->since = now;
 		break;
-	case INSTANCE_STOP:
-		i->stuck = !ok;
+	case CLONE_STOP:
+		i->stop_failed = !ok;
 		i->dirty = !ok;
 		i->up = false;
 		i->promoted &= !ok;
 		break;
-	case INSTANCE_DEMOTE: /* what cannot be demoted is stopped */
+	case CLONE_DEMOTE: /* what cannot be demoted is stopped */
 		i->promoted = !ok;
 		i->dirty |= !ok;
 		break;
-	case INSTANCE_PROMOTE:
-		i->ended = ok;
+	case CLONE_PROMOTE:
+		i->command_done = ok;
 		break;
-	case INSTANCE_NOTHING:
-	case INSTANCE_SUCCEEDED:
-	case INSTANCE_FAILED:
+	case CLONE_NOTHING:
+	case CLONE_SUCCEEDED:
+	case CLONE_FAILED:
 	default:
 		break;
 	}
 	/* a promotion that the core has given up on may end while it waits to be undone */
-	i->failed |= !ok && (i->order == INSTANCE_PROMOTE || step == INSTANCE_STOP);
+	i->command_failed |= !ok && (i->command == CLONE_PROMOTE || step == CLONE_STOP);
 }
 
-bool instance_lost(struct instance *i, ha_time now)
+bool clone_on_instance_exit(struct clone_instance *i, ha_time now)
 {
 	if (!i->up)
 		return false;
-	note_failure(i, now);
+	record_clone_failure(i, now);
 	i->up = false;
 	i->dirty = true;
-	i->failed |= i->order == INSTANCE_PROMOTE;
-	return i->promoted && !i->order;
+	i->command_failed |= i->command == CLONE_PROMOTE;
+	return i->promoted && !i->command;
 }
 
-bool instance_is_down(const struct instance *i)
+bool clone_keeps_failing(const struct clone_instance *i)
 {
-	return !i->up && i->failed_times > 1;
+	return !i->up && i->failures > 1;
 }
 
 /* ---- from one agent to the next ---- */
 
-uint8_t instance_mark(const struct instance *i)
+uint8_t clone_encode_state(const struct clone_instance *i)
 {
-	bool half = i->doing == INSTANCE_START || i->doing == INSTANCE_STOP;
+	bool in_transition = i->in_progress == CLONE_START || i->in_progress == CLONE_STOP;
 
-	return (uint8_t)((i->up && !half ? MARK_UP : 0) | (i->dirty || half ? MARK_DIRTY : 0) |
+	return (uint8_t)((i->up && !in_transition ? MARK_UP : 0) | (i->dirty || in_transition ? MARK_DIRTY : 0) |
 			 (i->promoted ? MARK_PROMOTED : 0));
 }
 
-void instance_restore(struct instance *i, uint8_t mark)
+void clone_restore_state(struct clone_instance *i, uint8_t mark)
 {
-	*i = (struct instance){
+	*i = (struct clone_instance){
 		.up = mark & MARK_UP, .dirty = mark & MARK_DIRTY, .promoted = mark & MARK_PROMOTED};
 }

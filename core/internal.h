@@ -14,9 +14,9 @@
 #define EPOCH_BLOCK	    1000 /* epochs reserved on disk ahead of use (rule P2) */
 #define REQUESTS_MAX	    16	 /* admin commands waiting at one node */
 #define FLAPS_MAX	    8
-#define SETTLE_MAX	    16 /* passes of one step; more would be a loop without progress */
-#define CROWD		    8  /* more nodes than this tell of each other with their beats */
-#define WHOLE_TIMES	    3  /* all rows to who may lack them, in case the first are lost */
+#define STEP_PASSES_MAX	    16 /* passes of one step; more would be a loop without progress */
+#define SMALL_CLUSTER_MAX		    8  /* more nodes than this tell of each other with their beats */
+#define FULL_SYNC_REPEATS	    3  /* all rows to who may lack them, in case the first are lost */
 #define STOP_RETRY_US	    (30 * USEC_PER_SEC)
 #define FAILOVERS_HALTED    UINT8_MAX /* row.failovers: stopped for good by a final action (G14) */
 #define CONFIRM_SECONDS_MAX (1ULL << 36) /* of the calendar: beyond, the clock is wrong */
@@ -27,22 +27,22 @@
 #define LEASE_CONFIG_MAX_US (EPOCH_MAX / RATIO_MAX / 2)
 
 /* What a peer's kernel answered (docs/kernel.md, K11). Silences are counted by rule D3. */
-struct peer_kernel {
+struct peer_responder {
 	uint64_t incarnation; /* of its agent, in the newest answer; 0: none came */
 	ha_time stamp;	      /* of the probe that was answered */
 	uint64_t silence_us;  /* since that probe was sent */
 	ha_time link_stamp[LINKS_MAX];
 	uint64_t link_silence_us[LINKS_MAX];
 	uint8_t paths;	   /* bit k: answers come by link k */
-	bool gone;	   /* there is no agent */
-	bool leased;	   /* its lease is valid */
-	bool idle;	   /* its agent was late with a vector when the answer was made */
-	uint64_t dark;	   /* no lease there by a view up to this one, now or later (rule Q6) */
+	bool daemon_gone;	   /* there is no agent */
+	bool lease_valid;	   /* its lease is valid */
+	bool daemon_late;	   /* its agent was late with a vector when the answer was made */
+	uint64_t fips_blocked_epoch;	   /* no lease there by a view up to this one, now or later (rule Q6) */
 	uint64_t age_us;   /* of its agent's last vector, counted on since the answer */
 	uint64_t awake_us; /* since the first answer that said so, if it is not idle */
 	uint64_t rtt_us;
-	ha_time asked;	      /* when the last probe was sent */
-	uint64_t usual_us;    /* for the first answer, without a queue; 0: not known */
+	ha_time probed_at;	      /* when the last probe was sent */
+	uint64_t base_rtt_us;    /* for the first answer, without a queue; 0: not known */
 	ha_time queued_until; /* so long its last answer tells of a queue (rule D9) */
 	/* what a probe grants to, and when that was received (K6) */
 	uint64_t token, lease_epoch;
@@ -50,18 +50,18 @@ struct peer_kernel {
 };
 
 struct peer {
-	struct vector_head head; /* the newest verified one (rules D1, D2) */
-	ha_time head_received;
+	struct heartbeat_header header; /* the newest verified one (rules D1, D2) */
+	ha_time header_received;
 	bool verified; /* `head` is valid */
-	bool heard;
-	bool stalled; /* heard by the word of its kernel only (rule K11) */
-	ha_time stall_since;
-	ha_time heard_since;   /* while `heard` */
+	bool reachable;
+	bool unresponsive; /* heard by the word of its kernel only (rule K11) */
+	ha_time unresponsive_since;
+	ha_time reachable_since;   /* while `heard` */
 	ha_time outside_since; /* not in any view installed here; ZERO: it is, or none was */
 	bool late;	       /* the warning of this silence has been given */
 	bool isolated;	       /* the event of this isolation has been given */
 	bool mismatch;
-	bool config_differs, config_said;
+	bool config_differs, config_diff_logged;
 	ha_time config_since;
 	uint64_t silence_us; /* counted by rule D3 */
 	uint64_t link_silence_us[LINKS_MAX];
@@ -70,46 +70,46 @@ struct peer {
 	uint8_t links_known;			     /* bit k: link k was heard at least once */
 	uint8_t paths;
 
-	uint64_t known;	     /* newest incarnation ever heard, also before our start (rule P6) */
-	ha_time known_stamp; /* of the first vector of it */
-	bool blank;	     /* as its newest vector said: it had nothing to forget */
+	uint64_t last_seen;	     /* newest incarnation ever heard, also before our start (rule P6) */
+	ha_time last_seen_stamp; /* of the first vector of it */
+	bool never_joined;	     /* as its newest vector said: it had nothing to forget */
 	/* the newest authentic vector, verified or not: what we echo */
 	uint64_t echo_incarnation, echo_sequence;
 	ha_time echo_stamp, echo_received;
 
 	ha_time lease_until;	     /* ours from this peer, on our clock (rule L2) */
-	ha_time granted_clear;	     /* our grants to it have surely run out then (rule L4) */
+	ha_time grant_expiry;	     /* our grants to it have surely run out then (rule L4) */
 	uint64_t member_incarnation; /* when the accepted view was accepted */
 	uint64_t excluded;	     /* newest epoch accepted here without it (rule L8) */
 	uint64_t excluded_before;    /* the same, but for the newest accepted view */
 	uint64_t included;	     /* newest epoch accepted here with it (rule Q5) */
-	uint64_t taking_back;	     /* number of the delegation that first left it out (K9) */
-	struct peer_kernel kernel;
+	uint64_t revoking_delegation;	     /* number of the delegation that first left it out (K9) */
+	struct peer_responder responder;
 
-	struct fence_row fences[NODES_MAX]; /* what it says about fencing, by target */
+	struct fence_target_record fences[NODES_MAX]; /* what it says about fencing, by target */
 
 	uint64_t left_incarnation; /* said STOPPED (rule Q3); 0: no */
 	/* confirmed off (rule Q2); 0 with `fenced_at`: when no life of it was known; 0: no */
 	uint64_t fenced_incarnation;
 	ha_time fenced_at;  /* it was off at some time since then; ZERO: unknown when */
-	ha_time life_since; /* when `head.incarnation` was first verified */
+	ha_time incarnation_since; /* when `head.incarnation` was first verified */
 	/* when it last stopped reporting OBSTACLE_MISSING for any group (rule E22) */
-	ha_time obstacle_ended;
+	ha_time prereq_restored_at;
 
-	uint64_t actual_digest; /* of our copy of its rows below */
-	bool actual_stale;	/* the digest must be computed again */
-	struct group_actual groups[GROUPS_MAX];
-	struct resource_actual resources[RESOURCES_MAX];
-	struct monitor_actual monitors[MONITORS_MAX];
-	struct volume_actual volumes[VOLUMES_MAX];
+	uint64_t observed_digest; /* of our copy of its rows below */
+	bool observed_digest_stale;	/* the digest must be computed again */
+	struct group_observed groups[GROUPS_MAX];
+	struct resource_observed resources[RESOURCES_MAX];
+	struct monitor_observed monitors[MONITORS_MAX];
+	struct volume_observed volumes[VOLUMES_MAX];
 
 	ha_time flaps[FLAPS_MAX];
 	uint32_t n_flaps, strikes;
 	ha_time quarantine_until;
 
-	uint64_t acquaintance; /* of its knowledge of our rows: send.c */
-	uint8_t whole_due;     /* so often it is still sent all of them */
-	uint8_t rows_apart;    /* beats since its rows of intents differ from ours */
+	uint64_t sync_identity; /* of its knowledge of our rows: send.c */
+	uint8_t full_syncs_due;     /* so often it is still sent all of them */
+	uint8_t out_of_sync_beats;    /* beats since its rows of intents differ from ours */
 
 	bool objects_differ; /* its indexes may mean other groups and resources than ours (C3) */
 	ha_time objects_differ_since;
@@ -120,9 +120,9 @@ enum final_progress { FINAL_OPEN, FINAL_NOT_TAKEN, FINAL_TAKEN };
 
 struct resource {
 	uint8_t state;	      /* enum resource_state */
-	uint8_t found;	      /* enum found_state, while OFFLINE (rule G22) */
-	bool booted, goes_on; /* found when the agent started; found, and its start takes it over */
-	bool astray;	      /* what was found is being stopped, and has not yet (rule G22) */
+	uint8_t unmanaged;	      /* enum found_state, while OFFLINE (rule G22) */
+	bool unmanaged_at_start, adopting; /* found when the agent started; found, and its start takes it over */
+	bool misplaced;	      /* what was found is being stopped, and has not yet (rule G22) */
 	uint8_t failures;
 	uint8_t losses;	     /* after which it was started again here (rule G18) */
 	uint8_t stop_tries;  /* at once, of the present stop (rules G15, E13) */
@@ -132,8 +132,8 @@ struct resource {
 	bool halted;	    /* by a final action, until the next order or start */
 	bool stop;	    /* to be stopped though the group runs (rule G12) */
 	bool restart;	    /* to be stopped, and then started again in place (rule M2) */
-	bool passed;	    /* it failed, and its final action is to go on as if it had not */
-	bool overruled;	    /* a later order wants it to run: its stop need not succeed (G17) */
+	bool failure_ignored;	    /* it failed, and its final action is to go on as if it had not */
+	bool stop_overruled;	    /* a later order wants it to run: its stop need not succeed (G17) */
 	uint32_t operation; /* in progress; 0: none */
 	ha_time started;    /* that operation */
 	ha_time deadline;   /* of that operation, or of the next stop retry */
@@ -149,20 +149,20 @@ enum probe_set {
 };
 
 /* Who answers for the floating IPs of a group, while this node is alone (rules A5, A6). */
-struct question {
+struct address_probe_state {
 	uint32_t operation; /* in progress; 0: none */
 	ha_time sent;
 	ha_time next;	/* it could not be probed, and is skipped until then */
 	uint8_t set;	/* enum probe_set */
 	uint8_t holder; /* enum probe_set: PEER, FOREIGN, or NONE if unknown */
-	uint8_t n;	/* valid rounds that probed it since it joined its set; saturates */
-	uint16_t turn;	/* selects one of its addresses */
-	bool held;	/* `operation` probes an address that this node holds (rule A8) */
+	uint8_t valid_rounds;	/* valid rounds that probed it since it joined its set; saturates */
+	uint16_t address_index;	/* selects one of its addresses */
+	bool assigned;	/* `operation` probes an address that this node holds (rule A8) */
 	bool yields;	/* the peer holds it too, and this node gives it up */
 	bool claimed;	/* it may be taken: only in the step in which the claim ends */
-	bool answered;
-	bool by_peer; /* `by` is one of the peer's hardware addresses */
-	char by[20];
+	bool replied;
+	bool replier_is_peer; /* `by` is one of the peer's hardware addresses */
+	char replier[20];
 };
 
 /* The evidence that no machine holds the addresses of a set. */
@@ -187,9 +187,9 @@ struct probe_round {
 struct probing {
 	struct probe_round round;
 	struct probe_count count[PROBE_SET_COUNT_];
-	ha_time next_round, next_held;
+	ha_time next_round, next_assigned_probe;
 	uint64_t rtt_us; /* of the newest ping */
-	uint16_t last_held;
+	uint16_t last_assigned_group;
 	bool peer_alive; /* it has replied to a probe although its heartbeats do not arrive */
 };
 
@@ -205,7 +205,7 @@ struct pair_state {
 };
 
 /* Slows down what is done at once the first time, but then ever more rarely. */
-struct damper {
+struct flap_damping {
 	uint8_t doublings;
 	ha_time at; /* last; ZERO: never */
 };
@@ -224,89 +224,89 @@ struct group {
 	uint8_t state;	 /* enum group_state */
 	bool run;	 /* the goal: running here */
 	bool urgent;	 /* stop: the lease is lost */
-	bool proven;	 /* start: nobody else can have it */
+	bool exclusive;	 /* start: nobody else can have it */
 	bool restarting; /* in place, by the recovery of a monitor */
 	uint8_t failed_attempt;
 	uint8_t failed_cause;  /* CAUSE_FAILURE or CAUSE_MONITOR, */
 	uint16_t failed_by;    /* with MONITOR: which monitor, + 1; 0: not known */
 	bool halted;	       /* by a final action, in that attempt: nobody is to have it (G14) */
 	uint8_t tried_attempt; /* a failed stop was tried again for this one */
-	uint8_t obstacle;      /* enum group_obstacle, here */
+	uint8_t unmet_prereq;      /* enum group_obstacle, here */
 	bool cut_off;	       /* rule A24 adds OBSTACLE_LINK to that */
-	struct request_id order; /* the last command seen in its row */
+	struct request_id last_request; /* the last command seen in its row */
 	uint8_t cause;		 /* enum intent_cause of the goal */
 	uint16_t first, n;	 /* its resources are neighbours in the configuration */
-	uint16_t team;		 /* lowest group of those that share their node (rule G21) */
+	uint16_t colocation_set;		 /* lowest group of those that share their node (rule G21) */
 	/* where a gate of it fails, or has not said anything yet (rule M8) */
-	node_mask shut, unchecked;
+	node_mask banned_on, unchecked;
 	/* of its preferences (M9): how many fail there, and where one has said nothing yet */
-	uint16_t against[NODES_MAX];
-	node_mask unsure;
+	uint16_t failed_preferences[NODES_MAX];
+	node_mask preference_unchecked;
 	ha_time since, goal_since;
-	ha_time let_go; /* by a member that served it until then; ZERO: by none (rule G29) */
+	ha_time released_at; /* by a member that served it until then; ZERO: by none (rule G29) */
 	/* as coordinator */
 	uint8_t last_owner; /* before the row was revoked; NODE_NONE */
 	uint8_t may_run_on;
 	uint8_t no_target_attempt;
 	bool conflict;
-	bool astray;	/* stopped, but for something that was found here (G22) */
-	bool under_way; /* it has left its node for another one, before maintenance mode (O1) */
-	uint8_t block_said, block_attempt; /* the block of the last event, in which attempt */
+	bool stopping_misplaced;	/* stopped, but for something that was found here (G22) */
+	bool in_transit; /* it has left its node for another one, before maintenance mode (O1) */
+	uint8_t block_logged, block_attempt; /* the block of the last event, in which attempt */
 	uint8_t wait_attempt;		   /* in which it began to wait for its start */
 	bool waiting, wait_over, stop_waiting, stop_wait_over;
 	ha_time worse_since;   /* another node is better by M9; ZERO: none is */
-	struct damper pulls;   /* of its team (rule G21) */
-	struct damper returns; /* to a node that it had left for want of a link (rule G16) */
+	struct flap_damping colocation_damping;   /* of its team (rule G21) */
+	struct flap_damping failback_damping; /* to a node that it had left for want of a link (rule G16) */
 	uint8_t retries;       /* how often its wait for another attempt has doubled (rule G20) */
 	ha_time retry_at;      /* the next one; ZERO: it does not wait for it */
 	ha_time wait_since, stop_wait_since;
-	struct question ask;
+	struct address_probe_state address_probe;
 	struct storage_loss storage;
 };
 
 struct monitor {
-	uint8_t verdict;   /* enum monitor_status: OFFLINE before the first one */
+	uint8_t result;   /* enum monitor_status: OFFLINE before the first one */
 	bool run, failing; /* as its driver was told */
 	bool suspended;	   /* as the last event said */
-	bool said;	   /* its verdict was logged, since it began to check */
-	bool due;	   /* an error that nothing was done about yet */
-	bool acting;	   /* its recovery goes on: it does not check (rule M3) */
+	bool result_logged;	   /* its verdict was logged, since it began to check */
+	bool recovery_due;	   /* an error that nothing was done about yet */
+	bool recovering;	   /* its recovery goes on: it does not check (rule M3) */
 	uint8_t skips;	   /* bit of an enum monitor_skip: said since its last step or good check */
 	bool final;	   /* taken or suppressed */
 	bool untried; /* added while its target ran, and not well since: it may be wrong (M3) */
 	uint8_t restarts, failovers;
-	uint8_t stage;	 /* enum recovery_stage that `script` comes before */
+	uint8_t step;	 /* enum recovery_stage that `script` comes before */
 	uint32_t script; /* operation; 0: none */
 	ha_time script_deadline, normal_since;
 };
 
 /* Whether a copy is to be promoted without the others (docs/volumes.md, rule U6). */
-enum solo {
-	SOLO_NOT,
-	SOLO_ASKED,  /* they are cut off, then the row says so, then it is promoted */
-	SOLO_UNDONE, /* it was not: the row is to say what it said before */
+enum standalone_state {
+	STANDALONE_NO,
+	STANDALONE_REQUESTED,  /* they are cut off, then the row says so, then it is promoted */
+	STANDALONE_REVERTING, /* it was not: the row is to say what it said before */
 };
 
 /* This node's copy of a volume. */
-struct copy {
+struct local_replica {
 	bool reported;	   /* `report` is the newest one */
-	bool told;	   /* the kernel was told `clearance` */
+	bool directive_sent;	   /* the kernel was told `clearance` */
 	bool waits;	   /* its start waits for the other copies to connect */
 	bool ready;	   /* SOLO_ASKED, and the row says so, and is kept (rule U4a) */
-	uint8_t solo;	   /* enum solo */
-	node_mask fell;	   /* were connected since `clearance`, and are not any more */
-	node_mask before;  /* what the row said when that began */
+	uint8_t standalone;	   /* enum solo */
+	node_mask disconnected;	   /* were connected since `clearance`, and are not any more */
+	node_mask previous_up_to_date;  /* what the row said when that began */
 	node_mask missing; /* copies that were said to be, while this node has the volume */
-	bool wait_said;	   /* that writes wait for long */
+	bool wait_logged;	   /* that writes wait for long */
 	bool used;	   /* it was promoted or connected in this life of the agent */
 	bool ran;	   /* its resource was online since SOLO_ASKED */
 	/* rule U11: this node may have forgotten rows from before that epoch; UINT64_MAX: it was in
 	 * no view since; 0: it has not */
-	uint64_t doubt;
+	uint64_t maybe_stale_before;
 	ha_time frozen_since;
-	ha_time asked; /* SOLO_ASKED: when */
-	struct copy_report report;
-	struct copy_clearance clearance;
+	ha_time standalone_requested_at; /* SOLO_ASKED: when */
+	struct replica_report report;
+	struct replica_directive directive;
 };
 
 /* Whose final action it is; UINT16_MAX for what is not known. */
@@ -314,14 +314,14 @@ struct final_origin {
 	uint16_t group, resource, monitor;
 };
 
-enum cancel { CANCEL_HEARD, CANCEL_GONE, CANCEL_PROVEN, CANCEL_SUSPENDED };
+enum fence_cancel_reason { CANCEL_REACHABLE, CANCEL_WITHDRAWN, CANCEL_CONFIRMED_DOWN, CANCEL_SUSPENDED };
 
 /* Of this node as executor, for one target (docs/fencing.md). */
 struct fence_job {
 	uint8_t state; /* enum fence_state */
 	uint8_t level, tries;
 	bool cancelled; /* the try was cancelled; its answer still comes */
-	uint8_t why;	/* it was cancelled (enum cancel) */
+	uint8_t cancel_reason;	/* it was cancelled (enum cancel) */
 	uint8_t on_level;
 	uint8_t unverified;    /* bit by level: it is not used and confirms nothing (rule X16) */
 	uint32_t operation;    /* while RUNNING */
@@ -331,14 +331,14 @@ struct fence_job {
 	uint64_t epoch;	       /* of the installed view when it was ordered; 0: none */
 	ha_time since, started, deadline, on_deadline;
 	ha_time due;	  /* of the first try while DELAYED, of the next round after FAILED */
-	ha_time look_at;  /* whether it is off, and needed (rule X15); ZERO: it is not */
-	uint64_t look_us; /* from there to the next time */
+	ha_time power_check_at;  /* whether it is off, and needed (rule X15); ZERO: it is not */
+	uint64_t power_check_interval_us; /* from there to the next time */
 };
 
-enum fence_why { FENCE_WHY_GROUP, FENCE_WHY_TIE };
+enum fence_reason { FENCE_REASON_GROUP, FENCE_REASON_EVEN_SPLIT };
 
 /* Whose order it is: of the view's coordinator, of a tie's lowest node, or of one that is both. */
-enum fence_told { FENCE_NOT_TOLD, FENCE_TOLD_BY_VIEW, FENCE_TOLD_BY_TIE, FENCE_TOLD_BOTH };
+enum fence_mandate { FENCE_MANDATE_NONE, FENCE_MANDATE_VIEW, FENCE_MANDATE_EVEN_SPLIT, FENCE_MANDATE_BOTH };
 
 struct pending_request {
 	struct request request;
@@ -348,95 +348,95 @@ struct pending_request {
 };
 
 /* Nobody else can be active before `until`, if this site is by that term. */
-struct site_right {
+struct site_lease {
 	ha_time until;
 	uint32_t term;
 };
 
 /* The other site, and the record in etcd (docs/sites.md). */
 struct site {
-	struct site_word word;
-	ha_time heard; /* when that was said; ZERO: never */
-	bool far[2];   /* the term that was told last is not taken: by the other site, in etcd */
-	bool cold;     /* the whole cluster has started, and does not know what the other one did */
+	struct peer_site_report peer_report;
+	ha_time peer_report_at; /* when that was said; ZERO: never */
+	bool term_rejected[2];   /* the term that was told last is not taken: by the other site, in etcd */
+	bool cold_start;     /* the whole cluster has started, and does not know what the other one did */
 	/* the record */
 	struct site_record record;
-	ha_time read;	 /* when it was read last; ZERO: never */
-	ha_time stands;	 /* it was watched without a break, and has not changed, since then */
+	ha_time read_at;	 /* when it was read last; ZERO: never */
+	ha_time unchanged_since;	 /* it was watched without a break, and has not changed, since then */
 	ha_time renewed; /* somebody else has written the same again; ZERO: not since `stands` */
 	uint32_t round;	 /* in progress; 0: none */
 	ha_time sent, next;
 	bool writes;		  /* that round writes the record */
-	struct site_record wrote; /* what it writes */
-	bool lost;		  /* etcd does not answer: said */
-	bool fails_over;	  /* as it was last said */
-	struct site_right got;	  /* by what this node has written, */
-	struct site_right right;  /* and others who told it */
-	ha_time pledged;	  /* this site will not begin to be active before (rule Z12) */
-	bool by_word;		  /* active by the other site's word: said */
+	struct site_record pending_record; /* what it writes */
+	bool etcd_lost_logged;		  /* etcd does not answer: said */
+	bool auto_failover;	  /* as it was last said */
+	struct site_lease acquired_lease;	  /* by what this node has written, */
+	struct site_lease lease;  /* and others who told it */
+	ha_time peer_lease_until;	  /* this site will not begin to be active before (rule Z12) */
+	bool peer_lease_logged;		  /* active by the other site's word: said */
 	/* a switch */
 	ha_time since;	/* the role is as it is */
-	ha_time clear;	/* nothing of the active site runs here, nor can start; ZERO: it may */
+	ha_time drained_at;	/* nothing of the active site runs here, nor can start; ZERO: it may */
 	uint8_t undo;	/* enum site_undo: it is to be active again */
-	bool kept;	/* nobody can have given the role away since it is to be */
-	bool by_itself; /* nobody ordered it */
+	bool handover_unsent;	/* nobody can have given the role away since it is to be */
+	bool automatic; /* nobody ordered it */
 	bool serves;
 };
 
-enum disk_stage { DISK_IDLE, DISK_CLAIMING, DISK_HOLDING, DISK_CONTESTED };
+enum qdisk_lock_phase { DISK_IDLE, DISK_CLAIMING, DISK_HOLDING, DISK_CONTESTED };
 
 /* What another node has written to the quorum disk. */
-struct disk_seen {
-	struct disk_beat beat; /* as last read */
+struct qdisk_peer_slot {
+	struct qdisk_heartbeat slot; /* as last read */
 	bool read;
-	ha_time hold_since; /* the first read that showed what it says of the hold */
+	ha_time lock_since; /* the first read that showed what it says of the hold */
 	ha_time written;    /* the newest read that showed something new; ZERO: none has */
-	uint64_t held;	    /* the newest life that has written down a hold */
+	uint64_t locked_incarnation;	    /* the newest life that has written down a hold */
 	ha_time expected;   /* since then its writes should be seen: it says so; ZERO: not */
 };
 
 /* The quorum disk (docs/disk.md). */
 struct quorum_disk {
 	uint8_t state;		    /* enum disk_state */
-	uint8_t stage;		    /* enum disk_stage: what the newest round is for */
+	uint8_t phase;		    /* enum disk_stage: what the newest round is for */
 	bool inherited;		    /* `beat` goes on where the last life ended (rule B9) */
-	uint64_t found;		    /* before that: the number in the slot, */
-	ha_time found_at;	    /* and since when it stands there */
-	bool fit;		    /* something that is wanted could be served in this half */
+	uint64_t inherited_number;		    /* before that: the number in the slot, */
+	ha_time inherited_number_at;	    /* and since when it stands there */
+	bool can_serve;		    /* something that is wanted could be served in this half */
 	uint32_t round, last_round; /* in progress; 0: none */
 	ha_time sent, next;	    /* that round, or the last one; the next one */
 	ha_time retry_at;	    /* after one that failed, not before */
-	ha_time answered, looked;   /* the newest round that succeeded; before the last claim */
-	ha_time blind_until;	    /* somebody may have a hold that the disk has lost */
+	ha_time succeeded_at, claim_read_at;   /* the newest round that succeeded; before the last claim */
+	ha_time no_claim_until;	    /* somebody may have a hold that the disk has lost */
 	bool overtaken;		    /* somebody outside has had one since ours was renewed */
 	uint64_t took_us;
-	struct disk_beat beat; /* as last written */
-	ha_time left_until;    /* so long what is written down of a hold that ended may last */
+	struct qdisk_heartbeat slot; /* as last written */
+	ha_time stale_lock_until;    /* so long what is written down of a hold that ended may last */
 	node_mask half;	       /* exactly half of the votes, that is left with this node; 0 */
 	ha_time half_since;    /* when that began, or a rival was last faster */
 	uint8_t yields;	       /* how often a rival was faster, in a row */
 	node_mask against;     /* of the claim, or the hold */
-	ha_time hold_until;    /* ZERO: it is not held */
+	ha_time lock_until;    /* ZERO: it is not held */
 	uint64_t epoch;	       /* of views by half, that the slot tells (rule B12) */
 	uint64_t digest, digest_in_flight; /* of the rows in the state on the disk */
 	bool replaces, replaced;	   /* that state, by this round; in this life */
-	node_mask fresh, shown;		   /* whose slots are written; of them, said */
-	node_mask apart;		   /* who writes to another disk (rule B3a) */
-	uint64_t ordered[NODES_MAX];	   /* by node: the life that was told to end (rule B13) */
-	uint64_t told;			   /* the life of ours that was told to end, */
-	ha_time told_at;		   /* when that was first read, */
-	uint64_t obeyed;		   /* and of which nothing more follows */
-	struct disk_seen seen[NODES_MAX];
+	node_mask writers, disk_only;		   /* whose slots are written; of them, said */
+	node_mask on_other_disk;		   /* who writes to another disk (rule B3a) */
+	uint64_t poisoned[NODES_MAX];	   /* by node: the life that was told to end (rule B13) */
+	uint64_t pill_incarnation;			   /* the life of ours that was told to end, */
+	ha_time pill_read_at;		   /* when that was first read, */
+	uint64_t pill_handled;		   /* and of which nothing more follows */
+	struct qdisk_peer_slot seen[NODES_MAX];
 };
 
 /* docs/kernel.md, K19 to K22 */
-struct lull {
-	node_mask pacers; /* as this node offers it; 0: it does not */
+struct offload_state {
+	node_mask probers; /* as this node offers it; 0: it does not */
 	bool on;	  /* all nodes offer it */
 	ha_time since;	  /* it offers, or does not any more */
-	node_mask owed;	  /* pacers of whose kernels it has no token since it woke up */
+	node_mask tokens_needed;	  /* pacers of whose kernels it has no token since it woke up */
 	bool grants_due;  /* such a token has just come */
-	ha_time paced[LULL_NODES_MAX];
+	ha_time probed_at[OFFLOAD_NODES_MAX];
 };
 
 enum lease_phase { LEASE_RENEW, LEASE_BEGIN, LEASE_PHASE_COUNT_ };
@@ -449,7 +449,7 @@ struct round_trip {
 
 /* connectivity.c */
 struct connectivity_state {
-	struct connectivity own;
+	struct connectivity local;
 	uint8_t summary;      /* connectivity_summary() in the last step */
 	bool lossy;	      /* too many pings are lost, with hysteresis (rule A22) */
 	bool recovering;      /* it was cut off, and the connection is not stable yet (A24) */
@@ -466,18 +466,18 @@ struct clique_input {
 };
 
 /* All that the clique follows from. Compared as bytes: no padding. */
-struct clique_question {
-	node_mask hears[NODES_MAX];	/* by node: whom of the candidates it hears */
-	node_mask keeps_out[NODES_MAX]; /* by node: whom it has in quarantine */
+struct clique_cache_key {
+	node_mask reaches[NODES_MAX];	/* by node: whom of the candidates it hears */
+	node_mask quarantines[NODES_MAX]; /* by node: whom it has in quarantine */
 	node_mask candidates;
 	node_mask members;	/* of the newest installed view */
-	uint64_t waived;	/* decides what a quorum is, */
-	uint64_t held_out;	/* and so do those against whom the quorum disk is held */
-	uint64_t intent_digest; /* of the rows: who runs what */
+	uint64_t discounted;	/* decides what a quorum is, */
+	uint64_t locked_out;	/* and so do those against whom the quorum disk is held */
+	uint64_t desired_digest; /* of the rows: who runs what */
 };
 
 /* What a change leaves to be done, in this step or soon after it. */
-enum todo {
+enum pending_work {
 	TODO_PLACE = 1,	   /* the coordinator looks at who owns what */
 	TODO_GROUPS = 2,   /* this node looks at its groups */
 	TODO_MONITORS = 4, /* somebody's monitor has another status */
@@ -498,7 +498,7 @@ struct core_node_state {
 	/* The node has been in a view since this process started. */
 	bool has_joined;
 	bool startup_logged;
-	/* CORE_EVENT_WAS_ALONE was received. */
+	/* CORE_EVENT_PEER_WAS_ABSENT was received. */
 	bool was_alone;
 	/* CORE_EVENT_LEAVE was received. */
 	bool leave_requested;
@@ -549,7 +549,7 @@ struct core_membership_state {
 	/* For each peer, the nodes that it reports as reachable. */
 	node_mask reachable_from[NODES_MAX];
 	/* The input of the last clique search, and its cached result. */
-	struct clique_question clique_key;
+	struct clique_cache_key clique_key;
 	node_mask clique;
 	/* The proposed membership last changed, or a view was installed. */
 	ha_time proposed_since;
@@ -636,16 +636,16 @@ struct core_heartbeat_state {
 	uint64_t sent_epoch;
 	/* The last change, on any node, that other nodes act on. */
 	ha_time changed_at;
-	struct vector out;
+	struct heartbeat out;
 };
 
 /* The replicated records of the desired state, which the coordinator writes. */
 struct core_desired_state {
-	struct group_intent groups[GROUPS_MAX];
-	struct node_intent nodes[NODES_MAX];
-	struct monitor_intent monitors[MONITORS_MAX];
-	struct volume_intent volumes[VOLUMES_MAX];
-	struct cluster_intent cluster;
+	struct group_desired groups[GROUPS_MAX];
+	struct node_desired nodes[NODES_MAX];
+	struct monitor_desired monitors[MONITORS_MAX];
+	struct volume_desired volumes[VOLUMES_MAX];
+	struct cluster_desired cluster;
 	/* Numbers the record versions within the installed epoch. */
 	uint32_t version_counter;
 	/* The records have been rewritten in the installed view (N3). */
@@ -734,7 +734,7 @@ struct core_monitors_state {
 
 /* This node's replicas of volumes (docs/volumes.md). */
 struct core_replicas_state {
-	struct copy entries[VOLUMES_MAX];
+	struct local_replica entries[VOLUMES_MAX];
 	/*
 	 * The nodes of quorum.synced_peers since whose entry there this node has known all volume
 	 * records (U11a).
@@ -743,7 +743,7 @@ struct core_replicas_state {
 	/* The epoch of the view from which the members of the view proposed here came. */
 	uint64_t source_epoch;
 	/* The records of volumes that are no longer in the configuration (P5). */
-	struct volume_row retired[VOLUMES_MAX];
+	struct stored_volume_record retired[VOLUMES_MAX];
 	uint16_t n_retired;
 };
 
@@ -799,7 +799,7 @@ struct core {
 	struct core_lease_state lease;
 	struct core_bpf_state bpf;
 	struct core_heartbeat_state heartbeat;
-	struct lull offload;
+	struct offload_state offload;
 	struct core_desired_state desired;
 	struct core_ratio_state ratio;
 	struct core_reconfig_state reconfig;
@@ -820,7 +820,7 @@ struct core {
 	struct peer peers[NODES_MAX];
 };
 
-#define own(c) (&(c)->peers[(c)->self].head)
+#define local_hb(c) (&(c)->peers[(c)->self].header)
 
 static inline bool is_self(const struct core *c, unsigned int node)
 {
@@ -828,15 +828,15 @@ static inline bool is_self(const struct core *c, unsigned int node)
 }
 
 /* The other node: with an arbiter there are just two (rule A1). */
-static inline uint8_t core_other(const struct core *c)
+static inline uint8_t core_pair_peer(const struct core *c)
 {
 	return (uint8_t)node_mask_first(c->membership.configured & ~node_bit(c->self));
 }
 
 /* Of two nodes this one has the higher number. The other one need not have 0 (rule J8). */
-static inline bool core_is_second(const struct core *c)
+static inline bool core_is_higher_of_pair(const struct core *c)
 {
-	return c->self > core_other(c);
+	return c->self > core_pair_peer(c);
 }
 
 /* The wait only lets groups start on their preferred nodes (S2). It is pointless for a peer that
@@ -848,7 +848,7 @@ static inline uint64_t core_startup_wait_us(const struct core *c)
 
 static inline bool is_coordinator(const struct core *c)
 {
-	return own(c)->installed.epoch && own(c)->installed.coordinator == c->self;
+	return local_hb(c)->installed.epoch && local_hb(c)->installed.coordinator == c->self;
 }
 
 static inline bool view_equal(const struct view *a, const struct view *b)
@@ -856,36 +856,36 @@ static inline bool view_equal(const struct view *a, const struct view *b)
 	return a->epoch == b->epoch && a->members == b->members && a->coordinator == b->coordinator;
 }
 
-static inline bool request_is(const struct request_id *a, const struct request_id *b)
+static inline bool request_id_equal(const struct request_id *a, const struct request_id *b)
 {
 	return a->node == b->node && a->incarnation == b->incarnation && a->number == b->number;
 }
 
-static inline bool name_is(const char a[NAME_SIZE], const char b[NAME_SIZE])
+static inline bool object_name_equal(const char a[NAME_SIZE], const char b[NAME_SIZE])
 {
 	return strncmp(a, b, NAME_SIZE) == 0;
 }
 
 /* Resource `i` of the group is to be stopped although the group runs (G12). */
-static inline bool row_stops(const struct group_intent *row, unsigned int i)
+static inline bool record_stops_resource(const struct group_desired *record, unsigned int i)
 {
-	return row->stopped[i / 8] & 1U << i % 8;
+	return record->stopped[i / 8] & 1U << i % 8;
 }
 
-static inline void row_set_stop(struct group_intent *row, unsigned int i, bool stop)
+static inline void record_set_resource_stop(struct group_desired *record, unsigned int i, bool stop)
 {
-	row->stopped[i / 8] =
-		(uint8_t)((row->stopped[i / 8] & ~(1U << i % 8)) | (unsigned int)stop << i % 8);
+	record->stopped[i / 8] =
+		(uint8_t)((record->stopped[i / 8] & ~(1U << i % 8)) | (unsigned int)stop << i % 8);
 }
 
 /* The group is to stop: for good, or for a change of the configuration (C7). */
-static inline bool row_stops_group(const struct group_intent *row)
+static inline bool record_stops_group(const struct group_desired *record)
 {
-	return row->wanted == WANTED_OFFLINE || row->paused;
+	return record->target_state == TARGET_OFFLINE || record->paused;
 }
 
 /* 0 is left out: it means that nothing failed. */
-static inline uint8_t next_attempt(uint8_t attempt)
+static inline uint8_t next_attempt_number(uint8_t attempt)
 {
 	return attempt == UINT8_MAX ? 1 : (uint8_t)(attempt + 1);
 }

@@ -10,7 +10,7 @@
 /* ---- when it checks (rule M1) ---- */
 
 /* The monitor's target runs here and is not on its way to anything else. */
-static bool target_active(const struct core *c, const struct core_monitor_config *cfg)
+static bool is_monitor_target_active(const struct core *c, const struct core_monitor_config *cfg)
 {
 	if (cfg->active_resource != UINT16_MAX) {
 		const struct resource *r = &c->groups.resources[cfg->active_resource];
@@ -21,66 +21,66 @@ static bool target_active(const struct core *c, const struct core_monitor_config
 	}
 	if (cfg->active_group != UINT16_MAX)
 		return c->groups.entries[cfg->active_group].state == GROUP_ONLINE &&
-		       !copies_away(c, cfg->active_group);
+		       !replicas_used_by_other_site(c, cfg->active_group);
 	return true;
 }
 
-static bool is_suspended(const struct core *c, uint16_t monitor)
+static bool is_monitor_suspended(const struct core *c, uint16_t monitor)
 {
 	return node_mask_has(c->desired.monitors[monitor].suspended, c->self);
 }
 
-static bool should_run(const struct core *c, uint16_t monitor)
+static bool should_monitor_run(const struct core *c, uint16_t monitor)
 {
-	return own(c)->mode == NODE_MODE_ONLINE && c->node.incarnation_stored &&
-	       !is_suspended(c, monitor) && target_active(c, &c->cfg.monitors[monitor]) &&
-	       !recover_pauses(c, monitor);
+	return local_hb(c)->mode == NODE_MODE_ONLINE && c->node.incarnation_stored &&
+	       !is_monitor_suspended(c, monitor) && is_monitor_target_active(c, &c->cfg.monitors[monitor]) &&
+	       !recovery_pauses_monitor(c, monitor);
 }
 
-static void clear_counters(struct monitor *m)
+static void reset_recovery_counters(struct monitor *m)
 {
 	m->restarts = m->failovers = 0;
 	m->final = false;
 	m->skips = 0;
 }
 
-static void update_suspended(struct core *c, uint16_t monitor)
+static void update_monitor_suspension(struct core *c, uint16_t monitor)
 {
 	struct monitor *m = &c->monitors.entries[monitor];
-	bool suspended = is_suspended(c, monitor);
+	bool suspended = is_monitor_suspended(c, monitor);
 
 	if (suspended == m->suspended)
 		return;
-	monitor_say(c, suspended ? EVENT_MONITOR_SUSPENDED : EVENT_MONITOR_RESUMED, monitor);
+	core_log_monitor(c, suspended ? EVENT_MONITOR_SUSPENDED : EVENT_MONITOR_RESUMED, monitor);
 	m->suspended = suspended;
 	if (!suspended)
-		clear_counters(m); /* somebody has looked after it: its recovery begins anew (M7) */
+		reset_recovery_counters(m); /* somebody has looked after it: its recovery begins anew (M7) */
 }
 
-static void update_run(struct core *c, uint16_t monitor)
+static void start_or_stop_monitor(struct core *c, uint16_t monitor)
 {
 	struct monitor *m = &c->monitors.entries[monitor];
-	bool run = should_run(c, monitor);
+	bool run = should_monitor_run(c, monitor);
 	bool failing = node_mask_has(c->desired.monitors[monitor].failing, c->self);
 
-	update_suspended(c, monitor);
+	update_monitor_suspension(c, monitor);
 	if (failing != m->failing)
-		monitor_say(c, failing ? EVENT_MONITOR_FAILING : EVENT_MONITOR_FAILING_ENDED,
+		core_log_monitor(c, failing ? EVENT_MONITOR_FAILING : EVENT_MONITOR_FAILING_ENDED,
 			    monitor);
 	if (run != m->run) {
-		monitor_say(c, run ? EVENT_MONITOR_STARTED : EVENT_MONITOR_STOPPED, monitor);
-		m->due = m->said = false;
+		core_log_monitor(c, run ? EVENT_MONITOR_STARTED : EVENT_MONITOR_STOPPED, monitor);
+		m->recovery_due = m->result_logged = false;
 	}
 	/* what it said still holds while its target is recovered: that is no reason to be well */
-	if (!run && !recover_pauses(c, monitor)) {
-		m->verdict = MONITOR_OFFLINE;
+	if (!run && !recovery_pauses_monitor(c, monitor)) {
+		m->result = MONITOR_OFFLINE;
 		m->untried = false;
 	}
 	if (run == m->run && failing == m->failing)
 		return;
 	m->run = run;
 	m->failing = failing;
-	struct core_action *a = core_act(c, CORE_ACTION_MONITOR);
+	struct core_action *a = core_emit_action(c, CORE_ACTION_MONITOR);
 	a->monitor.monitor = monitor;
 	a->monitor.run = run;
 	a->monitor.failing = failing;
@@ -88,79 +88,79 @@ static void update_run(struct core *c, uint16_t monitor)
 
 /* ---- what it says ---- */
 
-static bool is_here(const struct core *c, uint16_t monitor)
+static bool is_monitor_local(const struct core *c, uint16_t monitor)
 {
 	return node_mask_has(c->cfg.monitors[monitor].nodes, c->self);
 }
 
 /* Rule M3: a gate that is new, and has never been passed, ends nothing that runs here. */
-static bool is_doubted(const struct core *c, uint16_t monitor)
+static bool is_untested_constraint(const struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
 
 	if (!cfg->gate || !c->monitors.entries[monitor].untried)
 		return false;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->groups.entries[g].run && (cfg->gated == UINT16_MAX || cfg->gated == g))
+		if (c->groups.entries[g].run && (cfg->gated_group == UINT16_MAX || cfg->gated_group == g))
 			return true;
 	return false;
 }
 
-static uint8_t status(const struct core *c, uint16_t monitor)
+static uint8_t reported_monitor_status(const struct core *c, uint16_t monitor)
 {
-	uint8_t verdict = c->monitors.entries[monitor].verdict;
+	uint8_t result = c->monitors.entries[monitor].result;
 
-	if (!is_here(c, monitor))
+	if (!is_monitor_local(c, monitor))
 		return MONITOR_UNUSED;
-	if (is_suspended(c, monitor))
+	if (is_monitor_suspended(c, monitor))
 		return MONITOR_SUSPENDED;
-	return verdict == MONITOR_ERROR && is_doubted(c, monitor) ? (uint8_t)MONITOR_CAUTION
-								  : verdict;
+	return result == MONITOR_ERROR && is_untested_constraint(c, monitor) ? (uint8_t)MONITOR_CAUTION
+								  : result;
 }
 
-static void say_verdict(struct core *c, uint16_t monitor, uint8_t verdict, const char *text)
+static void log_monitor_result(struct core *c, uint16_t monitor, uint8_t result, const char *text)
 {
 	static const enum event_id ids[MONITOR_STATUS_COUNT_] = {
 		[MONITOR_NORMAL] = EVENT_MONITOR_NORMAL,
 		[MONITOR_CAUTION] = EVENT_MONITOR_CAUTION,
 		[MONITOR_ERROR] = EVENT_MONITOR_ERROR,
 	};
-	core_say_text(monitor_say(c, ids[verdict], monitor, c->monitors.entries[monitor].verdict),
+	core_set_event_text(core_log_monitor(c, ids[result], monitor, c->monitors.entries[monitor].result),
 		      text);
 }
 
-void monitor_verdict(struct core *c, const struct core_event *event)
+void monitor_on_check_result(struct core *c, const struct core_event *event)
 {
 	uint16_t i = event->monitor.monitor;
-	uint8_t verdict = event->monitor.status;
+	uint8_t result = event->monitor.status;
 	struct monitor *m;
 
 	if (i >= c->cfg.n_monitors || !c->monitors.entries[i].run ||
-	    (verdict != MONITOR_NORMAL && verdict != MONITOR_CAUTION && verdict != MONITOR_ERROR))
+	    (result != MONITOR_NORMAL && result != MONITOR_CAUTION && result != MONITOR_ERROR))
 		return; /* said before it was told to stop */
 	m = &c->monitors.entries[i];
-	if (verdict != m->verdict || !m->said)
-		say_verdict(c, i, verdict, event->monitor.text);
-	m->said = true;
-	if (verdict == MONITOR_NORMAL && m->verdict != MONITOR_NORMAL) {
+	if (result != m->result || !m->result_logged)
+		log_monitor_result(c, i, result, event->monitor.text);
+	m->result_logged = true;
+	if (result == MONITOR_NORMAL && m->result != MONITOR_NORMAL) {
 		m->normal_since = c->now;
 		m->skips = 0;
 		m->untried = false;
 	}
-	m->verdict = verdict;
-	m->due = verdict == MONITOR_ERROR;
+	m->result = result;
+	m->recovery_due = result == MONITOR_ERROR;
 }
 
 /*
  * Clears a monitor's counters, but only when it was well for long enough: a service that dies a
  * second after each start must get to the next step of its recovery (M4).
  */
-static void forget(struct core *c, uint16_t monitor)
+static void expire_recovery_counters(struct core *c, uint16_t monitor)
 {
 	struct monitor *m = &c->monitors.entries[monitor];
 	ha_time at;
 
-	if (!m->run || m->verdict != MONITOR_NORMAL || !c->cfg.failure_expiry_us ||
+	if (!m->run || m->result != MONITOR_NORMAL || !c->cfg.failure_expiry_us ||
 	    (!m->restarts && !m->failovers && !m->final))
 		return;
 	at = ha_time_add(m->normal_since, c->cfg.failure_expiry_us);
@@ -168,43 +168,43 @@ static void forget(struct core *c, uint16_t monitor)
 		c->monitors.deadline = ha_time_min(c->monitors.deadline, at);
 		return;
 	}
-	monitor_say(c, EVENT_MONITOR_FORGOT, monitor, m->restarts, m->failovers);
-	clear_counters(m);
+	core_log_monitor(c, EVENT_MONITOR_FORGOT, monitor, m->restarts, m->failovers);
+	reset_recovery_counters(m);
 }
 
 /* Rule G20: the monitor that sent the group away is well again, so the group's mark here ends. */
-static void forgive(struct core *c, uint16_t group)
+static void clear_failure_if_monitor_ok(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
 
-	if (!place_failed(c, group, c->self) || !g->failed_by || g->state != GROUP_OFFLINE ||
+	if (!node_has_failed_group(c, group, c->self) || !g->failed_by || g->state != GROUP_OFFLINE ||
 	    c->desired.groups[group].owner == c->self ||
-	    c->monitors.entries[g->failed_by - 1].verdict != MONITOR_NORMAL)
+	    c->monitors.entries[g->failed_by - 1].result != MONITOR_NORMAL)
 		return;
 	g->failed_attempt = c->peers[c->self].groups[group].failed_attempt = 0;
-	todo(c, TODO_GROUPS | TODO_PLACE | TODO_AGAIN);
+	core_set_pending(c, TODO_GROUPS | TODO_PLACE | TODO_AGAIN);
 }
 
 /* ---- what others are told, and what is known of others ---- */
 
-static void publish(struct core *c)
+static void publish_monitor_states(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
 		const struct monitor *m = &c->monitors.entries[i];
-		struct monitor_actual *told = &c->peers[c->self].monitors[i];
-		struct monitor_actual a = {.status = status(c, i),
+		struct monitor_observed *published = &c->peers[c->self].monitors[i];
+		struct monitor_observed a = {.status = reported_monitor_status(c, i),
 					   .restarts = m->restarts,
 					   .failovers = m->failovers,
 					   .final = m->final};
 
-		if (memcmp(&a, told, sizeof a) == 0)
+		if (memcmp(&a, published, sizeof a) == 0)
 			continue;
-		*told = a;
-		todo(c, TODO_MONITORS);
+		*published = a;
+		core_set_pending(c, TODO_MONITORS);
 	}
 }
 
-static node_mask where(const struct core *c, uint16_t monitor, enum monitor_status status)
+static node_mask nodes_with_monitor_status(const struct core *c, uint16_t monitor, enum monitor_status status)
 {
 	node_mask mask = 0;
 	unsigned int n;
@@ -215,13 +215,13 @@ static node_mask where(const struct core *c, uint16_t monitor, enum monitor_stat
 }
 
 /* By node: whether some monitor is in error there, and a critical one. True: that has changed. */
-static bool find_errors(struct core *c)
+static bool update_error_node_sets(struct core *c)
 {
 	node_mask error = 0, critical = 0;
 	bool changed;
 
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
-		node_mask on = where(c, i, MONITOR_ERROR);
+		node_mask on = nodes_with_monitor_status(c, i, MONITOR_ERROR);
 
 		error |= on;
 		critical |= c->cfg.monitors[i].critical ? on : 0;
@@ -233,145 +233,145 @@ static bool find_errors(struct core *c)
 }
 
 /* Rule M8: by group, where its gates keep it out. True: that has changed. */
-static bool find_gates(struct core *c)
+static bool update_location_bans(struct core *c)
 {
-	node_mask shut[GROUPS_MAX + 1] = {0}, unchecked[GROUPS_MAX + 1] = {0};
+	node_mask banned[GROUPS_MAX + 1] = {0}, unchecked[GROUPS_MAX + 1] = {0};
 	bool changed = false;
 
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
 		const struct core_monitor_config *cfg = &c->cfg.monitors[i];
-		uint16_t g = cfg->gated == UINT16_MAX ? GROUPS_MAX : cfg->gated; /* for all */
+		uint16_t g = cfg->gated_group == UINT16_MAX ? GROUPS_MAX : cfg->gated_group; /* for all */
 
-		if (cfg->gate != GATE_REQUIRED)
+		if (cfg->gate != LOCATION_REQUIRED)
 			continue;
-		shut[g] |= where(c, i, MONITOR_ERROR);
-		unchecked[g] |= where(c, i, MONITOR_OFFLINE);
+		banned[g] |= nodes_with_monitor_status(c, i, MONITOR_ERROR);
+		unchecked[g] |= nodes_with_monitor_status(c, i, MONITOR_OFFLINE);
 	}
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
 		struct group *g = &c->groups.entries[i];
-		const struct group former = *g;
+		const struct group previous = *g;
 
-		g->shut = shut[i] | shut[GROUPS_MAX];
+		g->banned_on = banned[i] | banned[GROUPS_MAX];
 		g->unchecked = unchecked[i] | unchecked[GROUPS_MAX];
-		changed |= g->shut != former.shut || g->unchecked != former.unchecked;
+		changed |= g->banned_on != previous.banned_on || g->unchecked != previous.unchecked;
 	}
 	return changed;
 }
 
 /* Rule M9: by group, where it had better not be. True: that has changed. */
-static bool find_preferences(struct core *c)
+static bool update_location_preferences(struct core *c)
 {
-	uint16_t against[GROUPS_MAX + 1][NODES_MAX] = {0};
-	node_mask unsure[GROUPS_MAX + 1] = {0};
+	uint16_t failed[GROUPS_MAX + 1][NODES_MAX] = {0};
+	node_mask unchecked[GROUPS_MAX + 1] = {0};
 	bool changed = false;
 	unsigned int n;
 
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
 		const struct core_monitor_config *cfg = &c->cfg.monitors[i];
-		uint16_t g = cfg->gated == UINT16_MAX ? GROUPS_MAX : cfg->gated; /* for all */
+		uint16_t g = cfg->gated_group == UINT16_MAX ? GROUPS_MAX : cfg->gated_group; /* for all */
 
-		if (cfg->gate != GATE_PREFER)
+		if (cfg->gate != LOCATION_PREFERRED)
 			continue;
-		node_mask_for_each (n, where(c, i, MONITOR_ERROR))
-			against[g][n]++;
-		unsure[g] |= where(c, i, MONITOR_OFFLINE);
+		node_mask_for_each (n, nodes_with_monitor_status(c, i, MONITOR_ERROR))
+			failed[g][n]++;
+		unchecked[g] |= nodes_with_monitor_status(c, i, MONITOR_OFFLINE);
 	}
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
 		struct group *g = &c->groups.entries[i];
 
 		for (n = 0; n < c->cfg.n_nodes; n++) {
-			uint16_t sum = (uint16_t)(against[i][n] + against[GROUPS_MAX][n]);
+			uint16_t sum = (uint16_t)(failed[i][n] + failed[GROUPS_MAX][n]);
 
-			changed |= g->against[n] != sum;
-			g->against[n] = sum;
+			changed |= g->failed_preferences[n] != sum;
+			g->failed_preferences[n] = sum;
 		}
-		changed |= g->unsure != (unsure[i] | unsure[GROUPS_MAX]);
-		g->unsure = unsure[i] | unsure[GROUPS_MAX];
+		changed |= g->preference_unchecked != (unchecked[i] | unchecked[GROUPS_MAX]);
+		g->preference_unchecked = unchecked[i] | unchecked[GROUPS_MAX];
 	}
 	return changed;
 }
 
-void monitor_step(struct core *c)
+void monitor_update_all(struct core *c)
 {
 	c->monitors.deadline = HA_TIME_NEVER;
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++)
-		if (is_here(c, i))
-			update_run(c, i);
-	recover_step(c);
+		if (is_monitor_local(c, i))
+			start_or_stop_monitor(c, i);
+	recovery_process_errors(c);
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++)
-		forget(c, i);
+		expire_recovery_counters(c, i);
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++)
-		forgive(c, i);
-	publish(c);
-	if (!todo_is(c, TODO_MONITORS))
+		clear_failure_if_monitor_ok(c, i);
+	publish_monitor_states(c);
+	if (!core_is_pending(c, TODO_MONITORS))
 		return;
-	todo_done(c, TODO_MONITORS);
-	own(c)->actual_digest = actual_digest(c, &c->peers[c->self]);
-	bool errors = find_errors(c), gates = find_gates(c), preferences = find_preferences(c);
+	core_clear_pending(c, TODO_MONITORS);
+	local_hb(c)->observed_digest = records_observed_digest(c, &c->peers[c->self]);
+	bool errors = update_error_node_sets(c), gates = update_location_bans(c), preferences = update_location_preferences(c);
 	if (errors || gates || preferences)
-		todo(c, TODO_PLACE | TODO_AGAIN);
+		core_set_pending(c, TODO_PLACE | TODO_AGAIN);
 }
 
 /* ---- rows (rule M7) ---- */
 
-uint8_t monitor_request(struct core *c, const struct request *r)
+uint8_t monitor_handle_request(struct core *c, const struct request *r)
 {
-	struct monitor_intent *row = &c->desired.monitors[r->object];
+	struct monitor_desired *record = &c->desired.monitors[r->object];
 	node_mask all = c->cfg.monitors[r->object].nodes;
 	node_mask nodes = r->target == NODE_NONE ? all : node_bit(r->target);
 	bool dummy = r->kind == REQUEST_MONITOR_FAIL || r->kind == REQUEST_MONITOR_UNFAIL;
 	bool set = r->kind == REQUEST_MONITOR_FAIL || r->kind == REQUEST_MONITOR_SUSPEND;
-	node_mask *mask = dummy ? &row->failing : &row->suspended;
-	node_mask now = set ? *mask | nodes : *mask & ~nodes;
+	node_mask *mask = dummy ? &record->failing : &record->suspended;
+	node_mask updated = set ? *mask | nodes : *mask & ~nodes;
 
 	if (nodes & ~all)
-		return ANSWER_BAD_TARGET;
-	if (now == *mask)
-		return ANSWER_NOTHING_TO_DO;
-	*mask = now;
-	row->version = intent_next_version(c);
-	row->request = r->id;
-	intent_changed(c);
-	return ANSWER_NONE;
+		return REPLY_BAD_TARGET;
+	if (updated == *mask)
+		return REPLY_NOTHING_TO_DO;
+	*mask = updated;
+	record->version = records_next_version(c);
+	record->request = r->id;
+	records_on_desired_change(c);
+	return REPLY_NONE;
 }
 
-bool monitor_written(const struct core *c, const struct request *r)
+bool monitor_request_is_applied(const struct core *c, const struct request *r)
 {
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++)
-		if (request_is(&c->desired.monitors[i].request, &r->id))
+		if (request_id_equal(&c->desired.monitors[i].request, &r->id))
 			return true;
 	return false;
 }
 
 /* True if a row has changed. */
-bool monitor_merge(struct core *c, const struct vector *v)
+bool monitor_merge_peer_records(struct core *c, const struct heartbeat *v)
 {
 	bool changed = false;
 
 	for (uint16_t i = 0; i < v->n_monitors; i++) {
-		const struct monitor_intent *row = &v->monitor_intents[i];
+		const struct monitor_desired *record = &v->desired_monitors[i];
 		unsigned int m = v->first_monitor + i;
 
-		if (m >= c->cfg.n_monitors || !lease_row_is_newer(c, v->head.node, &row->version,
+		if (m >= c->cfg.n_monitors || !lease_check_newer_record(c, v->header.node, &record->version,
 								  &c->desired.monitors[m].version))
 			continue;
-		c->desired.monitors[m] = *row;
+		c->desired.monitors[m] = *record;
 		changed = true;
 	}
 	return changed;
 }
 
-void monitor_reaffirm(struct core *c)
+void monitor_recommit_records(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++)
 		if (c->desired.monitors[i].version.epoch)
-			c->desired.monitors[i].version = intent_next_version(c);
+			c->desired.monitors[i].version = records_next_version(c);
 }
 
 /* ---- queries ---- */
 
 /* One status over all nodes: an error only if nobody who checks finds it well (M6). */
-static uint8_t over_all(const struct core_monitor_info *info, uint8_t n_nodes)
+static uint8_t aggregate_monitor_status(const struct core_monitor_info *info, uint8_t n_nodes)
 {
 	unsigned int count[MONITOR_STATUS_COUNT_] = {0}, checking;
 
@@ -387,15 +387,15 @@ static uint8_t over_all(const struct core_monitor_info *info, uint8_t n_nodes)
 	return count[MONITOR_ERROR] || count[MONITOR_CAUTION] ? MONITOR_CAUTION : MONITOR_NORMAL;
 }
 
-void core_monitor_info(const struct core *c, uint16_t monitor, struct core_monitor_info *ret)
+void core_get_monitor_info(const struct core *c, uint16_t monitor, struct core_monitor_info *ret)
 {
-	*ret = (struct core_monitor_info){.intent = c->desired.monitors[monitor]};
+	*ret = (struct core_monitor_info){.desired = c->desired.monitors[monitor]};
 	for (uint8_t n = 0; n < NODES_MAX; n++) {
-		bool known = is_self(c, n) || node_mask_has(own(c)->installed.members, n);
+		bool known = is_self(c, n) || node_mask_has(local_hb(c)->installed.members, n);
 
 		ret->on[n].status = MONITOR_UNUSED;
 		if (n < c->cfg.n_nodes && known && node_mask_has(c->cfg.monitors[monitor].nodes, n))
 			ret->on[n] = c->peers[n].monitors[monitor];
 	}
-	ret->status = over_all(ret, c->cfg.n_nodes);
+	ret->status = aggregate_monitor_status(ret, c->cfg.n_nodes);
 }

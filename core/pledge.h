@@ -7,16 +7,16 @@
 #include "core/internal.h"
 
 /* ---- at the passive site ---- */
-void pledge_begin(struct core *c);	 /* the active site asks for a pledge */
-bool pledge_binds(const struct core *c); /* this site may not begin to be active yet */
+void site_peer_lease_grant(struct core *c);	 /* the active site asks for a pledge */
+bool site_peer_lease_is_binding(const struct core *c); /* this site may not begin to be active yet */
 /* For so long at least this site will not begin to be active; 0: that cannot be said. */
-uint64_t pledge_left_us(const struct core *c, ha_time now);
+uint64_t site_peer_lease_remaining_us(const struct core *c, ha_time now);
 /* What members tell of the pledge in `site_left`, and hear. */
-uint16_t pledge_told(const struct core *c, ha_time now);
-void pledge_heard(struct core *c, const struct vector_head *h);
+uint16_t site_peer_lease_encode(const struct core *c, ha_time now);
+void site_peer_lease_on_heartbeat(struct core *c, const struct heartbeat_header *h);
 
 /* ---- at the active site ---- */
-bool pledge_is_needed(const struct core *c, ha_time now);
-void pledge_taken(struct core *c, const struct site_word *word);
+bool site_peer_lease_is_needed(const struct core *c, ha_time now);
+void site_peer_lease_accept(struct core *c, const struct peer_site_report *report);
 
 #endif

@@ -6,63 +6,63 @@
 #define OLD_TIMEOUT_MAX_US (60 * USEC_PER_SEC)
 
 /* While a ratio runs, what is left of it is written this often (rule R6). */
-#define LEFT_WRITE_US (60 * USEC_PER_SEC)
+#define REMAINING_WRITE_INTERVAL_US (60 * USEC_PER_SEC)
 
 /* By the cluster row and our own count; whether the disk allows it yet is another matter (R5). */
-static uint16_t wanted_ratio(const struct core *c)
+static uint16_t desired_ratio(const struct core *c)
 {
 	if (c->desired.cluster.ratio <= 1 || ha_time_reached(c->ratio.until, c->now))
 		return 1;
 	return c->desired.cluster.ratio;
 }
 
-static uint64_t wanted_lease_us(const struct core *c)
+static uint64_t desired_lease_us(const struct core *c)
 {
-	return c->cfg.lease_us * wanted_ratio(c);
+	return c->cfg.lease_us * desired_ratio(c);
 }
 
 /*
  * The timeout for a peer (R4, R5): ours, cut to the lease that the peer tells; or the timeout that
  * the peer tells, if that is larger.
  */
-static uint64_t limit_now(const struct core *c, const struct peer *p)
+static uint64_t compute_peer_timeout_us(const struct core *c, const struct peer *p)
 {
-	const struct vector_head *h = &p->head;
-	uint64_t ours = own(c)->timeout_us;
+	const struct heartbeat_header *h = &p->header;
+	uint64_t ours = local_hb(c)->timeout_us;
 
-	if (!p->verified || !regroup_counts(c, (unsigned int)(p - c->peers)) || !h->lease_us)
+	if (!p->verified || !member_change_grants_count(c, (unsigned int)(p - c->peers)) || !h->lease_us)
 		return ours;
 	if (ours > h->lease_us)
 		ours = h->lease_us;
 	return h->timeout_us > ours && h->timeout_us <= h->lease_us ? h->timeout_us : ours;
 }
 
-static void raise_limit(uint64_t *limit, uint64_t us)
+static void raise_timeout_to(uint64_t *limit, uint64_t us)
 {
 	*limit = *limit > us ? *limit : us;
 }
 
 /* Rule R4: the limit of one silence only grows; a beat that ends the silence may lower it. */
-void ratio_beat_heard(struct core *c, uint8_t node, uint8_t link)
+void timeout_reset_on_heartbeat(struct core *c, uint8_t node, uint8_t link)
 {
 	struct peer *p = &c->peers[node];
 
-	p->limit_us = limit_now(c, p);
+	p->limit_us = compute_peer_timeout_us(c, p);
 	if (link < LINKS_MAX)
 		p->link_limit_us[link] = p->limit_us;
 }
 
-static void raise_limits(struct core *c)
+static void raise_peer_timeouts(struct core *c)
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		struct peer *p = &c->peers[n];
-		uint64_t us = limit_now(c, p);
+		uint64_t us = compute_peer_timeout_us(c, p);
 
-		if (p->heard)
-			raise_limit(&p->limit_us, us);
+		if (p->reachable)
+			raise_timeout_to(&p->limit_us, us);
 		for (uint8_t k = 0; k < c->cfg.n_links; k++)
 			if (p->paths & 1U << k)
-				raise_limit(&p->link_limit_us[k], us);
+				raise_timeout_to(&p->link_limit_us[k], us);
 	}
 }
 
@@ -71,46 +71,46 @@ static void raise_limits(struct core *c)
  * it counts against the old one, else who died under a ratio of 10000 would be found days
  * later.
  */
-static uint64_t silence_left(const struct core *c, uint64_t silence_us, uint64_t limit_us)
+static uint64_t remaining_silence_us(const struct core *c, uint64_t silence_us, uint64_t limit_us)
 {
-	uint64_t ours = c->cfg.timeout_us * wanted_ratio(c);
-	uint64_t most = ours > OLD_TIMEOUT_MAX_US ? ours : OLD_TIMEOUT_MAX_US;
+	uint64_t ours = c->cfg.timeout_us * desired_ratio(c);
+	uint64_t max_us = ours > OLD_TIMEOUT_MAX_US ? ours : OLD_TIMEOUT_MAX_US;
 	uint64_t since =
 		silence_us < c->ratio.since_shrink_us ? silence_us : c->ratio.since_shrink_us;
 	uint64_t left = limit_us > silence_us ? limit_us - silence_us : 0;
 
-	most = most > since ? most - since : 0;
-	return left < most ? left : most;
+	max_us = max_us > since ? max_us - since : 0;
+	return left < max_us ? left : max_us;
 }
 
-uint64_t peer_timeout_us(const struct core *c, unsigned int node)
+uint64_t timeout_for_peer_us(const struct core *c, unsigned int node)
 {
 	return c->peers[node].limit_us;
 }
 
-uint64_t peer_silence_left(const struct core *c, unsigned int node)
+uint64_t timeout_peer_remaining_us(const struct core *c, unsigned int node)
 {
-	return silence_left(c, c->peers[node].silence_us, c->peers[node].limit_us);
+	return remaining_silence_us(c, c->peers[node].silence_us, c->peers[node].limit_us);
 }
 
-uint64_t link_silence_left(const struct core *c, unsigned int node, uint8_t link)
+uint64_t timeout_link_remaining_us(const struct core *c, unsigned int node, uint8_t link)
 {
 	const struct peer *p = &c->peers[node];
 
-	return silence_left(c, p->link_silence_us[link], p->link_limit_us[link]);
+	return remaining_silence_us(c, p->link_silence_us[link], p->link_limit_us[link]);
 }
 
-uint64_t kernel_silence_left(const struct core *c, unsigned int node, uint64_t silence_us)
+uint64_t timeout_responder_remaining_us(const struct core *c, unsigned int node, uint64_t silence_us)
 {
-	return silence_left(c, silence_us, c->peers[node].limit_us);
+	return remaining_silence_us(c, silence_us, c->peers[node].limit_us);
 }
 
-uint64_t ratio_left_us(const struct core *c, ha_time now)
+uint64_t timeout_ratio_remaining_us(const struct core *c, ha_time now)
 {
 	return c->desired.cluster.ratio > 1 ? ha_time_since(c->ratio.until, now) : 0;
 }
 
-void ratio_begin(struct core *c, uint64_t left_us)
+void timeout_ratio_start_countdown(struct core *c, uint64_t left_us)
 {
 	uint64_t us = left_us < RATIO_TIME_MAX_US ? left_us : RATIO_TIME_MAX_US;
 	ha_time until = ha_time_add(c->now, us);
@@ -122,107 +122,107 @@ void ratio_begin(struct core *c, uint64_t left_us)
 }
 
 /* Rule R2: news of the same row, by somebody else's count. */
-void ratio_heard(struct core *c, uint64_t left_us)
+void timeout_ratio_sync_countdown(struct core *c, uint64_t left_us)
 {
 	if (c->desired.cluster.ratio > 1)
 		c->ratio.until = ha_time_min(c->ratio.until, ha_time_add(c->now, left_us));
 }
 
-static void say_ratio(struct core *c, uint16_t ratio)
+static void log_ratio_change(struct core *c, uint16_t ratio)
 {
-	core_say(c, ratio > 1 ? EVENT_RATIO_SET : EVENT_RATIO_ENDED, NODE_NONE,
-		 ratio > 1 ? ratio : c->ratio.reported, ratio_left_us(c, c->now));
+	core_log(c, ratio > 1 ? EVENT_RATIO_SET : EVENT_RATIO_ENDED, NODE_NONE,
+		 ratio > 1 ? ratio : c->ratio.reported, timeout_ratio_remaining_us(c, c->now));
 	c->ratio.renewed = false;
 }
 
 /* Tells the drivers the ratio of the row: they need not wait for our disk. */
-static void tell_ratio(struct core *c)
+static void send_ratio_to_drivers(struct core *c)
 {
-	uint16_t ratio = wanted_ratio(c), told = c->ratio.reported ? c->ratio.reported : 1;
+	uint16_t ratio = desired_ratio(c), last_sent = c->ratio.reported ? c->ratio.reported : 1;
 
-	if (ratio == told && !(c->ratio.renewed && ratio > 1))
+	if (ratio == last_sent && !(c->ratio.renewed && ratio > 1))
 		return;
-	say_ratio(c, ratio);
-	if (ratio < told)
+	log_ratio_change(c, ratio);
+	if (ratio < last_sent)
 		c->ratio.since_shrink_us = 0;
-	if (ratio != told)
-		core_act(c, CORE_ACTION_RATIO)->ratio.ratio = ratio;
+	if (ratio != last_sent)
+		core_emit_action(c, CORE_ACTION_RATIO)->ratio.ratio = ratio;
 	c->ratio.reported = ratio;
-	todo(c, TODO_PERSIST | TODO_AGAIN);
+	core_set_pending(c, TODO_PERSIST | TODO_AGAIN);
 }
 
 /*
  * Rules P4, R5: a longer lease comes into force when it is on disk, and the longer timeout with
  * it; shorter ones at once. Until then all stays as it was.
  */
-void ratio_adopt(struct core *c)
+void timeout_ratio_apply(struct core *c)
 {
-	uint64_t lease_us = wanted_lease_us(c), timeout_us = c->cfg.timeout_us * wanted_ratio(c);
+	uint64_t lease_us = desired_lease_us(c), timeout_us = c->cfg.timeout_us * desired_ratio(c);
 
 	if (lease_us > c->lease.longest_us) {
 		c->lease.longest_us = lease_us;
-		todo(c, TODO_PERSIST);
+		core_set_pending(c, TODO_PERSIST);
 	}
-	if (lease_us > own(c)->lease_us && lease_us > c->persist.lease_max_us)
+	if (lease_us > local_hb(c)->lease_us && lease_us > c->persist.lease_max_us)
 		return;
-	c->ratio.applied = wanted_ratio(c);
-	if (lease_us == own(c)->lease_us && timeout_us == own(c)->timeout_us)
+	c->ratio.applied = desired_ratio(c);
+	if (lease_us == local_hb(c)->lease_us && timeout_us == local_hb(c)->timeout_us)
 		return;
-	if (lease_us < own(c)->lease_us)
+	if (lease_us < local_hb(c)->lease_us)
 		c->lease.shortened_at = c->now;
-	if (timeout_us < own(c)->timeout_us)
+	if (timeout_us < local_hb(c)->timeout_us)
 		c->ratio.since_shrink_us = 0;
-	own(c)->lease_us = lease_us;
-	own(c)->timeout_us = timeout_us;
-	todo(c, TODO_SEND | TODO_AGAIN);
+	local_hb(c)->lease_us = lease_us;
+	local_hb(c)->timeout_us = timeout_us;
+	core_set_pending(c, TODO_SEND | TODO_AGAIN);
 }
 
 /* The coordinator ends the ratio for all, unless it has promised to follow another (R3, N2). */
-static void end_row(struct core *c)
+static void reset_expired_ratio_record(struct core *c)
 {
 	if (c->desired.cluster.ratio <= 1 || !ha_time_reached(c->ratio.until, c->now) ||
-	    !core_decides(c))
+	    !core_may_write_records(c))
 		return;
-	c->desired.cluster.version = intent_next_version(c);
+	c->desired.cluster.version = records_next_version(c);
 	c->desired.cluster.ratio = 1;
-	intent_changed(c);
+	records_on_desired_change(c);
 }
 
 /* When the rest of the ratio is written next: restarts must not make it last for ever (R6). */
-static ha_time write_at(const struct core *c)
+static ha_time next_countdown_write_at(const struct core *c)
 {
-	return wanted_ratio(c) > 1 ? ha_time_add(c->ratio.stored_at, LEFT_WRITE_US) : HA_TIME_NEVER;
+	return desired_ratio(c) > 1 ? ha_time_add(c->ratio.stored_at, REMAINING_WRITE_INTERVAL_US) : HA_TIME_NEVER;
 }
 
-void ratio_step(struct core *c)
+void timeout_ratio_update(struct core *c)
 {
-	end_row(c);
-	tell_ratio(c);
-	ratio_adopt(c);
-	raise_limits(c);
-	if (ha_time_reached(write_at(c), c->now))
-		todo(c, TODO_PERSIST);
+	reset_expired_ratio_record(c);
+	send_ratio_to_drivers(c);
+	timeout_ratio_apply(c);
+	raise_peer_timeouts(c);
+	if (ha_time_reached(next_countdown_write_at(c), c->now))
+		core_set_pending(c, TODO_PERSIST);
 }
 
 /* Grants that were longer than ours are over: from here on ours are the longest (rule P4). */
-void ratio_lower_lease_max(struct core *c)
+void timeout_lower_max_lease(struct core *c)
 {
-	uint64_t lease_us = wanted_lease_us(c);
+	uint64_t lease_us = desired_lease_us(c);
 
-	if (lease_us < own(c)->lease_us)
-		lease_us = own(c)->lease_us;
+	if (lease_us < local_hb(c)->lease_us)
+		lease_us = local_hb(c)->lease_us;
 	/* rule K9: the kernel may still grant longer ones in our name */
 	if (c->bpf.longest_lease_us > lease_us)
 		return;
 	if (c->lease.longest_us <= lease_us ||
-	    ha_time_since(c->now, c->lease.shortened_at) <= lease_clear_us(c, c->lease.longest_us))
+	    ha_time_since(c->now, c->lease.shortened_at) <= lease_expiry_wait_us(c, c->lease.longest_us))
 		return;
 	c->lease.longest_us = lease_us;
-	todo(c, TODO_PERSIST);
+	core_set_pending(c, TODO_PERSIST);
 }
 
 /* What is being written counts from now on, unless it is longer: that counts when it is written. */
-void ratio_persist_begun(struct core *c)
+void timeout_ratio_on_write_start(struct core *c)
 {
 	c->ratio.stored_at = c->now;
 	c->persist.lease_max_in_flight = c->lease.longest_us;
@@ -230,10 +230,10 @@ void ratio_persist_begun(struct core *c)
 		c->persist.lease_max_us = c->persist.lease_max_in_flight;
 }
 
-ha_time ratio_deadline(const struct core *c)
+ha_time timeout_ratio_next_deadline(const struct core *c)
 {
-	if (wanted_ratio(c) == 1)
+	if (desired_ratio(c) == 1)
 		return HA_TIME_NEVER; /* if it is over here, the row waits for a coordinator */
-	return ha_time_reached(write_at(c), c->now) ? c->ratio.until
-						    : ha_time_min(c->ratio.until, write_at(c));
+	return ha_time_reached(next_countdown_write_at(c), c->now) ? c->ratio.until
+						    : ha_time_min(c->ratio.until, next_countdown_write_at(c));
 }

@@ -10,20 +10,20 @@
 #include <string.h>
 
 /* By the index in the new configuration: the one in the old; UINT16_MAX: it is new. */
-struct map {
+struct index_map {
 	uint16_t group[GROUPS_MAX], resource[RESOURCES_MAX], monitor[MONITORS_MAX],
 		volume[VOLUMES_MAX];
 };
 
 /* Nodes, votes, links and takeover are the same; others need the cluster's agreement (J3). */
-static bool same_nodes(const struct core_config *a, const struct core_config *b)
+static bool has_same_membership(const struct core_config *a, const struct core_config *b)
 {
 	if (a->n_nodes != b->n_nodes || a->self != b->self || a->n_links != b->n_links ||
 	    a->takeover != b->takeover || a->arbiter != b->arbiter ||
 	    !a->disk_timeout_us != !b->disk_timeout_us)
 		return false;
 	for (uint8_t n = 0; n < a->n_nodes; n++)
-		if (!name_is(a->nodes[n].name, b->nodes[n].name) ||
+		if (!object_name_equal(a->nodes[n].name, b->nodes[n].name) ||
 		    a->nodes[n].votes != b->nodes[n].votes ||
 		    a->nodes[n].removed != b->nodes[n].removed ||
 		    a->nodes[n].hosts != b->nodes[n].hosts)
@@ -32,21 +32,21 @@ static bool same_nodes(const struct core_config *a, const struct core_config *b)
 }
 
 /* The resource of the same name, in a group of the same name. */
-static uint16_t find_resource(const struct core_config *cfg, const char *name, const char *group)
+static uint16_t find_resource_by_name(const struct core_config *cfg, const char *name, const char *group)
 {
 	for (uint16_t i = 0; i < cfg->n_resources; i++)
-		if (name_is(cfg->resources[i].name, name) &&
-		    name_is(cfg->groups[cfg->resources[i].group].name, group))
+		if (object_name_equal(cfg->resources[i].name, name) &&
+		    object_name_equal(cfg->groups[cfg->resources[i].group].name, group))
 			return i;
 	return UINT16_MAX;
 }
 
-static void make_map(const struct core_config *old, const struct core_config *cfg, struct map *map)
+static void build_index_map(const struct core_config *old, const struct core_config *cfg, struct index_map *map)
 {
 	for (uint16_t g = 0; g < cfg->n_groups; g++)
 		map->group[g] = restore_find_group(old, cfg->groups[g].name);
 	for (uint16_t i = 0; i < cfg->n_resources; i++)
-		map->resource[i] = find_resource(old, cfg->resources[i].name,
+		map->resource[i] = find_resource_by_name(old, cfg->resources[i].name,
 						 cfg->groups[cfg->resources[i].group].name);
 	for (uint16_t m = 0; m < cfg->n_monitors; m++)
 		map->monitor[m] = restore_find_monitor(old, cfg->monitors[m].name);
@@ -58,11 +58,11 @@ static void make_map(const struct core_config *old, const struct core_config *cf
  * A resource that would be lost, or is something else then, must not run: nobody could stop it
  * any more. One that could not be stopped anyway is lost with consent (agent/api/config.c).
  */
-static bool loses_something(const struct core *old, const struct core_config *cfg)
+static bool would_drop_running_resource(const struct core *old, const struct core_config *cfg)
 {
 	for (uint16_t i = 0; i < old->cfg.n_resources; i++) {
 		const struct core_resource_config *r = &old->cfg.resources[i];
-		uint16_t now = find_resource(cfg, r->name, old->cfg.groups[r->group].name);
+		uint16_t now = find_resource_by_name(cfg, r->name, old->cfg.groups[r->group].name);
 
 		if (now != UINT16_MAX && cfg->resources[now].address == r->address)
 			continue;
@@ -75,36 +75,36 @@ static bool loses_something(const struct core *old, const struct core_config *cf
 }
 
 /* Rule G12: bits count from the first resource of the group. */
-static void carry_stopped(const struct core *old, struct core *c, const struct map *map, uint16_t g)
+static void remap_stopped_bits(const struct core *old, struct core *c, const struct index_map *map, uint16_t g)
 {
 	const struct group *now = &c->groups.entries[g];
-	uint16_t then = map->group[g];
+	uint16_t old_group = map->group[g];
 
 	memset(c->desired.groups[g].stopped, 0, sizeof c->desired.groups[g].stopped);
-	for (uint16_t k = 0; k < now->n; k++) {
-		uint16_t from = map->resource[now->first + k];
+	for (uint16_t replica = 0; replica < now->n; replica++) {
+		uint16_t from = map->resource[now->first + replica];
 
-		row_set_stop(&c->desired.groups[g], k,
+		record_set_resource_stop(&c->desired.groups[g], replica,
 			     from != UINT16_MAX &&
-				     row_stops(&old->desired.groups[then],
-					       from - old->groups.entries[then].first));
+				     record_stops_resource(&old->desired.groups[old_group],
+					       from - old->groups.entries[old_group].first));
 	}
 }
 
 /* What was at the old index, to the new one; what is new stays as it is. */
-static void carry(void *to, const void *from, size_t size, const uint16_t *map, uint16_t n)
+static void remap_array(void *to, const void *from, size_t size, const uint16_t *map, uint16_t n)
 {
 	for (uint16_t i = 0; i < n; i++)
 		if (map[i] != UINT16_MAX)
 			memcpy((char *)to + i * size, (const char *)from + map[i] * size, size);
 }
 
-static void carry_groups(const struct core *old, struct core *c, const struct map *map)
+static void migrate_group_state(const struct core *old, struct core *c, const struct index_map *map)
 {
 	const struct core_config *cfg = &c->cfg;
 
 	c->arbiter.probing.round.spoiled = true; /* its target may have another index now */
-	carry(c->desired.groups, old->desired.groups, sizeof *c->desired.groups, map->group,
+	remap_array(c->desired.groups, old->desired.groups, sizeof *c->desired.groups, map->group,
 	      cfg->n_groups);
 	for (uint16_t g = 0; g < cfg->n_groups; g++) {
 		uint16_t first = c->groups.entries[g].first, n = c->groups.entries[g].n;
@@ -115,73 +115,73 @@ static void carry_groups(const struct core *old, struct core *c, const struct ma
 		c->groups.entries[g].failed_by = 0; /* monitors may have other numbers */
 		c->groups.entries[g].first = first;
 		c->groups.entries[g].n = n;
-		carry_stopped(old, c, map, g);
+		remap_stopped_bits(old, c, map, g);
 	}
-	carry(c->groups.resources, old->groups.resources, sizeof *c->groups.resources,
+	remap_array(c->groups.resources, old->groups.resources, sizeof *c->groups.resources,
 	      map->resource, cfg->n_resources);
 	/* perhaps by another program now: what did not stop is told again at once */
 	for (uint16_t i = 0; i < cfg->n_resources; i++)
 		if (c->groups.resources[i].state == RESOURCE_STOP_FAILED)
 			c->groups.resources[i].deadline = c->now;
-	carry(c->desired.monitors, old->desired.monitors, sizeof *c->desired.monitors, map->monitor,
+	remap_array(c->desired.monitors, old->desired.monitors, sizeof *c->desired.monitors, map->monitor,
 	      cfg->n_monitors);
-	carry(c->monitors.entries, old->monitors.entries, sizeof *c->monitors.entries, map->monitor,
+	remap_array(c->monitors.entries, old->monitors.entries, sizeof *c->monitors.entries, map->monitor,
 	      cfg->n_monitors);
 	/* they begin anew; until they say otherwise, what they found is so */
 	for (uint16_t m = 0; m < cfg->n_monitors; m++) {
 		c->monitors.entries[m].untried |= map->monitor[m] == UINT16_MAX;
 		c->monitors.entries[m].run = c->monitors.entries[m].failing =
-			c->monitors.entries[m].said = c->monitors.entries[m].due = false;
+			c->monitors.entries[m].result_logged = c->monitors.entries[m].recovery_due = false;
 	}
 }
 
 /* What was known of a copy that this node has no more, or has got, is not known of another one. And
  * who has gone from here is not heard any more (rule U17). */
-static void carry_copies(const struct core *old, struct core *c, uint16_t was, uint16_t v)
+static void migrate_replica_state(const struct core *old, struct core *c, uint16_t was, uint16_t v)
 {
-	node_mask copies = c->cfg.volumes[v].copies, before = old->cfg.volumes[was].copies;
-	struct copy *k = &c->replicas.entries[v];
+	node_mask replica_nodes = c->cfg.volumes[v].replica_nodes, before = old->cfg.volumes[was].replica_nodes;
+	struct local_replica *replica = &c->replicas.entries[v];
 
-	if ((copies ^ before) & node_bit(c->self)) {
-		*k = (struct copy){.doubt = k->doubt, .clearance.number = k->clearance.number};
+	if ((replica_nodes ^ before) & node_bit(c->self)) {
+		*replica = (struct local_replica){.maybe_stale_before = replica->maybe_stale_before, .directive.number = replica->directive.number};
 		return;
 	}
-	k->report.connected &= copies;
-	k->report.in_sync &= copies;
-	k->report.promoted &= copies;
-	k->before &= copies;
-	k->missing &= copies;
-	k->fell &= copies;
+	replica->report.connected &= replica_nodes;
+	replica->report.in_sync &= replica_nodes;
+	replica->report.promoted &= replica_nodes;
+	replica->previous_up_to_date &= replica_nodes;
+	replica->missing &= replica_nodes;
+	replica->disconnected &= replica_nodes;
 }
 
 /* The kernel is told anew, by other indexes. */
-static void carry_volumes(const struct core *old, struct core *c, const struct map *map)
+static void migrate_volume_state(const struct core *old, struct core *c, const struct index_map *map)
 {
 	uint16_t n = c->cfg.n_volumes;
 
-	carry(c->desired.volumes, old->desired.volumes, sizeof *c->desired.volumes, map->volume, n);
-	carry(c->replicas.entries, old->replicas.entries, sizeof *c->replicas.entries, map->volume,
+	remap_array(c->desired.volumes, old->desired.volumes, sizeof *c->desired.volumes, map->volume, n);
+	remap_array(c->replicas.entries, old->replicas.entries, sizeof *c->replicas.entries, map->volume,
 	      n);
 	for (uint16_t v = 0; v < n; v++) {
-		c->replicas.entries[v].told = false;
+		c->replicas.entries[v].directive_sent = false;
 		if (map->volume[v] == UINT16_MAX)
-			restore_take_out(c, v);
+			restore_unarchive_volume_record(c, v);
 		else
-			carry_copies(old, c, map->volume[v], v);
+			migrate_replica_state(old, c, map->volume[v], v);
 	}
 	for (uint16_t v = 0; v < old->cfg.n_volumes; v++) {
 		const struct core_volume_config *was = &old->cfg.volumes[v];
-		struct volume_row row = {.id = was->id, .intent = old->desired.volumes[v]};
+		struct stored_volume_record record = {.id = was->id, .desired = old->desired.volumes[v]};
 
-		memcpy(row.name, was->name, NAME_SIZE);
-		if (!old->replicas.entries[v].doubt &&
+		memcpy(record.name, was->name, NAME_SIZE);
+		if (!old->replicas.entries[v].maybe_stale_before &&
 		    restore_find_volume(&c->cfg, was->name, was->id) == UINT16_MAX)
-			restore_put_away(c, &row);
+			restore_archive_volume_record(c, &record);
 	}
 }
 
 /* What is new has never run here; what peers say of it is not known yet, and blocks takeovers. */
-static void carry_peer(const struct core *old, struct core *c, const struct map *map, uint8_t n)
+static void migrate_peer_records(const struct core *old, struct core *c, const struct index_map *map, uint8_t n)
 {
 	const struct core_config *cfg = &c->cfg;
 	const struct peer *from = &old->peers[n];
@@ -195,23 +195,23 @@ static void carry_peer(const struct core *old, struct core *c, const struct map 
 		p->groups[g].state = GROUP_OFFLINE;
 	for (uint16_t i = 0; is_self(c, n) && i < cfg->n_resources; i++)
 		p->resources[i].state = RESOURCE_OFFLINE;
-	carry(p->groups, from->groups, sizeof *p->groups, map->group, cfg->n_groups);
-	carry(p->resources, from->resources, sizeof *p->resources, map->resource, cfg->n_resources);
-	carry(p->monitors, from->monitors, sizeof *p->monitors, map->monitor, cfg->n_monitors);
-	carry(p->volumes, from->volumes, sizeof *p->volumes, map->volume, cfg->n_volumes);
+	remap_array(p->groups, from->groups, sizeof *p->groups, map->group, cfg->n_groups);
+	remap_array(p->resources, from->resources, sizeof *p->resources, map->resource, cfg->n_resources);
+	remap_array(p->monitors, from->monitors, sizeof *p->monitors, map->monitor, cfg->n_monitors);
+	remap_array(p->volumes, from->volumes, sizeof *p->volumes, map->volume, cfg->n_volumes);
 	for (uint16_t v = 0; v < cfg->n_volumes; v++)
 		if (map->volume[v] != UINT16_MAX &&
-		    ((cfg->volumes[v].copies ^ old->cfg.volumes[map->volume[v]].copies) &
+		    ((cfg->volumes[v].replica_nodes ^ old->cfg.volumes[map->volume[v]].replica_nodes) &
 		     node_bit(n)))
-			p->volumes[v] = (struct volume_actual){.word = p->volumes[v].word};
-	p->actual_stale = true;
-	p->config_differs = p->verified && p->head.config_hash != cfg->config_hash;
-	p->objects_differ = p->verified && p->head.objects_hash != cfg->objects_hash;
+			p->volumes[v] = (struct volume_observed){.report_seq = p->volumes[v].report_seq};
+	p->observed_digest_stale = true;
+	p->config_differs = p->verified && p->header.config_hash != cfg->config_hash;
+	p->objects_differ = p->verified && p->header.objects_hash != cfg->objects_hash;
 	p->config_since = p->objects_differ_since = c->now;
 }
 
 /* Commands in hand name objects by index. */
-static void carry_requests(const struct core *old, struct core *c, const struct map *map)
+static void remap_queued_requests(const struct core *old, struct core *c, const struct index_map *map)
 {
 	for (uint32_t q = 0; q < c->requests.n_queued; q++) {
 		struct request *r = &c->requests.queue[q].request;
@@ -237,7 +237,7 @@ static void carry_requests(const struct core *old, struct core *c, const struct 
 }
 
 /* What is counted by index starts as in a new core. */
-static void reset_objects(struct core *c)
+static void reset_indexed_state(struct core *c)
 {
 	memset(c->desired.groups, 0, sizeof c->desired.groups);
 	memset(c->groups.entries, 0, sizeof c->groups.entries);
@@ -246,20 +246,20 @@ static void reset_objects(struct core *c)
 	memset(c->monitors.entries, 0, sizeof c->monitors.entries);
 	memset(c->desired.volumes, 0, sizeof c->desired.volumes);
 	memset(c->replicas.entries, 0, sizeof c->replicas.entries);
-	restore_defaults(c);
-	group_init(c, NULL);
+	restore_default_records(c);
+	group_init_all(c, NULL);
 }
 
-static void carry_over(const struct core *old, struct core *c, const struct map *map)
+static void migrate_core_state(const struct core *old, struct core *c, const struct index_map *map)
 {
-	core_identify(c);
-	reset_objects(c);
-	carry_groups(old, c, map);
-	carry_volumes(old, c, map);
-	team_find(c);
-	carry_requests(old, c, map);
+	core_init_local_header(c);
+	reset_indexed_state(c);
+	migrate_group_state(old, c, map);
+	migrate_volume_state(old, c, map);
+	colocation_compute_sets(c);
+	remap_queued_requests(old, c, map);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		carry_peer(old, c, map, n);
+		migrate_peer_records(old, c, map, n);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		bool had = old->cfg.nodes[n].n_fence_levels, has = c->cfg.nodes[n].n_fence_levels;
 
@@ -269,51 +269,51 @@ static void carry_over(const struct core *old, struct core *c, const struct map 
 	}
 	fence_reset_verification(c);
 	if (c->reconfig.ready_hash == c->cfg.config_hash)
-		operate_config_ready(c, &(struct core_event){0});
-	own(c)->intent_digest = intent_digest(c);
-	own(c)->durable_digest = c->persist.digest =
+		cluster_on_config_staged(c, &(struct core_event){0});
+	local_hb(c)->desired_digest = records_desired_digest(c);
+	local_hb(c)->durable_digest = c->persist.digest =
 		0; /* of these indexes nothing was ever written */
-	own(c)->actual_digest = actual_digest(c, &c->peers[c->self]);
-	todo(c, TODO_PLACE | TODO_GROUPS | TODO_MONITORS | TODO_PERSIST);
-	todo(c, TODO_SEND);
+	local_hb(c)->observed_digest = records_observed_digest(c, &c->peers[c->self]);
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_MONITORS | TODO_PERSIST);
+	core_set_pending(c, TODO_SEND);
 	memset(&c->heartbeat.out, 0, sizeof c->heartbeat.out);
 }
 
-int core_regroups(const struct core *c, const struct core_config *config)
+int core_check_member_change(const struct core *c, const struct core_config *config)
 {
-	int r = same_nodes(&c->cfg, config) ? 0 : regroup_judge(c, config);
+	int r = has_same_membership(&c->cfg, config) ? 0 : member_change_validate(c, config);
 
-	return r > 0 && !place_are_out(c, regroup_removes(c, config)) ? -EADDRINUSE : r;
+	return r > 0 && !down_all_confirmed(c, member_change_removed_nodes(c, config)) ? -EADDRINUSE : r;
 }
 
 int core_reconfigure(const struct core *old, const struct core_config *config, struct core **ret)
 {
 	_cleanup_free_ struct core *c = NULL;
-	_cleanup_free_ struct map *map = NULL;
+	_cleanup_free_ struct index_map *map = NULL;
 	int r = core_config_validate(config);
-	bool regroups;
+	bool changes_members;
 
 	if (r < 0)
 		return r;
-	regroups = !same_nodes(&old->cfg, config);
-	r = regroups ? core_regroups(old, config) : 0;
+	changes_members = !has_same_membership(&old->cfg, config);
+	r = changes_members ? core_check_member_change(old, config) : 0;
 	if (r < 0)
 		return r;
 	/* nothing that runs may be lost, and the others have to know of a change of nodes */
-	if (loses_something(old, config) ||
-	    (regroups && own(old)->installed.epoch && !old->desired.cluster.regroups))
+	if (would_drop_running_resource(old, config) ||
+	    (changes_members && local_hb(old)->installed.epoch && !old->desired.cluster.changes_members))
 		return -EBUSY;
 	c = malloc(sizeof *c);
 	map = calloc(1, sizeof *map);
 	if (!c || !map)
 		return -ENOMEM;
-	make_map(&old->cfg, config, map);
+	build_index_map(&old->cfg, config, map);
 	*c = *old;
 	c->cfg = *config;
-	if (regroups)
-		regroup_carry(old, c);
-	carry_over(old, c, map);
-	site_reconfigured(c, &old->cfg);
+	if (changes_members)
+		member_change_migrate_state(old, c);
+	migrate_core_state(old, c, map);
+	site_after_reconfigure(c, &old->cfg);
 	*ret = TAKE_PTR(c);
 	return 0;
 }

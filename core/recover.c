@@ -15,42 +15,42 @@
 #include "core/internal.h"
 
 /* The group that a monitor's target is part of; UINT16_MAX: the node, or nothing. */
-static uint16_t group_of(const struct core *c, const struct core_monitor_config *cfg)
+static uint16_t recovery_target_group(const struct core *c, const struct core_monitor_config *cfg)
 {
 	if (cfg->recovery == RECOVER_RESOURCE)
 		return c->cfg.resources[cfg->target].group;
 	return cfg->recovery == RECOVER_GROUP ? cfg->target : UINT16_MAX;
 }
 
-static uint16_t resource_of(const struct core_monitor_config *cfg)
+static uint16_t recovery_target_resource(const struct core_monitor_config *cfg)
 {
 	return cfg->recovery == RECOVER_RESOURCE ? cfg->target : UINT16_MAX;
 }
 
 /* The group runs here and is not on its way to anything else. */
-static bool group_active(const struct core *c, uint16_t group)
+static bool is_group_steadily_online(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
 
 	return g->run && g->state == GROUP_ONLINE && !g->restarting && !g->storage.access;
 }
 
-static bool any_group_active(const struct core *c)
+static bool any_group_steadily_online(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (group_active(c, g))
+		if (is_group_steadily_online(c, g))
 			return true;
 	return false;
 }
 
-static bool target_active(const struct core *c, const struct core_monitor_config *cfg)
+static bool is_recovery_target_active(const struct core *c, const struct core_monitor_config *cfg)
 {
 	switch ((enum recovery_target)cfg->recovery) {
 	case RECOVER_RESOURCE:
-		return group_active(c, c->cfg.resources[cfg->target].group) &&
+		return is_group_steadily_online(c, c->cfg.resources[cfg->target].group) &&
 		       c->groups.resources[cfg->target].state == RESOURCE_ONLINE;
 	case RECOVER_GROUP:
-		return group_active(c, cfg->target);
+		return is_group_steadily_online(c, cfg->target);
 	case RECOVER_NODE:
 	case RECOVER_NOTHING:
 		break;
@@ -58,7 +58,7 @@ static bool target_active(const struct core *c, const struct core_monitor_config
 	return true;
 }
 
-static bool any_restarting(const struct core *c)
+static bool any_group_restarting(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		if (c->groups.entries[g].restarting)
@@ -67,41 +67,41 @@ static bool any_restarting(const struct core *c)
 }
 
 /* Rule E21: a check that fails for want of a disk must not restart the group. */
-static bool lacks_storage(const struct core *c, uint16_t group)
+static bool group_lacks_storage(const struct core *c, uint16_t group)
 {
 	return c->groups.entries[group].run && c->groups.entries[group].storage.access;
 }
 
-bool recover_pauses(const struct core *c, uint16_t monitor)
+bool recovery_pauses_monitor(const struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
-	uint16_t group = group_of(c, cfg);
+	uint16_t group = recovery_target_group(c, cfg);
 
-	if (c->monitors.entries[monitor].acting)
+	if (c->monitors.entries[monitor].recovering)
 		return true;
 	if (group != UINT16_MAX)
-		return c->groups.entries[group].restarting || lacks_storage(c, group);
-	return cfg->recovery == RECOVER_NODE && any_restarting(c);
+		return c->groups.entries[group].restarting || group_lacks_storage(c, group);
+	return cfg->recovery == RECOVER_NODE && any_group_restarting(c);
 }
 
 /* What the step of this monitor began is not over. */
-static bool target_busy(const struct core *c, const struct core_monitor_config *cfg)
+static bool is_recovery_target_busy(const struct core *c, const struct core_monitor_config *cfg)
 {
-	uint16_t group = group_of(c, cfg);
+	uint16_t group = recovery_target_group(c, cfg);
 
 	if (group != UINT16_MAX)
-		return group_busy(c, group);
+		return group_has_pending_operation(c, group);
 	for (uint16_t g = 0; cfg->recovery == RECOVER_NODE && g < c->cfg.n_groups; g++)
-		if (group_busy(c, g))
+		if (group_has_pending_operation(c, g))
 			return true;
 	return false;
 }
 
 /* ---- the next step (rule M2) ---- */
 
-static unsigned int failover_limit(const struct core *c, const struct core_monitor_config *cfg)
+static unsigned int monitor_failover_limit(const struct core *c, const struct core_monitor_config *cfg)
 {
-	uint16_t group = group_of(c, cfg);
+	uint16_t group = recovery_target_group(c, cfg);
 
 	if (cfg->failovers != FAILOVERS_NODES)
 		return cfg->failovers;
@@ -109,52 +109,52 @@ static unsigned int failover_limit(const struct core *c, const struct core_monit
 }
 
 /* Another node would be given the group. */
-static bool group_could_move(const struct core *c, uint16_t group)
+static bool group_could_fail_over(const struct core *c, uint16_t group)
 {
-	return group_active(c, group) && !place_worn_out(c, group) &&
-	       place_other(c, group, ~node_bit(c->self)) != NODE_NONE;
+	return is_group_steadily_online(c, group) && !placement_at_failover_limit(c, group) &&
+	       placement_select_among(c, group, ~node_bit(c->self)) != NODE_NONE;
 }
 
-static bool could_move(const struct core *c, const struct core_monitor_config *cfg)
+static bool target_could_fail_over(const struct core *c, const struct core_monitor_config *cfg)
 {
-	uint16_t group = group_of(c, cfg);
+	uint16_t group = recovery_target_group(c, cfg);
 
 	if (group != UINT16_MAX)
-		return group_could_move(c, group);
+		return group_could_fail_over(c, group);
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (group_could_move(c, g))
+		if (group_could_fail_over(c, g))
 			return true;
 	return false;
 }
 
-static enum recovery_stage next_stage(const struct core *c, uint16_t monitor)
+static enum recovery_step next_recovery_step(const struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
 	const struct monitor *m = &c->monitors.entries[monitor];
-	bool anything = cfg->recovery != RECOVER_NOTHING &&
-			(cfg->recovery != RECOVER_NODE || any_group_active(c));
+	bool has_target = cfg->recovery != RECOVER_NOTHING &&
+			(cfg->recovery != RECOVER_NODE || any_group_steadily_online(c));
 
-	if (anything && m->restarts < cfg->restarts)
-		return STAGE_RESTART;
-	if (anything && m->failovers < failover_limit(c, cfg) && could_move(c, cfg))
-		return STAGE_FAILOVER;
-	return m->final ? STAGE_COUNT_ : STAGE_FINAL;
+	if (has_target && m->restarts < cfg->restarts)
+		return RECOVERY_RESTART;
+	if (has_target && m->failovers < monitor_failover_limit(c, cfg) && target_could_fail_over(c, cfg))
+		return RECOVERY_FAILOVER;
+	return m->final ? RECOVERY_STEP_COUNT_ : RECOVERY_FINAL;
 }
 
 /* Another monitor is at work on the same group, or on the node. */
-static bool others_busy(const struct core *c, uint16_t monitor)
+static bool has_overlapping_recovery(const struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
-	uint16_t group = group_of(c, cfg);
+	uint16_t group = recovery_target_group(c, cfg);
 
 	if (cfg->recovery == RECOVER_NOTHING)
 		return false;
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
 		const struct core_monitor_config *other = &c->cfg.monitors[i];
-		uint16_t theirs = group_of(c, other);
+		uint16_t theirs = recovery_target_group(c, other);
 
 		if (i != monitor && other->recovery != RECOVER_NOTHING &&
-		    (c->monitors.entries[i].script || c->monitors.entries[i].acting) &&
+		    (c->monitors.entries[i].script || c->monitors.entries[i].recovering) &&
 		    (theirs == group || theirs == UINT16_MAX || group == UINT16_MAX))
 			return true;
 	}
@@ -165,27 +165,27 @@ static bool others_busy(const struct core *c, uint16_t monitor)
 
 static void restart_group(struct core *c, uint16_t group, uint16_t monitor)
 {
-	if (!group_active(c, group))
+	if (!is_group_steadily_online(c, group))
 		return;
-	group_say(c, EVENT_GROUP_RESTARTING, group, c->self, monitor);
-	group_restart(c, group, UINT16_MAX);
+	core_log_group(c, EVENT_GROUP_RESTARTING, group, c->self, monitor);
+	group_restart_in_place(c, group, UINT16_MAX);
 }
 
 static void restart_resource(struct core *c, uint16_t index, uint16_t monitor)
 {
-	resource_say(c, EVENT_RESOURCE_RESTARTING, index)->arg[0] = monitor;
-	group_restart(c, c->cfg.resources[index].group, index);
+	core_log_resource_event(c, EVENT_RESOURCE_RESTARTING, index)->arg[0] = monitor;
+	group_restart_in_place(c, c->cfg.resources[index].group, index);
 }
 
-static void restart(struct core *c, uint16_t monitor)
+static void restart_recovery_target(struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
 
 	c->monitors.entries[monitor].restarts++;
-	struct event *e = monitor_say(c, EVENT_MONITOR_RESTART, monitor,
+	struct event *e = core_log_monitor(c, EVENT_MONITOR_RESTART, monitor,
 				      c->monitors.entries[monitor].restarts, cfg->restarts);
-	e->group = group_of(c, cfg);
-	e->resource = resource_of(cfg);
+	e->group = recovery_target_group(c, cfg);
+	e->resource = recovery_target_resource(cfg);
 	if (cfg->recovery == RECOVER_RESOURCE) {
 		restart_resource(c, cfg->target, monitor);
 	} else if (cfg->recovery == RECOVER_GROUP) {
@@ -196,192 +196,192 @@ static void restart(struct core *c, uint16_t monitor)
 	}
 }
 
-static void fail_group(struct core *c, uint16_t group, uint16_t resource, uint16_t monitor)
+static void fail_group_for_monitor(struct core *c, uint16_t group, uint16_t resource, uint16_t monitor)
 {
-	group_fail(c, group, resource, CAUSE_MONITOR);
+	group_fail_locally(c, group, resource, CAUSE_MONITOR);
 	c->groups.entries[group].failed_by = (uint16_t)(monitor + 1);
 }
 
-static void fail_over(struct core *c, uint16_t monitor)
+static void fail_over_recovery_target(struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
-	uint16_t group = group_of(c, cfg);
+	uint16_t group = recovery_target_group(c, cfg);
 
 	c->monitors.entries[monitor].failovers++;
 	struct event *e =
-		monitor_say(c, EVENT_MONITOR_FAILOVER, monitor,
-			    c->monitors.entries[monitor].failovers, failover_limit(c, cfg));
+		core_log_monitor(c, EVENT_MONITOR_FAILOVER, monitor,
+			    c->monitors.entries[monitor].failovers, monitor_failover_limit(c, cfg));
 	e->group = group;
-	e->resource = resource_of(cfg);
+	e->resource = recovery_target_resource(cfg);
 	if (group != UINT16_MAX) {
-		fail_group(c, group, resource_of(cfg), monitor);
+		fail_group_for_monitor(c, group, recovery_target_resource(cfg), monitor);
 		return;
 	}
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (group_could_move(c, g))
-			fail_group(c, g, UINT16_MAX, monitor);
+		if (group_could_fail_over(c, g))
+			fail_group_for_monitor(c, g, UINT16_MAX, monitor);
 }
 
-static void take_final(struct core *c, uint16_t monitor)
+static void take_monitor_final_action(struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
 	struct final_origin origin = {
-		.group = group_of(c, cfg),
-		.resource = resource_of(cfg),
+		.group = recovery_target_group(c, cfg),
+		.resource = recovery_target_resource(cfg),
 		.monitor = monitor,
 	};
 
 	c->monitors.entries[monitor].final = true;
 	if (cfg->final == FINAL_STOP_GROUP && origin.group == UINT16_MAX) {
 		for (origin.group = 0; origin.group < c->cfg.n_groups; origin.group++)
-			if (group_active(c, origin.group))
-				(void)group_final(c, cfg->final, cfg->final_alone, &origin);
+			if (is_group_steadily_online(c, origin.group))
+				(void)group_take_final_action(c, cfg->final, cfg->final_alone, &origin);
 		return;
 	}
-	(void)group_final(c, cfg->final, cfg->final_alone, &origin);
+	(void)group_take_final_action(c, cfg->final, cfg->final_alone, &origin);
 }
 
-static void act(struct core *c, uint16_t monitor, enum recovery_stage stage)
+static void execute_recovery_step(struct core *c, uint16_t monitor, enum recovery_step step)
 {
-	c->monitors.entries[monitor].acting = true;
-	if (stage == STAGE_RESTART)
-		restart(c, monitor);
-	else if (stage == STAGE_FAILOVER)
-		fail_over(c, monitor);
+	c->monitors.entries[monitor].recovering = true;
+	if (step == RECOVERY_RESTART)
+		restart_recovery_target(c, monitor);
+	else if (step == RECOVERY_FAILOVER)
+		fail_over_recovery_target(c, monitor);
 	else
-		take_final(c, monitor);
-	todo(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
+		take_monitor_final_action(c, monitor);
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 }
 
 /* ---- programs before a step (rule M5) ---- */
 
-enum script_progress { SCRIPT_RUNS, SCRIPT_ENDED_WELL, SCRIPT_FAILED };
+enum script_progress { SCRIPT_STARTED, SCRIPT_SUCCEEDED, SCRIPT_FAILED };
 
-static void say_script(struct core *c, uint16_t monitor, enum script_progress how, const char *text)
+static void log_recovery_hook(struct core *c, uint16_t monitor, enum script_progress progress, const char *text)
 {
-	struct event *e = monitor_say(c, EVENT_MONITOR_SCRIPT, monitor);
+	struct event *e = core_log_monitor(c, EVENT_MONITOR_SCRIPT, monitor);
 
-	e->group = group_of(c, &c->cfg.monitors[monitor]);
-	e->arg[1] = c->monitors.entries[monitor].stage;
-	e->arg[2] = how;
-	core_say_text(e, text);
+	e->group = recovery_target_group(c, &c->cfg.monitors[monitor]);
+	e->arg[1] = c->monitors.entries[monitor].step;
+	e->arg[2] = progress;
+	core_set_event_text(e, text);
 }
 
-static void run_script(struct core *c, uint16_t monitor, enum recovery_stage stage)
+static void start_recovery_hook(struct core *c, uint16_t monitor, enum recovery_step step)
 {
 	struct monitor *m = &c->monitors.entries[monitor];
-	struct core_action *a = core_act(c, CORE_ACTION_SCRIPT);
+	struct core_action *a = core_emit_action(c, CORE_ACTION_SCRIPT);
 
-	m->script = operation_next(c);
-	m->stage = (uint8_t)stage;
+	m->script = core_next_operation_id(c);
+	m->step = (uint8_t)step;
 	/* the driver ends it in time, and says so: this is for a driver that does not */
 	m->script_deadline =
 		ha_time_add(c->now, c->cfg.monitors[monitor].script_timeout_us + KILL_GRACE_US);
 	a->script.operation = m->script;
 	a->script.monitor = monitor;
-	a->script.stage = (uint8_t)stage;
-	say_script(c, monitor, SCRIPT_RUNS, NULL);
+	a->script.step = (uint8_t)step;
+	log_recovery_hook(c, monitor, SCRIPT_STARTED, NULL);
 }
 
 /* ---- from an error to a step (rule M2) ---- */
 
-static void skip(struct core *c, uint16_t monitor, enum monitor_skip why)
+static void log_recovery_skipped(struct core *c, uint16_t monitor, enum monitor_skip reason)
 {
 	struct monitor *m = &c->monitors.entries[monitor];
 
-	if (m->skips & 1U << why)
+	if (m->skips & 1U << reason)
 		return;
-	m->skips |= (uint8_t)(1U << why);
-	struct event *e = monitor_say(c, EVENT_MONITOR_SKIPPED, monitor);
-	e->group = group_of(c, &c->cfg.monitors[monitor]);
-	e->arg[1] = why;
+	m->skips |= (uint8_t)(1U << reason);
+	struct event *e = core_log_monitor(c, EVENT_MONITOR_SKIPPED, monitor);
+	e->group = recovery_target_group(c, &c->cfg.monitors[monitor]);
+	e->arg[1] = reason;
 }
 
 /* Whether an error may have a consequence now; else it is said why not. */
-static bool may_act(struct core *c, uint16_t monitor)
+static bool check_recovery_allowed(struct core *c, uint16_t monitor)
 {
-	if (own(c)->mode != NODE_MODE_ONLINE)
-		skip(c, monitor, SKIP_LEAVING);
-	else if (core_suspended(c))
-		skip(c, monitor, SKIP_SUSPENDED);
+	if (local_hb(c)->mode != NODE_MODE_ONLINE)
+		log_recovery_skipped(c, monitor, SKIP_LEAVING);
+	else if (core_in_maintenance_mode(c))
+		log_recovery_skipped(c, monitor, SKIP_SUSPENDED);
 	else if (c->monitors.entries[monitor].untried)
-		skip(c, monitor, SKIP_NEW);
-	else if (others_busy(c, monitor))
-		skip(c, monitor, SKIP_BUSY);
-	else if (!c->lease.valid || !target_active(c, &c->cfg.monitors[monitor]))
-		skip(c, monitor, SKIP_INACTIVE);
+		log_recovery_skipped(c, monitor, SKIP_NEW);
+	else if (has_overlapping_recovery(c, monitor))
+		log_recovery_skipped(c, monitor, SKIP_BUSY);
+	else if (!c->lease.valid || !is_recovery_target_active(c, &c->cfg.monitors[monitor]))
+		log_recovery_skipped(c, monitor, SKIP_INACTIVE);
 	else
 		return true;
 	return false;
 }
 
-static void recover(struct core *c, uint16_t monitor)
+static void start_monitor_recovery(struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
 	struct monitor *m = &c->monitors.entries[monitor];
-	enum recovery_stage stage;
+	enum recovery_step step;
 
-	m->due = false;
+	m->recovery_due = false;
 	if (cfg->recovery == RECOVER_NOTHING && cfg->final == FINAL_NONE)
 		return; /* nothing was configured */
-	if (!may_act(c, monitor))
+	if (!check_recovery_allowed(c, monitor))
 		return;
-	stage = next_stage(c, monitor);
-	if (stage == STAGE_COUNT_) {
-		skip(c, monitor, SKIP_DONE);
+	step = next_recovery_step(c, monitor);
+	if (step == RECOVERY_STEP_COUNT_) {
+		log_recovery_skipped(c, monitor, SKIP_DONE);
 		return;
 	}
 	m->skips = 0;
-	if (cfg->scripts & 1U << stage)
-		run_script(c, monitor, stage);
+	if (cfg->scripts & 1U << step)
+		start_recovery_hook(c, monitor, step);
 	else
-		act(c, monitor, stage);
+		execute_recovery_step(c, monitor, step);
 }
 
 /* The step itself, unless the reason for it has gone meanwhile. */
-static void after_script(struct core *c, uint16_t monitor, bool ok, const char *text)
+static void continue_after_hook(struct core *c, uint16_t monitor, bool ok, const char *text)
 {
 	struct monitor *m = &c->monitors.entries[monitor];
 
-	say_script(c, monitor, ok ? SCRIPT_ENDED_WELL : SCRIPT_FAILED, text);
+	log_recovery_hook(c, monitor, ok ? SCRIPT_SUCCEEDED : SCRIPT_FAILED, text);
 	m->script = 0;
-	m->due = false;
-	if (!m->run || m->verdict != MONITOR_ERROR || !may_act(c, monitor))
+	m->recovery_due = false;
+	if (!m->run || m->result != MONITOR_ERROR || !check_recovery_allowed(c, monitor))
 		return;
-	if (next_stage(c, monitor) == m->stage)
-		act(c, monitor, (enum recovery_stage)m->stage);
+	if (next_recovery_step(c, monitor) == m->step)
+		execute_recovery_step(c, monitor, (enum recovery_step)m->step);
 	else
-		m->due = true; /* that step is not possible any more: another one is */
+		m->recovery_due = true; /* that step is not possible any more: another one is */
 }
 
-void recover_script_done(struct core *c, const struct core_event *event)
+void recovery_on_hook_done(struct core *c, const struct core_event *event)
 {
 	if (!event->script_done.operation)
 		return;
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++)
 		if (c->monitors.entries[i].script == event->script_done.operation) {
-			after_script(c, i, event->script_done.ok, event->script_done.text);
+			continue_after_hook(c, i, event->script_done.ok, event->script_done.text);
 			return;
 		}
 }
 
-void recover_step(struct core *c)
+void recovery_process_errors(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
 		struct monitor *m = &c->monitors.entries[i];
 
-		if (!m->acting || target_busy(c, &c->cfg.monitors[i]))
+		if (!m->recovering || is_recovery_target_busy(c, &c->cfg.monitors[i]))
 			continue;
-		m->acting = false; /* rule M3: it begins anew */
-		todo(c, TODO_AGAIN);
+		m->recovering = false; /* rule M3: it begins anew */
+		core_set_pending(c, TODO_AGAIN);
 	}
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
 		struct monitor *m = &c->monitors.entries[i];
 
 		if (m->script && ha_time_reached(m->script_deadline, c->now))
-			after_script(c, i, false, "did not end in time");
-		if (m->due && !m->script)
-			recover(c, i);
+			continue_after_hook(c, i, false, "did not end in time");
+		if (m->recovery_due && !m->script)
+			start_monitor_recovery(c, i);
 		if (m->script)
 			c->monitors.deadline =
 				ha_time_min(c->monitors.deadline, m->script_deadline);

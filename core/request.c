@@ -21,177 +21,177 @@
 
 /* As coordinator. Returns an enum answer_code; ANSWER_NONE: the row is written, and the answer
  * waits for the disks. */
-typedef uint8_t carry_out_fn(struct core *c, const struct request *r);
+typedef uint8_t request_handler_fn(struct core *c, const struct request *r);
 
-static carry_out_fn command_group_start, command_group_stop, command_group_move;
-static carry_out_fn command_group_pause, command_resource_start, command_resource_stop;
+static request_handler_fn handle_group_start, handle_group_stop, handle_group_move;
+static request_handler_fn handle_group_pause, handle_resource_start, handle_resource_stop;
 
 static const struct {
-	bool moves; /* something may start, stop or move: not in maintenance mode (O1) */
-	carry_out_fn *carry_out;
-} kinds[REQUEST_KIND_COUNT_] = {
-	[REQUEST_GROUP_START] = {true, command_group_start},
-	[REQUEST_GROUP_STOP] = {true, command_group_stop},
-	[REQUEST_GROUP_MOVE] = {true, command_group_move},
-	[REQUEST_RESOURCE_START] = {true, command_resource_start},
-	[REQUEST_RESOURCE_STOP] = {true, command_resource_stop},
-	[REQUEST_MONITOR_SUSPEND] = {false, monitor_request},
-	[REQUEST_MONITOR_RESUME] = {false, monitor_request},
-	[REQUEST_MONITOR_FAIL] = {false, monitor_request},
-	[REQUEST_MONITOR_UNFAIL] = {false, monitor_request},
-	[REQUEST_NODE_START] = {false, operate_node_come},
-	[REQUEST_NODE_STOP] = {true, operate_node_leave},
-	[REQUEST_NODE_SHUTDOWN] = {true, operate_node_leave},
-	[REQUEST_NODE_REBOOT] = {true, operate_node_leave},
+	bool moves_groups; /* something may start, stop or move: not in maintenance mode (O1) */
+	request_handler_fn *handler;
+} request_handlers[REQUEST_KIND_COUNT_] = {
+	[REQUEST_GROUP_START] = {true, handle_group_start},
+	[REQUEST_GROUP_STOP] = {true, handle_group_stop},
+	[REQUEST_GROUP_MOVE] = {true, handle_group_move},
+	[REQUEST_RESOURCE_START] = {true, handle_resource_start},
+	[REQUEST_RESOURCE_STOP] = {true, handle_resource_stop},
+	[REQUEST_MONITOR_SUSPEND] = {false, monitor_handle_request},
+	[REQUEST_MONITOR_RESUME] = {false, monitor_handle_request},
+	[REQUEST_MONITOR_FAIL] = {false, monitor_handle_request},
+	[REQUEST_MONITOR_UNFAIL] = {false, monitor_handle_request},
+	[REQUEST_NODE_START] = {false, cluster_handle_node_start},
+	[REQUEST_NODE_STOP] = {true, cluster_handle_node_stop},
+	[REQUEST_NODE_SHUTDOWN] = {true, cluster_handle_node_stop},
+	[REQUEST_NODE_REBOOT] = {true, cluster_handle_node_stop},
 	[REQUEST_FENCE_CONFIRM] = {false, NULL}, /* a word of here, for nobody else */
-	[REQUEST_CLUSTER_START] = {false, operate_cluster_come},
-	[REQUEST_CLUSTER_STOP] = {true, operate_cluster_leave},
-	[REQUEST_CLUSTER_SHUTDOWN] = {true, operate_cluster_leave},
-	[REQUEST_CLUSTER_REBOOT] = {true, operate_cluster_leave},
-	[REQUEST_CLUSTER_SUSPEND] = {false, operate_set_mode},
-	[REQUEST_CLUSTER_RESUME] = {false, operate_set_mode},
-	[REQUEST_RATIO_SET] = {false, operate_set_ratio},
-	[REQUEST_RATIO_RESET] = {false, operate_reset_ratio},
-	[REQUEST_CONFIG] = {false, operate_set_config},
-	[REQUEST_VOLUME_PROMOTE] = {true, copies_promote},
-	[REQUEST_SITE_PROMOTE] = {true, site_promote},
-	[REQUEST_SITE_DEMOTE] = {true, site_demote},
-	[REQUEST_GROUP_PAUSE] = {true, command_group_pause},
+	[REQUEST_CLUSTER_START] = {false, cluster_handle_start_all},
+	[REQUEST_CLUSTER_STOP] = {true, cluster_handle_stop_all},
+	[REQUEST_CLUSTER_SHUTDOWN] = {true, cluster_handle_stop_all},
+	[REQUEST_CLUSTER_REBOOT] = {true, cluster_handle_stop_all},
+	[REQUEST_CLUSTER_SUSPEND] = {false, cluster_set_maintenance_mode},
+	[REQUEST_CLUSTER_RESUME] = {false, cluster_set_maintenance_mode},
+	[REQUEST_RATIO_SET] = {false, cluster_set_timeout_ratio},
+	[REQUEST_RATIO_RESET] = {false, cluster_reset_timeout_ratio},
+	[REQUEST_CONFIG] = {false, cluster_commit_config},
+	[REQUEST_VOLUME_PROMOTE] = {true, replicas_handle_promote_request},
+	[REQUEST_SITE_PROMOTE] = {true, site_handle_promote_request},
+	[REQUEST_SITE_DEMOTE] = {true, site_handle_demote_request},
+	[REQUEST_GROUP_PAUSE] = {true, handle_group_pause},
 };
 
-static enum about about(const struct request *r)
+static enum request_object_type get_object_type(const struct request *r)
 {
-	return request_about(r->kind);
+	return request_kind_object_type(r->kind);
 }
 
 /* The node that a command is about, for its events. */
-static uint8_t about_node(const struct request *r)
+static uint8_t get_request_node(const struct request *r)
 {
-	return about(r) == ABOUT_NODE || about(r) == ABOUT_MONITOR || about(r) == ABOUT_VOLUME
+	return get_object_type(r) == REQUEST_ON_NODE || get_object_type(r) == REQUEST_ON_MONITOR || get_object_type(r) == REQUEST_ON_VOLUME
 		       ? r->target
 		       : NODE_NONE;
 }
 
 /* The group that it is about, of a resource that of the resource; UINT16_MAX: none. */
-static uint16_t about_group(const struct core *c, const struct request *r)
+static uint16_t get_request_group(const struct core *c, const struct request *r)
 {
-	if (about(r) == ABOUT_GROUP && r->group < c->cfg.n_groups)
+	if (get_object_type(r) == REQUEST_ON_GROUP && r->group < c->cfg.n_groups)
 		return r->group;
-	if (about(r) == ABOUT_RESOURCE && r->object < c->cfg.n_resources)
+	if (get_object_type(r) == REQUEST_ON_RESOURCE && r->object < c->cfg.n_resources)
 		return c->cfg.resources[r->object].group;
 	return UINT16_MAX;
 }
 
-static bool request_valid(const struct core *c, const struct request *r)
+static bool is_request_valid(const struct core *c, const struct request *r)
 {
 	bool node = r->target < c->cfg.n_nodes, node_or_none = node || r->target == NODE_NONE;
 
-	switch (about(r)) {
-	case ABOUT_GROUP:
-	case ABOUT_RESOURCE:
-		return about_group(c, r) != UINT16_MAX && node_or_none;
-	case ABOUT_MONITOR:
+	switch (get_object_type(r)) {
+	case REQUEST_ON_GROUP:
+	case REQUEST_ON_RESOURCE:
+		return get_request_group(c, r) != UINT16_MAX && node_or_none;
+	case REQUEST_ON_MONITOR:
 		return r->object < c->cfg.n_monitors && node_or_none;
-	case ABOUT_VOLUME:
+	case REQUEST_ON_VOLUME:
 		return r->object < c->cfg.n_volumes && node;
-	case ABOUT_NODE:
+	case REQUEST_ON_NODE:
 		return node;
-	case ABOUT_SITE:
+	case REQUEST_ON_SITE:
 		return c->cfg.site;
-	case ABOUT_CLUSTER:
-	case ABOUT_MODE:
-	case ABOUT_RATIO:
-	case ABOUT_CONFIG:
+	case REQUEST_ON_CLUSTER:
+	case REQUEST_ON_MODE:
+	case REQUEST_ON_RATIO:
+	case REQUEST_ON_CONFIG:
 		return true;
-	case ABOUT_NOTHING:
+	case REQUEST_ON_NOTHING:
 		break;
 	}
 	return false;
 }
 
-static uint64_t node_order(const struct core *c, uint8_t node)
+static uint64_t node_request_revision(const struct core *c, uint8_t node)
 {
 	const struct request_id *id = &c->desired.nodes[node].request;
 
 	return 1 + ((uint64_t)id->number << 8 | id->node);
 }
 
-static uint64_t resource_order(const struct core *c, uint16_t resource)
+static uint64_t resource_request_revision(const struct core *c, uint16_t resource)
 {
 	uint16_t group = c->cfg.resources[resource].group;
 	unsigned int i = (unsigned int)resource - c->groups.entries[group].first;
-	const struct group_intent *row = &c->desired.groups[group];
+	const struct group_desired *record = &c->desired.groups[group];
 
-	return 1 + ((uint64_t)row->attempt << 1 | row_stops(row, i));
+	return 1 + ((uint64_t)record->attempt << 1 | record_stops_resource(record, i));
 }
 
-uint64_t core_newest(const struct core *c, const struct request *r)
+uint64_t core_get_request_revision(const struct core *c, const struct request *r)
 {
 	uint64_t all = HASH64_INIT;
 
-	switch (about(r)) {
-	case ABOUT_GROUP:
+	switch (get_object_type(r)) {
+	case REQUEST_ON_GROUP:
 		return 1 + (uint64_t)c->desired.groups[r->group].attempt;
-	case ABOUT_RESOURCE:
-		return resource_order(c, r->object);
-	case ABOUT_NODE:
-		return kinds[r->kind].carry_out ? node_order(c, r->target) : 0;
-	case ABOUT_CLUSTER:
-		if (!kinds[r->kind].moves)
+	case REQUEST_ON_RESOURCE:
+		return resource_request_revision(c, r->object);
+	case REQUEST_ON_NODE:
+		return request_handlers[r->kind].handler ? node_request_revision(c, r->target) : 0;
+	case REQUEST_ON_CLUSTER:
+		if (!request_handlers[r->kind].moves_groups)
 			return 0;
 		for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-			all = hash64_u64(all, node_order(c, n));
+			all = hash64_u64(all, node_request_revision(c, n));
 		return all >> 2 | 1; /* JSON has no larger integers */
-	case ABOUT_SITE:
-		return site_order(c);
-	case ABOUT_MONITOR:
-	case ABOUT_MODE:
-	case ABOUT_RATIO:
-	case ABOUT_CONFIG:
-	case ABOUT_VOLUME:
-	case ABOUT_NOTHING:
+	case REQUEST_ON_SITE:
+		return site_request_revision(c);
+	case REQUEST_ON_MONITOR:
+	case REQUEST_ON_MODE:
+	case REQUEST_ON_RATIO:
+	case REQUEST_ON_CONFIG:
+	case REQUEST_ON_VOLUME:
+	case REQUEST_ON_NOTHING:
 		break;
 	}
 	return 0;
 }
 
 /* The sender of the order did not know what is wanted by now. */
-static bool came_second(const struct core *c, const struct request *r)
+static bool is_request_outdated(const struct core *c, const struct request *r)
 {
-	uint64_t order = core_newest(c, r);
+	uint64_t revision = core_get_request_revision(c, r);
 
-	return order && r->value && r->value != order && r->value != VALUE_PERMIT;
+	return revision && r->value && r->value != revision && r->value != VALUE_REBOOT_LOCK;
 }
 
 /* ---- 1. a request enters ---- */
 
 /* What {operand} of the catalogue shows: the index, ratio, force or hash that its kind names. */
-static uint64_t operand(const struct request *r)
+static uint64_t request_event_operand(const struct request *r)
 {
-	if (about(r) == ABOUT_NODE || about(r) == ABOUT_SITE)
+	if (get_object_type(r) == REQUEST_ON_NODE || get_object_type(r) == REQUEST_ON_SITE)
 		return r->force;
 	return r->kind == REQUEST_RATIO_SET ? r->ratio
 	       : r->kind == REQUEST_CONFIG  ? r->value
 					    : r->object;
 }
 
-static void answer_token(struct core *c, uint64_t token, const struct request *r, uint8_t code)
+static void reply_to_client(struct core *c, uint64_t token, const struct request *r, uint8_t code)
 {
-	struct core_action *a = core_act(c, CORE_ACTION_ANSWER);
+	struct core_action *a = core_emit_action(c, CORE_ACTION_REPLY);
 
-	a->answer.token = token;
-	a->answer.code = code;
-	a->answer.id = r->id;
-	struct event *e = core_say(c, EVENT_REQUEST_ANSWERED, about_node(r));
+	a->reply.token = token;
+	a->reply.code = code;
+	a->reply.id = r->id;
+	struct event *e = core_log(c, EVENT_REQUEST_ANSWERED, get_request_node(r));
 
-	e->group = about_group(c, r);
+	e->group = get_request_group(c, r);
 	e->arg[0] = r->kind;
 	e->arg[1] = r->id.number;
 	e->arg[2] = code;
-	e->arg[3] = operand(r);
+	e->arg[3] = request_event_operand(r);
 }
 
-static void enqueue(struct core *c, const struct request *r, uint64_t token, bool restarted)
+static void enqueue_request(struct core *c, const struct request *r, uint64_t token, bool restarted)
 {
 	c->requests.queue[c->requests.n_queued++] =
 		(struct pending_request){.request = *r,
@@ -200,9 +200,9 @@ static void enqueue(struct core *c, const struct request *r, uint64_t token, boo
 					 .restarted = restarted};
 }
 
-void request_enter(struct core *c, const struct core_event *event)
+void request_submit(struct core *c, const struct core_event *event)
 {
-	bool stopped = own(c)->mode == NODE_MODE_STOPPED && !c->node.leave_requested;
+	bool stopped = local_hb(c)->mode == NODE_MODE_STOPPED && !c->node.leave_requested;
 	struct request r = {
 		.kind = event->request.kind,
 		.target = event->request.target,
@@ -210,223 +210,223 @@ void request_enter(struct core *c, const struct core_event *event)
 		.object = event->request.object,
 		.ratio = event->request.ratio,
 		.value = event->request.value,
-		.id = {own(c)->incarnation, ++c->requests.last_number, c->self},
+		.id = {local_hb(c)->incarnation, ++c->requests.last_number, c->self},
 	};
-	struct event *e = core_say(c, EVENT_REQUEST_RECEIVED, about_node(&r));
+	struct event *e = core_log(c, EVENT_REQUEST_RECEIVED, get_request_node(&r));
 
-	e->group = about_group(c, &r);
+	e->group = get_request_group(c, &r);
 	e->arg[0] = r.kind;
 	e->arg[1] = r.id.number;
-	e->arg[2] = operand(&r);
-	core_say_text(e, event->request.text);
-	if (!request_valid(c, &r)) {
-		answer_token(c, event->request.token, &r, ANSWER_BAD_TARGET);
+	e->arg[2] = request_event_operand(&r);
+	core_set_event_text(e, event->request.text);
+	if (!is_request_valid(c, &r)) {
+		reply_to_client(c, event->request.token, &r, REPLY_BAD_TARGET);
 	} else if (r.kind == REQUEST_FENCE_CONFIRM) { /* a word of here, for nobody to carry out */
-		answer_token(c, event->request.token, &r, waive_confirm(c, &r));
+		reply_to_client(c, event->request.token, &r, split_handle_admin_confirm(c, &r));
 	} else if (c->requests.n_queued == REQUESTS_MAX) {
-		answer_token(c, event->request.token, &r, ANSWER_BUSY);
+		reply_to_client(c, event->request.token, &r, REPLY_BUSY);
 	} else if (r.kind == REQUEST_NODE_START && is_self(c, r.target) && stopped) {
-		answer_token(c, event->request.token, &r, ANSWER_ACCEPTED);
-		mode_restart(c);
+		reply_to_client(c, event->request.token, &r, REPLY_ACCEPTED);
+		node_mode_start_incarnation(c);
 	} else if (r.kind == REQUEST_CLUSTER_START && stopped) {
-		enqueue(c, &r, event->request.token, true);
-		mode_restart(c);
+		enqueue_request(c, &r, event->request.token, true);
+		node_mode_start_incarnation(c);
 	} else {
-		enqueue(c, &r, event->request.token, false);
+		enqueue_request(c, &r, event->request.token, false);
 	}
 }
 
 /* ---- 2. heartbeats carry it, and the answers ---- */
 
-void request_tell(const struct core *c, struct vector_head *h)
+void request_fill_heartbeat(const struct core *c, struct heartbeat_header *h)
 {
 	if (c->requests.n_queued)
 		h->request = c->requests.queue[0].request;
-	h->n_answers = 0;
+	h->n_replies = 0;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		if (is_coordinator(c) && own(c)->answers[n].id.number)
-			h->answers[h->n_answers++] = own(c)->answers[n];
+		if (is_coordinator(c) && local_hb(c)->replies[n].id.number)
+			h->replies[h->n_replies++] = local_hb(c)->replies[n];
 }
 
 /* ---- 3. the coordinator decides ---- */
 
 /* A row that a former coordinator wrote for this very command. */
-static bool already_written(const struct core *c, const struct request *r)
+static bool is_request_already_applied(const struct core *c, const struct request *r)
 {
-	uint16_t group = about_group(c, r);
+	uint16_t group = get_request_group(c, r);
 
 	if (group != UINT16_MAX)
-		return request_is(&c->desired.groups[group].request, &r->id);
-	return operate_written(c, r) || monitor_written(c, r) || copies_written(c, r);
+		return request_id_equal(&c->desired.groups[group].request, &r->id);
+	return cluster_request_is_applied(c, r) || monitor_request_is_applied(c, r) || replicas_request_is_applied(c, r);
 }
 
-static bool any_store_failed(const struct core *c)
+static bool any_member_store_failed(const struct core *c)
 {
 	unsigned int n;
 
-	node_mask_for_each (n, own(c)->installed.members) {
-		if (c->peers[n].head.store_failed)
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		if (c->peers[n].header.store_failed)
 			return true;
 	}
 	return false;
 }
 
 /* Of these two orders only the one that is carried out last would hold. */
-static bool is_contrary(const struct core *c, const struct request *a, const struct request *b)
+static bool requests_conflict(const struct core *c, const struct request *a, const struct request *b)
 {
-	enum about x = about(a), y = about(b);
+	enum request_object_type x = get_object_type(a), y = get_object_type(b);
 	bool same = a->kind == b->kind && a->target == b->target;
-	uint16_t group = about_group(c, a);
+	uint16_t group = get_request_group(c, a);
 
-	if (same && ((x != ABOUT_RATIO && x != ABOUT_CONFIG) ||
+	if (same && ((x != REQUEST_ON_RATIO && x != REQUEST_ON_CONFIG) ||
 		     (a->ratio == b->ratio && a->value == b->value)))
 		return false;
-	if (x == y && (x == ABOUT_RESOURCE || x == ABOUT_VOLUME))
+	if (x == y && (x == REQUEST_ON_RESOURCE || x == REQUEST_ON_VOLUME))
 		return a->object == b->object;
 	if (a->kind == REQUEST_GROUP_MOVE && b->kind == REQUEST_GROUP_MOVE)
-		return a->group == b->group || team_has(c, a->group, b->group);
+		return a->group == b->group || colocation_in_same_set(c, a->group, b->group);
 	if (group != UINT16_MAX)
-		return group == about_group(c, b);
-	if (x == ABOUT_MONITOR && y == ABOUT_MONITOR)
+		return group == get_request_group(c, b);
+	if (x == REQUEST_ON_MONITOR && y == REQUEST_ON_MONITOR)
 		return a->object == b->object &&
 		       (a->target == b->target || a->target == NODE_NONE || b->target == NODE_NONE);
-	if (x == ABOUT_NODE && y == ABOUT_NODE)
+	if (x == REQUEST_ON_NODE && y == REQUEST_ON_NODE)
 		return a->target == b->target;
-	return x == y || (x == ABOUT_NODE && y == ABOUT_CLUSTER) ||
-	       (x == ABOUT_CLUSTER && y == ABOUT_NODE);
+	return x == y || (x == REQUEST_ON_NODE && y == REQUEST_ON_CLUSTER) ||
+	       (x == REQUEST_ON_CLUSTER && y == REQUEST_ON_NODE);
 }
 
 /*
  * Rule N4: another order is about to be accepted that this one would make void. Whoever gives one
  * after that knows, or can know, what he replaces.
  */
-static bool is_contested(const struct core *c, const struct request *r)
+static bool conflicts_with_pending_request(const struct core *c, const struct request *r)
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
-		const struct answer *a = &own(c)->answers[n];
+		const struct request_reply *a = &local_hb(c)->replies[n];
 		const struct request *other =
-			is_self(c, n) ? &c->requests.queue[0].request : &c->peers[n].head.request;
-		bool open = is_self(c, n) ? c->requests.n_queued > 0 : c->peers[n].heard;
+			is_self(c, n) ? &c->requests.queue[0].request : &c->peers[n].header.request;
+		bool open = is_self(c, n) ? c->requests.n_queued > 0 : c->peers[n].reachable;
 
-		if (open && n != r->id.node && a->id.number && a->code == ANSWER_NONE &&
-		    request_is(&other->id, &a->id) && request_valid(c, other) &&
-		    is_contrary(c, other, r))
+		if (open && n != r->id.node && a->id.number && a->code == REPLY_NONE &&
+		    request_id_equal(&other->id, &a->id) && is_request_valid(c, other) &&
+		    requests_conflict(c, other, r))
 			return true;
 	}
 	return false;
 }
 
 /* Rule N4: the command takes groups from nodes where they are well, and none can have them yet. */
-static bool has_to_wait(struct core *c, const struct request *r)
+static bool must_defer_request(struct core *c, const struct request *r)
 {
-	bool takes =
-		r->kind == REQUEST_GROUP_MOVE || (about(r) == ABOUT_NODE && kinds[r->kind].moves);
+	bool unassigns_groups =
+		r->kind == REQUEST_GROUP_MOVE || (get_object_type(r) == REQUEST_ON_NODE && request_handlers[r->kind].moves_groups);
 
-	return (takes && core_any_stalled(c) && !core_suspended(c) && !already_written(c, r)) ||
-	       (about(r) == ABOUT_SITE && !site_may_decide(c));
+	return (unassigns_groups && core_has_unresponsive_member(c) && !core_in_maintenance_mode(c) && !is_request_already_applied(c, r)) ||
+	       (get_object_type(r) == REQUEST_ON_SITE && !site_ready_for_request(c));
 }
 
-static void coordinate(struct core *c, const struct request *r)
+static void execute_request(struct core *c, const struct request *r)
 {
-	struct answer *a = &own(c)->answers[r->id.node];
+	struct request_reply *a = &local_hb(c)->replies[r->id.node];
 
-	if (!request_valid(c, r) || request_is(&a->id, &r->id) || has_to_wait(c, r))
+	if (!is_request_valid(c, r) || request_id_equal(&a->id, &r->id) || must_defer_request(c, r))
 		return;
 	a->id = r->id;
-	if (already_written(c, r))
-		a->code = ANSWER_NONE;
-	else if (any_store_failed(c)) /* could not be accepted: leave all as it is */
-		a->code = ANSWER_STORE_FAILED;
-	else if (came_second(c, r) || is_contested(c, r))
-		a->code = ANSWER_BUSY;
-	else if (kinds[r->kind].moves && core_suspended(c))
-		a->code = ANSWER_SUSPENDED;
+	if (is_request_already_applied(c, r))
+		a->code = REPLY_NONE;
+	else if (any_member_store_failed(c)) /* could not be accepted: leave all as it is */
+		a->code = REPLY_STORE_FAILED;
+	else if (is_request_outdated(c, r) || conflicts_with_pending_request(c, r))
+		a->code = REPLY_BUSY;
+	else if (request_handlers[r->kind].moves_groups && core_in_maintenance_mode(c))
+		a->code = REPLY_SUSPENDED;
 	else
-		a->code = kinds[r->kind].carry_out ? kinds[r->kind].carry_out(c, r)
-						   : (uint8_t)ANSWER_BAD_TARGET;
-	todo(c, TODO_AGAIN);
+		a->code = request_handlers[r->kind].handler ? request_handlers[r->kind].handler(c, r)
+						   : (uint8_t)REPLY_BAD_TARGET;
+	core_set_pending(c, TODO_AGAIN);
 }
 
 /*
  * Who runs with the configuration that this command is about had its row on disk before (rule C1),
  * and since then tells digests of other objects: it would be waited for without end.
  */
-static bool config_is_durable(const struct core *c, const struct request_id *id)
+static bool is_config_request_durable(const struct core *c, const struct request_id *id)
 {
 	const struct request *r = is_self(c, id->node) ? &c->requests.queue[0].request
-						       : &c->peers[id->node].head.request;
+						       : &c->peers[id->node].header.request;
 	unsigned int n;
 
-	if (r->kind != REQUEST_CONFIG || !request_is(&r->id, id) ||
-	    !request_is(id, &c->desired.cluster.request) ||
-	    own(c)->durable_digest != own(c)->intent_digest)
+	if (r->kind != REQUEST_CONFIG || !request_id_equal(&r->id, id) ||
+	    !request_id_equal(id, &c->desired.cluster.request) ||
+	    local_hb(c)->durable_digest != local_hb(c)->desired_digest)
 		return false;
-	node_mask_for_each (n, own(c)->installed.members & ~node_bit(c->self)) {
-		const struct vector_head *h = &c->peers[n].head;
+	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(c->self)) {
+		const struct heartbeat_header *h = &c->peers[n].header;
 
 		if (h->config_hash != c->desired.cluster.config_hash &&
-		    (h->durable_digest != own(c)->intent_digest || !core_settled(c, n)))
+		    (h->durable_digest != local_hb(c)->desired_digest || !node_has_accepted_view(c, n)))
 			return false;
 	}
 	return true;
 }
 
-static void finish_answers(struct core *c)
+static void accept_durable_requests(struct core *c)
 {
-	enum durability d = rows_durability(c);
+	enum durability d = records_durability(c);
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
-		struct answer *a = &own(c)->answers[n];
+		struct request_reply *a = &local_hb(c)->replies[n];
 
-		if (!a->id.number || a->code != ANSWER_NONE ||
-		    (d == DURABLE_NOT_YET && !config_is_durable(c, &a->id)))
+		if (!a->id.number || a->code != REPLY_NONE ||
+		    (d == DURABLE_NOT_YET && !is_config_request_durable(c, &a->id)))
 			continue;
-		a->code = d == DURABLE_FAILED ? ANSWER_STORE_FAILED : ANSWER_ACCEPTED;
-		todo(c, TODO_AGAIN);
+		a->code = d == DURABLE_FAILED ? REPLY_STORE_FAILED : REPLY_ACCEPTED;
+		core_set_pending(c, TODO_AGAIN);
 	}
 }
 
 /* ---- 4. the answer comes back ---- */
 
-static void queue_pop(struct core *c, uint8_t code)
+static void complete_oldest_request(struct core *c, uint8_t code)
 {
-	if (c->requests.queue[0].restarted && code == ANSWER_NOTHING_TO_DO)
-		code = ANSWER_ACCEPTED; /* what was to be done began when it entered */
-	answer_token(c, c->requests.queue[0].token, &c->requests.queue[0].request, code);
+	if (c->requests.queue[0].restarted && code == REPLY_NOTHING_TO_DO)
+		code = REPLY_ACCEPTED; /* what was to be done began when it entered */
+	reply_to_client(c, c->requests.queue[0].token, &c->requests.queue[0].request, code);
 	c->requests.n_queued--;
 	for (uint32_t i = 0; i < c->requests.n_queued; i++)
 		c->requests.queue[i] = c->requests.queue[i + 1];
-	todo(c, TODO_AGAIN);
+	core_set_pending(c, TODO_AGAIN);
 }
 
 /* Whose answer we wait for: our coordinator, or outside of a view the newest one we hear of. */
-static uint8_t coordinator_known(const struct core *c)
+static uint8_t find_current_coordinator(const struct core *c)
 {
 	uint64_t epoch = 0;
 	uint8_t best = NODE_NONE;
 
-	if (own(c)->installed.epoch)
-		return own(c)->installed.coordinator;
+	if (local_hb(c)->installed.epoch)
+		return local_hb(c)->installed.coordinator;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		const struct peer *p = &c->peers[n];
 
-		if (p->heard && !p->mismatch && p->head.installed.coordinator == n &&
-		    p->head.installed.epoch > epoch) {
-			epoch = p->head.installed.epoch;
+		if (p->reachable && !p->mismatch && p->header.installed.coordinator == n &&
+		    p->header.installed.epoch > epoch) {
+			epoch = p->header.installed.epoch;
 			best = n;
 		}
 	}
 	return best;
 }
 
-static const struct answer *find_answer(const struct core *c, uint8_t from,
+static const struct request_reply *find_request_reply(const struct core *c, uint8_t from,
 					const struct request_id *id)
 {
-	const struct vector_head *h = &c->peers[from].head;
+	const struct heartbeat_header *h = &c->peers[from].header;
 
-	for (uint8_t i = 0; i < h->n_answers; i++)
-		if (request_is(&h->answers[i].id, id) && h->answers[i].code != ANSWER_NONE)
-			return &h->answers[i];
+	for (uint8_t i = 0; i < h->n_replies; i++)
+		if (request_id_equal(&h->replies[i].id, id) && h->replies[i].code != REPLY_NONE)
+			return &h->replies[i];
 	return NULL;
 }
 
@@ -434,117 +434,117 @@ static const struct answer *find_answer(const struct core *c, uint8_t from,
  * Who goes by other nodes tells no answers to who does not. But the coordinator goes by what this
  * command is about only since he has accepted it (rule J3).
  */
-static bool is_carried_out(const struct core *c, uint8_t by, const struct request *r)
+static bool coordinator_applied_config(const struct core *c, uint8_t coordinator, const struct request *r)
 {
-	return c->desired.cluster.regroups && r->kind == REQUEST_CONFIG && !is_self(c, by) &&
-	       request_is(&c->desired.cluster.request, &r->id) &&
-	       c->peers[by].head.config_hash == r->value;
+	return c->desired.cluster.changes_members && r->kind == REQUEST_CONFIG && !is_self(c, coordinator) &&
+	       request_id_equal(&c->desired.cluster.request, &r->id) &&
+	       c->peers[coordinator].header.config_hash == r->value;
 }
 
-static bool starts(uint8_t kind)
+static bool is_node_start_kind(uint8_t kind)
 {
 	return kind == REQUEST_NODE_START || kind == REQUEST_CLUSTER_START;
 }
 
-static void follow_own(struct core *c)
+static void poll_local_request_reply(struct core *c)
 {
-	uint8_t from = coordinator_known(c);
-	const struct answer *a;
+	uint8_t from = find_current_coordinator(c);
+	const struct request_reply *a;
 
 	/* rule C4: its object has gone with another configuration */
-	while (c->requests.n_queued && !request_valid(c, &c->requests.queue[0].request))
-		queue_pop(c, ANSWER_BAD_TARGET);
+	while (c->requests.n_queued && !is_request_valid(c, &c->requests.queue[0].request))
+		complete_oldest_request(c, REPLY_BAD_TARGET);
 	if (!c->requests.n_queued)
 		return;
 	if (from == NODE_NONE) {
 		/* a start may be what brings the quorum: it waits for those who are coming */
-		if (!starts(c->requests.queue[0].request.kind) ||
+		if (!is_node_start_kind(c->requests.queue[0].request.kind) ||
 		    ha_time_reached(c->requests.queue[0].deadline, c->now))
-			queue_pop(c, ANSWER_NO_QUORUM);
+			complete_oldest_request(c, REPLY_NO_QUORUM);
 		return;
 	}
-	a = find_answer(c, from, &c->requests.queue[0].request.id);
+	a = find_request_reply(c, from, &c->requests.queue[0].request.id);
 	if (a)
-		queue_pop(c, a->code);
-	else if (is_carried_out(c, from, &c->requests.queue[0].request))
-		queue_pop(c, ANSWER_ACCEPTED);
+		complete_oldest_request(c, a->code);
+	else if (coordinator_applied_config(c, from, &c->requests.queue[0].request))
+		complete_oldest_request(c, REPLY_ACCEPTED);
 	else if (ha_time_reached(c->requests.queue[0].deadline, c->now))
-		queue_pop(c, ANSWER_TIMEOUT);
+		complete_oldest_request(c, REPLY_TIMEOUT);
 }
 
 /* ---- commands that bring this node back ---- */
 
-static bool wants_start(const struct core *c, const struct request *r)
+static bool request_starts_local_node(const struct core *c, const struct request *r)
 {
 	return r->kind == REQUEST_CLUSTER_START ||
 	       (r->kind == REQUEST_NODE_START && is_self(c, r->target));
 }
 
 /* A row tells this node to leave, or to come back. */
-static void obey_node_row(struct core *c)
+static void apply_node_start_record(struct core *c)
 {
-	const struct node_intent *row = &c->desired.nodes[c->self];
+	const struct node_desired *record = &c->desired.nodes[c->self];
 
-	if (!row->version.epoch ||
-	    (row->incarnation != own(c)->incarnation &&
-	     (!c->node.stopped_incarnation || row->incarnation < c->node.stopped_incarnation)))
+	if (!record->version.epoch ||
+	    (record->incarnation != local_hb(c)->incarnation &&
+	     (!c->node.stopped_incarnation || record->incarnation < c->node.stopped_incarnation)))
 		return;
-	if (c->node.stop_latched && request_is(&row->request, &c->node.stop_request))
+	if (c->node.stop_latched && request_id_equal(&record->request, &c->node.stop_request))
 		return; /* it is from before a final action stopped us */
-	if (row->wanted != WANTED_ONLINE || c->node.leave_requested)
+	if (record->target_state != TARGET_ONLINE || c->node.leave_requested)
 		return;
-	if (own(c)->mode == NODE_MODE_STOPPED)
-		mode_restart(c);
+	if (local_hb(c)->mode == NODE_MODE_STOPPED)
+		node_mode_start_incarnation(c);
 	else
-		mode_stay(c);
+		node_mode_cancel_leave(c);
 }
 
 /*
  * Where all have stopped there is no coordinator to write a row: who hears that somebody wants
  * it to start, comes back by itself, once for each command (rule O3).
  */
-static void come_by_request(struct core *c)
+static void restart_on_peer_request(struct core *c)
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		const struct peer *p = &c->peers[n];
-		const struct request *r = &p->head.request;
+		const struct request *r = &p->header.request;
 
-		if (own(c)->mode != NODE_MODE_STOPPED || c->node.leave_requested)
+		if (local_hb(c)->mode != NODE_MODE_STOPPED || c->node.leave_requested)
 			return;
-		if (is_self(c, n) || !p->heard || p->mismatch || !wants_start(c, r) ||
-		    r->id.node != n || request_is(&r->id, &c->node.start_request) ||
-		    came_second(c, r))
+		if (is_self(c, n) || !p->reachable || p->mismatch || !request_starts_local_node(c, r) ||
+		    r->id.node != n || request_id_equal(&r->id, &c->node.start_request) ||
+		    is_request_outdated(c, r))
 			continue;
 		c->node.start_request = r->id;
-		mode_restart(c);
+		node_mode_start_incarnation(c);
 	}
 }
 
 /* ---- each step ---- */
 
-void request_step(struct core *c)
+void request_process_pending(struct core *c)
 {
-	obey_node_row(c);
-	come_by_request(c);
+	apply_node_start_record(c);
+	restart_on_peer_request(c);
 	if (is_coordinator(c) && c->desired.recommitted) {
 		/* who has promised a newer view must not write rows of this one (N2) */
-		bool may_write = core_decides(c);
+		bool may_write = core_may_write_records(c);
 
 		for (uint8_t n = 0; may_write && n < c->cfg.n_nodes; n++) {
 			const struct peer *p = &c->peers[n];
 
-			if (!is_self(c, n) && p->heard && core_same_objects(c, n) &&
-			    p->head.request.kind != REQUEST_NONE && p->head.request.id.node == n)
-				coordinate(c, &p->head.request);
+			if (!is_self(c, n) && p->reachable && node_has_same_objects(c, n) &&
+			    p->header.request.kind != REQUEST_NONE && p->header.request.id.node == n)
+				execute_request(c, &p->header.request);
 		}
 		if (may_write && c->requests.n_queued)
-			coordinate(c, &c->requests.queue[0].request);
-		finish_answers(c);
+			execute_request(c, &c->requests.queue[0].request);
+		accept_durable_requests(c);
 	}
-	follow_own(c);
+	poll_local_request_reply(c);
 }
 
-ha_time request_deadline(const struct core *c)
+ha_time request_next_deadline(const struct core *c)
 {
 	return c->requests.n_queued ? c->requests.queue[0].deadline : HA_TIME_NEVER;
 }
@@ -559,28 +559,28 @@ ha_time request_deadline(const struct core *c)
 
 /* ---- where the group is ---- */
 
-static bool active(uint8_t state)
+static bool is_starting_or_online(uint8_t state)
 {
 	return state == GROUP_STARTING || state == GROUP_ONLINE;
 }
 
 /* The member where it is active; NODE_NONE if on none. */
-static uint8_t active_on(const struct core *c, uint16_t group)
+static uint8_t find_active_member(const struct core *c, uint16_t group)
 {
 	unsigned int n;
 
-	node_mask_for_each (n, own(c)->installed.members) {
-		if (active(c->peers[n].groups[group].state))
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		if (is_starting_or_online(c->peers[n].groups[group].state))
 			return (uint8_t)n;
 	}
 	return NODE_NONE;
 }
 
-static bool all_offline(const struct core *c, uint16_t group)
+static bool is_offline_on_all_members(const struct core *c, uint16_t group)
 {
 	unsigned int n;
 
-	node_mask_for_each (n, own(c)->installed.members) {
+	node_mask_for_each (n, local_hb(c)->installed.members) {
 		if (c->peers[n].groups[group].state != GROUP_OFFLINE)
 			return false;
 	}
@@ -588,19 +588,19 @@ static bool all_offline(const struct core *c, uint16_t group)
 }
 
 /* The group runs by order, and only there: what is to change can change in place. */
-static bool settled(const struct core *c, uint16_t group)
+static bool is_active_on_owner(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->desired.groups[group];
+	const struct group_desired *record = &c->desired.groups[group];
 
-	return row->owner != NODE_NONE && active_on(c, group) == row->owner &&
-	       !place_failed(c, group, row->owner);
+	return record->owner != NODE_NONE && find_active_member(c, group) == record->owner &&
+	       !node_has_failed_group(c, group, record->owner);
 }
 
 /* One of these resources failed to start or stop on `node`: an order to start has a meaning. */
-static bool has_failed(const struct core *c, uint16_t first, uint16_t end, uint8_t node)
+static bool any_resource_failed_on(const struct core *c, uint16_t first, uint16_t end, uint8_t node)
 {
 	for (uint16_t i = first; i < end; i++) {
-		enum resource_state state = core_resource_state(c, i, node);
+		enum resource_state state = core_get_resource_state(c, i, node);
 
 		if (state == RESOURCE_START_FAILED || state == RESOURCE_STOP_FAILED)
 			return true;
@@ -608,121 +608,121 @@ static bool has_failed(const struct core *c, uint16_t first, uint16_t end, uint8
 	return false;
 }
 
-static bool group_has_failed(const struct core *c, uint16_t group)
+static bool group_has_failed_resource(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
 
-	return has_failed(c, g->first, (uint16_t)(g->first + g->n), c->desired.groups[group].owner);
+	return any_resource_failed_on(c, g->first, (uint16_t)(g->first + g->n), c->desired.groups[group].owner);
 }
 
 /* Where the group is well, or is sent from there; NODE_NONE: it can still start where an order
  * says. */
-static uint8_t running_on(const struct core *c, uint16_t group)
+static uint8_t healthy_group_destination(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->desired.groups[group];
+	const struct group_desired *record = &c->desired.groups[group];
 
-	if (row->wanted != WANTED_ONLINE || !settled(c, group) || group_has_failed(c, group))
+	if (record->target_state != TARGET_ONLINE || !is_active_on_owner(c, group) || group_has_failed_resource(c, group))
 		return NODE_NONE;
-	return team_is_sent(row) ? row->target : row->owner;
+	return colocation_move_is_pending(record) ? record->target : record->owner;
 }
 
 /* ---- where it may go ---- */
 
 /* A named target must be in the group's list and be able to take it now. */
-static uint8_t check_target(const struct core *c, uint16_t group, uint8_t target)
+static uint8_t validate_target_node(const struct core *c, uint16_t group, uint8_t target)
 {
 	if (target == NODE_NONE)
-		return ANSWER_NONE;
-	if (!place_listed(c, group, target) || !c->cfg.nodes[target].hosts)
-		return ANSWER_BAD_TARGET;
-	uint8_t mode = c->peers[target].head.mode;
-	if (!node_mask_has(own(c)->installed.members, target) || mode != NODE_MODE_ONLINE ||
-	    place_leaves(c, target))
-		return ANSWER_TARGET_DOWN;
-	if (exclude_forbids(c, group, target))
-		return ANSWER_EXCLUDED;
-	if (place_barred(c, group, target) || connectivity_lacks_lease(c, target) ||
-	    place_recorded_off(c, target))
-		return ANSWER_OBSTACLE;
-	if (!copies_complete(c, group, target))
-		return ANSWER_OLD_COPY;
+		return REPLY_NONE;
+	if (!placement_group_lists_node(c, group, target) || !c->cfg.nodes[target].hosts)
+		return REPLY_BAD_TARGET;
+	uint8_t mode = c->peers[target].header.mode;
+	if (!node_mask_has(local_hb(c)->installed.members, target) || mode != NODE_MODE_ONLINE ||
+	    node_is_leaving(c, target))
+		return REPLY_TARGET_DOWN;
+	if (exclusion_forbids_node(c, group, target))
+		return REPLY_EXCLUDED;
+	if (placement_has_unmet_prereq(c, group, target) || connectivity_lacks_lease(c, target) ||
+	    placement_is_recorded_off(c, target))
+		return REPLY_UNMET_PREREQ;
+	if (!replicas_up_to_date_on(c, group, target))
+		return REPLY_STALE_REPLICA;
 	/* it would go on to a better one at once (M9) */
-	return place_unfit(c, group, target) || place_preferred(c, group, target) != NODE_NONE
-		       ? ANSWER_UNFIT
-		       : ANSWER_NONE;
+	return placement_is_banned_by_monitor(c, group, target) || placement_find_preferred_node(c, group, target) != NODE_NONE
+		       ? REPLY_MONITOR_ERROR
+		       : REPLY_NONE;
 }
 
 /* check_target() for the group and for its team, which goes with it (rule G21). */
-static uint8_t check_team(const struct core *c, uint16_t group, uint8_t target)
+static uint8_t validate_colocated_target(const struct core *c, uint16_t group, uint8_t target)
 {
-	uint8_t code = check_target(c, group, target);
+	uint8_t code = validate_target_node(c, group, target);
 
 	for (uint16_t g = 0; target != NODE_NONE && g < c->cfg.n_groups; g++)
-		if (code == ANSWER_NONE && team_has(c, group, g) &&
+		if (code == REPLY_NONE && colocation_in_same_set(c, group, g) &&
 		    c->desired.groups[g].owner != NODE_NONE &&
-		    c->desired.groups[g].wanted == WANTED_ONLINE && check_target(c, g, target))
-			code = ANSWER_TOGETHER;
+		    c->desired.groups[g].target_state == TARGET_ONLINE && validate_target_node(c, g, target))
+			code = REPLY_COLOCATION;
 	return code;
 }
 
 /* Whether the group may start on `target`, or anywhere: not apart from those that it follows. */
-static uint8_t check_start(const struct core *c, uint16_t group, uint8_t target)
+static uint8_t validate_start_target(const struct core *c, uint16_t group, uint8_t target)
 {
-	uint8_t at = running_on(c, group), code;
+	uint8_t at = healthy_group_destination(c, group), code;
 
 	if (target != NODE_NONE && target == at)
-		return ANSWER_NONE;
-	code = check_target(c, group, target);
-	if (code == ANSWER_NONE && target != NODE_NONE && at != NODE_NONE)
-		return ANSWER_ELSEWHERE;
-	if (code == ANSWER_NONE && target != NODE_NONE && c->cfg.groups[group].start_same_node &&
-	    team_is_elsewhere(c, group, target))
-		return ANSWER_TOGETHER;
+		return REPLY_NONE;
+	code = validate_target_node(c, group, target);
+	if (code == REPLY_NONE && target != NODE_NONE && at != NODE_NONE)
+		return REPLY_RUNS_ELSEWHERE;
+	if (code == REPLY_NONE && target != NODE_NONE && c->cfg.groups[group].start_same_node &&
+	    colocation_set_stays_elsewhere(c, group, target))
+		return REPLY_COLOCATION;
 	return code;
 }
 
 /* ---- its row ---- */
 
 /* An order: whatever is known of failures is forgotten (rules G6, G8, G10). */
-static void write_group_row(struct core *c, const struct request *r, uint16_t group, uint8_t wanted)
+static void write_group_record(struct core *c, const struct request *r, uint16_t group, uint8_t target_state)
 {
-	struct group_intent *row = &c->desired.groups[group];
+	struct group_desired *record = &c->desired.groups[group];
 
-	row->version = intent_next_version(c);
-	row->request = r->id;
-	row->wanted = wanted;
-	row->paused = false;
-	row->attempt = next_attempt(row->attempt);
-	row->failovers = 0;
+	record->version = records_next_version(c);
+	record->request = r->id;
+	record->target_state = target_state;
+	record->paused = false;
+	record->attempt = next_attempt_number(record->attempt);
+	record->failovers = 0;
 	c->groups.entries[group].retries = 0;
-	intent_changed(c);
+	records_on_desired_change(c);
 }
 
 /* As write_group_row(), and the group is placed anew, best at `target`. */
-static void place_anew(struct core *c, const struct request *r, uint16_t group, uint8_t target)
+static void request_new_placement(struct core *c, const struct request *r, uint16_t group, uint8_t target)
 {
-	struct group_intent *row = &c->desired.groups[group];
+	struct group_desired *record = &c->desired.groups[group];
 
-	if (row->owner != NODE_NONE)
-		c->groups.entries[group].last_owner = row->owner;
-	row->owner = NODE_NONE;
-	row->target = target;
-	row->cause = CAUSE_ADMIN;
-	c->groups.entries[group].under_way = true;
-	write_group_row(c, r, group, WANTED_ONLINE);
+	if (record->owner != NODE_NONE)
+		c->groups.entries[group].last_owner = record->owner;
+	record->owner = NODE_NONE;
+	record->target = target;
+	record->cause = CAUSE_ADMIN;
+	c->groups.entries[group].in_transit = true;
+	write_group_record(c, r, group, TARGET_ONLINE);
 }
 
 /* ---- single resources (rule G12) ---- */
 
-static bool any_stopped(const struct core *c, uint16_t group)
+static bool has_stopped_resources(const struct core *c, uint16_t group)
 {
 	for (uint16_t i = 0; i < c->groups.entries[group].n; i++)
-		if (row_stops(&c->desired.groups[group], i))
+		if (record_stops_resource(&c->desired.groups[group], i))
 			return true;
 	return false;
 }
 
-static bool depends(const struct core *c, uint16_t dependent, uint16_t on)
+static bool depends_directly_on(const struct core *c, uint16_t dependent, uint16_t on)
 {
 	const struct core_resource_config *r = &c->cfg.resources[dependent];
 
@@ -734,141 +734,141 @@ static bool depends(const struct core *c, uint16_t dependent, uint16_t on)
 
 /* The bits of `index` and of all that depends on it are set, or those of what it depends on
  * cleared. True if one has changed. */
-static bool mark(struct core *c, uint16_t index, bool stopped)
+static bool set_resource_stop_bits(struct core *c, uint16_t index, bool stopped)
 {
 	uint16_t group = c->cfg.resources[index].group, first = c->groups.entries[group].first;
 	uint16_t end = (uint16_t)(first + c->groups.entries[group].n);
-	struct group_intent *row = &c->desired.groups[group];
-	bool concerned[RESOURCES_MAX] = {false}, changed = false;
+	struct group_desired *record = &c->desired.groups[group];
+	bool affected[RESOURCES_MAX] = {false}, changed = false;
 
-	concerned[index] = true;
+	affected[index] = true;
 	for (uint16_t i = index; stopped && i < end; i++)
-		for (uint16_t j = (uint16_t)(i + 1); concerned[i] && j < end; j++)
-			concerned[j] |= depends(c, j, i);
+		for (uint16_t j = (uint16_t)(i + 1); affected[i] && j < end; j++)
+			affected[j] |= depends_directly_on(c, j, i);
 	for (uint16_t i = index; !stopped && i-- > first;)
 		for (uint16_t j = (uint16_t)(i + 1); j <= index; j++)
-			concerned[i] |= concerned[j] && depends(c, j, i);
+			affected[i] |= affected[j] && depends_directly_on(c, j, i);
 	for (uint16_t i = first; i < end; i++) {
-		if (!concerned[i] || row_stops(row, i - first) == stopped)
+		if (!affected[i] || record_stops_resource(record, i - first) == stopped)
 			continue;
-		row_set_stop(row, i - first, stopped);
+		record_set_resource_stop(record, i - first, stopped);
 		changed = true;
 	}
 	return changed;
 }
 
-static uint8_t command_resource_start(struct core *c, const struct request *r)
+static uint8_t handle_resource_start(struct core *c, const struct request *r)
 {
 	uint16_t group = c->cfg.resources[r->object].group;
-	struct group_intent *row = &c->desired.groups[group];
-	uint8_t code = check_start(c, group, r->target);
+	struct group_desired *record = &c->desired.groups[group];
+	uint8_t code = validate_start_target(c, group, r->target);
 
-	if (code != ANSWER_NONE)
+	if (code != REPLY_NONE)
 		return code;
-	bool wanted = row->wanted == WANTED_ONLINE, here = settled(c, group);
-	bool failed = here && has_failed(c, r->object, (uint16_t)(r->object + 1), row->owner);
-	for (uint16_t i = 0; !wanted && i < c->groups.entries[group].n; i++)
-		row_set_stop(row, i, true);
-	if (!mark(c, r->object, false) && wanted && here && !failed)
-		return ANSWER_NOTHING_TO_DO;
-	if (here)
-		write_group_row(c, r, group, WANTED_ONLINE);
+	bool should_run = record->target_state == TARGET_ONLINE, on_owner = is_active_on_owner(c, group);
+	bool failed = on_owner && any_resource_failed_on(c, r->object, (uint16_t)(r->object + 1), record->owner);
+	for (uint16_t i = 0; !should_run && i < c->groups.entries[group].n; i++)
+		record_set_resource_stop(record, i, true);
+	if (!set_resource_stop_bits(c, r->object, false) && should_run && on_owner && !failed)
+		return REPLY_NOTHING_TO_DO;
+	if (on_owner)
+		write_group_record(c, r, group, TARGET_ONLINE);
 	else
-		place_anew(c, r, group, r->target);
-	return ANSWER_NONE;
+		request_new_placement(c, r, group, r->target);
+	return REPLY_NONE;
 }
 
-static uint8_t command_resource_stop(struct core *c, const struct request *r)
+static uint8_t handle_resource_stop(struct core *c, const struct request *r)
 {
 	uint16_t group = c->cfg.resources[r->object].group;
-	struct group_intent *row = &c->desired.groups[group];
-	bool stuck = row->owner != NODE_NONE &&
-		     core_resource_state(c, r->object, row->owner) == RESOURCE_STOP_FAILED;
+	struct group_desired *record = &c->desired.groups[group];
+	bool stuck = record->owner != NODE_NONE &&
+		     core_get_resource_state(c, r->object, record->owner) == RESOURCE_STOP_FAILED;
 
-	if (row->wanted == WANTED_OFFLINE || (!mark(c, r->object, true) && !stuck))
-		return ANSWER_NOTHING_TO_DO;
-	row->version = intent_next_version(c);
-	row->request = r->id;
+	if (record->target_state == TARGET_OFFLINE || (!set_resource_stop_bits(c, r->object, true) && !stuck))
+		return REPLY_NOTHING_TO_DO;
+	record->version = records_next_version(c);
+	record->request = r->id;
 	if (stuck) /* a new attempt tries it again at once (rule G15) */
-		row->attempt = next_attempt(row->attempt);
-	intent_changed(c);
-	return ANSWER_NONE;
+		record->attempt = next_attempt_number(record->attempt);
+	records_on_desired_change(c);
+	return REPLY_NONE;
 }
 
 /* ---- groups: start, stop, pause ---- */
 
-static uint8_t command_group_start(struct core *c, const struct request *r)
+static uint8_t handle_group_start(struct core *c, const struct request *r)
 {
-	struct group_intent *row = &c->desired.groups[r->group];
-	uint8_t code = check_start(c, r->group, r->target);
-	bool whole = !any_stopped(c, r->group);
+	struct group_desired *record = &c->desired.groups[r->group];
+	uint8_t code = validate_start_target(c, r->group, r->target);
+	bool none_stopped = !has_stopped_resources(c, r->group);
 
-	if (code != ANSWER_NONE)
+	if (code != REPLY_NONE)
 		return code;
 	/* where it goes by a former order or a failure is not where this one wants it */
-	bool goes = row->wanted == WANTED_ONLINE && active_on(c, r->group) != NODE_NONE &&
-		    !settled(c, r->group) && r->target == NODE_NONE;
-	if (whole && (goes || running_on(c, r->group) != NODE_NONE))
-		return ANSWER_NOTHING_TO_DO;
-	memset(row->stopped, 0, sizeof row->stopped);
-	if (settled(c, r->group) && (r->target == NODE_NONE || r->target == row->owner ||
-				     r->target == running_on(c, r->group)))
-		write_group_row(c, r, r->group, WANTED_ONLINE);
+	bool in_transit = record->target_state == TARGET_ONLINE && find_active_member(c, r->group) != NODE_NONE &&
+		    !is_active_on_owner(c, r->group) && r->target == NODE_NONE;
+	if (none_stopped && (in_transit || healthy_group_destination(c, r->group) != NODE_NONE))
+		return REPLY_NOTHING_TO_DO;
+	memset(record->stopped, 0, sizeof record->stopped);
+	if (is_active_on_owner(c, r->group) && (r->target == NODE_NONE || r->target == record->owner ||
+				     r->target == healthy_group_destination(c, r->group)))
+		write_group_record(c, r, r->group, TARGET_ONLINE);
 	else
-		place_anew(c, r, r->group, r->target);
-	return ANSWER_NONE;
+		request_new_placement(c, r, r->group, r->target);
+	return REPLY_NONE;
 }
 
-static uint8_t command_group_stop(struct core *c, const struct request *r)
+static uint8_t handle_group_stop(struct core *c, const struct request *r)
 {
-	struct group_intent *row = &c->desired.groups[r->group];
+	struct group_desired *record = &c->desired.groups[r->group];
 
-	if (row->wanted == WANTED_OFFLINE && all_offline(c, r->group))
-		return ANSWER_NOTHING_TO_DO;
-	row->wanted = WANTED_OFFLINE;
+	if (record->target_state == TARGET_OFFLINE && is_offline_on_all_members(c, r->group))
+		return REPLY_NOTHING_TO_DO;
+	record->target_state = TARGET_OFFLINE;
 	c->groups.entries[r->group].last_owner =
 		NODE_NONE; /* who starts it again moves it from nowhere */
 	/* rule G13: who waits keeps its owner; the order is in the row all the same */
-	if (row->owner != NODE_NONE && wait_stop_for(c, r->group) == UINT16_MAX)
-		row->owner = NODE_NONE;
-	row->target = NODE_NONE;
-	row->cause = CAUSE_ADMIN;
-	write_group_row(c, r, r->group, WANTED_OFFLINE);
-	return ANSWER_NONE;
+	if (record->owner != NODE_NONE && ordering_group_to_stop_first(c, r->group) == UINT16_MAX)
+		record->owner = NODE_NONE;
+	record->target = NODE_NONE;
+	record->cause = CAUSE_ADMIN;
+	write_group_record(c, r, r->group, TARGET_OFFLINE);
+	return REPLY_NONE;
 }
 
 /*
  * Stops the group for a change of the configuration (C7). Afterwards it runs where it did: pinned
  * by a command as before, or until a failback (G9). A group that somebody has stopped stays so.
  */
-static uint8_t command_group_pause(struct core *c, const struct request *r)
+static uint8_t handle_group_pause(struct core *c, const struct request *r)
 {
-	struct group_intent *row = &c->desired.groups[r->group];
-	uint8_t at = row->owner != NODE_NONE ? row->owner : active_on(c, r->group);
-	bool named = row->target != NODE_NONE && row->cause == CAUSE_ADMIN;
+	struct group_desired *record = &c->desired.groups[r->group];
+	uint8_t at = record->owner != NODE_NONE ? record->owner : find_active_member(c, r->group);
+	bool named = record->target != NODE_NONE && record->cause == CAUSE_ADMIN;
 
-	if (row->wanted == WANTED_OFFLINE)
-		return ANSWER_NOTHING_TO_DO;
-	if (!pause_may_begin(c))
-		return ANSWER_NOT_READY;
-	write_group_row(c, r, r->group, WANTED_ONLINE);
-	row->paused = true;
-	row->cause = named ? CAUSE_ADMIN : CAUSE_CHANGE;
-	if (row->target == NODE_NONE)
-		row->target = at;
-	c->groups.entries[r->group].under_way = true;
-	if (row->owner != NODE_NONE && wait_stop_for(c, r->group) == UINT16_MAX) {
-		c->groups.entries[r->group].last_owner = row->owner;
-		row->owner = NODE_NONE;
+	if (record->target_state == TARGET_OFFLINE)
+		return REPLY_NOTHING_TO_DO;
+	if (!config_pause_may_begin(c))
+		return REPLY_NOT_READY;
+	write_group_record(c, r, r->group, TARGET_ONLINE);
+	record->paused = true;
+	record->cause = named ? CAUSE_ADMIN : CAUSE_CONFIG_CHANGE;
+	if (record->target == NODE_NONE)
+		record->target = at;
+	c->groups.entries[r->group].in_transit = true;
+	if (record->owner != NODE_NONE && ordering_group_to_stop_first(c, r->group) == UINT16_MAX) {
+		c->groups.entries[r->group].last_owner = record->owner;
+		record->owner = NODE_NONE;
 	}
-	intent_changed(c);
-	return ANSWER_NONE;
+	records_on_desired_change(c);
+	return REPLY_NONE;
 }
 
 /* ---- groups: move ---- */
 
 /* The next one of the group's list after `current` that can take it, best in good company. */
-static uint8_t next_target(const struct core *c, uint16_t group, uint8_t current)
+static uint8_t choose_next_move_target(const struct core *c, uint16_t group, uint8_t current)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
 	uint8_t at = 0, second = NODE_NONE;
@@ -879,9 +879,9 @@ static uint8_t next_target(const struct core *c, uint16_t group, uint8_t current
 	for (uint8_t i = 1; i <= g->n_nodes; i++) {
 		uint8_t n = g->nodes[(at + i) % g->n_nodes];
 
-		if (n == current || check_team(c, group, n) != ANSWER_NONE)
+		if (n == current || validate_colocated_target(c, group, n) != REPLY_NONE)
 			continue;
-		if (!exclude_avoids(c, group, n) && !monitor_any_error(c, n))
+		if (!exclusion_discourages_node(c, group, n) && !node_has_monitor_error(c, n))
 			return n;
 		if (second == NODE_NONE)
 			second = n;
@@ -889,66 +889,66 @@ static uint8_t next_target(const struct core *c, uint16_t group, uint8_t current
 	return second;
 }
 
-bool command_set_target(struct core *c, uint16_t group, uint8_t target, uint8_t cause)
+bool request_set_group_target(struct core *c, uint16_t group, uint8_t target, uint8_t cause)
 {
 	bool any = false;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		struct group_intent *row = &c->desired.groups[g];
+		struct group_desired *record = &c->desired.groups[g];
 
-		if (!team_has(c, group, g) || row->wanted != WANTED_ONLINE ||
-		    row->owner == NODE_NONE || (row->owner == target && !team_is_sent(row)))
+		if (!colocation_in_same_set(c, group, g) || record->target_state != TARGET_ONLINE ||
+		    record->owner == NODE_NONE || (record->owner == target && !colocation_move_is_pending(record)))
 			continue;
-		row->version = intent_next_version(c);
-		row->target = target;
-		row->cause = g == group ? cause : (uint8_t)CAUSE_TOGETHER;
+		record->version = records_next_version(c);
+		record->target = target;
+		record->cause = g == group ? cause : (uint8_t)CAUSE_COLOCATION;
 		any = true;
 	}
 	return any;
 }
 
 /* The group's team goes with it, also to a node where one of them has failed before. */
-static void move_anew(struct core *c, const struct request *r, uint8_t target)
+static void move_with_colocated_groups(struct core *c, const struct request *r, uint8_t target)
 {
-	struct group_intent *row = &c->desired.groups[r->group];
-	bool any = team_is_sent(row) && row->owner == target; /* it is still on `target` */
+	struct group_desired *record = &c->desired.groups[r->group];
+	bool any = colocation_move_is_pending(record) && record->owner == target; /* it is still on `target` */
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		struct group_intent *other = &c->desired.groups[g];
+		struct group_desired *other = &c->desired.groups[g];
 
-		if (g == r->group || !team_has(c, r->group, g) || other->owner == NODE_NONE)
+		if (g == r->group || !colocation_in_same_set(c, r->group, g) || other->owner == NODE_NONE)
 			continue;
-		other->version = intent_next_version(c);
-		other->attempt = next_attempt(other->attempt);
+		other->version = records_next_version(c);
+		other->attempt = next_attempt_number(other->attempt);
 		other->failovers = 0;
 		any = true;
 	}
-	(void)command_set_target(c, r->group, target, CAUSE_ADMIN);
-	if (any && row->owner != NODE_NONE)
-		write_group_row(c, r, r->group, WANTED_ONLINE);
+	(void)request_set_group_target(c, r->group, target, CAUSE_ADMIN);
+	if (any && record->owner != NODE_NONE)
+		write_group_record(c, r, r->group, TARGET_ONLINE);
 	else
-		place_anew(c, r, r->group, target);
+		request_new_placement(c, r, r->group, target);
 }
 
-static uint8_t command_group_move(struct core *c, const struct request *r)
+static uint8_t handle_group_move(struct core *c, const struct request *r)
 {
-	uint8_t code = check_team(c, r->group, r->target), target = r->target;
-	uint8_t current = active_on(c, r->group);
+	uint8_t code = validate_colocated_target(c, r->group, r->target), target = r->target;
+	uint8_t current = find_active_member(c, r->group);
 
-	if (code != ANSWER_NONE)
+	if (code != REPLY_NONE)
 		return code;
-	if (c->desired.groups[r->group].wanted != WANTED_ONLINE)
-		return ANSWER_OFFLINE;
+	if (c->desired.groups[r->group].target_state != TARGET_ONLINE)
+		return REPLY_OFFLINE;
 	if (target == NODE_NONE)
-		target = next_target(c, r->group, current);
+		target = choose_next_move_target(c, r->group, current);
 	if (target == NODE_NONE)
-		return ANSWER_NO_TARGET;
+		return REPLY_NO_TARGET;
 	/* one that a former order takes away from there is to come back */
 	if (target == current && target == c->desired.groups[r->group].owner &&
-	    !team_is_sent(&c->desired.groups[r->group]))
-		return ANSWER_NOTHING_TO_DO;
-	if (current != NODE_NONE && current != target && place_unproven(c))
-		return ANSWER_UNPROVEN; /* it would be stopped, and could not be started again */
-	move_anew(c, r, target);
-	return ANSWER_NONE;
+	    !colocation_move_is_pending(&c->desired.groups[r->group]))
+		return REPLY_NOTHING_TO_DO;
+	if (current != NODE_NONE && current != target && down_nodes_needing_fencing(c))
+		return REPLY_NOT_CONFIRMED_DOWN; /* it would be stopped, and could not be started again */
+	move_with_colocated_groups(c, r, target);
+	return REPLY_NONE;
 }

@@ -10,18 +10,18 @@
 
 /* By the node number of the state on disk: the number now; NODE_NONE if it is gone. */
 struct node_map {
-	uint8_t now[NODES_MAX];
+	uint8_t current[NODES_MAX];
 };
 
-static uint8_t map_node(const struct node_map *map, uint8_t node)
+static uint8_t remap_node(const struct node_map *map, uint8_t node)
 {
-	return node < NODES_MAX ? map->now[node] : NODE_NONE;
+	return node < NODES_MAX ? map->current[node] : NODE_NONE;
 }
 
-static uint8_t find_node(const struct core *c, const char name[NAME_SIZE])
+static uint8_t find_node_by_name(const struct core *c, const char name[NAME_SIZE])
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		if (name_is(c->cfg.nodes[n].name, name))
+		if (object_name_equal(c->cfg.nodes[n].name, name))
 			return n;
 	return NODE_NONE;
 }
@@ -29,7 +29,7 @@ static uint8_t find_node(const struct core *c, const char name[NAME_SIZE])
 uint16_t restore_find_group(const struct core_config *cfg, const char name[NAME_SIZE])
 {
 	for (uint16_t g = 0; g < cfg->n_groups; g++)
-		if (name_is(cfg->groups[g].name, name))
+		if (object_name_equal(cfg->groups[g].name, name))
 			return g;
 	return UINT16_MAX;
 }
@@ -37,7 +37,7 @@ uint16_t restore_find_group(const struct core_config *cfg, const char name[NAME_
 uint16_t restore_find_monitor(const struct core_config *cfg, const char name[NAME_SIZE])
 {
 	for (uint16_t m = 0; m < cfg->n_monitors; m++)
-		if (name_is(cfg->monitors[m].name, name))
+		if (object_name_equal(cfg->monitors[m].name, name))
 			return m;
 	return UINT16_MAX;
 }
@@ -45,49 +45,49 @@ uint16_t restore_find_monitor(const struct core_config *cfg, const char name[NAM
 uint16_t restore_find_volume(const struct core_config *cfg, const char name[NAME_SIZE], uint32_t id)
 {
 	for (uint16_t v = 0; v < cfg->n_volumes; v++)
-		if (name_is(cfg->volumes[v].name, name) && cfg->volumes[v].id == id)
+		if (object_name_equal(cfg->volumes[v].name, name) && cfg->volumes[v].id == id)
 			return v;
 	return UINT16_MAX;
 }
 
 /* Keeps the row of a volume that is not configured; without room, in the place of the oldest. */
-void restore_put_away(struct core *c, const struct volume_row *row)
+void restore_archive_volume_record(struct core *c, const struct stored_volume_record *record)
 {
-	struct volume_row *at = &c->replicas.retired[0];
+	struct stored_volume_record *at = &c->replicas.retired[0];
 
 	for (uint16_t i = 1; c->replicas.n_retired == VOLUMES_MAX && i < VOLUMES_MAX; i++)
-		if (version_compare(&c->replicas.retired[i].intent.version, &at->intent.version) <
+		if (record_version_compare(&c->replicas.retired[i].desired.version, &at->desired.version) <
 		    0)
 			at = &c->replicas.retired[i];
 	if (c->replicas.n_retired < VOLUMES_MAX)
 		at = &c->replicas.retired[c->replicas.n_retired++];
-	*at = *row;
+	*at = *record;
 }
 
-void restore_take_out(struct core *c, uint16_t volume)
+void restore_unarchive_volume_record(struct core *c, uint16_t volume)
 {
 	const struct core_volume_config *v = &c->cfg.volumes[volume];
 
 	for (uint16_t i = 0; i < c->replicas.n_retired; i++) {
 		if (c->replicas.retired[i].id != v->id ||
-		    !name_is(c->replicas.retired[i].name, v->name))
+		    !object_name_equal(c->replicas.retired[i].name, v->name))
 			continue;
-		c->desired.volumes[volume] = c->replicas.retired[i].intent;
+		c->desired.volumes[volume] = c->replicas.retired[i].desired;
 		c->replicas.retired[i] = c->replicas.retired[--c->replicas.n_retired];
 		return;
 	}
 }
 
-static struct request_id map_request(const struct node_map *map, struct request_id id)
+static struct request_id remap_request_id(const struct node_map *map, struct request_id id)
 {
 	const struct request_id none = {.node = NODE_NONE};
 
-	id.node = map_node(map, id.node);
+	id.node = remap_node(map, id.node);
 	return id.node == NODE_NONE ? none : id;
 }
 
 /* Where the resources of a group began, in the state on disk. */
-static uint16_t first_resource(const struct durable_state *d, uint16_t group)
+static uint16_t first_stored_resource(const struct durable_state *d, uint16_t group)
 {
 	uint16_t i = 0;
 
@@ -97,121 +97,121 @@ static uint16_t first_resource(const struct durable_state *d, uint16_t group)
 }
 
 /* Rule G12: bit i of a row meant the resource of that name, wherever it is now. */
-static void map_stopped(struct core *c, const struct durable_state *d, uint16_t then, uint16_t now)
+static void remap_stopped_bits(struct core *c, const struct durable_state *d, uint16_t stored_group, uint16_t group)
 {
-	struct group_intent *row = &c->desired.groups[now];
-	uint16_t first = first_resource(d, then), k = 0;
+	struct group_desired *record = &c->desired.groups[group];
+	uint16_t first = first_stored_resource(d, stored_group), k = 0;
 
-	memset(row->stopped, 0, sizeof row->stopped);
+	memset(record->stopped, 0, sizeof record->stopped);
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
 		const struct core_resource_config *r = &c->cfg.resources[i];
 
-		if (r->group != now)
+		if (r->group != group)
 			continue;
 		for (uint16_t j = first;
-		     j < d->n_resources && j < RESOURCES_MAX && d->resource_groups[j] == then; j++)
-			if (row_stops(&d->group_intents[then], j - first) &&
-			    name_is(r->name, d->resource_names[j]))
-				row_set_stop(row, k, true);
+		     j < d->n_resources && j < RESOURCES_MAX && d->resource_groups[j] == stored_group; j++)
+			if (record_stops_resource(&d->desired_groups[stored_group], j - first) &&
+			    object_name_equal(r->name, d->resource_names[j]))
+				record_set_resource_stop(record, k, true);
 		k++;
 	}
 }
 
 /* Rows of nobody's view are those of the configuration, which may be another one now. */
-static bool is_newer(struct core *c, const struct version *theirs, const struct version *ours)
+static bool accept_newer_version(struct core *c, const struct record_version *theirs, const struct record_version *ours)
 {
-	if (version_compare(theirs, ours) <= 0)
+	if (record_version_compare(theirs, ours) <= 0)
 		return false;
-	epoch_heard(c, theirs->epoch);
+	records_observe_epoch(c, theirs->epoch);
 	return true;
 }
 
-static void restore_groups(struct core *c, const struct durable_state *durable,
+static void restore_group_records(struct core *c, const struct durable_state *durable,
 			   const struct node_map *map)
 {
 	for (uint16_t i = 0; i < durable->n_groups && i < GROUPS_MAX; i++) {
 		uint16_t g = restore_find_group(&c->cfg, durable->group_names[i]);
 
 		if (g == UINT16_MAX ||
-		    !is_newer(c, &durable->group_intents[i].version, &c->desired.groups[g].version))
+		    !accept_newer_version(c, &durable->desired_groups[i].version, &c->desired.groups[g].version))
 			continue;
-		c->desired.groups[g] = durable->group_intents[i];
-		c->desired.groups[g].request = map_request(map, c->desired.groups[g].request);
-		c->desired.groups[g].owner = map_node(map, c->desired.groups[g].owner);
-		c->desired.groups[g].target = map_node(map, c->desired.groups[g].target);
-		map_stopped(c, durable, i, g);
+		c->desired.groups[g] = durable->desired_groups[i];
+		c->desired.groups[g].request = remap_request_id(map, c->desired.groups[g].request);
+		c->desired.groups[g].owner = remap_node(map, c->desired.groups[g].owner);
+		c->desired.groups[g].target = remap_node(map, c->desired.groups[g].target);
+		remap_stopped_bits(c, durable, i, g);
 	}
 }
 
-static node_mask map_nodes(const struct node_map *map, node_mask nodes)
+static node_mask remap_node_mask(const struct node_map *map, node_mask nodes)
 {
 	node_mask mask = 0;
 	unsigned int n;
 
 	node_mask_for_each (n, nodes)
-		mask |= map->now[n] == NODE_NONE ? 0 : node_bit(map->now[n]);
+		mask |= map->current[n] == NODE_NONE ? 0 : node_bit(map->current[n]);
 	return mask;
 }
 
-static void restore_monitors(struct core *c, const struct durable_state *durable,
+static void restore_monitor_records(struct core *c, const struct durable_state *durable,
 			     const struct node_map *map)
 {
 	for (uint16_t i = 0; i < durable->n_monitors && i < MONITORS_MAX; i++) {
 		uint16_t m = restore_find_monitor(&c->cfg, durable->monitor_names[i]);
-		struct monitor_intent *row;
+		struct monitor_desired *record;
 
-		if (m == UINT16_MAX || !is_newer(c, &durable->monitor_intents[i].version,
+		if (m == UINT16_MAX || !accept_newer_version(c, &durable->desired_monitors[i].version,
 						 &c->desired.monitors[m].version))
 			continue;
-		row = &c->desired.monitors[m];
-		*row = durable->monitor_intents[i];
-		row->request = map_request(map, row->request);
-		row->suspended = map_nodes(map, row->suspended);
-		row->failing = map_nodes(map, row->failing);
+		record = &c->desired.monitors[m];
+		*record = durable->desired_monitors[i];
+		record->request = remap_request_id(map, record->request);
+		record->suspended = remap_node_mask(map, record->suspended);
+		record->failing = remap_node_mask(map, record->failing);
 	}
 }
 
-static struct volume_row map_volume(const struct node_map *map, struct volume_row row)
+static struct stored_volume_record remap_volume_record(const struct node_map *map, struct stored_volume_record record)
 {
-	row.intent.request = map_request(map, row.intent.request);
-	row.intent.current = map_nodes(map, row.intent.current);
-	row.intent.by = map_node(map, row.intent.by);
-	return row;
+	record.desired.request = remap_request_id(map, record.desired.request);
+	record.desired.up_to_date = remap_node_mask(map, record.desired.up_to_date);
+	record.desired.last_owner = remap_node(map, record.desired.last_owner);
+	return record;
 }
 
-static void restore_volumes(struct core *c, const struct durable_state *durable,
+static void restore_volume_records(struct core *c, const struct durable_state *durable,
 			    const struct node_map *map)
 {
 	for (uint16_t i = 0; i < durable->n_volumes && i < VOLUMES_MAX; i++) {
-		const struct volume_row row = map_volume(map, durable->volumes[i]);
-		uint16_t v = restore_find_volume(&c->cfg, row.name, row.id);
+		const struct stored_volume_record record = remap_volume_record(map, durable->volumes[i]);
+		uint16_t v = restore_find_volume(&c->cfg, record.name, record.id);
 
 		if (v != UINT16_MAX &&
-		    is_newer(c, &row.intent.version, &c->desired.volumes[v].version))
-			c->desired.volumes[v] = row.intent;
+		    accept_newer_version(c, &record.desired.version, &c->desired.volumes[v].version))
+			c->desired.volumes[v] = record.desired;
 	}
 }
 
 /* Of which volumes this node has kept a row; one that is not in use keeps it, too. */
-static void recall_volumes(struct core *c, const struct durable_state *durable,
+static void mark_stored_volumes_current(struct core *c, const struct durable_state *durable,
 			   const struct node_map *map)
 {
 	for (uint16_t i = 0; i < durable->n_volumes && i < VOLUMES_MAX; i++) {
-		const struct volume_row row = map_volume(map, durable->volumes[i]);
-		uint16_t v = restore_find_volume(&c->cfg, row.name, row.id);
+		const struct stored_volume_record record = remap_volume_record(map, durable->volumes[i]);
+		uint16_t v = restore_find_volume(&c->cfg, record.name, record.id);
 
 		if (v == UINT16_MAX)
-			restore_put_away(c, &row);
+			restore_archive_volume_record(c, &record);
 		else
-			c->replicas.entries[v].doubt = 0;
+			c->replicas.entries[v].maybe_stale_before = 0;
 	}
 }
 
-void restore_defaults(struct core *c)
+void restore_default_records(struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		c->desired.groups[g] = (struct group_intent){
-			.wanted = c->cfg.groups[g].autostart ? WANTED_ONLINE : WANTED_OFFLINE,
+		c->desired.groups[g] = (struct group_desired){
+			.target_state = c->cfg.groups[g].autostart ? TARGET_ONLINE : TARGET_OFFLINE,
 			.owner = NODE_NONE,
 			.target = NODE_NONE,
 			.attempt = 1,
@@ -221,89 +221,89 @@ void restore_defaults(struct core *c)
 		c->desired.monitors[m].request.node = NODE_NONE;
 	/* whoever makes a new volume sees to it that its copies are the same, or not whole */
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
-		c->desired.volumes[v] = (struct volume_intent){
-			.current = c->cfg.volumes[v].copies,
-			.by = NODE_NONE,
+		c->desired.volumes[v] = (struct volume_desired){
+			.up_to_date = c->cfg.volumes[v].replica_nodes,
+			.last_owner = NODE_NONE,
 			.request.node = NODE_NONE,
 		};
 }
 
-static void restore_nodes(struct core *c, const struct durable_state *durable,
+static void restore_node_records(struct core *c, const struct durable_state *durable,
 			  const struct node_map *map)
 {
 	for (uint8_t i = 0; i < durable->n_nodes && i < NODES_MAX; i++) {
-		uint8_t n = map->now[i];
+		uint8_t n = map->current[i];
 
 		if (n == NODE_NONE ||
-		    !is_newer(c, &durable->node_intents[i].version, &c->desired.nodes[n].version))
+		    !accept_newer_version(c, &durable->desired_nodes[i].version, &c->desired.nodes[n].version))
 			continue;
-		c->desired.nodes[n] = durable->node_intents[i];
-		c->desired.nodes[n].request = map_request(map, durable->node_intents[i].request);
+		c->desired.nodes[n] = durable->desired_nodes[i];
+		c->desired.nodes[n].request = remap_request_id(map, durable->desired_nodes[i].request);
 	}
 }
 
-static void restore_rows(struct core *c, const struct durable_state *durable,
+static void restore_all_records(struct core *c, const struct durable_state *durable,
 			 const struct node_map *map)
 {
-	restore_groups(c, durable, map);
-	restore_monitors(c, durable, map);
-	restore_volumes(c, durable, map);
-	restore_nodes(c, durable, map);
-	if (!is_newer(c, &durable->cluster.version, &c->desired.cluster.version))
+	restore_group_records(c, durable, map);
+	restore_monitor_records(c, durable, map);
+	restore_volume_records(c, durable, map);
+	restore_node_records(c, durable, map);
+	if (!accept_newer_version(c, &durable->cluster.version, &c->desired.cluster.version))
 		return;
 	c->desired.cluster = durable->cluster;
-	c->desired.cluster.request = map_request(map, c->desired.cluster.request);
-	ratio_begin(c, durable->ratio_left_us); /* restarts must not make it last for ever (R6) */
+	c->desired.cluster.request = remap_request_id(map, c->desired.cluster.request);
+	timeout_ratio_start_countdown(c, durable->ratio_left_us); /* restarts must not make it last for ever (R6) */
 }
 
-static struct node_map make_map(const struct core *c, const struct durable_state *durable)
+static struct node_map build_node_map(const struct core *c, const struct durable_state *durable)
 {
 	struct node_map map;
 
 	memset(&map, NODE_NONE, sizeof map);
 	for (uint8_t i = 0; i < durable->n_nodes && i < NODES_MAX; i++)
-		map.now[i] = find_node(c, durable->node_names[i]);
+		map.current[i] = find_node_by_name(c, durable->node_names[i]);
 	return map;
 }
 
-void restore_merge(struct core *c, const struct durable_state *durable)
+void restore_merge_peer_state(struct core *c, const struct durable_state *durable)
 {
-	struct node_map map = make_map(c, durable);
+	struct node_map map = build_node_map(c, durable);
 
-	restore_rows(c, durable, &map);
-	intent_changed(c);
+	restore_all_records(c, durable, &map);
+	records_on_desired_change(c);
 }
 
-void restore_intents(struct core *c, const struct durable_state *durable)
+void restore_initial_state(struct core *c, const struct durable_state *durable)
 {
 	struct node_map map;
 
-	restore_defaults(c);
+	restore_default_records(c);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		c->desired.nodes[n] = (struct node_intent){
-			.wanted = WANTED_ONLINE,
+		c->desired.nodes[n] = (struct node_desired){
+			.target_state = TARGET_ONLINE,
 			.request.node = NODE_NONE,
 		};
 	c->desired.cluster.request.node = NODE_NONE;
-	own(c)->blank = true;
-	copies_forget(c);
+	local_hb(c)->never_joined = true;
+	replicas_mark_records_stale(c);
 	if (!durable)
 		return;
-	map = make_map(c, durable);
-	restore_rows(c, durable, &map);
-	recall_volumes(c, durable, &map);
-	own(c)->forgetful = durable->forgetful;
+	map = build_node_map(c, durable);
+	restore_all_records(c, durable, &map);
+	mark_stored_volumes_current(c, durable, &map);
+	local_hb(c)->lost_state = durable->lost_state;
 	for (uint8_t i = 0; i < durable->n_nodes && i < NODES_MAX; i++) {
-		struct peer *p = &c->peers[map.now[i] == NODE_NONE ? 0 : map.now[i]];
+		struct peer *p = &c->peers[map.current[i] == NODE_NONE ? 0 : map.current[i]];
 
-		if (map.now[i] == NODE_NONE)
+		if (map.current[i] == NODE_NONE)
 			continue;
-		p->known = durable->known[i];
-		own(c)->blank = own(c)->blank && !durable->known[i];
-		p->known_stamp = durable->known_stamp[i];
-		if (is_self(c, map.now[i]))
-			c->arbiter.pair.stop_mark = durable->known_blank[i]; /* rule A12 */
+		p->last_seen = durable->last_seen[i];
+		local_hb(c)->never_joined = local_hb(c)->never_joined && !durable->last_seen[i];
+		p->last_seen_stamp = durable->last_seen_stamp[i];
+		if (is_self(c, map.current[i]))
+			c->arbiter.pair.stop_mark = durable->last_seen_never_joined[i]; /* rule A12 */
 		else
-			p->blank = durable->known_blank[i];
+			p->never_joined = durable->last_seen_never_joined[i];
 	}
 }

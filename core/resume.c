@@ -8,19 +8,19 @@
 #include <errno.h>
 #include <string.h>
 
-size_t core_size(void)
+size_t core_state_size(void)
 {
 	return sizeof(struct core);
 }
 
-struct core *core_place(struct core *core, void *memory)
+struct core *core_move_to_memory(struct core *core, void *memory)
 {
 	memcpy(memory, core, sizeof *core);
 	(void)core_free(core);
 	return memory;
 }
 
-static bool same_config(const struct core_config *a, const struct core_config *b)
+static bool has_same_config(const struct core_config *a, const struct core_config *b)
 {
 	return a->self == b->self && a->n_nodes == b->n_nodes && a->kernel && b->kernel &&
 	       a->config_hash == b->config_hash && a->safety_hash == b->safety_hash &&
@@ -28,10 +28,10 @@ static bool same_config(const struct core_config *a, const struct core_config *b
 }
 
 /* The disk has what this core was told that it has, and nothing that another life wrote. */
-static bool same_life(const struct core *c, const struct durable_state *durable)
+static bool durable_state_matches(const struct core *c, const struct durable_state *durable)
 {
 	return c->node.incarnation_stored && durable &&
-	       durable->incarnation == own(c)->incarnation &&
+	       durable->incarnation == local_hb(c)->incarnation &&
 	       durable->epoch_reserve >= c->persist.epoch_reserve &&
 	       durable->generation <= c->persist.generation;
 }
@@ -39,32 +39,32 @@ static bool same_life(const struct core *c, const struct durable_state *durable)
 /* The system of this node told the agent to leave, or it did so by itself: whoever started an agent
  * again wants it to take part. An order to leave stands, also if the agent that carried it out was
  * killed (O2). */
-static bool takes_part(const struct core *c)
+static bool is_resumable_mode(const struct core *c)
 {
-	uint8_t mode = own(c)->mode;
+	uint8_t mode = local_hb(c)->mode;
 
 	return (mode == NODE_MODE_ONLINE || mode == NODE_MODE_STOPPING) &&
 	       !c->node.leave_requested && !c->node.stop_latched && !c->node.power_issued;
 }
 
 /* Answers to the former agent's questions are lost: the count of rule A5 begins anew. */
-static void drop_questions(struct core *c)
+static void reset_address_probes(struct core *c)
 {
 	c->arbiter.quorate_since = HA_TIME_ZERO;
 	c->arbiter.probing = (struct probing){.peer_alive = c->arbiter.probing.peer_alive};
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		c->groups.entries[g].ask =
-			(struct question){.holder = c->groups.entries[g].ask.holder};
+		c->groups.entries[g].address_probe =
+			(struct address_probe_state){.holder = c->groups.entries[g].address_probe.holder};
 }
 
 /* What was being started or stopped may be half running: it is stopped first, if it is wanted. */
-static void drop_operations(struct core *c)
+static void fail_interrupted_operations(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
 		struct resource *r = &c->groups.resources[i];
 
-		if (r->found == FOUND_LOOKING) /* who looked has gone */
-			r->found = FOUND_NOTHING;
+		if (r->unmanaged == UNMANAGED_PROBING) /* who looked has gone */
+			r->unmanaged = UNMANAGED_NONE;
 		if (!r->operation)
 			continue;
 		r->operation = 0;
@@ -83,12 +83,12 @@ static void drop_operations(struct core *c)
 }
 
 /* Monitors begin anew; until they say otherwise, what they found is so. */
-static void drop_monitors(struct core *c)
+static void reset_monitor_state(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
 		struct monitor *m = &c->monitors.entries[i];
 
-		m->run = m->failing = m->said = m->due = false;
+		m->run = m->failing = m->result_logged = m->recovery_due = false;
 		if (m->script)
 			m->script_deadline = c->now;
 	}
@@ -97,50 +97,50 @@ static void drop_monitors(struct core *c)
 }
 
 /* What follows DRBD begins anew, and reports all of it. */
-static void drop_reports(struct core *c)
+static void reset_replica_reports(struct core *c)
 {
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
-		c->replicas.entries[v].reported = c->replicas.entries[v].told = false;
+		c->replicas.entries[v].reported = c->replicas.entries[v].directive_sent = false;
 }
 
 /* A write whose end is not known is one that failed: the disk has either state (rule P2). */
-static void drop_write(struct core *c)
+static void fail_interrupted_write(struct core *c)
 {
 	c->persist.busy = false;
-	todo(c, TODO_PERSIST);
+	core_set_pending(c, TODO_PERSIST);
 	c->persist.reserve_in_flight = 0;
 }
 
-int core_resume(struct core *c, const struct core_config *config,
+int core_resume_after_restart(struct core *c, const struct core_config *config,
 		const struct durable_state *durable)
 {
-	if (!same_config(&c->cfg, config))
+	if (!has_same_config(&c->cfg, config))
 		return -EINVAL;
-	if (!same_life(c, durable))
+	if (!durable_state_matches(c, durable))
 		return -ESTALE;
-	if (!takes_part(c))
+	if (!is_resumable_mode(c))
 		return -ESHUTDOWN;
 	c->cfg = *config; /* the same, but for what another build did not know */
 	c->actions = NULL;
 	memset(&c->heartbeat.out, 0, sizeof c->heartbeat.out);
-	drop_operations(c);
+	fail_interrupted_operations(c);
 	fence_reset_verification(c);
-	drop_monitors(c);
-	drop_questions(c);
-	drop_reports(c);
-	drop_write(c);
-	disk_resume(c);
-	site_resume(c);
-	if (c->offload.pacers) /* the alarm was that of the former agent */
-		lull_end(c);
+	reset_monitor_state(c);
+	reset_address_probes(c);
+	reset_replica_reports(c);
+	fail_interrupted_write(c);
+	qdisk_after_hot_restart(c);
+	site_after_hot_restart(c);
+	if (c->offload.probers) /* the alarm was that of the former agent */
+		offload_end(c);
 	c->requests.n_queued = 0; /* who asked has gone */
-	operate_config_ready(c, &(struct core_event){0});
+	cluster_on_config_staged(c, &(struct core_event){0});
 	/* lease and delegation are told again, before anything is sent (rule K9) */
 	memset(&c->lease.reported, 0, sizeof c->lease.reported);
 	c->bpf.must_resend = c->node.input_missed = true;
-	todo(c, TODO_PLACE | TODO_GROUPS | TODO_MONITORS);
-	todo(c, TODO_SEND);
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_MONITORS);
+	core_set_pending(c, TODO_SEND);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		c->peers[n].acquaintance = 0; /* the last changes may not have been sent */
+		c->peers[n].sync_identity = 0; /* the last changes may not have been sent */
 	return 0;
 }

@@ -5,22 +5,22 @@
 #include <assert.h>
 #include <string.h>
 
-void todo(struct core *c, unsigned int what)
+void core_set_pending(struct core *c, unsigned int work)
 {
-	c->todo |= what;
+	c->todo |= work;
 }
 
-void todo_done(struct core *c, unsigned int what)
+void core_clear_pending(struct core *c, unsigned int work)
 {
-	c->todo &= ~what;
+	c->todo &= ~work;
 }
 
-bool todo_is(const struct core *c, enum todo what)
+bool core_is_pending(const struct core *c, enum pending_work work)
 {
-	return c->todo & what;
+	return c->todo & work;
 }
 
-struct core_action *core_act(struct core *c, enum core_action_type type)
+struct core_action *core_emit_action(struct core *c, enum core_action_type type)
 {
 	struct core_actions *list = c->actions;
 
@@ -31,9 +31,9 @@ struct core_action *core_act(struct core *c, enum core_action_type type)
 	return action;
 }
 
-struct event *core_say_with(struct core *c, enum event_id id, uint8_t node, const uint64_t arg[4])
+struct event *core_log_event(struct core *c, enum event_id id, uint8_t node, const uint64_t arg[4])
 {
-	struct event *e = &core_act(c, CORE_ACTION_EVENT)->event;
+	struct event *e = &core_emit_action(c, CORE_ACTION_EVENT)->event;
 
 	e->id = (uint16_t)id;
 	e->at = c->now;
@@ -41,12 +41,12 @@ struct event *core_say_with(struct core *c, enum event_id id, uint8_t node, cons
 	e->node = node;
 	e->group = UINT16_MAX;
 	e->resource = UINT16_MAX;
-	e->epoch = own(c)->installed.epoch;
+	e->epoch = local_hb(c)->installed.epoch;
 	memcpy(e->arg, arg, sizeof e->arg);
 	return e;
 }
 
-void core_say_text(struct event *e, const char *text)
+void core_set_event_text(struct event *e, const char *text)
 {
 	size_t n = text ? strlen(text) : 0;
 
@@ -56,19 +56,19 @@ void core_say_text(struct event *e, const char *text)
 		memcpy(e->text, text, n);
 }
 
-struct event *group_say_with(struct core *c, enum event_id id, uint16_t group, uint8_t node,
+struct event *core_log_group_event(struct core *c, enum event_id id, uint16_t group, uint8_t node,
 			     const uint64_t arg[4])
 {
-	struct event *e = core_say_with(c, id, node, arg);
+	struct event *e = core_log_event(c, id, node, arg);
 
 	e->group = group;
 	return e;
 }
 
-struct event *resource_say(struct core *c, enum event_id id, uint16_t index)
+struct event *core_log_resource_event(struct core *c, enum event_id id, uint16_t index)
 {
 	const struct resource *r = &c->groups.resources[index];
-	struct event *e = group_say(c, id, c->cfg.resources[index].group, c->self);
+	struct event *e = core_log_group(c, id, c->cfg.resources[index].group, c->self);
 
 	e->resource = index;
 	e->arg[0] = r->operation;
@@ -76,7 +76,7 @@ struct event *resource_say(struct core *c, enum event_id id, uint16_t index)
 	return e;
 }
 
-uint32_t operation_next(struct core *c)
+uint32_t core_next_operation_id(struct core *c)
 {
 	c->last_operation = c->last_operation >= OPERATION_MAX ? 1 : c->last_operation + 1;
 	return c->last_operation;

@@ -4,30 +4,30 @@
 #include "core/internal.h"
 #include "util/hash.h"
 
-#define LOOKS_A_BEAT 5 /* at what waits, while nothing happens */
-#define ASKS_A_BEAT  4 /* while one is missing */
-#define ASK_GAP_MIN  (5 * USEC_PER_MSEC)
-#define BEATS_MANY   5 /* to a timeout; of fewer each one is sent in its own time */
+#define READS_PER_INTERVAL 5 /* at what waits, while nothing happens */
+#define RESENDS_PER_INTERVAL  4 /* while one is missing */
+#define RESEND_GAP_MIN_US  (5 * USEC_PER_MSEC)
+#define FAST_INTERVALS_MIN   5 /* to a timeout; of fewer each one is sent in its own time */
 
 /* Rule D9: something of ours waits in a queue, and nobody is heard without one. */
-static bool is_congested(const struct core *c)
+static bool are_all_paths_congested(const struct core *c)
 {
 	bool queued = false;
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
-		if (!is_self(c, n) && c->peers[n].heard && !kernel_queued(c, n))
+		if (!is_self(c, n) && c->peers[n].reachable && !responder_path_is_congested(c, n))
 			return false;
-		queued |= kernel_queued(c, n);
+		queued |= responder_path_is_congested(c, n);
 	}
 	return queued;
 }
 
 /* Changes are not sent closer together than this: a storm of them must not become one of ours. */
-static uint64_t min_gap_us(const struct core *c)
+static uint64_t min_send_gap_us(const struct core *c)
 {
 	uint64_t gap = c->cfg.interval_us / 10;
 
-	if (is_congested(c))
+	if (are_all_paths_congested(c))
 		return c->cfg.interval_us;
 	return gap > USEC_PER_MSEC ? USEC_PER_MSEC : gap;
 }
@@ -41,111 +41,111 @@ static uint64_t hash_view(uint64_t h, const struct view *v)
  * Of many nodes that start together each hears one after the other. A view with more nodes mostly
  * waits for a timeout (V3), so the next beat is soon enough to tell of them.
  */
-static bool nobody_waits(const struct core *c)
+static bool may_defer_membership_updates(const struct core *c)
 {
-	return c->cfg.n_nodes > CROWD && !(own(c)->installed.members & ~own(c)->wanted);
+	return c->cfg.n_nodes > SMALL_CLUSTER_MAX && !(local_hb(c)->installed.members & ~local_hb(c)->proposed);
 }
 
 /* Over what peers act on, so that any change of it is sent soon. */
-static uint64_t state_hash(const struct core *c)
+static uint64_t hash_advertised_state(const struct core *c)
 {
-	uint64_t h = hash_view(hash_view(HASH64_INIT, &own(c)->accepted), &own(c)->installed);
-	bool later = nobody_waits(c);
+	uint64_t h = hash_view(hash_view(HASH64_INIT, &local_hb(c)->accepted), &local_hb(c)->installed);
+	bool later = may_defer_membership_updates(c);
 
-	h = hash64_mix(hash64_mix(h, own(c)->promised),
-		       later ? 0 : (uint64_t)own(c)->wanted << 1 | own(c)->agreed);
-	h = hash64_mix(hash64_mix(h, own(c)->mode), own(c)->incarnation);
-	h = hash64_mix(hash64_mix(h, own(c)->intent_digest), own(c)->durable_digest);
-	h = hash64_mix(hash64_mix(h, own(c)->actual_digest), detect_quarantined_here(c));
-	h = hash64_mix(hash64_mix(h, own(c)->warm),
-		       (uint64_t)own(c)->forgetful << 1 | own(c)->store_failed);
-	h = hash64_mix(hash64_mix(h, own(c)->lease_epoch),
-		       (uint64_t)own(c)->released << 1 | mode_is_empty(c));
+	h = hash64_mix(hash64_mix(h, local_hb(c)->promised),
+		       later ? 0 : (uint64_t)local_hb(c)->proposed << 1 | local_hb(c)->agreed);
+	h = hash64_mix(hash64_mix(h, local_hb(c)->mode), local_hb(c)->incarnation);
+	h = hash64_mix(hash64_mix(h, local_hb(c)->desired_digest), local_hb(c)->durable_digest);
+	h = hash64_mix(hash64_mix(h, local_hb(c)->observed_digest), quarantine_local_set(c));
+	h = hash64_mix(hash64_mix(h, local_hb(c)->startup_done),
+		       (uint64_t)local_hb(c)->lost_state << 1 | local_hb(c)->store_failed);
+	h = hash64_mix(hash64_mix(h, local_hb(c)->lease_epoch),
+		       (uint64_t)local_hb(c)->released << 1 | node_local_holds_nothing(c));
 	h = hash64_mix(h, c->requests.n_queued ? c->requests.queue[0].request.id.number : 0);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
-		const struct fence_row *f = &c->peers[c->self].fences[n];
+		const struct fence_target_record *f = &c->peers[c->self].fences[n];
 
-		h = hash64_mix(hash64_mix(h, f->off), f->by_epoch);
-		h = hash64_mix(h, (uint64_t)f->by << 16 | (uint64_t)f->state << 8 | f->check);
+		h = hash64_mix(hash64_mix(h, f->off_incarnation), f->executor_epoch);
+		h = hash64_mix(h, (uint64_t)f->executor << 16 | (uint64_t)f->state << 8 | f->check);
 		h = hash64_mix(h,
-			       later ? 0 : c->peers[n].echo_incarnation << 1 | c->peers[n].heard);
-		h = hash64_mix(h, own(c)->answers[n].id.number);
-		h = hash64_mix(h, own(c)->answers[n].code);
+			       later ? 0 : c->peers[n].echo_incarnation << 1 | c->peers[n].reachable);
+		h = hash64_mix(h, local_hb(c)->replies[n].id.number);
+		h = hash64_mix(h, local_hb(c)->replies[n].code);
 	}
 	return h;
 }
 
 /* Changes when what `n` knows of our rows begins anew, or some may have been lost. */
-static uint64_t acquaintance(const struct core *c, unsigned int n)
+static uint64_t compute_sync_identity(const struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];
-	uint64_t h = hash64_mix(hash64_mix(HASH64_INIT, own(c)->incarnation), c->cfg.objects_hash);
+	uint64_t h = hash64_mix(hash64_mix(HASH64_INIT, local_hb(c)->incarnation), c->cfg.objects_hash);
 
-	return hash64_mix(h, p->echo_incarnation << 1 | core_same_objects(c, (uint8_t)n));
+	return hash64_mix(h, p->echo_incarnation << 1 | node_has_same_objects(c, (uint8_t)n));
 }
 
 /* Rule N3: he who makes a view waits until all in it know the same rows. */
-static bool rows_are_apart(const struct core *c, unsigned int n)
+static bool records_differ_from_peer(const struct core *c, unsigned int n)
 {
-	const struct view *v = &own(c)->accepted;
+	const struct view *v = &local_hb(c)->accepted;
 
 	return (is_self(c, v->coordinator) ? node_mask_has(v->members, n) : n == v->coordinator) &&
-	       c->peers[n].head.intent_digest != own(c)->intent_digest;
+	       c->peers[n].header.desired_digest != local_hb(c)->desired_digest;
 }
 
 /* `n` is to be sent all rows: at once in a new view; else while they differ, ever more rarely. */
-static bool is_behind(struct core *c, unsigned int n, bool beat)
+static bool is_full_resend_due(struct core *c, unsigned int n, bool periodic)
 {
 	struct peer *p = &c->peers[n];
 
-	if (!rows_are_apart(c, n)) {
-		p->rows_apart = 0;
+	if (!records_differ_from_peer(c, n)) {
+		p->out_of_sync_beats = 0;
 		return false;
 	}
-	if (c->heartbeat.sent_epoch != own(c)->accepted.epoch)
+	if (c->heartbeat.sent_epoch != local_hb(c)->accepted.epoch)
 		return true;
-	if (beat && p->rows_apart < 1U << 7)
-		p->rows_apart++;
-	return beat && p->rows_apart > 1 && !(p->rows_apart & (p->rows_apart - 1));
+	if (periodic && p->out_of_sync_beats < 1U << 7)
+		p->out_of_sync_beats++;
+	return periodic && p->out_of_sync_beats > 1 && !(p->out_of_sync_beats & (p->out_of_sync_beats - 1));
 }
 
 /* Who may lack rows is sent all of them; others get those that change (hb/wire_tell.c). */
-static node_mask who_lacks_rows(struct core *c, bool beat)
+static node_mask select_full_sync_peers(struct core *c, bool periodic)
 {
-	node_mask lack = 0;
+	node_mask peers = 0;
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		struct peer *p = &c->peers[n];
-		uint64_t known = p->heard ? acquaintance(c, n) : 0;
+		uint64_t identity = p->reachable ? compute_sync_identity(c, n) : 0;
 
 		if (is_self(c, n))
 			continue;
-		if (known != p->acquaintance)
-			p->whole_due = known ? WHOLE_TIMES : 0;
-		p->acquaintance = known;
-		if (p->whole_due == WHOLE_TIMES || (beat && p->whole_due)) {
-			p->whole_due--;
-			lack |= node_bit(n);
+		if (identity != p->sync_identity)
+			p->full_syncs_due = identity ? FULL_SYNC_REPEATS : 0;
+		p->sync_identity = identity;
+		if (p->full_syncs_due == FULL_SYNC_REPEATS || (periodic && p->full_syncs_due)) {
+			p->full_syncs_due--;
+			peers |= node_bit(n);
 		}
-		if (p->heard && is_behind(c, n, beat))
-			lack |= node_bit(n);
+		if (p->reachable && is_full_resend_due(c, n, periodic))
+			peers |= node_bit(n);
 	}
-	c->heartbeat.sent_epoch = own(c)->accepted.epoch;
-	return lack;
+	c->heartbeat.sent_epoch = local_hb(c)->accepted.epoch;
+	return peers;
 }
 
 /* Few nodes, and many beats to a timeout: only then rules D6 and D7 apply. */
-static bool has_many_beats(const struct core *c)
+static bool uses_fast_heartbeats(const struct core *c)
 {
-	return c->cfg.n_nodes <= CROWD && c->cfg.timeout_us >= BEATS_MANY * c->cfg.interval_us;
+	return c->cfg.n_nodes <= SMALL_CLUSTER_MAX && c->cfg.timeout_us >= FAST_INTERVALS_MIN * c->cfg.interval_us;
 }
 
 /* Until a beat of this member counts as missing here, or as it tells one of ours there. */
-static uint64_t beat_left(const struct core *c, const struct peer *p)
+static uint64_t time_until_heartbeat_missed(const struct core *c, const struct peer *p)
 {
 	uint64_t late = c->cfg.interval_us + c->cfg.interval_us / 4;
 
-	if (p->head.peer[c->self].age_us >= late || p->silence_us >= late)
+	if (p->header.peer[c->self].age_us >= late || p->silence_us >= late)
 		return 0;
 	return late - p->silence_us;
 }
@@ -154,23 +154,23 @@ static uint64_t beat_left(const struct core *c, const struct peer *p)
  * Rule D6: what is missing is asked for again and again, so that a burst of loss costs little more
  * than itself. So is the kernel of a stalled one: by that alone its lease goes on.
  */
-static ha_time again_at(const struct core *c, bool *ret_stalled)
+static ha_time next_resend_time(const struct core *c, bool *ret_unresponsive)
 {
-	uint64_t gap = c->cfg.interval_us / ASKS_A_BEAT, left = UINT64_MAX;
+	uint64_t gap = c->cfg.interval_us / RESENDS_PER_INTERVAL, left = UINT64_MAX;
 	unsigned int n;
 
-	*ret_stalled = true;
-	node_mask_for_each (n, own(c)->installed.members & ~node_bit(c->self)) {
+	*ret_unresponsive = true;
+	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(c->self)) {
 		const struct peer *p = &c->peers[n];
-		bool waits = !p->heard || kernel_queued(c, n);
-		uint64_t us = waits ? UINT64_MAX : p->stalled ? 0 : beat_left(c, p);
+		bool waits = !p->reachable || responder_path_is_congested(c, n);
+		uint64_t us = waits ? UINT64_MAX : p->unresponsive ? 0 : time_until_heartbeat_missed(c, p);
 
-		*ret_stalled &= p->stalled || us > 0;
+		*ret_unresponsive &= p->unresponsive || us > 0;
 		left = us < left ? us : left;
 	}
-	if (left == UINT64_MAX || !has_many_beats(c))
+	if (left == UINT64_MAX || !uses_fast_heartbeats(c))
 		return HA_TIME_NEVER;
-	gap = gap > ASK_GAP_MIN ? gap : ASK_GAP_MIN;
+	gap = gap > RESEND_GAP_MIN_US ? gap : RESEND_GAP_MIN_US;
 	return ha_time_max(ha_time_add(c->now, left),
 			   ha_time_add(c->heartbeat.last_attempt_at, gap));
 }
@@ -179,140 +179,140 @@ static ha_time again_at(const struct core *c, bool *ret_stalled)
  * The others beat right after the coordinator: each wakes up once for both, and he, who mostly runs
  * the groups, is granted what he has just sent.
  */
-static bool follows(const struct core *c)
+static bool is_paced_by_coordinator(const struct core *c)
 {
-	uint8_t first = own(c)->installed.coordinator;
+	uint8_t first = local_hb(c)->installed.coordinator;
 
-	return has_many_beats(c) && own(c)->installed.epoch && !is_self(c, first) &&
-	       !c->offload.on && c->peers[first].heard && !c->peers[first].stalled;
+	return uses_fast_heartbeats(c) && local_hb(c)->installed.epoch && !is_self(c, first) &&
+	       !c->offload.on && c->peers[first].reachable && !c->peers[first].unresponsive;
 }
 
-static bool is_called(const struct core *c)
+static bool coordinator_triggered_send(const struct core *c)
 {
-	return follows(c) &&
-	       c->peers[own(c)->installed.coordinator].head_received.us == c->now.us &&
+	return is_paced_by_coordinator(c) &&
+	       c->peers[local_hb(c)->installed.coordinator].header_received.us == c->now.us &&
 	       ha_time_since(c->heartbeat.next_at, c->now) < c->cfg.interval_us / 2;
 }
 
-static void plan_beat(struct core *c, bool called)
+static void schedule_next_heartbeat(struct core *c, bool triggered)
 {
 	uint64_t interval = c->cfg.interval_us;
 
 	/* the phase is kept; beats that a stall swallowed are not made up for */
-	c->heartbeat.next_at = ha_time_add(called ? c->now : c->heartbeat.next_at, interval);
+	c->heartbeat.next_at = ha_time_add(triggered ? c->now : c->heartbeat.next_at, interval);
 	if (ha_time_reached(c->heartbeat.next_at, c->now))
 		c->heartbeat.next_at = ha_time_add(c->now, interval);
-	if (follows(c)) /* his next one comes first, if it comes */
+	if (is_paced_by_coordinator(c)) /* his next one comes first, if it comes */
 		c->heartbeat.next_at = ha_time_add(c->heartbeat.next_at, interval / 8);
 }
 
-static void send(struct core *c, bool beat, bool called)
+static void emit_heartbeat(struct core *c, bool periodic, bool triggered)
 {
-	struct core_action *action = core_act(c, CORE_ACTION_SEND);
-	action->send.whole = who_lacks_rows(c, beat);
-	action->send.beat = beat;
-	todo_done(c, TODO_SEND);
+	struct core_action *action = core_emit_action(c, CORE_ACTION_SEND);
+	action->send.full_sync = select_full_sync_peers(c, periodic);
+	action->send.beat = periodic;
+	core_clear_pending(c, TODO_SEND);
 	c->heartbeat.last_sent_at = c->now;
-	if (beat)
-		plan_beat(c, called);
+	if (periodic)
+		schedule_next_heartbeat(c, triggered);
 }
 
-static bool has_news(const struct core *c)
+static bool is_update_due(const struct core *c)
 {
-	return todo_is(c, TODO_SEND) &&
-	       ha_time_since(c->now, c->heartbeat.last_sent_at) >= min_gap_us(c);
+	return core_is_pending(c, TODO_SEND) &&
+	       ha_time_since(c->now, c->heartbeat.last_sent_at) >= min_send_gap_us(c);
 }
 
 /* Rule K20: pacers beat by probes. Vectors are rare, and follow that of the first pacer. */
-static void send_in_lull(struct core *c)
+static void send_during_offload(struct core *c)
 {
-	unsigned int first = node_mask_first(c->offload.pacers);
+	unsigned int first = node_mask_first(c->offload.probers);
 	uint64_t silent_us = ha_time_since(c->now, c->heartbeat.last_sent_at);
-	bool beat = lull_paces(c) && ha_time_reached(c->heartbeat.next_at, c->now);
-	bool called = !is_self(c, first) && c->peers[first].head_received.us == c->now.us &&
-		      silent_us >= c->cfg.lull_us / 2;
+	bool periodic = offload_is_local_prober(c) && ha_time_reached(c->heartbeat.next_at, c->now);
+	bool triggered = !is_self(c, first) && c->peers[first].header_received.us == c->now.us &&
+		      silent_us >= c->cfg.offload_interval_us / 2;
 
-	if (called || has_news(c) || (beat && is_self(c, first) && silent_us >= c->cfg.lull_us)) {
-		send(c, beat || called, called);
-	} else if (beat) {
-		core_act(c, CORE_ACTION_PROBE)->send.beat = true;
-		plan_beat(c, false);
+	if (triggered || is_update_due(c) || (periodic && is_self(c, first) && silent_us >= c->cfg.offload_interval_us)) {
+		emit_heartbeat(c, periodic || triggered, triggered);
+	} else if (periodic) {
+		core_emit_action(c, CORE_ACTION_PROBE)->send.beat = true;
+		schedule_next_heartbeat(c, false);
 	}
 }
 
-static void send_awake(struct core *c)
+static void send_without_offload(struct core *c)
 {
-	bool called = is_called(c), soon = has_news(c), stalled;
-	bool beat = called || ha_time_reached(c->heartbeat.next_at, c->now);
-	bool again = ha_time_reached(again_at(c, &stalled), c->now);
+	bool triggered = coordinator_triggered_send(c), soon = is_update_due(c), unresponsive;
+	bool periodic = triggered || ha_time_reached(c->heartbeat.next_at, c->now);
+	bool resend = ha_time_reached(next_resend_time(c, &unresponsive), c->now);
 
-	if (beat || soon || again)
+	if (periodic || soon || resend)
 		c->heartbeat.last_attempt_at = c->now;
-	if (beat || soon || (again && !stalled))
-		send(c, beat, called);
-	else if (again || c->offload.grants_due)
-		(void)core_act(c, CORE_ACTION_PROBE);
+	if (periodic || soon || (resend && !unresponsive))
+		emit_heartbeat(c, periodic, triggered);
+	else if (resend || c->offload.grants_due)
+		(void)core_emit_action(c, CORE_ACTION_PROBE);
 	c->offload.grants_due = false;
 }
 
-void send_step(struct core *c)
+void heartbeat_send_if_due(struct core *c)
 {
 	uint64_t hash;
 
 	if (!c->node.incarnation_stored)
 		return;
-	hash = state_hash(c);
+	hash = hash_advertised_state(c);
 	if (hash != c->heartbeat.sent_hash) {
 		c->heartbeat.sent_hash = hash;
 		c->heartbeat.changed_at = c->now;
-		todo(c, TODO_SEND);
+		core_set_pending(c, TODO_SEND);
 	}
-	lull_step(c);
+	offload_begin_or_end(c);
 	if (c->offload.on)
-		send_in_lull(c);
+		send_during_offload(c);
 	else
-		send_awake(c);
+		send_without_offload(c);
 }
 
 /* Of many nodes that start together each is heard by each, and until they agree on a view nobody
  * has anything to lose. */
-static bool is_nowhere(const struct core *c)
+static bool has_no_view_or_lease(const struct core *c)
 {
-	return !own(c)->installed.epoch && !own(c)->accepted.members && !c->lease.valid;
+	return !local_hb(c)->installed.epoch && !local_hb(c)->accepted.members && !c->lease.valid;
 }
 
 /* Whoever is late is listened to: he is judged soon. */
-bool core_is_calm(const struct core *c, ha_time now, ha_time *ret_look)
+bool core_is_quiescent(const struct core *c, ha_time now, ha_time *ret_read_at)
 {
 	uint64_t interval = c->cfg.interval_us;
 	unsigned int n;
 
-	*ret_look = ha_time_add(now, interval / LOOKS_A_BEAT);
-	if (c->cfg.n_nodes > CROWD && is_nowhere(c))
+	*ret_read_at = ha_time_add(now, interval / READS_PER_INTERVAL);
+	if (c->cfg.n_nodes > SMALL_CLUSTER_MAX && has_no_view_or_lease(c))
 		return true;
 	/* a command may follow at once what others say of a configuration that is ready */
-	if (c->cfg.n_nodes <= CROWD || !c->lease.valid || c->requests.n_queued ||
-	    own(c)->pending_hash || todo_is(c, TODO_SEND) ||
-	    own(c)->wanted != own(c)->installed.members ||
+	if (c->cfg.n_nodes <= SMALL_CLUSTER_MAX || !c->lease.valid || c->requests.n_queued ||
+	    local_hb(c)->pending_hash || core_is_pending(c, TODO_SEND) ||
+	    local_hb(c)->proposed != local_hb(c)->installed.members ||
 	    ha_time_since(now, c->heartbeat.changed_at) < 2 * interval)
 		return false;
-	node_mask_for_each (n, own(c)->installed.members & ~node_bit(c->self)) {
+	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(c->self)) {
 		if (c->peers[n].silence_us > interval + interval / 2)
 			return false;
 	}
 	return true;
 }
 
-ha_time send_deadline(const struct core *c)
+ha_time heartbeat_next_deadline(const struct core *c)
 {
-	bool stalled;
-	ha_time t = c->offload.on ? lull_deadline(c) : again_at(c, &stalled);
+	bool unresponsive;
+	ha_time t = c->offload.on ? offload_next_deadline(c) : next_resend_time(c, &unresponsive);
 
 	if (!c->node.incarnation_stored)
 		return HA_TIME_NEVER;
-	if (!core_sleeps(c))
+	if (!core_is_offload_idle(c))
 		t = ha_time_min(t, c->heartbeat.next_at);
-	if (todo_is(c, TODO_SEND))
-		t = ha_time_min(t, ha_time_add(c->heartbeat.last_sent_at, min_gap_us(c)));
+	if (core_is_pending(c, TODO_SEND))
+		t = ha_time_min(t, ha_time_add(c->heartbeat.last_sent_at, min_send_gap_us(c)));
 	return t;
 }

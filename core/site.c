@@ -10,64 +10,64 @@
  */
 #include "core/pledge.h"
 
-#define SILENT_US   (10 * USEC_PER_SEC)	 /* then the other site is away */
-#define PATIENCE_US (60 * USEC_PER_SEC)	 /* for data to arrive there, or for it to begin */
-#define ROUNDS	    5			 /* with etcd, while a lease lasts */
-#define AGAIN_US    (20 * USEC_PER_MSEC) /* somebody else has written first */
-#define FRESH_US    (100 * USEC_PER_MSEC)
+#define PEER_SITE_TIMEOUT_US   (10 * USEC_PER_SEC)	 /* then the other site is away */
+#define SWITCH_TIMEOUT_US (60 * USEC_PER_SEC)	 /* for data to arrive there, or for it to begin */
+#define RENEWALS_PER_LEASE	    5			 /* with etcd, while a lease lasts */
+#define CONFLICT_RETRY_US    (20 * USEC_PER_MSEC) /* somebody else has written first */
+#define RECENT_READ_US    (100 * USEC_PER_MSEC)
 
-static bool is_heard(const struct core *c)
+static bool is_peer_site_reachable(const struct core *c)
 {
-	return c->site.heard.us && ha_time_since(c->now, c->site.heard) < SILENT_US;
+	return c->site.peer_report_at.us && ha_time_since(c->now, c->site.peer_report_at) < PEER_SITE_TIMEOUT_US;
 }
 
 /* ---- the row ---- */
 
-static const enum event_id said[SITE_ROLE_COUNT_] = {
+static const enum event_id role_events[SITE_ROLE_COUNT_] = {
 	[SITE_PASSIVE] = EVENT_SITE_PASSIVE,
-	[SITE_TAKES] = EVENT_SITE_TAKING,
+	[SITE_TAKING] = EVENT_SITE_TAKING,
 	[SITE_ACTIVE] = EVENT_SITE_ACTIVE,
-	[SITE_LEAVES] = EVENT_SITE_LEAVING,
+	[SITE_LEAVING] = EVENT_SITE_LEAVING,
 };
 
-void site_changed(struct core *c, const struct cluster_intent *former)
+void site_on_cluster_record_change(struct core *c, const struct cluster_desired *previous)
 {
-	if (c->desired.cluster.site == former->site &&
-	    c->desired.cluster.site_term == former->site_term)
+	if (c->desired.cluster.site == previous->site &&
+	    c->desired.cluster.site_term == previous->site_term)
 		return;
 	c->site.since = c->site.next = c->now;
 	c->site.undo = SITE_UNDO_NOT;
-	c->site.kept = c->site.by_word = false;
-	if (!site_is_active(c->desired.cluster.site))
-		c->site.got = c->site.right = (struct site_right){HA_TIME_ZERO, 0};
+	c->site.handover_unsent = c->site.peer_lease_logged = false;
+	if (!site_role_is_active(c->desired.cluster.site))
+		c->site.acquired_lease = c->site.lease = (struct site_lease){HA_TIME_ZERO, 0};
 }
 
-static void write_role(struct core *c, enum site_role role, uint32_t term)
+static void write_site_role(struct core *c, enum site_role role, uint32_t term)
 {
-	const struct cluster_intent former = c->desired.cluster;
-	bool first = role == SITE_TAKES && is_heard(c); /* no site is active yet */
+	const struct cluster_desired previous = c->desired.cluster;
+	bool first = role == SITE_TAKING && is_peer_site_reachable(c); /* no site is active yet */
 
-	c->desired.cluster.version = intent_next_version(c);
+	c->desired.cluster.version = records_next_version(c);
 	c->desired.cluster.site = (uint8_t)role;
 	c->desired.cluster.site_term = term;
-	core_say(c, said[role], NODE_NONE, term, first ? 2 : c->site.by_itself);
-	site_changed(c, &former);
-	intent_changed(c);
+	core_log(c, role_events[role], NODE_NONE, term, first ? 2 : c->site.automatic);
+	site_on_cluster_record_change(c, &previous);
+	records_on_desired_change(c);
 }
 
 /* The numbers of two sites differ, so that no two switches have the same (Z1). */
-static uint32_t next_term(const struct core *c)
+static uint32_t next_site_term(const struct core *c)
 {
 	uint32_t newest = c->desired.cluster.site_term;
 
-	if (c->site.word.term > newest)
-		newest = c->site.word.term;
+	if (c->site.peer_report.term > newest)
+		newest = c->site.peer_report.term;
 	if (c->site.record.term > newest)
 		newest = c->site.record.term;
 	return newest + (newest % 2 == c->cfg.site_odd ? 2 : 1);
 }
 
-static bool is_far(const struct core *c, uint32_t term)
+static bool is_term_too_far_ahead(const struct core *c, uint32_t term)
 {
 	return term > c->desired.cluster.site_term &&
 	       term - c->desired.cluster.site_term > SITE_TERMS_AHEAD;
@@ -75,86 +75,86 @@ static bool is_far(const struct core *c, uint32_t term)
 
 /* Who is paired anew begins afresh (rule Z1). Not at once: members may still have the former
  * configuration, where the right to be active is one of that term. */
-static ha_time forget_at(const struct core *c)
+static ha_time term_reset_time(const struct core *c)
 {
 	return !c->cfg.site && c->desired.cluster.site_term > 1
-		       ? ha_time_add(c->site.next, PATIENCE_US)
+		       ? ha_time_add(c->site.next, SWITCH_TIMEOUT_US)
 		       : HA_TIME_NEVER;
 }
 
-static void forget(struct core *c)
+static void reset_site_term(struct core *c)
 {
-	const struct cluster_intent former = c->desired.cluster;
-	bool active = site_is_active(c->desired.cluster.site);
+	const struct cluster_desired previous = c->desired.cluster;
+	bool active = site_role_is_active(c->desired.cluster.site);
 
-	c->desired.cluster.version = intent_next_version(c);
+	c->desired.cluster.version = records_next_version(c);
 	c->desired.cluster.site = active ? SITE_ACTIVE : SITE_PASSIVE;
 	c->desired.cluster.site_term = active;
-	site_changed(c, &former);
-	intent_changed(c);
+	site_on_cluster_record_change(c, &previous);
+	records_on_desired_change(c);
 }
 
 /* ---- the record ---- */
 
 /* Somebody else renews the record. */
-static bool is_live(const struct core *c)
+static bool is_record_renewed_by_other(const struct core *c)
 {
-	return c->site.renewed.us && ha_time_since(c->now, c->site.renewed) < site_wait_us(c);
+	return c->site.renewed.us && ha_time_since(c->now, c->site.renewed) < site_lease_expiry_wait_us(c);
 }
 
 /* Rule Z4: whoever was active has ended, wherever it was. */
-static bool is_free(const struct core *c)
+static bool is_site_lease_free(const struct core *c)
 {
 	const struct site *s = &c->site;
 	const struct site_record *r = &s->record;
-	uint64_t wait = site_wait_us(c) > r->wait_us ? site_wait_us(c) : r->wait_us;
+	uint64_t wait = site_lease_expiry_wait_us(c) > r->wait_us ? site_lease_expiry_wait_us(c) : r->wait_us;
 
-	if (!s->read.us)
+	if (!s->read_at.us)
 		return false;
-	if (!r->revision && is_heard(c) && s->word.role == SITE_PASSIVE &&
-	    s->word.term <= c->desired.cluster.site_term)
+	if (!r->revision && is_peer_site_reachable(c) && s->peer_report.role == SITE_PASSIVE &&
+	    s->peer_report.term <= c->desired.cluster.site_term)
 		return true; /* nobody has written one yet */
 	return (r->term && !r->held) ||
-	       ha_time_since(c->now, s->stands) > wait + wait / 1000000 * c->cfg.drift_ppm;
+	       ha_time_since(c->now, s->unchanged_since) > wait + wait / 1000000 * c->cfg.drift_ppm;
 }
 
 /* The newest round was answered. */
-static bool is_answered(const struct core *c)
+static bool etcd_answered_last_request(const struct core *c)
 {
-	return c->site.round || ha_time_reached(c->site.sent, c->site.read);
+	return c->site.round || ha_time_reached(c->site.sent, c->site.read_at);
 }
 
 /* The role can be given away: its groups are stopped, the other site has the data, etcd answers. */
-static bool can_give(const struct core *c)
+static bool can_hand_over_role(const struct core *c)
 {
 	const struct site *s = &c->site;
 
-	return c->desired.cluster.site == SITE_LEAVES && !s->undo && s->clear.us &&
-	       s->word.complete && core_decides(c) && is_answered(c);
+	return c->desired.cluster.site == SITE_LEAVING && !s->undo && s->drained_at.us &&
+	       s->peer_report.has_all_data && core_may_write_records(c) && etcd_answered_last_request(c);
 }
 
 /* The coordinator renews the record; others only when half of the site's lease is gone. */
-static bool renews(const struct core *c)
+static bool should_renew_record(const struct core *c)
 {
-	return is_coordinator(c) || ha_time_since(site_until(c), c->now) < c->cfg.site_lease_us / 2;
+	return is_coordinator(c) || ha_time_since(site_lease_end(c), c->now) < c->cfg.site_lease_us / 2;
 }
 
 /*
  * Nobody else can be active, whatever the record says; or nobody has written since this node did,
  * which was the last that etcd took before it was away.
  */
-static bool goes_on(const struct core *c)
+static bool may_continue_as_active(const struct core *c)
 {
 	const struct site_record *r = &c->site.record;
 
-	return site_holds(c) || (r->mine && r->ours && r->term == c->desired.cluster.site_term);
+	return site_lease_is_valid(c) || (r->written_locally && r->ours && r->term == c->desired.cluster.site_term);
 }
 
 /*
  * What the record is to say. False: it may stay as it is. Never is a newer switch written over
  * (rule Z2): this node may not have heard that its site has given the role away.
  */
-static bool make_record(const struct core *c, struct site_record *ret)
+static bool build_next_site_record(const struct core *c, struct site_record *ret)
 {
 	const struct site_record *r = &c->site.record;
 	uint32_t term = c->desired.cluster.site_term;
@@ -163,33 +163,33 @@ static bool make_record(const struct core *c, struct site_record *ret)
 				    .term = term,
 				    .ours = true,
 				    .held = true,
-				    .wait_us = site_wait_us(c),
-				    .by_itself = r->by_itself};
-	if (!c->site.read.us || r->term > term || !c->lease.valid ||
-	    own(c)->installed.epoch != own(c)->promised)
+				    .wait_us = site_lease_expiry_wait_us(c),
+				    .automatic = r->automatic};
+	if (!c->site.read_at.us || r->term > term || !c->lease.valid ||
+	    local_hb(c)->installed.epoch != local_hb(c)->promised)
 		return false;
-	if (c->desired.cluster.site == SITE_TAKES) {
-		ret->term = next_term(c);
-		ret->by_itself = c->site.by_itself;
-		return core_decides(c) && is_free(c) && !pledge_binds(c);
+	if (c->desired.cluster.site == SITE_TAKING) {
+		ret->term = next_site_term(c);
+		ret->automatic = c->site.automatic;
+		return core_may_write_records(c) && is_site_lease_free(c) && !site_peer_lease_is_binding(c);
 	}
-	if (!site_is_active(c->desired.cluster.site))
+	if (!site_role_is_active(c->desired.cluster.site))
 		return false;
-	if (can_give(c)) {
-		ret->term = next_term(c);
-		ret->ours = ret->held = ret->by_itself = false;
+	if (can_hand_over_role(c)) {
+		ret->term = next_site_term(c);
+		ret->ours = ret->held = ret->automatic = false;
 		return true;
 	}
 	if (c->site.undo) { /* makes void what may be on its way to give it away */
-		ret->term = next_term(c);
-		ret->by_itself = false;
+		ret->term = next_site_term(c);
+		ret->automatic = false;
 	}
-	if (goes_on(c))
-		return c->site.undo || renews(c);
-	return (r->ours || r->term < term) && is_free(c);
+	if (may_continue_as_active(c))
+		return c->site.undo || should_renew_record(c);
+	return (r->ours || r->term < term) && is_site_lease_free(c);
 }
 
-static void ask(struct core *c)
+static void start_etcd_request_if_due(struct core *c)
 {
 	struct site *s = &c->site;
 	struct core_action *a;
@@ -197,50 +197,50 @@ static void ask(struct core *c)
 	if (!c->cfg.site_lease_us || s->round || !c->node.incarnation_stored ||
 	    !ha_time_reached(s->next, c->now))
 		return;
-	s->writes = make_record(c, &s->wrote);
-	s->kept &= !s->writes || s->wrote.ours;
-	s->round = operation_next(c);
+	s->writes = build_next_site_record(c, &s->pending_record);
+	s->handover_unsent &= !s->writes || s->pending_record.ours;
+	s->round = core_next_operation_id(c);
 	s->sent = c->now;
-	a = core_act(c, CORE_ACTION_SITE);
+	a = core_emit_action(c, CORE_ACTION_SITE);
 	a->site.round = s->round;
 	a->site.write = s->writes;
-	a->site.record = s->wrote;
+	a->site.record = s->pending_record;
 }
 
-static void say_etcd(struct core *c, const struct core_event *event)
+static void log_etcd_availability(struct core *c, const struct core_event *event)
 {
 	bool lost = event->site_record.result < 0;
 
-	if (lost == c->site.lost ||
-	    (lost && site_reads(c, ha_time_add(c->now, c->cfg.site_lease_us / 2))))
+	if (lost == c->site.etcd_lost_logged ||
+	    (lost && site_record_is_recent(c, ha_time_add(c->now, c->cfg.site_lease_us / 2))))
 		return;
-	c->site.lost = lost;
-	core_say_text(core_say(c, lost ? EVENT_ETCD_LOST : EVENT_ETCD_BACK, c->self),
+	c->site.etcd_lost_logged = lost;
+	core_set_event_text(core_log(c, lost ? EVENT_ETCD_LOST : EVENT_ETCD_BACK, c->self),
 		      event->site_record.text);
 }
 
-static void take_record(struct core *c, const struct site_record *r, bool written)
+static void cache_site_record(struct core *c, const struct site_record *r, bool written)
 {
 	struct site *s = &c->site;
 	const struct site_record *old = &s->record;
 	/* what was not watched may have been anything */
-	bool watched = site_reads(c, c->now);
+	bool watched = site_record_is_recent(c, c->now);
 
 	if (!watched || r->revision != old->revision) {
-		s->stands = c->now;
+		s->unchanged_since = c->now;
 		s->renewed = watched && !written && r->held && old->held && r->ours == old->ours &&
 					     r->term == old->term
 				     ? c->now
 				     : HA_TIME_ZERO;
 	}
-	s->read = c->now;
+	s->read_at = c->now;
 	s->record = *r;
-	s->far[1] = is_far(c, r->term);
-	if (s->far[1]) /* it says nothing, as one that somebody has edited */
+	s->term_rejected[1] = is_term_too_far_ahead(c, r->term);
+	if (s->term_rejected[1]) /* it says nothing, as one that somebody has edited */
 		s->record = (struct site_record){.revision = r->revision, .wait_us = r->wait_us};
 }
 
-static void site_record_heard(struct core *c, const struct core_event *event)
+static void on_etcd_reply(struct core *c, const struct core_event *event)
 {
 	struct site *s = &c->site;
 	bool written = event->site_record.written;
@@ -248,93 +248,93 @@ static void site_record_heard(struct core *c, const struct core_event *event)
 	if (!s->round || event->site_record.round != s->round)
 		return;
 	s->round = 0;
-	s->next = ha_time_add(s->sent, c->cfg.site_lease_us / ROUNDS);
-	say_etcd(c, event);
+	s->next = ha_time_add(s->sent, c->cfg.site_lease_us / RENEWALS_PER_LEASE);
+	log_etcd_availability(c, event);
 	if (event->site_record.result < 0)
 		return; /* done or not: the next write only counts if it was not (Z2) */
-	s->fails_over = event->site_record.fails_over;
-	take_record(c, &event->site_record.record, written);
+	s->auto_failover = event->site_record.auto_failover;
+	cache_site_record(c, &event->site_record.record, written);
 	if (s->writes && !written)
-		s->next = ha_time_add(c->now, AGAIN_US);
+		s->next = ha_time_add(c->now, CONFLICT_RETRY_US);
 	if (!written)
 		return;
-	s->by_word = false;
-	s->got = (struct site_right){HA_TIME_ZERO, 0};
-	if (!s->wrote.ours)
+	s->peer_lease_logged = false;
+	s->acquired_lease = (struct site_lease){HA_TIME_ZERO, 0};
+	if (!s->pending_record.ours)
 		return;
-	s->got = (struct site_right){ha_time_add(s->sent, c->cfg.site_lease_us), s->wrote.term};
-	site_take_right(c, s->got.until, s->got.term);
+	s->acquired_lease = (struct site_lease){ha_time_add(s->sent, c->cfg.site_lease_us), s->pending_record.term};
+	site_lease_extend(c, s->acquired_lease.until, s->acquired_lease.term);
 }
 
 /* ---- the other site ---- */
 
-static void site_word_heard(struct core *c, const struct core_event *event)
+static void on_peer_site_report(struct core *c, const struct core_event *event)
 {
-	c->site.far[0] = is_far(c, event->site_word.term);
-	if (c->site.far[0])
+	c->site.term_rejected[0] = is_term_too_far_ahead(c, event->site_report.term);
+	if (c->site.term_rejected[0])
 		return;
-	c->site.word = event->site_word;
-	c->site.heard = c->now;
-	if (event->site_word.needs)
-		pledge_begin(c);
-	pledge_taken(c, &event->site_word);
+	c->site.peer_report = event->site_report;
+	c->site.peer_report_at = c->now;
+	if (event->site_report.needs_peer_lease)
+		site_peer_lease_grant(c);
+	site_peer_lease_accept(c, &event->site_report);
 }
 
-void site_event(struct core *c, const struct core_event *event)
+void site_dispatch_event(struct core *c, const struct core_event *event)
 {
-	if (event->type == CORE_EVENT_SITE_WORD)
-		site_word_heard(c, event);
+	if (event->type == CORE_EVENT_SITE_REPORT)
+		on_peer_site_report(c, event);
 	else if (event->type == CORE_EVENT_SITE_RECORD)
-		site_record_heard(c, event);
+		on_etcd_reply(c, event);
 }
 
 /* Rule Z5: what was decided elsewhere. */
-static void follow(struct core *c)
+static void adopt_newer_role(struct core *c)
 {
 	const struct site_record *r = &c->site.record;
-	bool record = c->cfg.site_lease_us, reads = record && site_reads(c, c->now);
-	uint32_t term = record ? r->term : c->site.word.term;
-	bool ours = record ? r->ours : !site_is_active(c->site.word.role);
+	bool uses_etcd = c->cfg.site_lease_us, reads = uses_etcd && site_record_is_recent(c, c->now);
+	uint32_t term = uses_etcd ? r->term : c->site.peer_report.term;
+	bool ours = uses_etcd ? r->ours : !site_role_is_active(c->site.peer_report.role);
 	/* without etcd both may have been active before they were paired: then one of them stays */
-	bool same = ours == site_is_active(c->desired.cluster.site) ||
-		    (!record && (ours || c->cfg.site_odd));
+	bool same = ours == site_role_is_active(c->desired.cluster.site) ||
+		    (!uses_etcd && (ours || c->cfg.site_odd));
 
-	if (record && !reads && is_heard(c) && site_is_active(c->site.word.role) &&
-	    c->site.word.term > c->desired.cluster.site_term) { /* following is safe: passive */
-		write_role(c, SITE_PASSIVE, c->site.word.term);
+	if (uses_etcd && !reads && is_peer_site_reachable(c) && site_role_is_active(c->site.peer_report.role) &&
+	    c->site.peer_report.term > c->desired.cluster.site_term) { /* following is safe: passive */
+		write_site_role(c, SITE_PASSIVE, c->site.peer_report.term);
 		return;
 	}
 	if (!term || (term == c->desired.cluster.site_term && same))
 		return;
 	/* what it was given it may take at once: the other one does not go on after that (Z6) */
-	if (ours && record && r->held && !site_is_active(c->desired.cluster.site) &&
-	    pledge_binds(c))
+	if (ours && uses_etcd && r->held && !site_role_is_active(c->desired.cluster.site) &&
+	    site_peer_lease_is_binding(c))
 		return;
-	if (term < c->desired.cluster.site_term && (!reads || !is_live(c) || site_holds(c)))
+	if (term < c->desired.cluster.site_term && (!reads || !is_record_renewed_by_other(c) || site_lease_is_valid(c)))
 		return; /* etcd has lost what was written since, or the other site does not know */
-	write_role(c, ours ? SITE_ACTIVE : SITE_PASSIVE, term);
-	c->site.by_itself = false;
+	write_site_role(c, ours ? SITE_ACTIVE : SITE_PASSIVE, term);
+	c->site.automatic = false;
 }
 
 /* ---- steps of a switch, at the coordinator ---- */
 
-static void undo(struct core *c, enum site_undo why)
+static void roll_back_switch(struct core *c, enum site_undo reason)
 {
-	core_say(c, EVENT_SITE_UNDONE, NODE_NONE, why);
-	c->site.undo = why;
+	core_log(c, EVENT_SITE_UNDONE, NODE_NONE, reason);
+	c->site.undo = reason;
 	c->site.next = c->now;
-	if (c->desired.cluster.site == SITE_TAKES)
-		write_role(c, SITE_PASSIVE, c->desired.cluster.site_term);
-	else if (!c->cfg.site_lease_us || c->site.kept)
-		write_role(c, SITE_ACTIVE, c->desired.cluster.site_term);
+	if (c->desired.cluster.site == SITE_TAKING)
+		write_site_role(c, SITE_PASSIVE, c->desired.cluster.site_term);
+	else if (!c->cfg.site_lease_us || c->site.handover_unsent)
+		write_site_role(c, SITE_ACTIVE, c->desired.cluster.site_term);
 }
 
-static bool any_stuck(const struct core *c)
+static bool any_site_group_stop_failed(const struct core *c)
 {
 	unsigned int n;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		node_mask_for_each (n, own(c)->installed.members) {
+		node_mask_for_each (n, local_hb(c)->installed.members) {
 			if (c->cfg.groups[g].site &&
 			    c->peers[n].groups[g].state == GROUP_STOP_FAILED)
 				return true;
@@ -343,267 +343,267 @@ static bool any_stuck(const struct core *c)
 }
 
 /* Rule Z6: until the active role is given away it can be taken back. */
-static void leave(struct core *c)
+static void advance_role_handover(struct core *c)
 {
 	const struct site *s = &c->site;
 
 	if (s->undo)
 		return;
-	if (!is_heard(c))
-		undo(c, SITE_UNDO_AWAY);
-	else if (any_stuck(c))
-		undo(c, SITE_UNDO_GROUP);
-	else if (s->clear.us && ha_time_since(c->now, s->clear) > PATIENCE_US)
-		undo(c, s->word.complete ? SITE_UNDO_ETCD : SITE_UNDO_DATA);
-	else if (!c->cfg.site_lease_us && can_give(c))
-		write_role(c, SITE_PASSIVE, next_term(c));
+	if (!is_peer_site_reachable(c))
+		roll_back_switch(c, SITE_UNDO_AWAY);
+	else if (any_site_group_stop_failed(c))
+		roll_back_switch(c, SITE_UNDO_GROUP);
+	else if (s->drained_at.us && ha_time_since(c->now, s->drained_at) > SWITCH_TIMEOUT_US)
+		roll_back_switch(c, s->peer_report.has_all_data ? SITE_UNDO_ETCD : SITE_UNDO_DATA);
+	else if (!c->cfg.site_lease_us && can_hand_over_role(c))
+		write_site_role(c, SITE_PASSIVE, next_site_term(c));
 }
 
-static void take(struct core *c)
+static void advance_role_takeover(struct core *c)
 {
 	const struct site *s = &c->site;
 
-	if (!c->cfg.site_lease_us && pledge_binds(c))
+	if (!c->cfg.site_lease_us && site_peer_lease_is_binding(c))
 		return;
 	if (!c->cfg.site_lease_us) /* a person has said that the other site is down (Z7) */
-		write_role(c, SITE_ACTIVE, next_term(c));
+		write_site_role(c, SITE_ACTIVE, next_site_term(c));
 	else if (ha_time_before(ha_time_add(s->since, c->cfg.site_lease_us), s->renewed))
-		undo(c, SITE_UNDO_ACTIVE);
+		roll_back_switch(c, SITE_UNDO_ACTIVE);
 }
 
 /* Rule Z8: the other site asks another etcd, where it renews its record. */
-static bool serves_by_another(const struct core *c)
+static bool peer_site_uses_other_etcd(const struct core *c)
 {
-	const struct site_word *word = &c->site.word;
+	const struct peer_site_report *report = &c->site.peer_report;
 
-	return word->serves && site_is_active(word->role) &&
-	       word->term >= c->desired.cluster.site_term &&
-	       ha_time_since(c->now, c->site.heard) < c->cfg.site_lease_us;
+	return report->has_etcd_lease && site_role_is_active(report->role) &&
+	       report->term >= c->desired.cluster.site_term &&
+	       ha_time_since(c->now, c->site.peer_report_at) < c->cfg.site_lease_us;
 }
 
 /* Rules Z6, Z8: the active site is lost, or has not begun. */
-static void watch(struct core *c)
+static void take_over_if_peer_site_lost(struct core *c)
 {
 	struct site *s = &c->site;
-	uint64_t stands_us = ha_time_since(c->now, s->stands);
+	uint64_t unchanged_us = ha_time_since(c->now, s->unchanged_since);
 
-	if (!s->record.term || s->record.ours || !is_free(c) || core_suspended(c) ||
-	    pledge_binds(c) || serves_by_another(c))
+	if (!s->record.term || s->record.ours || !is_site_lease_free(c) || core_in_maintenance_mode(c) ||
+	    site_peer_lease_is_binding(c) || peer_site_uses_other_etcd(c))
 		return;
-	if (!(!s->record.held && stands_us >= PATIENCE_US) &&
-	    !(s->fails_over && stands_us >= c->cfg.site_failover_us))
+	if (!(!s->record.held && unchanged_us >= SWITCH_TIMEOUT_US) &&
+	    !(s->auto_failover && unchanged_us >= c->cfg.site_failover_us))
 		return;
-	s->by_itself = true;
-	write_role(c, SITE_TAKES, c->desired.cluster.site_term);
+	s->automatic = true;
+	write_site_role(c, SITE_TAKING, c->desired.cluster.site_term);
 }
 
-static void decide(struct core *c)
+static void advance_site_role(struct core *c)
 {
-	follow(c);
-	if (c->desired.cluster.site == SITE_LEAVES)
-		leave(c);
-	else if (c->desired.cluster.site == SITE_TAKES)
-		take(c);
+	adopt_newer_role(c);
+	if (c->desired.cluster.site == SITE_LEAVING)
+		advance_role_handover(c);
+	else if (c->desired.cluster.site == SITE_TAKING)
+		advance_role_takeover(c);
 	else if (c->desired.cluster.site == SITE_PASSIVE && c->cfg.site_lease_us)
-		watch(c);
+		take_over_if_peer_site_lost(c);
 }
 
-static ha_time cold_until(const struct core *c)
+static ha_time cold_start_wait_end(const struct core *c)
 {
 	return ha_time_add(c->node.started_at, c->cfg.site_wait_us);
 }
 
-void site_step(struct core *c)
+void site_update_role(struct core *c)
 {
 	struct site *s = &c->site;
-	bool serves = site_holds(c);
+	bool serves = site_lease_is_valid(c);
 
 	if (serves != s->serves) {
 		s->serves = serves;
-		if (!serves && site_is_active(c->desired.cluster.site))
-			core_say(c, EVENT_SITE_LEASE_LOST, c->self);
-		todo(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
+		if (!serves && site_role_is_active(c->desired.cluster.site))
+			core_log(c, EVENT_SITE_LEASE_LOST, c->self);
+		core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 	}
-	if (s->cold && (s->heard.us || c->cfg.site_lease_us || !c->cfg.site ||
-			ha_time_reached(cold_until(c), c->now))) {
-		s->cold = false;
-		todo(c, TODO_PLACE | TODO_AGAIN);
+	if (s->cold_start && (s->peer_report_at.us || c->cfg.site_lease_us || !c->cfg.site ||
+			ha_time_reached(cold_start_wait_end(c), c->now))) {
+		s->cold_start = false;
+		core_set_pending(c, TODO_PLACE | TODO_AGAIN);
 	}
-	s->kept &= core_decides(c);
-	if (c->cfg.site && core_decides(c))
-		decide(c);
-	else if (core_decides(c) && ha_time_reached(forget_at(c), c->now))
-		forget(c);
-	ask(c);
+	s->handover_unsent &= core_may_write_records(c);
+	if (c->cfg.site && core_may_write_records(c))
+		advance_site_role(c);
+	else if (core_may_write_records(c) && ha_time_reached(term_reset_time(c), c->now))
+		reset_site_term(c);
+	start_etcd_request_if_due(c);
 }
 
-ha_time site_deadline(const struct core *c)
+ha_time site_next_deadline(const struct core *c)
 {
 	const struct site *s = &c->site;
-	ha_time t = s->cold ? cold_until(c) : HA_TIME_NEVER;
+	ha_time t = s->cold_start ? cold_start_wait_end(c) : HA_TIME_NEVER;
 
 	if (c->cfg.site_lease_us && !s->round && c->node.incarnation_stored)
 		t = ha_time_min(t, s->next);
-	if (core_decides(c))
-		t = ha_time_min(t, forget_at(c));
-	return s->serves ? ha_time_min(t, site_until(c)) : t;
+	if (core_may_write_records(c))
+		t = ha_time_min(t, term_reset_time(c));
+	return s->serves ? ha_time_min(t, site_lease_end(c)) : t;
 }
 
 /* ---- other agents and configurations ---- */
 
-void site_resume(struct core *c)
+void site_after_hot_restart(struct core *c)
 {
 	c->site.round = 0;
 	c->site.next = c->now;
 }
 
-void site_reconfigured(struct core *c, const struct core_config *former)
+void site_after_reconfigure(struct core *c, const struct core_config *previous)
 {
 	struct site *s = &c->site;
 
 	if (!c->cfg.site) { /* what was said last is of a site that is another one then */
-		s->word = (struct site_word){0};
+		s->peer_report = (struct peer_site_report){0};
 		s->record = (struct site_record){0};
-		s->heard = s->read = HA_TIME_ZERO;
-		s->far[0] = s->far[1] = false;
+		s->peer_report_at = s->read_at = HA_TIME_ZERO;
+		s->term_rejected[0] = s->term_rejected[1] = false;
 	}
 	s->next = c->now;
-	if (former->site_lease_us || !c->cfg.site_lease_us ||
-	    !site_is_active(c->desired.cluster.site))
+	if (previous->site_lease_us || !c->cfg.site_lease_us ||
+	    !site_role_is_active(c->desired.cluster.site))
 		return;
 	/* until now only a person could make the other one active: there is time to write it */
-	s->right = (struct site_right){ha_time_add(c->now, c->cfg.site_lease_us),
+	s->lease = (struct site_lease){ha_time_add(c->now, c->cfg.site_lease_us),
 				       c->desired.cluster.site_term};
 }
 
 /* ---- orders ---- */
 
-uint64_t site_order(const struct core *c)
+uint64_t site_request_revision(const struct core *c)
 {
 	return 1 + (uint64_t)c->desired.cluster.site_term * SITE_ROLE_COUNT_ +
 	       c->desired.cluster.site;
 }
 
-static uint8_t order_role(struct core *c, const struct request *r, enum site_role role)
+static uint8_t write_requested_role(struct core *c, const struct request *r, enum site_role role)
 {
-	c->site.by_itself = false;
-	write_role(c, role, c->desired.cluster.site_term);
+	c->site.automatic = false;
+	write_site_role(c, role, c->desired.cluster.site_term);
 	c->desired.cluster.request = r->id;
-	return ANSWER_NONE;
+	return REPLY_NONE;
 }
 
-bool site_may_decide(struct core *c)
+bool site_ready_for_request(struct core *c)
 {
 	struct site *s = &c->site;
-	uint64_t old_us = ha_time_since(c->now, s->read);
+	uint64_t old_us = ha_time_since(c->now, s->read_at);
 
-	if (!c->cfg.site_lease_us || c->desired.cluster.site == SITE_LEAVES || old_us < FRESH_US ||
-	    (!is_answered(c) && old_us > c->cfg.site_lease_us / 2)) /* etcd is away: refused */
+	if (!c->cfg.site_lease_us || c->desired.cluster.site == SITE_LEAVING || old_us < RECENT_READ_US ||
+	    (!etcd_answered_last_request(c) && old_us > c->cfg.site_lease_us / 2)) /* etcd is away: refused */
 		return true;
-	if (is_answered(c))
+	if (etcd_answered_last_request(c))
 		s->next = c->now;
 	return false;
 }
 
 /* `accepted`: also if somebody has edited the record. */
-static bool can_switch(const struct core *c, bool accepted)
+static bool etcd_allows_switch(const struct core *c, bool forced)
 {
-	return !c->cfg.site_lease_us || (ha_time_since(c->now, c->site.read) < FRESH_US &&
-					 (accepted || site_knows(c, c->now)));
+	return !c->cfg.site_lease_us || (ha_time_since(c->now, c->site.read_at) < RECENT_READ_US &&
+					 (forced || site_record_is_valid(c, c->now)));
 }
 
 /* Rule Z12: this site has the role, and its right is over. By the word of the other site it begins
  * again, also if it was restarted since. */
-static uint8_t go_on(struct core *c, const struct request *r)
+static uint8_t reactivate_with_peer_lease(struct core *c, const struct request *r)
 {
-	if (site_holds(c) || site_reads(c, c->now))
-		return ANSWER_NOTHING_TO_DO;
-	if (!is_heard(c) || c->site.word.role != SITE_PASSIVE)
-		return ANSWER_NOT_READY;
-	(void)order_role(c, r, SITE_ACTIVE);
-	site_take_right(c, c->now, c->desired.cluster.site_term);
-	return ANSWER_NONE;
+	if (site_lease_is_valid(c) || site_record_is_recent(c, c->now))
+		return REPLY_NOTHING_TO_DO;
+	if (!is_peer_site_reachable(c) || c->site.peer_report.role != SITE_PASSIVE)
+		return REPLY_NOT_READY;
+	(void)write_requested_role(c, r, SITE_ACTIVE);
+	site_lease_extend(c, c->now, c->desired.cluster.site_term);
+	return REPLY_NONE;
 }
 
-uint8_t site_promote(struct core *c, const struct request *r)
+uint8_t site_handle_promote_request(struct core *c, const struct request *r)
 {
 	/* no site is active, as far as both know */
-	bool first = is_heard(c) && c->site.word.role == SITE_PASSIVE &&
-		     c->site.word.term == c->desired.cluster.site_term &&
+	bool first = is_peer_site_reachable(c) && c->site.peer_report.role == SITE_PASSIVE &&
+		     c->site.peer_report.term == c->desired.cluster.site_term &&
 		     (c->site.record.ours || !c->site.record.held);
 
 	if (c->desired.cluster.site == SITE_ACTIVE)
-		return go_on(c, r);
-	if (c->desired.cluster.site == SITE_TAKES)
-		return ANSWER_BUSY;
-	if (c->desired.cluster.site == SITE_LEAVES) {
-		undo(c, SITE_UNDO_ORDER);
-		return ANSWER_NONE;
+		return reactivate_with_peer_lease(c, r);
+	if (c->desired.cluster.site == SITE_TAKING)
+		return REPLY_BUSY;
+	if (c->desired.cluster.site == SITE_LEAVING) {
+		roll_back_switch(c, SITE_UNDO_ORDER);
+		return REPLY_NONE;
 	}
-	if (!can_switch(c, r->force))
-		return ANSWER_NOT_READY;
-	if (!first && (is_heard(c) || (c->cfg.site_lease_us && is_live(c))))
-		return ANSWER_TARGET_UP; /* the other site is to give the role away */
+	if (!etcd_allows_switch(c, r->force))
+		return REPLY_NOT_READY;
+	if (!first && (is_peer_site_reachable(c) || (c->cfg.site_lease_us && is_record_renewed_by_other(c))))
+		return REPLY_TARGET_UP; /* the other site is to give the role away */
 	if (!first && !r->force)
-		return ANSWER_TARGET_DOWN;
-	return order_role(c, r, SITE_TAKES);
+		return REPLY_TARGET_DOWN;
+	return write_requested_role(c, r, SITE_TAKING);
 }
 
-uint8_t site_demote(struct core *c, const struct request *r)
+uint8_t site_handle_demote_request(struct core *c, const struct request *r)
 {
 	if (c->desired.cluster.site == SITE_PASSIVE)
-		return ANSWER_NOTHING_TO_DO;
-	if (c->desired.cluster.site == SITE_LEAVES)
-		return ANSWER_BUSY;
-	if (c->desired.cluster.site == SITE_TAKES)
-		return order_role(c, r, SITE_PASSIVE);
-	if (!is_heard(c))
-		return ANSWER_TARGET_DOWN;
-	if (!can_switch(c, false))
-		return ANSWER_NOT_READY;
-	if (place_unproven(c))
-		return ANSWER_UNPROVEN; /* what stops could not be started again, here or there */
-	(void)order_role(c, r, SITE_LEAVES);
-	c->site.kept = true;
-	return ANSWER_NONE;
+		return REPLY_NOTHING_TO_DO;
+	if (c->desired.cluster.site == SITE_LEAVING)
+		return REPLY_BUSY;
+	if (c->desired.cluster.site == SITE_TAKING)
+		return write_requested_role(c, r, SITE_PASSIVE);
+	if (!is_peer_site_reachable(c))
+		return REPLY_TARGET_DOWN;
+	if (!etcd_allows_switch(c, false))
+		return REPLY_NOT_READY;
+	if (down_nodes_needing_fencing(c))
+		return REPLY_NOT_CONFIRMED_DOWN; /* what stops could not be started again, here or there */
+	(void)write_requested_role(c, r, SITE_LEAVING);
+	c->site.handover_unsent = true;
+	return REPLY_NONE;
 }
 
 /* ---- questions ---- */
 
-void core_site_info(const struct core *c, ha_time now, struct core_site_info *ret)
+void core_get_site_info(const struct core *c, ha_time now, struct core_site_info *ret)
 {
 	const struct site *s = &c->site;
-	ha_time until = site_until(c);
-	bool serves = c->desired.cluster.site == SITE_ACTIVE && own(c)->installed.epoch &&
+	ha_time until = site_lease_end(c);
+	bool serves = c->desired.cluster.site == SITE_ACTIVE && local_hb(c)->installed.epoch &&
 		      c->lease.valid && ha_time_before(now, until);
-	bool known = own(c)->installed.epoch, reads = site_knows(c, now);
+	bool known = local_hb(c)->installed.epoch, reads = site_record_is_valid(c, now);
 	unsigned int n;
 
-	node_mask_for_each (n, own(c)->installed.members)
-		reads |= !is_self(c, n) && c->peers[n].head.on_record;
+	node_mask_for_each (n, local_hb(c)->installed.members)
+		reads |= !is_self(c, n) && c->peers[n].header.etcd_ok;
 	if (known && c->cfg.site_lease_us && !serves) {
 		known = reads;
-		known |= pledge_left_us(c, now) > 0;
-		known &= !site_is_active(c->desired.cluster.site) ||
-			 c->desired.cluster.site == SITE_LEAVES;
+		known |= site_peer_lease_remaining_us(c, now) > 0;
+		known &= !site_role_is_active(c->desired.cluster.site) ||
+			 c->desired.cluster.site == SITE_LEAVING;
 	}
 	*ret = (struct core_site_info){
 		.role = c->desired.cluster.site,
 		.term = c->desired.cluster.site_term,
-		.settled = own(c)->installed.epoch && rows_durability(c) == DURABLE_EVERYWHERE,
+		.durable = local_hb(c)->installed.epoch && records_durability(c) == DURABLE_EVERYWHERE,
 		.known = known,
 		.serves = serves,
-		.us = ha_time_since(now, s->since),
+		.role_age_us = ha_time_since(now, s->since),
 		.left_us =
 			serves && until.us != UINT64_MAX ? ha_time_since(until, now) : UINT64_MAX,
-		.far = s->far[0] || s->far[1],
-		.needs = pledge_is_needed(c, now),
-		.pledged_us = pledge_left_us(c, now),
-		.by_word = serves && c->cfg.site_lease_us && !reads,
-		.live = is_live(c) && s->record.ours && !serves,
-		.read_us = s->read.us ? ha_time_since(now, s->read) : UINT64_MAX,
+		.term_rejected = s->term_rejected[0] || s->term_rejected[1],
+		.needs_peer_lease = site_peer_lease_is_needed(c, now),
+		.peer_lease_us = site_peer_lease_remaining_us(c, now),
+		.by_peer_lease = serves && c->cfg.site_lease_us && !reads,
+		.renewed_by_other = is_record_renewed_by_other(c) && s->record.ours && !serves,
+		.read_us = s->read_at.us ? ha_time_since(now, s->read_at) : UINT64_MAX,
 		.record = s->record,
-		.heard_us = s->heard.us ? ha_time_since(now, s->heard) : UINT64_MAX,
-		.word = s->word,
+		.report_age_us = s->peer_report_at.us ? ha_time_since(now, s->peer_report_at) : UINT64_MAX,
+		.peer_report = s->peer_report,
 	};
 }

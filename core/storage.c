@@ -18,7 +18,7 @@
 /* An older version does not check its paths, so its silence is no evidence. */
 #define UNCHECKED_US (60 * USEC_PER_SEC)
 
-void storage_report(struct core *c, const struct core_event *event)
+void storage_loss_on_report(struct core *c, const struct core_event *event)
 {
 	struct storage_loss *loss;
 	uint64_t silent_us = event->storage.silent_us;
@@ -27,7 +27,7 @@ void storage_report(struct core *c, const struct core_event *event)
 	    event->storage.access >= STORAGE_ACCESS_COUNT_)
 		return;
 	loss = &c->groups.entries[event->storage.group].storage;
-	todo(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 	if (event->storage.access == STORAGE_AVAILABLE) {
 		*loss = (struct storage_loss){.gave_up = loss->gave_up};
 		return;
@@ -45,66 +45,66 @@ void storage_report(struct core *c, const struct core_event *event)
 }
 
 /* Rule E22: `node` has a path, and the outage is this node's alone. */
-static bool has_path(struct core *c, const struct storage_loss *loss, unsigned int node)
+static bool peer_has_storage_path(struct core *c, const struct storage_loss *loss, unsigned int node)
 {
 	const struct peer *p = &c->peers[node];
-	ha_time returned = ha_time_max(p->obstacle_ended, p->life_since), at = loss->earliest;
+	ha_time returned = ha_time_max(p->prereq_restored_at, p->incarnation_since), at = loss->earliest;
 
 	if (ha_time_before(loss->since, returned))
 		at = ha_time_max(at, ha_time_add(returned, RECONNECT_US));
-	if (!connectivity_of(c, node).checks_paths)
+	if (!connectivity_get_report(c, node).checks_paths)
 		at = ha_time_max(at, ha_time_add(loss->since, UNCHECKED_US));
 	/* The echo of our stamp proves that the report is not older than `at`. */
-	return ha_time_reached(at, p->head.peer[c->self].stamp) && peer_actual_complete(c, node);
+	return ha_time_reached(at, p->header.peer[c->self].stamp) && records_peer_is_complete(c, node);
 }
 
-static uint8_t find_successor(struct core *c, uint16_t group)
+static uint8_t find_node_with_storage(struct core *c, uint16_t group)
 {
 	node_mask nodes = 0;
 	unsigned int n;
 
-	if (core_suspended(c) || c->cfg.groups[group].failover_manual)
+	if (core_in_maintenance_mode(c) || c->cfg.groups[group].failover_manual)
 		return NODE_NONE;
-	node_mask_for_each (n, own(c)->installed.members & ~node_bit(c->self)) {
-		if (has_path(c, &c->groups.entries[group].storage, n))
+	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(c->self)) {
+		if (peer_has_storage_path(c, &c->groups.entries[group].storage, n))
 			nodes |= node_bit(n);
 	}
-	return place_other(c, group, nodes);
+	return placement_select_among(c, group, nodes);
 }
 
-static void hand_over(struct core *c, uint16_t group)
+static void hand_over_group_if_possible(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
 	uint64_t lost_us = ha_time_since(c->now, g->storage.since);
-	uint8_t successor = find_successor(c, group);
+	uint8_t successor = find_node_with_storage(c, group);
 
 	if (successor != NODE_NONE) {
-		group_say(c, EVENT_STORAGE_HANDOVER, group, c->self, successor, lost_us);
+		core_log_group(c, EVENT_STORAGE_HANDOVER, group, c->self, successor, lost_us);
 		g->storage.gave_up = true;
-		group_fail(c, group, UINT16_MAX, CAUSE_MONITOR);
+		group_fail_locally(c, group, UINT16_MAX, CAUSE_MONITOR);
 	} else if (!g->storage.wait_logged &&
 		   ha_time_reached(ha_time_add(g->storage.earliest, c->cfg.timeout_us), c->now)) {
 		g->storage.wait_logged = true;
-		group_say(c, EVENT_STORAGE_WAIT, group, c->self, lost_us);
+		core_log_group(c, EVENT_STORAGE_WAIT, group, c->self, lost_us);
 	}
 }
 
 /* Rule E23: the group did not fail by its own fault, so this node is a candidate again as soon as
  * it has a path. Until then its obstacle keeps the group away. */
-static void clear_failure(struct core *c, uint16_t group)
+static void clear_storage_failure(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
 
-	if (g->state != GROUP_OFFLINE || g->obstacle == OBSTACLE_MISSING || g->storage.access ||
+	if (g->state != GROUP_OFFLINE || g->unmet_prereq == PREREQ_MISSING || g->storage.access ||
 	    c->desired.groups[group].owner == c->self)
 		return;
 	g->storage.gave_up = false;
 	g->failed_attempt = 0;
-	todo(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 }
 
 /* Needs no deadline: a handover needs a heartbeat of the successor, and each one is a step. */
-void storage_step(struct core *c)
+void storage_loss_update_groups(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
 		struct group *g = &c->groups.entries[i];
@@ -112,8 +112,8 @@ void storage_step(struct core *c)
 		if (g->run)
 			g->storage.gave_up = false;
 		if (g->run && g->storage.access)
-			hand_over(c, i);
+			hand_over_group_if_possible(c, i);
 		else if (g->storage.gave_up)
-			clear_failure(c, i);
+			clear_storage_failure(c, i);
 	}
 }

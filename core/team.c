@@ -5,7 +5,7 @@
  */
 #include "core/internal.h"
 
-static bool follows(const struct core *c, uint16_t group, uint16_t other)
+static bool group_follows(const struct core *c, uint16_t group, uint16_t other)
 {
 	const struct core_group_config *cfg = &c->cfg.groups[group];
 
@@ -15,47 +15,47 @@ static bool follows(const struct core *c, uint16_t group, uint16_t other)
 	return false;
 }
 
-void team_find(struct core *c)
+void colocation_compute_sets(struct core *c)
 {
 	bool changed = true;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		c->groups.entries[g].team = g;
+		c->groups.entries[g].colocation_set = g;
 	while (changed) {
 		changed = false;
 		for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 			for (uint16_t o = 0; o < c->cfg.n_groups; o++) {
 				struct group *a = &c->groups.entries[g], *b = &c->groups.entries[o];
 
-				if (a->team == b->team || !follows(c, g, o))
+				if (a->colocation_set == b->colocation_set || !group_follows(c, g, o))
 					continue;
-				a->team = b->team = a->team < b->team ? a->team : b->team;
+				a->colocation_set = b->colocation_set = a->colocation_set < b->colocation_set ? a->colocation_set : b->colocation_set;
 				changed = true;
 			}
 	}
 }
 
-bool team_has(const struct core *c, uint16_t group, uint16_t other)
+bool colocation_in_same_set(const struct core *c, uint16_t group, uint16_t other)
 {
-	return c->groups.entries[other].team == c->groups.entries[group].team;
+	return c->groups.entries[other].colocation_set == c->groups.entries[group].colocation_set;
 }
 
-bool team_is_sent(const struct group_intent *row)
+bool colocation_move_is_pending(const struct group_desired *record)
 {
-	return row->owner != NODE_NONE && row->target != NODE_NONE && row->target != row->owner;
+	return record->owner != NODE_NONE && record->target != NODE_NONE && record->target != record->owner;
 }
 
 /* Nothing of its own takes it away from its node. */
-static bool is_settled(const struct core *c, uint16_t group)
+static bool has_no_reason_to_move(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->desired.groups[group];
+	const struct group_desired *record = &c->desired.groups[group];
 
-	return row->owner != NODE_NONE && !row_stops_group(row) && !team_is_sent(row) &&
-	       !place_leaves(c, row->owner) && !place_failed(c, group, row->owner) &&
-	       !node_mask_has(c->groups.entries[group].shut, row->owner);
+	return record->owner != NODE_NONE && !record_stops_group(record) && !colocation_move_is_pending(record) &&
+	       !node_is_leaving(c, record->owner) && !node_has_failed_group(c, group, record->owner) &&
+	       !node_mask_has(c->groups.entries[group].banned_on, record->owner);
 }
 
-bool team_stays(const struct core *c, uint16_t group)
+bool colocation_group_stays(const struct core *c, uint16_t group)
 {
 	uint16_t next[GROUPS_MAX] = {group}, n = 1;
 	bool seen[GROUPS_MAX] = {false};
@@ -65,7 +65,7 @@ bool team_stays(const struct core *c, uint16_t group)
 		uint16_t at = next[--n];
 		const struct core_group_config *cfg = &c->cfg.groups[at];
 
-		if (!is_settled(c, at) ||
+		if (!has_no_reason_to_move(c, at) ||
 		    c->desired.groups[at].owner != c->desired.groups[group].owner)
 			return false;
 		/* one that can do without the others stays without them */
@@ -82,50 +82,50 @@ bool team_stays(const struct core *c, uint16_t group)
 	return true;
 }
 
-uint16_t team_stops_first(const struct core *c, uint16_t group)
+uint16_t colocation_follower_to_stop(const struct core *c, uint16_t group)
 {
 	uint8_t owner = c->desired.groups[group].owner;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (follows(c, g, group) && !team_stays(c, g) &&
+		if (group_follows(c, g, group) && !colocation_group_stays(c, g) &&
 		    c->peers[owner].groups[g].state != GROUP_OFFLINE)
 			return g;
 	return UINT16_MAX;
 }
 
-static bool is_lost(uint8_t cause)
+static bool is_failure_cause(uint8_t cause)
 {
 	return cause == CAUSE_FAILOVER || cause == CAUSE_FAILURE || cause == CAUSE_MONITOR;
 }
 
 /* The group is to run, and needs no command for that: the others are to be where it can be. */
-static bool counts(const struct core *c, uint16_t group)
+static bool group_constrains_placement(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->desired.groups[group];
+	const struct group_desired *record = &c->desired.groups[group];
 
-	if (row->wanted != WANTED_ONLINE || row->owner != NODE_NONE)
-		return row->wanted == WANTED_ONLINE;
-	return !is_lost(row->cause) ||
-	       (!c->cfg.groups[group].failover_manual && !place_worn_out(c, group));
+	if (record->target_state != TARGET_ONLINE || record->owner != NODE_NONE)
+		return record->target_state == TARGET_ONLINE;
+	return !is_failure_cause(record->cause) ||
+	       (!c->cfg.groups[group].failover_manual && !placement_at_failover_limit(c, group));
 }
 
-bool team_fits(const struct core *c, uint16_t group, unsigned int node)
+bool colocation_set_fits_node(const struct core *c, uint16_t group, unsigned int node)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		if (g == group || !team_has(c, group, g) || !counts(c, g))
+		if (g == group || !colocation_in_same_set(c, group, g) || !group_constrains_placement(c, g))
 			continue;
 		/* one that runs would be in the way there, too */
-		if (!place_possible(c, g, node_bit(node)) ||
-		    (c->desired.groups[g].owner != NODE_NONE && exclude_parts(c, group, g)))
+		if (!placement_any_eligible(c, g, node_bit(node)) ||
+		    (c->desired.groups[g].owner != NODE_NONE && exclusion_separates_groups(c, group, g)))
 			return false;
 	}
 	return true;
 }
 
-bool team_is_elsewhere(const struct core *c, uint16_t group, unsigned int node)
+bool colocation_set_stays_elsewhere(const struct core *c, uint16_t group, unsigned int node)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (g != group && team_has(c, group, g) && is_settled(c, g) &&
+		if (g != group && colocation_in_same_set(c, group, g) && has_no_reason_to_move(c, g) &&
 		    c->desired.groups[g].owner != node)
 			return true;
 	return false;

@@ -8,9 +8,9 @@
  */
 #include "core/internal.h"
 
-#define WAIT_TOLD_US (10 * USEC_PER_SEC)
+#define LOG_SUSPENDED_AFTER_US (10 * USEC_PER_SEC)
 
-static const struct core_volume_config *config_of(const struct core *c, unsigned int v)
+static const struct core_volume_config *get_volume_config(const struct core *c, unsigned int v)
 {
 	return &c->cfg.volumes[v];
 }
@@ -18,38 +18,38 @@ static const struct core_volume_config *config_of(const struct core *c, unsigned
 /* ---- its word (rules U4, U6) ---- */
 
 /* The row is of this view, and this node was given the volume last. */
-static bool is_ours(const struct core *c, unsigned int v)
+static bool is_assigned_locally(const struct core *c, unsigned int v)
 {
-	const struct volume_intent *row = &c->desired.volumes[v];
+	const struct volume_desired *record = &c->desired.volumes[v];
 
-	return own(c)->installed.epoch && row->version.epoch == own(c)->installed.epoch &&
-	       row->by == c->self;
+	return local_hb(c)->installed.epoch && record->version.epoch == local_hb(c)->installed.epoch &&
+	       record->last_owner == c->self;
 }
 
 /* The row says what this node said last. */
-static bool is_in_row(const struct core *c, unsigned int v)
+static bool record_matches_local_report(const struct core *c, unsigned int v)
 {
-	const struct volume_intent *row = &c->desired.volumes[v];
-	const struct volume_actual *told = &c->peers[c->self].volumes[v];
+	const struct volume_desired *record = &c->desired.volumes[v];
+	const struct volume_observed *observed = &c->peers[c->self].volumes[v];
 
-	return is_ours(c, v) && told->with && row->word >= told->word && row->current == told->with;
+	return is_assigned_locally(c, v) && observed->in_sync && record->report_seq >= observed->report_seq && record->up_to_date == observed->in_sync;
 }
 
-static bool is_promoted(const struct core *c, unsigned int v)
+static bool is_promoted_locally(const struct core *c, unsigned int v)
 {
 	return node_mask_has(c->replicas.entries[v].report.promoted, c->self);
 }
 
-static bool is_cut_off(const struct copy *k)
+static bool is_fully_disconnected(const struct local_replica *replica)
 {
-	return k->told && !k->clearance.link && k->report.clearance == k->clearance.number &&
-	       !k->report.connected;
+	return replica->directive_sent && !replica->directive.may_connect && replica->report.applied_directive == replica->directive.number &&
+	       !replica->report.connected;
 }
 
 /* The copy was not promoted, and that is not tried again at once. */
-static bool is_given_up(const struct core *c, unsigned int v)
+static bool is_promotion_abandoned(const struct core *c, unsigned int v)
 {
-	uint16_t i = config_of(c, v)->resource;
+	uint16_t i = get_volume_config(c, v)->resource;
 	const struct resource *r = &c->groups.resources[i];
 
 	return r->state == RESOURCE_START_FAILED ||
@@ -61,13 +61,13 @@ static bool is_given_up(const struct core *c, unsigned int v)
  * The row names this copy alone, and nothing was written here without the others: it was to be
  * promoted by a former agent, and was not. What a person chose is nothing of that kind.
  */
-static bool is_for_nothing(const struct core *c, unsigned int v)
+static bool is_standalone_record_unused(const struct core *c, unsigned int v)
 {
-	const struct volume_intent *row = &c->desired.volumes[v];
-	const struct copy_report *report = &c->replicas.entries[v].report;
+	const struct volume_desired *record = &c->desired.volumes[v];
+	const struct replica_report *report = &c->replicas.entries[v].report;
 
-	return is_ours(c, v) && row->current == node_bit(c->self) && !row->request.number &&
-	       copy_is_whole(report->copy) && !report->ahead && !c->replicas.entries[v].used &&
+	return is_assigned_locally(c, v) && record->up_to_date == node_bit(c->self) && !record->request.number &&
+	       replica_is_consistent(report->state) && !report->ahead && !c->replicas.entries[v].used &&
 	       !c->replicas.entries[v].ran;
 }
 
@@ -75,80 +75,80 @@ static bool is_for_nothing(const struct core *c, unsigned int v)
  * Rule U6: if it could not be promoted nothing was written, and the row is to say what it said
  * before. One that was online was promoted, also if it stopped before that was reported.
  */
-static void update_solo(struct core *c, unsigned int v)
+static void update_standalone_state(struct core *c, unsigned int v)
 {
-	struct copy *k = &c->replicas.entries[v];
-	uint16_t i = config_of(c, v)->resource;
+	struct local_replica *replica = &c->replicas.entries[v];
+	uint16_t i = get_volume_config(c, v)->resource;
 
-	k->ran |= i != UINT16_MAX && c->groups.resources[i].state == RESOURCE_ONLINE;
-	if (k->solo == SOLO_NOT && config_of(c, v)->resource != UINT16_MAX &&
-	    is_for_nothing(c, v) && is_given_up(c, v)) {
-		k->before = config_of(c, v)->copies;
-		k->solo = SOLO_UNDONE;
+	replica->ran |= i != UINT16_MAX && c->groups.resources[i].state == RESOURCE_ONLINE;
+	if (replica->standalone == STANDALONE_NO && get_volume_config(c, v)->resource != UINT16_MAX &&
+	    is_standalone_record_unused(c, v) && is_promotion_abandoned(c, v)) {
+		replica->previous_up_to_date = get_volume_config(c, v)->replica_nodes;
+		replica->standalone = STANDALONE_REVERTING;
 	}
-	if (k->solo == SOLO_NOT)
+	if (replica->standalone == STANDALONE_NO)
 		return;
-	if (is_promoted(c, v) || c->desired.volumes[v].by != c->self ||
-	    (k->solo == SOLO_UNDONE && is_in_row(c, v)))
-		k->solo = SOLO_NOT;
-	else if (is_given_up(c, v))
-		k->solo = k->report.ahead || k->ran ? SOLO_NOT : SOLO_UNDONE;
+	if (is_promoted_locally(c, v) || c->desired.volumes[v].last_owner != c->self ||
+	    (replica->standalone == STANDALONE_REVERTING && record_matches_local_report(c, v)))
+		replica->standalone = STANDALONE_NO;
+	else if (is_promotion_abandoned(c, v))
+		replica->standalone = replica->report.ahead || replica->ran ? STANDALONE_NO : STANDALONE_REVERTING;
 }
 
 /*
  * Others were brought up to date while nobody had the volume, and nobody could write. If nobody
  * knows who had everything before, it takes all of them (rule U11).
  */
-static node_mask who_was_mended(const struct core *c, unsigned int v)
+static node_mask replicas_resynced_while_idle(const struct core *c, unsigned int v)
 {
-	const struct copy_report *report = &c->replicas.entries[v].report;
-	node_mask current = c->desired.volumes[v].current, copies = config_of(c, v)->copies;
-	node_mask same = report->in_sync & own(c)->installed.members;
+	const struct replica_report *report = &c->replicas.entries[v].report;
+	node_mask current = c->desired.volumes[v].up_to_date, replica_nodes = get_volume_config(c, v)->replica_nodes;
+	node_mask same = report->in_sync & local_hb(c)->installed.members;
 
-	if (report->promoted || !copy_is_whole(report->copy))
+	if (report->promoted || !replica_is_consistent(report->state))
 		return 0;
-	if (copies_in_doubt(c, v))
-		return (same | node_bit(c->self)) == copies ? copies : 0;
-	return is_ours(c, v) && node_mask_has(current, c->self) && (same & ~current)
-		       ? (current & copies) | same
+	if (replicas_record_maybe_stale(c, v))
+		return (same | node_bit(c->self)) == replica_nodes ? replica_nodes : 0;
+	return is_assigned_locally(c, v) && node_mask_has(current, c->self) && (same & ~current)
+		       ? (current & replica_nodes) | same
 		       : 0;
 }
 
 /* Who has every write, by what the kernel says; 0: this node does not have the volume. */
-static node_mask who_has_all(const struct core *c, unsigned int v)
+static node_mask compute_in_sync_replicas(const struct core *c, unsigned int v)
 {
-	const struct copy *k = &c->replicas.entries[v];
-	uint16_t i = config_of(c, v)->resource;
+	const struct local_replica *replica = &c->replicas.entries[v];
+	uint16_t i = get_volume_config(c, v)->resource;
 
-	if (k->solo == SOLO_UNDONE)
-		return k->before;
-	if (k->solo == SOLO_ASKED)
-		return is_cut_off(k) && copies_usable(c, v, c->self) ? node_bit(c->self) : 0;
+	if (replica->standalone == STANDALONE_REVERTING)
+		return replica->previous_up_to_date;
+	if (replica->standalone == STANDALONE_REQUESTED)
+		return is_fully_disconnected(replica) && replicas_usable_on(c, v, c->self) ? node_bit(c->self) : 0;
 	if (i == UINT16_MAX)
 		return 0;
 	if (c->groups.resources[i].state == RESOURCE_OFFLINE)
-		return who_was_mended(c, v);
-	if (!is_promoted(c, v))
+		return replicas_resynced_while_idle(c, v);
+	if (!is_promoted_locally(c, v))
 		return 0;
-	if (!own(c)->installed.epoch) /* nobody writes rows */
-		return c->peers[c->self].volumes[v].with;
-	return (copy_is_whole(k->report.copy) ? node_bit(c->self) : 0) |
-	       (k->report.in_sync & own(c)->installed.members & config_of(c, v)->copies);
+	if (!local_hb(c)->installed.epoch) /* nobody writes rows */
+		return c->peers[c->self].volumes[v].in_sync;
+	return (replica_is_consistent(replica->report.state) ? node_bit(c->self) : 0) |
+	       (replica->report.in_sync & local_hb(c)->installed.members & get_volume_config(c, v)->replica_nodes);
 }
 
 /* True if it is a new word. */
-static bool tell_word(struct core *c, unsigned int v)
+static bool update_in_sync_report(struct core *c, unsigned int v)
 {
-	const struct volume_intent *row = &c->desired.volumes[v];
-	struct volume_actual *told = &c->peers[c->self].volumes[v];
-	node_mask with = who_has_all(c, v);
-	bool overwritten = is_ours(c, v) && row->word >= told->word && row->current != with;
+	const struct volume_desired *record = &c->desired.volumes[v];
+	struct volume_observed *observed = &c->peers[c->self].volumes[v];
+	node_mask in_sync = compute_in_sync_replicas(c, v);
+	bool overwritten = is_assigned_locally(c, v) && record->report_seq >= observed->report_seq && record->up_to_date != in_sync;
 
-	if (with == told->with && !(with && overwritten))
+	if (in_sync == observed->in_sync && !(in_sync && overwritten))
 		return false;
-	told->word = (told->word > row->word ? told->word : row->word) + 1;
-	told->lost_s = row->current & ~with ? c->replicas.entries[v].report.wall_s : row->lost_s;
-	told->with = with;
+	observed->report_seq = (observed->report_seq > record->report_seq ? observed->report_seq : record->report_seq) + 1;
+	observed->lost_s = record->up_to_date & ~in_sync ? c->replicas.entries[v].report.wall_s : record->lost_s;
+	observed->in_sync = in_sync;
 	return true;
 }
 
@@ -158,47 +158,47 @@ static bool tell_word(struct core *c, unsigned int v)
  * Whether this copy may connect to that of `node` (U8). DRBD overwrites by who was promoted last,
  * and a frozen copy goes on without asking when the other is back from a reboot.
  */
-static bool may_join(const struct core *c, unsigned int v, unsigned int node)
+static bool may_connect_to_replica(const struct core *c, unsigned int v, unsigned int node)
 {
-	const struct volume_intent *row = &c->desired.volumes[v];
+	const struct volume_desired *record = &c->desired.volumes[v];
 
-	if (!node_mask_has(own(c)->installed.members, node))
+	if (!node_mask_has(local_hb(c)->installed.members, node))
 		return false;
-	if (copies_in_doubt(c, v)) /* both are there, so DRBD finds the newer one (rule U11) */
-		return !copies_in_use(c, v);
-	if (row->version.epoch != own(c)->installed.epoch)
+	if (replicas_record_maybe_stale(c, v)) /* both are there, so DRBD finds the newer one (rule U11) */
+		return !replicas_volume_in_use(c, v);
+	if (record->version.epoch != local_hb(c)->installed.epoch)
 		return false;
-	return !node_mask_has(row->current, c->self) || is_promoted(c, v) ||
+	return !node_mask_has(record->up_to_date, c->self) || is_promoted_locally(c, v) ||
 	       c->replicas.entries[v].report.ahead ||
-	       (node_mask_has(row->current, node) && !copies_in_use(c, v));
+	       (node_mask_has(record->up_to_date, node) && !replicas_volume_in_use(c, v));
 }
 
 /* The copy on `node` is connected, or is allowed to connect and has not dropped out since. */
-static bool is_linked(const struct core *c, unsigned int v, unsigned int node)
+static bool is_connected_or_connecting(const struct core *c, unsigned int v, unsigned int node)
 {
-	const struct copy *k = &c->replicas.entries[v];
+	const struct local_replica *replica = &c->replicas.entries[v];
 
-	return node_mask_has(k->report.connected, node) ||
-	       (k->told && node_mask_has(k->clearance.link & ~k->fell, node) &&
-		node_mask_has(own(c)->installed.members, node));
+	return node_mask_has(replica->report.connected, node) ||
+	       (replica->directive_sent && node_mask_has(replica->directive.may_connect & ~replica->disconnected, node) &&
+		node_mask_has(local_hb(c)->installed.members, node));
 }
 
-static node_mask link_of(const struct core *c, unsigned int v)
+static node_mask compute_allowed_connections(const struct core *c, unsigned int v)
 {
-	const struct copy *k = &c->replicas.entries[v];
+	const struct local_replica *replica = &c->replicas.entries[v];
 	node_mask mask = 0;
 	unsigned int n;
 
-	if (k->solo != SOLO_NOT || own(c)->mode == NODE_MODE_STOPPED)
+	if (replica->standalone != STANDALONE_NO || local_hb(c)->mode == NODE_MODE_STOPPED)
 		return 0;
-	if (!own(c)->installed.epoch)
-		return k->report.connected;
-	node_mask_for_each (n, config_of(c, v)->copies & ~node_bit(c->self)) {
+	if (!local_hb(c)->installed.epoch)
+		return replica->report.connected;
+	node_mask_for_each (n, get_volume_config(c, v)->replica_nodes & ~node_bit(c->self)) {
 		/* whoever has it waits for nobody who has left the view */
-		bool stays = is_linked(c, v, n) &&
-			     (!is_promoted(c, v) || node_mask_has(own(c)->installed.members, n));
+		bool stays = is_connected_or_connecting(c, v, n) &&
+			     (!is_promoted_locally(c, v) || node_mask_has(local_hb(c)->installed.members, n));
 
-		mask |= stays || may_join(c, v, n) ? node_bit(n) : 0;
+		mask |= stays || may_connect_to_replica(c, v, n) ? node_bit(n) : 0;
 	}
 	return mask;
 }
@@ -207,188 +207,188 @@ static node_mask link_of(const struct core *c, unsigned int v)
  * All members have told what they know, and nobody remembers that it was ever used: two copies that
  * were never written are complete. If it was, their data are lost (rule U11b).
  */
-static bool is_new(const struct core *c, unsigned int v)
+static bool is_volume_known_unused(const struct core *c, unsigned int v)
 {
-	if (!own(c)->installed.epoch || !copies_unused(c, v))
+	if (!local_hb(c)->installed.epoch || !replicas_never_assigned(c, v))
 		return false;
-	return copies_in_doubt(c, v)
-		       ? forget_has_caught_up(c)
-		       : c->desired.volumes[v].version.epoch == own(c)->installed.epoch;
+	return replicas_record_maybe_stale(c, v)
+		       ? state_loss_has_caught_up(c)
+		       : c->desired.volumes[v].version.epoch == local_hb(c)->installed.epoch;
 }
 
-static void tell_kernel(struct core *c, unsigned int v, bool written)
+static void send_replica_directive(struct core *c, unsigned int v, bool committed)
 {
-	struct copy *k = &c->replicas.entries[v];
-	node_mask with = c->peers[c->self].volumes[v].with;
-	const struct copy_clearance clearance = {
+	struct local_replica *replica = &c->replicas.entries[v];
+	node_mask in_sync = c->peers[c->self].volumes[v].in_sync;
+	const struct replica_directive directive = {
 		.volume = (uint8_t)v,
-		.number = k->clearance.number + 1,
-		.change = k->report.change,
-		.go_on = written && is_promoted(c, v) && node_mask_has(with, c->self) &&
-			 with != config_of(c, v)->copies,
-		.leaves = own(c)->mode == NODE_MODE_STOPPED,
-		.fresh = is_new(c, v),
-		.link = link_of(c, v),
+		.number = replica->directive.number + 1,
+		.report_seq = replica->report.seq,
+		.resume_io = committed && is_promoted_locally(c, v) && node_mask_has(in_sync, c->self) &&
+			 in_sync != get_volume_config(c, v)->replica_nodes,
+		.leaving = local_hb(c)->mode == NODE_MODE_STOPPED,
+		.never_used = is_volume_known_unused(c, v),
+		.may_connect = compute_allowed_connections(c, v),
 	};
 
-	k->fell = 0;
+	replica->disconnected = 0;
 	/* to go on is allowed for that very state; all else stands */
-	if (k->told && clearance.go_on == k->clearance.go_on &&
-	    clearance.leaves == k->clearance.leaves && clearance.fresh == k->clearance.fresh &&
-	    clearance.link == k->clearance.link &&
-	    (!clearance.go_on || clearance.change == k->clearance.change))
+	if (replica->directive_sent && directive.resume_io == replica->directive.resume_io &&
+	    directive.leaving == replica->directive.leaving && directive.never_used == replica->directive.never_used &&
+	    directive.may_connect == replica->directive.may_connect &&
+	    (!directive.resume_io || directive.report_seq == replica->directive.report_seq))
 		return;
-	k->told = true;
-	k->clearance = clearance;
-	core_act(c, CORE_ACTION_VOLUME)->volume = clearance;
+	replica->directive_sent = true;
+	replica->directive = directive;
+	core_emit_action(c, CORE_ACTION_VOLUME)->volume = directive;
 }
 
-static const char *why_it_waits(const struct core *c, unsigned int v)
+static const char *describe_write_suspension(const struct core *c, unsigned int v)
 {
-	if (!own(c)->installed.epoch)
+	if (!local_hb(c)->installed.epoch)
 		return "this node has no quorum";
-	if (copies_in_doubt(c, v))
+	if (replicas_record_maybe_stale(c, v))
 		return "no node remembers which copy is the newest";
-	return is_in_row(c, v) ? "too few nodes can write their state file"
+	return record_matches_local_report(c, v) ? "too few nodes can write their state file"
 			       : "the other nodes have not answered yet";
 }
 
-static void say_waiting(struct core *c, unsigned int v)
+static void log_suspended_writes(struct core *c, unsigned int v)
 {
-	struct copy *k = &c->replicas.entries[v];
-	ha_time at = ha_time_add(k->frozen_since, WAIT_TOLD_US);
+	struct local_replica *replica = &c->replicas.entries[v];
+	ha_time at = ha_time_add(replica->frozen_since, LOG_SUSPENDED_AFTER_US);
 
-	if (!k->report.frozen || k->wait_said)
+	if (!replica->report.frozen || replica->wait_logged)
 		return;
 	if (!ha_time_reached(at, c->now)) {
 		c->groups.deadline = ha_time_min(c->groups.deadline, at);
 		return;
 	}
-	k->wait_said = true;
-	core_say_text(copies_say(c, core_say(c, EVENT_VOLUME_WAITS, c->self, v,
-					     ha_time_since(c->now, k->frozen_since))),
-		      why_it_waits(c, v));
+	replica->wait_logged = true;
+	core_set_event_text(replicas_adapt_database_event(c, core_log(c, EVENT_VOLUME_WAITS, c->self, v,
+					     ha_time_since(c->now, replica->frozen_since))),
+		      describe_write_suspension(c, v));
 }
 
 /* The end of a wait, and which copies it was for. */
-static void say_missing(struct core *c, unsigned int v)
+static void log_missing_replicas(struct core *c, unsigned int v)
 {
-	struct copy *k = &c->replicas.entries[v];
-	node_mask missing = config_of(c, v)->copies & ~c->peers[c->self].volumes[v].with;
-	uint64_t waited_us = k->report.frozen ? ha_time_since(c->now, k->frozen_since) : 0;
+	struct local_replica *replica = &c->replicas.entries[v];
+	node_mask missing = get_volume_config(c, v)->replica_nodes & ~c->peers[c->self].volumes[v].in_sync;
+	uint64_t waited_us = replica->report.frozen ? ha_time_since(c->now, replica->frozen_since) : 0;
 
-	if (missing & ~k->missing)
-		copies_say(c, core_say(c, EVENT_VOLUME_COPY_LOST, c->self, v, missing & ~k->missing,
+	if (missing & ~replica->missing)
+		replicas_adapt_database_event(c, core_log(c, EVENT_VOLUME_COPY_LOST, c->self, v, missing & ~replica->missing,
 				       waited_us));
-	else if (k->missing && !missing)
-		copies_say(c, core_say(c, EVENT_VOLUME_COMPLETE, c->self, v));
-	k->missing = missing;
+	else if (replica->missing && !missing)
+		replicas_adapt_database_event(c, core_log(c, EVENT_VOLUME_COMPLETE, c->self, v));
+	replica->missing = missing;
 }
 
 /*
  * Others that are there, and as good, have a moment to connect, as after a start of all nodes: else
  * they would have to be brought up to date.
  */
-static ha_time wait_until(const struct core *c, unsigned int v)
+static ha_time peer_connect_deadline(const struct core *c, unsigned int v)
 {
 	const struct group *g =
-		&c->groups.entries[c->cfg.resources[config_of(c, v)->resource].group];
+		&c->groups.entries[c->cfg.resources[get_volume_config(c, v)->resource].group];
 
 	return ha_time_add(g->goal_since, 2 * c->cfg.timeout_us);
 }
 
 /* So long a start waits for clearance to promote alone; then it is tried, and says why it fails. */
-static ha_time ask_until(const struct core *c, unsigned int v)
+static ha_time standalone_approval_deadline(const struct core *c, unsigned int v)
 {
-	return ha_time_add(c->replicas.entries[v].asked,
-			   c->cfg.resources[config_of(c, v)->resource].start_timeout_us);
+	return ha_time_add(c->replicas.entries[v].standalone_requested_at,
+			   c->cfg.resources[get_volume_config(c, v)->resource].start_timeout_us);
 }
 
 /* The next moment that its start depends on. */
-static void set_deadline(struct core *c, unsigned int v)
+static void schedule_promotion_deadline(struct core *c, unsigned int v)
 {
-	const struct copy *k = &c->replicas.entries[v];
-	ha_time at = k->waits ? wait_until(c, v) : ask_until(c, v);
+	const struct local_replica *replica = &c->replicas.entries[v];
+	ha_time at = replica->waits ? peer_connect_deadline(c, v) : standalone_approval_deadline(c, v);
 
-	if ((k->waits || (k->solo == SOLO_ASKED && !k->ready)) && !ha_time_reached(at, c->now))
+	if ((replica->waits || (replica->standalone == STANDALONE_REQUESTED && !replica->ready)) && !ha_time_reached(at, c->now))
 		c->groups.deadline = ha_time_min(c->groups.deadline, at);
 }
 
-static bool update(struct core *c, unsigned int v, bool kept)
+static bool update_local_replica(struct core *c, unsigned int v, bool durable)
 {
-	struct copy *k = &c->replicas.entries[v];
-	struct volume_actual *told = &c->peers[c->self].volumes[v];
-	const struct volume_actual before = *told;
-	bool written;
+	struct local_replica *replica = &c->replicas.entries[v];
+	struct volume_observed *observed = &c->peers[c->self].volumes[v];
+	const struct volume_observed before = *observed;
+	bool committed;
 
-	told->doubt = copies_doubt(c, v);
-	if (config_of(c, v)->resource == UINT16_MAX) { /* it was deleted */
-		k->solo = SOLO_NOT;
-		k->waits = false;
+	observed->maybe_stale = replicas_local_staleness(c, v);
+	if (get_volume_config(c, v)->resource == UINT16_MAX) { /* it was deleted */
+		replica->standalone = STANDALONE_NO;
+		replica->waits = false;
 	}
-	if (!k->reported)
-		return told->doubt != before.doubt;
-	told->copy = k->report.copy;
-	told->percent = k->report.percent;
-	update_solo(c, v);
-	bool said = tell_word(c, v);
-	written = kept && is_in_row(c, v);
-	if (k->solo == SOLO_ASKED && written && !k->ready)
-		todo(c, TODO_GROUPS | TODO_AGAIN);
-	k->ready = k->solo == SOLO_ASKED && written;
-	if (!told->with)
-		k->missing = 0;
-	else if (written && is_promoted(c, v))
-		say_missing(c, v);
-	say_waiting(c, v);
-	tell_kernel(c, v, written);
-	if (config_of(c, v)->resource != UINT16_MAX)
-		set_deadline(c, v);
-	return said || told->copy != before.copy || told->doubt != before.doubt;
+	if (!replica->reported)
+		return observed->maybe_stale != before.maybe_stale;
+	observed->replica_state = replica->report.state;
+	observed->percent = replica->report.percent;
+	update_standalone_state(c, v);
+	bool report_changed = update_in_sync_report(c, v);
+	committed = durable && record_matches_local_report(c, v);
+	if (replica->standalone == STANDALONE_REQUESTED && committed && !replica->ready)
+		core_set_pending(c, TODO_GROUPS | TODO_AGAIN);
+	replica->ready = replica->standalone == STANDALONE_REQUESTED && committed;
+	if (!observed->in_sync)
+		replica->missing = 0;
+	else if (committed && is_promoted_locally(c, v))
+		log_missing_replicas(c, v);
+	log_suspended_writes(c, v);
+	send_replica_directive(c, v, committed);
+	if (get_volume_config(c, v)->resource != UINT16_MAX)
+		schedule_promotion_deadline(c, v);
+	return report_changed || observed->replica_state != before.replica_state || observed->maybe_stale != before.maybe_stale;
 }
 
-void volume_step(struct core *c)
+void replica_update_all_local(struct core *c)
 {
 	bool changed = false;
 
 	if (!c->cfg.n_volumes)
 		return;
-	bool kept = own(c)->installed.epoch && rows_are_kept(c);
+	bool durable = local_hb(c)->installed.epoch && records_survive_view_change(c);
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++)
-		changed |= update(c, v, kept);
+		changed |= update_local_replica(c, v, durable);
 	if (!changed)
 		return;
-	own(c)->actual_digest = actual_digest(c, &c->peers[c->self]);
-	todo(c, TODO_PLACE | TODO_AGAIN);
+	local_hb(c)->observed_digest = records_observed_digest(c, &c->peers[c->self]);
+	core_set_pending(c, TODO_PLACE | TODO_AGAIN);
 }
 
-void volume_heard(struct core *c, const struct core_event *event)
+void replica_on_drbd_report(struct core *c, const struct core_event *event)
 {
-	const struct copy_report *report = &event->volume;
-	struct copy *k = &c->replicas.entries[report->volume % VOLUMES_MAX];
+	const struct replica_report *report = &event->volume;
+	struct local_replica *replica = &c->replicas.entries[report->volume % VOLUMES_MAX];
 
-	if (report->volume >= c->cfg.n_volumes || report->copy >= COPY_STATE_COUNT_)
+	if (report->volume >= c->cfg.n_volumes || report->state >= REPLICA_STATE_COUNT_)
 		return;
-	if (report->frozen && !(k->reported && k->report.frozen)) {
-		k->frozen_since = c->now;
-		k->wait_said = false;
+	if (report->frozen && !(replica->reported && replica->report.frozen)) {
+		replica->frozen_since = c->now;
+		replica->wait_logged = false;
 	}
-	k->used |= report->promoted || report->connected;
-	k->fell |= k->reported ? k->report.connected & ~report->connected : 0;
-	k->report = *report;
-	k->reported = true;
-	k->told = k->told && report->clearance; /* 0: that process began after the last one */
-	todo(c, TODO_GROUPS);
+	replica->used |= report->promoted || report->connected;
+	replica->disconnected |= replica->reported ? replica->report.connected & ~report->connected : 0;
+	replica->report = *report;
+	replica->reported = true;
+	replica->directive_sent = replica->directive_sent && report->applied_directive; /* 0: that process began after the last one */
+	core_set_pending(c, TODO_GROUPS);
 }
 
 /* ---- its start (rule U6) ---- */
 
 /* Which volume this resource promotes; n_volumes: none. */
-static unsigned int volume_of(const struct core *c, uint16_t resource)
+static unsigned int find_volume_by_resource(const struct core *c, uint16_t resource)
 {
 	unsigned int v = 0;
 
-	while (v < c->cfg.n_volumes && config_of(c, v)->resource != resource)
+	while (v < c->cfg.n_volumes && get_volume_config(c, v)->resource != resource)
 		v++;
 	return v;
 }
@@ -397,60 +397,60 @@ static unsigned int volume_of(const struct core *c, uint16_t resource)
  * The other copies that each write will wait for. Who has it promoted was to stop it, which may
  * have failed (U10). A standby connects afterwards, and nothing is acknowledged before (U23).
  */
-static node_mask who_takes_part(const struct core *c, unsigned int v)
+static node_mask get_synchronous_peers(const struct core *c, unsigned int v)
 {
-	const struct copy_report *report = &c->replicas.entries[v].report;
-	node_mask members = own(c)->installed.members, complete = 0;
+	const struct replica_report *report = &c->replicas.entries[v].report;
+	node_mask members = local_hb(c)->installed.members, up_to_date = 0;
 	unsigned int n;
 
-	if (!config_of(c, v)->database)
+	if (!get_volume_config(c, v)->database)
 		return report->connected & members & ~report->promoted;
-	node_mask_for_each (n, members & c->desired.volumes[v].current)
-		complete |= copy_is_whole(c->peers[n].volumes[v].copy) ? node_bit(n) : 0;
-	return complete;
+	node_mask_for_each (n, members & c->desired.volumes[v].up_to_date)
+		up_to_date |= replica_is_consistent(c->peers[n].volumes[v].replica_state) ? node_bit(n) : 0;
+	return up_to_date;
 }
 
-bool volume_may_start(struct core *c, uint16_t index)
+bool replica_prepare_promotion(struct core *c, uint16_t index)
 {
-	unsigned int v = volume_of(c, index);
-	struct copy *k = &c->replicas.entries[v % VOLUMES_MAX];
-	const struct volume_intent *row = &c->desired.volumes[v % VOLUMES_MAX];
-	node_mask members = own(c)->installed.members, missing;
+	unsigned int v = find_volume_by_resource(c, index);
+	struct local_replica *replica = &c->replicas.entries[v % VOLUMES_MAX];
+	const struct volume_desired *record = &c->desired.volumes[v % VOLUMES_MAX];
+	node_mask members = local_hb(c)->installed.members, missing;
 
 	if (v == c->cfg.n_volumes)
 		return true;
-	k->waits = false;
-	if (!k->reported || !is_ours(c, v))
+	replica->waits = false;
+	if (!replica->reported || !is_assigned_locally(c, v))
 		return false;
-	if (!copy_is_whole(k->report.copy) && !row->force)
+	if (!replica_is_consistent(replica->report.state) && !record->force)
 		return false; /* it is being overwritten: another node is given the group (U5) */
-	if (k->solo == SOLO_NOT) {
-		missing = config_of(c, v)->copies & ~node_bit(c->self) & ~who_takes_part(c, v);
-		if (!missing && copy_is_whole(k->report.copy)) /* nobody has it (G3) */
+	if (replica->standalone == STANDALONE_NO) {
+		missing = get_volume_config(c, v)->replica_nodes & ~node_bit(c->self) & ~get_synchronous_peers(c, v);
+		if (!missing && replica_is_consistent(replica->report.state)) /* nobody has it (G3) */
 			return true;
-		k->waits = !config_of(c, v)->database &&
-			   (missing & members & (row->current | k->report.promoted)) &&
-			   !ha_time_reached(wait_until(c, v), c->now);
-		if (k->waits)
+		replica->waits = !get_volume_config(c, v)->database &&
+			   (missing & members & (record->up_to_date | replica->report.promoted)) &&
+			   !ha_time_reached(peer_connect_deadline(c, v), c->now);
+		if (replica->waits)
 			return false;
-		k->before = is_for_nothing(c, v) ? config_of(c, v)->copies : row->current;
+		replica->previous_up_to_date = is_standalone_record_unused(c, v) ? get_volume_config(c, v)->replica_nodes : record->up_to_date;
 	}
-	if (k->solo != SOLO_ASKED) {
-		k->solo = SOLO_ASKED;
-		k->asked = c->now;
-		k->ready = k->ran = false;
-		todo(c, TODO_AGAIN);
+	if (replica->standalone != STANDALONE_REQUESTED) {
+		replica->standalone = STANDALONE_REQUESTED;
+		replica->standalone_requested_at = c->now;
+		replica->ready = replica->ran = false;
+		core_set_pending(c, TODO_AGAIN);
 	}
-	return k->ready || ha_time_reached(ask_until(c, v), c->now);
+	return replica->ready || ha_time_reached(standalone_approval_deadline(c, v), c->now);
 }
 
-void volume_order(const struct core *c, uint16_t index, struct core_action *start)
+void replica_set_promotion_flags(const struct core *c, uint16_t index, struct core_action *start)
 {
-	unsigned int v = volume_of(c, index);
+	unsigned int v = find_volume_by_resource(c, index);
 
 	if (v == c->cfg.n_volumes)
 		return;
-	start->resource.alone = c->replicas.entries[v].ready;
-	start->resource.force = start->resource.alone && c->desired.volumes[v].force &&
-				!copy_is_whole(c->replicas.entries[v].report.copy);
+	start->resource.standalone = c->replicas.entries[v].ready;
+	start->resource.force = start->resource.standalone && c->desired.volumes[v].force &&
+				!replica_is_consistent(c->replicas.entries[v].report.state);
 }

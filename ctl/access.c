@@ -9,10 +9,10 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define GROUPS_USUAL 64
-#define GATEWAY_USER "holdfast-rest"
+#define GROUPS_INITIAL 64
+#define API_SERVER_USER "holdfast-rest"
 
-static bool find_group(const char *name, gid_t *ret_gid)
+static bool resolve_group_id(const char *name, gid_t *ret_gid)
 {
 	const struct group *group;
 
@@ -30,47 +30,47 @@ static bool find_group(const char *name, gid_t *ret_gid)
 	return true;
 }
 
-static const char *const words[CTL_ACCESS_COUNT_] = {
-	[CTL_ACCESS_VIEW] = "view", [CTL_ACCESS_OPERATE] = "operate", [CTL_ACCESS_ADMIN] = "admin"};
+static const char *const access_names[VARLINK_ACCESS_COUNT_] = {
+	[VARLINK_ACCESS_VIEW] = "view", [VARLINK_ACCESS_OPERATE] = "operate", [VARLINK_ACCESS_ADMIN] = "admin"};
 
-const char *ctl_access_to_string(enum ctl_access access)
+const char *varlink_access_to_string(enum varlink_access access)
 {
-	return access < CTL_ACCESS_COUNT_ ? words[access] : NULL;
+	return access < VARLINK_ACCESS_COUNT_ ? access_names[access] : NULL;
 }
 
-enum ctl_access ctl_access_from_string(const char *word)
+enum varlink_access varlink_access_from_string(const char *name)
 {
-	for (unsigned int i = CTL_ACCESS_VIEW; word && i < CTL_ACCESS_COUNT_; i++)
-		if (strcmp(words[i], word) == 0)
-			return (enum ctl_access)i;
-	return CTL_ACCESS_NONE;
+	for (unsigned int i = VARLINK_ACCESS_VIEW; name && i < VARLINK_ACCESS_COUNT_; i++)
+		if (strcmp(access_names[i], name) == 0)
+			return (enum varlink_access)i;
+	return VARLINK_ACCESS_NONE;
 }
 
-void ctl_groups_load(struct ctl_groups *groups, const char *const names[CTL_ACCESS_COUNT_])
+void varlink_groups_load(struct varlink_groups *groups, const char *const names[VARLINK_ACCESS_COUNT_])
 {
-	const struct passwd *gateway = getpwnam(GATEWAY_USER);
+	const struct passwd *api_user = getpwnam(API_SERVER_USER);
 
-	groups->gateway = gateway ? gateway->pw_uid : 0;
-	for (unsigned int i = CTL_ACCESS_VIEW; i < CTL_ACCESS_COUNT_; i++)
-		groups->of[i].known = find_group(names[i], &groups->of[i].gid);
+	groups->api_server_uid = api_user ? api_user->pw_uid : 0;
+	for (unsigned int i = VARLINK_ACCESS_VIEW; i < VARLINK_ACCESS_COUNT_; i++)
+		groups->by_access[i].exists = resolve_group_id(names[i], &groups->by_access[i].gid);
 }
 
-enum ctl_access ctl_groups_access(const struct ctl_groups *groups, uid_t uid, const gid_t *gids,
+enum varlink_access varlink_access_for_user(const struct varlink_groups *groups, uid_t uid, const gid_t *gids,
 				  size_t n)
 {
-	unsigned int access = uid == 0 ? CTL_ACCESS_ADMIN : CTL_ACCESS_NONE;
+	unsigned int access = uid == 0 ? VARLINK_ACCESS_ADMIN : VARLINK_ACCESS_NONE;
 
 	for (size_t i = 0; i < n; i++)
-		for (unsigned int right = access + 1; right < CTL_ACCESS_COUNT_; right++)
-			if (groups->of[right].known && gids[i] == groups->of[right].gid)
-				access = right;
-	return (enum ctl_access)access;
+		for (unsigned int level = access + 1; level < VARLINK_ACCESS_COUNT_; level++)
+			if (groups->by_access[level].exists && gids[i] == groups->by_access[level].gid)
+				access = level;
+	return (enum varlink_access)access;
 }
 
 /* The supplementary groups a client had when it connected. */
-static int read_groups(int fd, gid_t **ret_gids, size_t *ret_n)
+static int read_peer_groups(int fd, gid_t **ret_gids, size_t *ret_n)
 {
-	socklen_t bytes = GROUPS_USUAL * sizeof(gid_t);
+	socklen_t bytes = GROUPS_INITIAL * sizeof(gid_t);
 	_cleanup_free_ gid_t *gids = NULL;
 
 	for (;;) {
@@ -93,25 +93,25 @@ static int read_groups(int fd, gid_t **ret_gids, size_t *ret_n)
 	return 0;
 }
 
-int ctl_peer_read(int fd, const struct ctl_groups *groups, struct ctl_peer *ret)
+int varlink_read_peer_creds(int fd, const struct varlink_groups *groups, struct varlink_peer *ret)
 {
 	struct ucred cred;
 	socklen_t n = sizeof(cred);
 	_cleanup_free_ gid_t *gids = NULL;
 	size_t n_gids = 0;
-	enum ctl_access by_primary, by_other;
+	enum varlink_access by_primary, by_other;
 	int r;
 
 	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &cred, &n) < 0)
 		return -errno;
-	r = read_groups(fd, &gids, &n_gids);
+	r = read_peer_groups(fd, &gids, &n_gids);
 	if (r < 0)
 		return r;
-	by_primary = ctl_groups_access(groups, cred.uid, &cred.gid, 1);
-	by_other = ctl_groups_access(groups, cred.uid, gids, n_gids);
-	*ret = (struct ctl_peer){.uid = cred.uid,
+	by_primary = varlink_access_for_user(groups, cred.uid, &cred.gid, 1);
+	by_other = varlink_access_for_user(groups, cred.uid, gids, n_gids);
+	*ret = (struct varlink_peer){.uid = cred.uid,
 				 .pid = cred.pid,
 				 .access = by_primary > by_other ? by_primary : by_other,
-				 .speaks = cred.uid == groups->gateway || cred.uid == 0};
+				 .may_impersonate = cred.uid == groups->api_server_uid || cred.uid == 0};
 	return 0;
 }

@@ -8,9 +8,9 @@
 #define BYTES_SIZE_KEEP 65536 /* an empty queue that grew beyond this gives its memory back */
 
 /* Makes room for `n` more bytes behind data[end]. */
-static int make_room(struct ctl_bytes *b, size_t n)
+static int reserve_space(struct varlink_buffer *b, size_t n)
 {
-	size_t count = ctl_bytes_count(b);
+	size_t count = varlink_buffer_length(b);
 	size_t size = b->size ? b->size : BYTES_SIZE_MIN;
 	char *data;
 
@@ -18,9 +18,9 @@ static int make_room(struct ctl_bytes *b, size_t n)
 		return 0;
 	while (size < count + n)
 		size *= 2; /* callers bound count + n far below an overflow */
-	if (b->at > 0 && count > 0)
-		memmove(b->data, b->data + b->at, count);
-	b->at = 0;
+	if (b->start > 0 && count > 0)
+		memmove(b->data, b->data + b->start, count);
+	b->start = 0;
 	b->end = count;
 	if (size == b->size)
 		return 0;
@@ -32,16 +32,16 @@ static int make_room(struct ctl_bytes *b, size_t n)
 	return 0;
 }
 
-int ctl_bytes_add(struct ctl_bytes *b, const void *data, size_t n, size_t max)
+int varlink_buffer_append(struct varlink_buffer *b, const void *data, size_t n, size_t max)
 {
-	size_t count = ctl_bytes_count(b);
+	size_t count = varlink_buffer_length(b);
 	int r;
 
 	if (count > max || n > max - count)
 		return -ENOBUFS;
 	if (n == 0)
 		return 0;
-	r = make_room(b, n);
+	r = reserve_space(b, n);
 	if (r < 0)
 		return r;
 	memcpy(b->data + b->end, data, n);
@@ -49,31 +49,31 @@ int ctl_bytes_add(struct ctl_bytes *b, const void *data, size_t n, size_t max)
 	return 0;
 }
 
-void ctl_bytes_drop(struct ctl_bytes *b, size_t n)
+void varlink_buffer_consume(struct varlink_buffer *b, size_t n)
 {
-	b->at += n;
-	if (b->at < b->end)
+	b->start += n;
+	if (b->start < b->end)
 		return;
-	b->at = 0;
+	b->start = 0;
 	b->end = 0;
 	if (b->size > BYTES_SIZE_KEEP)
-		ctl_bytes_done(b);
+		varlink_buffer_free(b);
 }
 
-void ctl_bytes_done(struct ctl_bytes *b)
+void varlink_buffer_free(struct varlink_buffer *b)
 {
 	free(b->data);
-	*b = (struct ctl_bytes){0};
+	*b = (struct varlink_buffer){0};
 }
 
-size_t ctl_bytes_message(const struct ctl_bytes *b, size_t *scanned)
+size_t varlink_buffer_find_message(const struct varlink_buffer *b, size_t *scanned)
 {
-	size_t count = ctl_bytes_count(b);
+	size_t count = varlink_buffer_length(b);
 	const char *start, *nul;
 
 	if (*scanned >= count)
 		return 0;
-	start = b->data + b->at;
+	start = b->data + b->start;
 	nul = memchr(start + *scanned, '\0', count - *scanned);
 	if (!nul) {
 		*scanned = count;

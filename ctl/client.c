@@ -13,20 +13,20 @@
 #define CONNECT_TIMEOUT_S 5 /* a living agent accepts at once; its queue may be full */
 #define SEND_TIMEOUT_US	  10000000ULL
 #define HOST_TIMEOUT_US	  120000000ULL /* the channel gives up sooner, and says why */
-#define SHORTCUT_US	  500000ULL
-#define REPLY_MAX	  (CTL_QUEUE_MAX + 4096)
+#define STATUS_SOCKET_TIMEOUT_US	  500000ULL
+#define REPLY_MAX	  (VARLINK_QUEUE_MAX + 4096)
 
-struct ctl_client {
+struct varlink_client {
 	int fd;
 	int broken; /* -errno that ended the connection */
 	bool more;  /* replies of a call with "more" are still to come */
-	struct ctl_bytes in;
+	struct varlink_buffer in;
 	size_t scanned;
 	char *error;
 	json_t *error_parameters;
 };
 
-static int open_socket(const struct sockaddr_un *address, int *ret)
+static int connect_unix_socket(const struct sockaddr_un *address, int *ret)
 {
 	const struct timeval timeout = {.tv_sec = CONNECT_TIMEOUT_S};
 	_cleanup_close_ int fd = -1;
@@ -44,40 +44,40 @@ static int open_socket(const struct sockaddr_un *address, int *ret)
 	return 0;
 }
 
-struct ctl_client *ctl_client_free(struct ctl_client *client)
+struct varlink_client *varlink_client_free(struct varlink_client *client)
 {
 	if (!client)
 		return NULL;
 	cleanup_closep(&client->fd);
-	ctl_bytes_done(&client->in);
+	varlink_buffer_free(&client->in);
 	free(client->error);
 	json_decref(client->error_parameters);
 	free(client);
 	return NULL;
 }
 
-const char *ctl_client_error(const struct ctl_client *client)
+const char *varlink_client_error(const struct varlink_client *client)
 {
 	return client->error;
 }
 
-const json_t *ctl_client_error_parameters(const struct ctl_client *client)
+const json_t *varlink_client_error_parameters(const struct varlink_client *client)
 {
 	return client->error_parameters;
 }
 
 static ha_time deadline_after(uint64_t timeout_us)
 {
-	return ha_time_add(clock_boot(), timeout_us);
+	return ha_time_add(clock_boottime(), timeout_us);
 }
 
 /* 0: ready; -ETIMEDOUT. */
-static int wait_ready(int fd, short events, ha_time deadline)
+static int wait_fd_ready(int fd, short events, ha_time deadline)
 {
 	struct pollfd p = {.fd = fd, .events = events};
 
 	for (;;) {
-		ha_time now = clock_boot();
+		ha_time now = clock_boottime();
 		uint64_t us = ha_time_since(deadline, now);
 		const struct timespec ts = {.tv_sec = (time_t)(us / USEC_PER_SEC),
 					    .tv_nsec = (long)(us % USEC_PER_SEC) * 1000};
@@ -95,7 +95,7 @@ static int wait_ready(int fd, short events, ha_time deadline)
 
 /* An agent that closed may have said why before: -EPIPE is found by the reader as its last word
  * or the end of the stream, so it is no error here. */
-static int send_all(struct ctl_client *client, const char *data, size_t n)
+static int send_all(struct varlink_client *client, const char *data, size_t n)
 {
 	ha_time deadline = deadline_after(SEND_TIMEOUT_US);
 
@@ -114,14 +114,14 @@ static int send_all(struct ctl_client *client, const char *data, size_t n)
 			continue;
 		if (errno != EAGAIN)
 			return -errno;
-		r = wait_ready(client->fd, POLLOUT, deadline);
+		r = wait_fd_ready(client->fd, POLLOUT, deadline);
 		if (r < 0)
 			return r;
 	}
 	return 0;
 }
 
-static int send_call(struct ctl_client *client, const char *method, json_t *parameters, bool more)
+static int send_call(struct varlink_client *client, const char *method, json_t *parameters, bool more)
 {
 	_cleanup_json_ json_t *message = NULL;
 	_cleanup_free_ char *text = NULL;
@@ -130,7 +130,7 @@ static int send_call(struct ctl_client *client, const char *method, json_t *para
 
 	if (!parameters)
 		parameters = json_object();
-	message = json_pack("{s:s+, s:o}", "method", strchr(method, '.') ? "" : CTL_INTERFACE,
+	message = json_pack("{s:s+, s:o}", "method", strchr(method, '.') ? "" : VARLINK_INTERFACE,
 			    method, "parameters", parameters);
 	if (client->broken)
 		return client->broken;
@@ -142,7 +142,7 @@ static int send_call(struct ctl_client *client, const char *method, json_t *para
 	if (!text)
 		return -ENOMEM;
 	n = strlen(text) + 1;
-	if (n > CTL_MESSAGE_MAX)
+	if (n > VARLINK_MESSAGE_MAX)
 		return -EMSGSIZE;
 	r = send_all(client, text, n);
 	if (r < 0)
@@ -150,13 +150,13 @@ static int send_call(struct ctl_client *client, const char *method, json_t *para
 	return r;
 }
 
-static int receive_bytes(struct ctl_client *client, ha_time deadline)
+static int receive_bytes(struct varlink_client *client, ha_time deadline)
 {
 	char buf[16384];
 	ssize_t n;
 	int r;
 
-	r = wait_ready(client->fd, POLLIN, deadline);
+	r = wait_fd_ready(client->fd, POLLIN, deadline);
 	if (r < 0)
 		return r;
 	n = recv(client->fd, buf, sizeof(buf), MSG_DONTWAIT);
@@ -164,23 +164,23 @@ static int receive_bytes(struct ctl_client *client, ha_time deadline)
 		return errno == EAGAIN || errno == EINTR ? 0 : -errno;
 	if (n == 0)
 		return -ECONNRESET;
-	r = ctl_bytes_add(&client->in, buf, (size_t)n, REPLY_MAX);
+	r = varlink_buffer_append(&client->in, buf, (size_t)n, REPLY_MAX);
 	return r == -ENOBUFS ? -EBADMSG : r;
 }
 
-static int receive_message(struct ctl_client *client, ha_time deadline, json_t **ret)
+static int receive_message(struct varlink_client *client, ha_time deadline, json_t **ret)
 {
 	json_t *message;
 	size_t n;
 	int r;
 
-	while ((n = ctl_bytes_message(&client->in, &client->scanned)) == 0) {
+	while ((n = varlink_buffer_find_message(&client->in, &client->scanned)) == 0) {
 		r = receive_bytes(client, deadline);
 		if (r < 0)
 			return r;
 	}
-	message = json_loadb(client->in.data + client->in.at, n - 1, JSON_REJECT_DUPLICATES, NULL);
-	ctl_bytes_drop(&client->in, n);
+	message = json_loadb(client->in.data + client->in.start, n - 1, JSON_REJECT_DUPLICATES, NULL);
+	varlink_buffer_consume(&client->in, n);
 	client->scanned = 0;
 	if (!json_is_object(message)) {
 		json_decref(message);
@@ -190,7 +190,7 @@ static int receive_message(struct ctl_client *client, ha_time deadline, json_t *
 	return 0;
 }
 
-static int keep_error(struct ctl_client *client, const char *name, json_t *parameters)
+static int save_error_reply(struct varlink_client *client, const char *name, json_t *parameters)
 {
 	char *copy = strdup(name);
 
@@ -205,7 +205,7 @@ static int keep_error(struct ctl_client *client, const char *name, json_t *param
 }
 
 /* 1: one of several; 0: the last one. */
-static int receive_reply(struct ctl_client *client, ha_time deadline, json_t **ret)
+static int receive_reply(struct varlink_client *client, ha_time deadline, json_t **ret)
 {
 	_cleanup_json_ json_t *message = NULL;
 	json_t *parameters;
@@ -225,7 +225,7 @@ static int receive_reply(struct ctl_client *client, ha_time deadline, json_t **r
 	parameters = json_object_get(message, "parameters");
 	error = json_object_get(message, "error");
 	if (json_is_string(error))
-		return keep_error(client, json_string_value(error), parameters);
+		return save_error_reply(client, json_string_value(error), parameters);
 	if (error || (parameters && !json_is_object(parameters))) {
 		client->broken = -EBADMSG;
 		return -EBADMSG;
@@ -239,16 +239,16 @@ static int receive_reply(struct ctl_client *client, ha_time deadline, json_t **r
 /* ---- another node ---- */
 
 /* The line that the channel answers with: "ok", or "error WORD SENTENCE". */
-static int receive_line(struct ctl_client *client, ha_time deadline, char *line, size_t size)
+static int receive_line(struct varlink_client *client, ha_time deadline, char *line, size_t size)
 {
 	size_t n;
 
 	for (;;) {
-		const char *start = client->in.data ? client->in.data + client->in.at : "";
-		const char *end = memchr(start, '\n', ctl_bytes_count(&client->in));
+		const char *start = client->in.data ? client->in.data + client->in.start : "";
+		const char *end = memchr(start, '\n', varlink_buffer_length(&client->in));
 		int r;
 
-		n = end ? (size_t)(end - start) : ctl_bytes_count(&client->in);
+		n = end ? (size_t)(end - start) : varlink_buffer_length(&client->in);
 		if (n >= size)
 			return -EBADMSG;
 		if (end) {
@@ -260,28 +260,28 @@ static int receive_line(struct ctl_client *client, ha_time deadline, char *line,
 			return r;
 	}
 	line[n] = '\0';
-	ctl_bytes_drop(&client->in, n + 1);
+	varlink_buffer_consume(&client->in, n + 1);
 	return 0;
 }
 
 /* -EREMOTEIO, -ENXIO: there is no way to the node, `error` is the sentence that says why. */
-static int receive_way(struct ctl_client *client, ha_time deadline, char error[CTL_HOST_ERROR_SIZE])
+static int receive_proxy_result(struct varlink_client *client, ha_time deadline, char error[VARLINK_HOST_ERROR_SIZE])
 {
-	char line[CTL_HOST_ERROR_SIZE], word[32];
+	char line[VARLINK_HOST_ERROR_SIZE], error_id[32];
 	int r = receive_line(client, deadline, line, sizeof line), n = 0;
 
 	if (r < 0 || strcmp(line, "ok") == 0)
 		return r;
-	if (sscanf(line, "error %31s %n", word, &n) != 1)
+	if (sscanf(line, "error %31s %n", error_id, &n) != 1)
 		return -EBADMSG;
-	(void)snprintf(error, CTL_HOST_ERROR_SIZE, "%s", line + n);
-	return strcmp(word, "no-such-node") == 0 ? -ENXIO : -EREMOTEIO;
+	(void)snprintf(error, VARLINK_HOST_ERROR_SIZE, "%s", line + n);
+	return strcmp(error_id, "no-such-node") == 0 ? -ENXIO : -EREMOTEIO;
 }
 
 /* A line for the channel, which is to lead to that node. */
-static int ask_for_host(struct ctl_client *client, const char *node)
+static int send_proxy_target(struct varlink_client *client, const char *node)
 {
-	char line[CTL_HOST_ERROR_SIZE];
+	char line[VARLINK_HOST_ERROR_SIZE];
 
 	if (strpbrk(node, "\r\n"))
 		return -EINVAL;
@@ -290,77 +290,77 @@ static int ask_for_host(struct ctl_client *client, const char *node)
 	return send_all(client, line, strlen(line));
 }
 
-static int open_client(const struct sockaddr_un *address, struct ctl_client **ret)
+static int open_client(const struct sockaddr_un *address, struct varlink_client **ret)
 {
-	struct ctl_client *client = calloc(1, sizeof(*client));
+	struct varlink_client *client = calloc(1, sizeof(*client));
 	int r;
 
 	if (!client)
 		return -ENOMEM;
 	client->fd = -1;
-	r = open_socket(address, &client->fd);
+	r = connect_unix_socket(address, &client->fd);
 	if (r >= 0)
 		*ret = client;
 	else
-		(void)ctl_client_free(client);
+		(void)varlink_client_free(client);
 	return r;
 }
 
-int ctl_client_connect(const char *path, struct ctl_client **ret)
+int varlink_client_connect(const char *path, struct varlink_client **ret)
 {
 	struct sockaddr_un address;
-	int r = ctl_address(path, &address);
+	int r = varlink_make_address(path, &address);
 
 	return r < 0 ? r : open_client(&address, ret);
 }
 
-int ctl_client_begin_host(const char *path, const char *node, struct ctl_client **ret)
+int varlink_client_start_connect(const char *path, const char *node, struct varlink_client **ret)
 {
-	struct ctl_client *client = NULL;
+	struct varlink_client *client = NULL;
 	struct sockaddr_un address;
-	int r = ctl_peer_path(path, &address);
+	int r = varlink_proxy_address(path, &address);
 
 	if (r >= 0)
 		r = open_client(&address, &client);
 	if (r >= 0)
-		r = ask_for_host(client, node);
+		r = send_proxy_target(client, node);
 	if (r >= 0)
 		*ret = client;
 	else
-		(void)ctl_client_free(client);
+		(void)varlink_client_free(client);
 	return r;
 }
 
-int ctl_client_fd(const struct ctl_client *client)
+int varlink_client_fd(const struct varlink_client *client)
 {
 	return client->fd;
 }
 
-int ctl_client_reached(struct ctl_client *client, uint64_t timeout_us,
-		       char error[CTL_HOST_ERROR_SIZE])
+int varlink_client_finish_connect(struct varlink_client *client, uint64_t timeout_us,
+		       char error[VARLINK_HOST_ERROR_SIZE])
 {
-	return receive_way(client, deadline_after(timeout_us), error);
+	return receive_proxy_result(client, deadline_after(timeout_us), error);
 }
 
-int ctl_client_connect_host(const char *path, const char *node, char error[CTL_HOST_ERROR_SIZE],
-			    struct ctl_client **ret)
+int varlink_client_connect_host(const char *path, const char *node, char error[VARLINK_HOST_ERROR_SIZE],
+			    struct varlink_client **ret)
 {
-	struct ctl_client *client = NULL;
-	int r = ctl_client_begin_host(path, node, &client);
+	struct varlink_client *client = NULL;
+	int r = varlink_client_start_connect(path, node, &client);
 
 	if (r >= 0)
-		r = ctl_client_reached(client, HOST_TIMEOUT_US, error);
+		r = varlink_client_finish_connect(client, HOST_TIMEOUT_US, error);
 	if (r >= 0)
 		*ret = client;
 	else
-		(void)ctl_client_free(client);
+		(void)varlink_client_free(client);
 	return r;
 }
 
-int ctl_client_take(int fd, uint64_t timeout_us, char error[CTL_HOST_ERROR_SIZE],
-		    struct ctl_client **ret)
+int varlink_client_from_fd(int fd, uint64_t timeout_us, char error[VARLINK_HOST_ERROR_SIZE],
+		    struct varlink_client **ret)
 {
-	struct ctl_client *client = calloc(1, sizeof *client);
+	struct varlink_client *client = calloc(1, sizeof *client);
 	int r;
 
 	if (!client) {
@@ -368,17 +368,17 @@ int ctl_client_take(int fd, uint64_t timeout_us, char error[CTL_HOST_ERROR_SIZE]
 		return -ENOMEM;
 	}
 	client->fd = fd;
-	r = ctl_client_reached(client, timeout_us, error);
+	r = varlink_client_finish_connect(client, timeout_us, error);
 	if (r >= 0)
 		*ret = client;
 	else
-		(void)ctl_client_free(client);
+		(void)varlink_client_free(client);
 	return r;
 }
 
 /* ---- calls ---- */
 
-int ctl_client_call(struct ctl_client *client, const char *method, json_t *parameters,
+int varlink_client_call(struct varlink_client *client, const char *method, json_t *parameters,
 		    uint64_t timeout_us, json_t **ret_parameters)
 {
 	json_t *reply = NULL;
@@ -400,7 +400,7 @@ int ctl_client_call(struct ctl_client *client, const char *method, json_t *param
 }
 
 /* In a folder that others may write to, anybody could have made the socket beside the agent's. */
-static bool is_of_agent(int fd, const char *path)
+static bool is_peer_socket_owner(int fd, const char *path)
 {
 	struct ucred peer;
 	struct stat st;
@@ -409,24 +409,24 @@ static bool is_of_agent(int fd, const char *path)
 	       stat(path, &st) == 0 && st.st_uid == peer.uid;
 }
 
-json_t *ctl_client_shortcut(const char *path)
+json_t *varlink_read_cached_status(const char *path)
 {
-	struct ctl_client *client = calloc(1, sizeof *client);
+	struct varlink_client *client = calloc(1, sizeof *client);
 	struct sockaddr_un address;
 	json_t *reply = NULL;
 
 	if (!client)
 		return NULL;
 	client->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	if (client->fd >= 0 && ctl_shortcut_path(path, &address) >= 0 &&
+	if (client->fd >= 0 && varlink_status_address(path, &address) >= 0 &&
 	    connect(client->fd, (const struct sockaddr *)&address, sizeof address) == 0 &&
-	    is_of_agent(client->fd, path))
-		(void)receive_reply(client, deadline_after(SHORTCUT_US), &reply);
-	(void)ctl_client_free(client);
+	    is_peer_socket_owner(client->fd, path))
+		(void)receive_reply(client, deadline_after(STATUS_SOCKET_TIMEOUT_US), &reply);
+	(void)varlink_client_free(client);
 	return reply;
 }
 
-int ctl_client_call_more(struct ctl_client *client, const char *method, json_t *parameters)
+int varlink_client_call_more(struct varlink_client *client, const char *method, json_t *parameters)
 {
 	int r;
 
@@ -437,7 +437,7 @@ int ctl_client_call_more(struct ctl_client *client, const char *method, json_t *
 	return 0;
 }
 
-int ctl_client_next(struct ctl_client *client, uint64_t timeout_us, json_t **ret_parameters)
+int varlink_client_next_reply(struct varlink_client *client, uint64_t timeout_us, json_t **ret_parameters)
 {
 	int r;
 

@@ -8,7 +8,7 @@
 
 /* ---- writing ---- */
 
-json_t *status_text(const char *text)
+json_t *status_string_to_json(const char *text)
 {
 	_cleanup_free_ char *copy = text ? strdup(text) : NULL;
 	uint32_t code;
@@ -19,7 +19,7 @@ json_t *status_text(const char *text)
 	if (!copy)
 		return NULL;
 	for (char *s = copy; *s; s += n) {
-		n = utf8_next(s, strnlen(s, 4), &code);
+		n = utf8_decode_char(s, strnlen(s, 4), &code);
 		if (n == 0) {
 			*s = '?';
 			n = 1;
@@ -30,59 +30,59 @@ json_t *status_text(const char *text)
 
 /* ---- reading ---- */
 
-const char *field_string(const json_t *object, const char *name)
+const char *field_get_string(const json_t *object, const char *name)
 {
 	const char *s = json_string_value(json_object_get(object, name));
 
 	return s ? s : "";
 }
 
-bool field_is(const json_t *object, const char *name, const char *text)
+bool field_equals(const json_t *object, const char *name, const char *text)
 {
-	return strcmp(field_string(object, name), text) == 0;
+	return strcmp(field_get_string(object, name), text) == 0;
 }
 
-json_int_t field_integer(const json_t *object, const char *name)
+json_int_t field_get_int(const json_t *object, const char *name)
 {
 	return json_integer_value(json_object_get(object, name));
 }
 
-double field_number(const json_t *object, const char *name)
+double field_get_double(const json_t *object, const char *name)
 {
 	return json_number_value(json_object_get(object, name));
 }
 
-bool field_bool(const json_t *object, const char *name)
+bool field_get_bool(const json_t *object, const char *name)
 {
 	return json_is_true(json_object_get(object, name));
 }
 
 /* jansson takes NULL for an empty array or object everywhere. */
-const json_t *field_array(const json_t *object, const char *name)
+const json_t *field_get_array(const json_t *object, const char *name)
 {
 	const json_t *array = json_object_get(object, name);
 
 	return json_is_array(array) ? array : NULL;
 }
 
-const json_t *field_object(const json_t *object, const char *name)
+const json_t *field_get_object(const json_t *object, const char *name)
 {
 	const json_t *member = json_object_get(object, name);
 
 	return json_is_object(member) ? member : NULL;
 }
 
-json_t *field_find(const json_t *object, const char *name, const char *wanted)
+json_t *field_find_by_name(const json_t *object, const char *name, const char *wanted)
 {
 	json_t *row;
 
 	field_each (row, object, name)
-		if (field_is(row, "name", wanted))
+		if (field_equals(row, "name", wanted))
 			break;
 	return row;
 }
 
-bool names_have(const json_t *names, const char *name)
+bool string_array_contains(const json_t *names, const char *name)
 {
 	const char *text;
 

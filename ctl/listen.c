@@ -13,7 +13,7 @@
 /* Socket files: created beside nobody else, removed only if they are still ours. */
 
 #define BACKLOG	 64
-#define HURRY_NS 1000000
+#define CLOSE_TIMER_NS 1000000
 
 #ifndef SO_PASSRIGHTS
 #define SO_PASSRIGHTS 83 /* asm-generic/socket.h of Linux 6.16 */
@@ -26,37 +26,37 @@ struct lock {
 
 /* ---- descriptors that clients attach ---- */
 
-static void on_hurry(int)
+static void on_close_timer_signal(int)
 {
 }
 
-struct ctl_hurry ctl_hurry_begin(bool needed)
+struct varlink_close_timer varlink_close_timer_start(bool needed)
 {
-	const struct sigaction action = {.sa_handler = on_hurry, .sa_flags = SA_RESTART};
-	const struct itimerspec again = {.it_value.tv_nsec = HURRY_NS,
-					 .it_interval.tv_nsec = HURRY_NS};
+	const struct sigaction action = {.sa_handler = on_close_timer_signal, .sa_flags = SA_RESTART};
+	const struct itimerspec again = {.it_value.tv_nsec = CLOSE_TIMER_NS,
+					 .it_interval.tv_nsec = CLOSE_TIMER_NS};
 	struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGURG};
-	struct ctl_hurry hurry = {.on = false};
+	struct varlink_close_timer timer = {.armed = false};
 
-	hurry.on = needed && sigaction(SIGURG, &action, NULL) == 0 &&
-		   timer_create(CLOCK_MONOTONIC, &event, &hurry.timer) == 0;
-	if (hurry.on)
-		(void)timer_settime(hurry.timer, 0, &again, NULL);
-	return hurry;
+	timer.armed = needed && sigaction(SIGURG, &action, NULL) == 0 &&
+		   timer_create(CLOCK_MONOTONIC, &event, &timer.timer) == 0;
+	if (timer.armed)
+		(void)timer_settime(timer.timer, 0, &again, NULL);
+	return timer;
 }
 
-void ctl_hurry_end(const struct ctl_hurry *hurry)
+void varlink_close_timer_stop(const struct varlink_close_timer *timer)
 {
 	int error = errno;
 
-	if (hurry->on)
-		(void)timer_delete(hurry->timer);
+	if (timer->armed)
+		(void)timer_delete(timer->timer);
 	errno = error;
 }
 
 /* ---- socket files ---- */
 
-int ctl_address(const char *path, struct sockaddr_un *ret)
+int varlink_make_address(const char *path, struct sockaddr_un *ret)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	size_t n = strlen(path);
@@ -70,26 +70,26 @@ int ctl_address(const char *path, struct sockaddr_un *ret)
 	return 0;
 }
 
-int ctl_peer_path(const char *path, struct sockaddr_un *ret)
+int varlink_proxy_address(const char *path, struct sockaddr_un *ret)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	const char *slash = strrchr(path, '/');
 	size_t n = slash ? (size_t)(slash - path) + 1 : 0;
 
-	if (n + sizeof(CTL_PEER_SOCKET) > sizeof(address.sun_path))
+	if (n + sizeof(VARLINK_PEER_SOCKET) > sizeof(address.sun_path))
 		return -ENAMETOOLONG;
 	memcpy(address.sun_path, path, n);
-	memcpy(address.sun_path + n, CTL_PEER_SOCKET, sizeof(CTL_PEER_SOCKET));
+	memcpy(address.sun_path + n, VARLINK_PEER_SOCKET, sizeof(VARLINK_PEER_SOCKET));
 	*ret = address;
 	return 0;
 }
 
-int ctl_shortcut_path(const char *path, struct sockaddr_un *ret)
+int varlink_status_address(const char *path, struct sockaddr_un *ret)
 {
-	char whole[sizeof ret->sun_path + 1];
+	char full_path[sizeof ret->sun_path + 1];
 
-	(void)snprintf(whole, sizeof whole, "%s" CTL_SHORTCUT, path);
-	return ctl_address(whole, ret);
+	(void)snprintf(full_path, sizeof full_path, "%s" VARLINK_STATUS_SUFFIX, path);
+	return varlink_make_address(full_path, ret);
 }
 
 /*
@@ -97,9 +97,9 @@ int ctl_shortcut_path(const char *path, struct sockaddr_un *ret)
  * the slower one would remove the other's new one. The file is one that others cannot open, since
  * who can open a file can lock it; it is there only while it is locked.
  */
-static int lock_path(const char *path, struct lock *ret)
+static int lock_socket_path(const char *path, struct lock *ret)
 {
-	struct stat ours, there;
+	struct stat ours, current;
 	_cleanup_close_ int fd = -1;
 
 	(void)snprintf(ret->path, sizeof(ret->path), "%s.lock", path);
@@ -109,13 +109,13 @@ static int lock_path(const char *path, struct lock *ret)
 	if (flock(fd, LOCK_EX | LOCK_NB) < 0)
 		return errno == EWOULDBLOCK ? -EADDRINUSE : -errno;
 	/* Who had it before may have removed it meanwhile. */
-	if (fstat(fd, &ours) < 0 || stat(ret->path, &there) < 0 || ours.st_ino != there.st_ino)
+	if (fstat(fd, &ours) < 0 || stat(ret->path, &current) < 0 || ours.st_ino != current.st_ino)
 		return -EADDRINUSE;
 	ret->fd = TAKE_FD(fd);
 	return 0;
 }
 
-static void unlock(struct lock *lock)
+static void unlock_socket_path(struct lock *lock)
 {
 	if (lock->fd < 0)
 		return;
@@ -124,7 +124,7 @@ static void unlock(struct lock *lock)
 }
 
 /* Removes the socket file of a process that has died. */
-static int remove_dead(const struct sockaddr_un *address)
+static int remove_stale_socket(const struct sockaddr_un *address)
 {
 	_cleanup_close_ int fd = -1;
 	struct stat st;
@@ -143,21 +143,21 @@ static int remove_dead(const struct sockaddr_un *address)
 	return unlink(address->sun_path) < 0 ? -errno : 0;
 }
 
-int ctl_listener_open(struct ctl_listener *listener, const char *path)
+int varlink_listener_open(struct varlink_listener *listener, const char *path)
 {
 	_cleanup_close_ int fd = -1;
-	_cleanup_(unlock) struct lock lock = {.fd = -1};
+	_cleanup_(unlock_socket_path) struct lock lock = {.fd = -1};
 	struct sockaddr_un address;
 	struct stat st;
 	int r;
 
-	r = ctl_address(path, &address);
+	r = varlink_make_address(path, &address);
 	if (r < 0)
 		return r;
-	r = lock_path(path, &lock);
+	r = lock_socket_path(path, &lock);
 	if (r < 0)
 		return r;
-	r = remove_dead(&address);
+	r = remove_stale_socket(&address);
 	if (r < 0)
 		return r;
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -172,14 +172,14 @@ int ctl_listener_open(struct ctl_listener *listener, const char *path)
 		(void)unlink(path);
 		return r;
 	}
-	*listener = (struct ctl_listener){
+	*listener = (struct varlink_listener){
 		.fd = TAKE_FD(fd), .address = address, .dev = st.st_dev, .ino = st.st_ino};
 	return 0;
 }
 
-void ctl_listener_close(struct ctl_listener *listener)
+void varlink_listener_close(struct varlink_listener *listener)
 {
-	_ctl_hurry_ struct ctl_hurry hurry = ctl_hurry_begin(listener->fd >= 0);
+	_varlink_close_timer_ struct varlink_close_timer timer = varlink_close_timer_start(listener->fd >= 0);
 	struct stat st;
 
 	if (listener->fd < 0)

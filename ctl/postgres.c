@@ -23,40 +23,40 @@ static json_t *addresses_to_json(const char addresses[LINKS_MAX][INET6_ADDRSTRLE
 }
 
 /* Such texts become parts of the server's configuration. */
-static bool take_word(const char *word, const char *letters, char *ret, size_t size)
+static bool copy_validated_string(const char *text, const char *allowed, char *ret, size_t size)
 {
-	if (!word || strlen(word) >= size || word[strspn(word, letters)])
+	if (!text || strlen(text) >= size || text[strspn(text, allowed)])
 		return false;
-	memcpy(ret, word, strlen(word) + 1);
+	memcpy(ret, text, strlen(text) + 1);
 	return true;
 }
 
 static bool addresses_from_json(const json_t *list, char ret[LINKS_MAX][INET6_ADDRSTRLEN])
 {
 	for (size_t i = 0; i < LINKS_MAX && i < json_array_size(list); i++)
-		if (!take_word(json_string_value(json_array_get(list, i)),
+		if (!copy_validated_string(json_string_value(json_array_get(list, i)),
 			       "0123456789abcdef.:", ret[i], INET6_ADDRSTRLEN))
 			return false;
 	return json_array_size(list) > 0;
 }
 
-json_t *postgres_clearance_to_json(const struct postgres_clearance *clearance)
+json_t *postgres_directive_to_json(const struct postgres_directive *clearance)
 {
 	return json_pack("{s:s, s:o, s:o, s:s, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:I}", "other",
-			 clearance->other, "theirs", addresses_to_json(clearance->theirs), "ours",
-			 addresses_to_json(clearance->ours), "secret", clearance->secret,
-			 "timeout_ms", (json_int_t)clearance->timeout_ms, "there", clearance->there,
-			 "follow", clearance->follow, "old", clearance->old, "chosen",
-			 (json_int_t)clearance->chosen, "doubt", clearance->doubt, "go_on",
-			 clearance->go_on, "change", (json_int_t)clearance->change);
+			 clearance->peer, "theirs", addresses_to_json(clearance->peer_addresses), "ours",
+			 addresses_to_json(clearance->local_addresses), "secret", clearance->secret,
+			 "timeout_ms", (json_int_t)clearance->timeout_ms, "there", clearance->peer_is_member,
+			 "follow", clearance->follow, "old", clearance->stale, "chosen",
+			 (json_int_t)clearance->chosen, "doubt", clearance->newest_unknown, "go_on",
+			 clearance->allow_async, "change", (json_int_t)clearance->change);
 }
 
-int postgres_clearance_from_json(const json_t *json, struct postgres_clearance *ret)
+int postgres_directive_from_json(const json_t *json, struct postgres_directive *ret)
 {
 	json_int_t timeout_ms, chosen, change;
 	int there, follow, old, doubt, go_on;
 	const char *other, *secret;
-	struct postgres_clearance l = {0};
+	struct postgres_directive l = {0};
 	json_t *theirs, *ours;
 
 	if (json_unpack((json_t *)(uintptr_t)json,
@@ -64,27 +64,27 @@ int postgres_clearance_from_json(const json_t *json, struct postgres_clearance *
 			&other, "theirs", &theirs, "ours", &ours, "secret", &secret, "timeout_ms",
 			&timeout_ms, "there", &there, "follow", &follow, "old", &old, "chosen",
 			&chosen, "doubt", &doubt, "go_on", &go_on, "change", &change) < 0 ||
-	    parse_name(other) < 0 || !addresses_from_json(theirs, l.theirs) ||
-	    !addresses_from_json(ours, l.ours) ||
-	    !take_word(secret, "0123456789abcdef", l.secret, sizeof l.secret))
+	    parse_object_name(other) < 0 || !addresses_from_json(theirs, l.peer_addresses) ||
+	    !addresses_from_json(ours, l.local_addresses) ||
+	    !copy_validated_string(secret, "0123456789abcdef", l.secret, sizeof l.secret))
 		return -EINVAL;
-	(void)snprintf(l.other, sizeof l.other, "%s", other);
+	(void)snprintf(l.peer, sizeof l.peer, "%s", other);
 	l.timeout_ms = (uint32_t)timeout_ms;
 	l.chosen = (uint32_t)chosen;
 	l.change = (uint32_t)change;
-	l.there = there;
+	l.peer_is_member = there;
 	l.follow = follow;
-	l.old = old;
-	l.doubt = doubt;
-	l.go_on = go_on;
+	l.stale = old;
+	l.newest_unknown = doubt;
+	l.allow_async = go_on;
 	*ret = l;
 	return 0;
 }
 
 json_t *postgres_report_to_json(const struct postgres_report *r)
 {
-	return json_pack("{s:s, s:i, s:i, s:I, s:b, s:b, s:b, s:b, s:I, s:s}", "other", r->other,
-			 "copy", r->copy, "percent", r->percent, "change", (json_int_t)r->change,
+	return json_pack("{s:s, s:i, s:i, s:I, s:b, s:b, s:b, s:b, s:I, s:s}", "other", r->peer,
+			 "copy", r->replica_state, "percent", r->percent, "change", (json_int_t)r->change,
 			 "promoted", r->promoted, "in_sync", r->in_sync, "frozen", r->frozen,
 			 "ahead", r->ahead, "behind_bytes", (json_int_t)r->behind_bytes, "problem",
 			 r->problem);
@@ -101,9 +101,9 @@ int postgres_report_from_json(const json_t *json, struct postgres_report *ret)
 			"copy", &copy, "percent", &percent, "change", &change, "promoted",
 			&promoted, "in_sync", &in_sync, "frozen", &frozen, "ahead", &ahead,
 			"behind_bytes", &behind, "problem", &problem) < 0 ||
-	    copy <= COPY_UNKNOWN || copy >= COPY_STATE_COUNT_ || percent < 0 || percent > 100)
+	    copy <= REPLICA_UNKNOWN || copy >= REPLICA_STATE_COUNT_ || percent < 0 || percent > 100)
 		return -EINVAL;
-	*ret = (struct postgres_report){.copy = (uint8_t)copy,
+	*ret = (struct postgres_report){.replica_state = (uint8_t)copy,
 					.percent = (uint8_t)percent,
 					.change = (uint32_t)change,
 					.promoted = promoted,
@@ -111,7 +111,7 @@ int postgres_report_from_json(const json_t *json, struct postgres_report *ret)
 					.frozen = frozen,
 					.ahead = ahead,
 					.behind_bytes = behind};
-	(void)snprintf(ret->other, sizeof ret->other, "%s", other);
+	(void)snprintf(ret->peer, sizeof ret->peer, "%s", other);
 	for (size_t i = 0; i < sizeof ret->problem - 1 && problem[i]; i++) /* a line of the log */
 		ret->problem[i] = (char)(problem[i] < ' ' || problem[i] > '~' ? '?' : problem[i]);
 	return 0;
@@ -119,7 +119,7 @@ int postgres_report_from_json(const json_t *json, struct postgres_report *ret)
 
 /* ---- the socket ---- */
 
-int postgres_send(int fd, json_t *json)
+int postgres_send_message(int fd, json_t *json)
 {
 	char text[POSTGRES_MESSAGE_SIZE];
 	size_t n = json ? json_dumpb(json, text, sizeof text, JSON_COMPACT) : 0;
@@ -132,7 +132,7 @@ int postgres_send(int fd, json_t *json)
 	return r;
 }
 
-int postgres_receive(int fd, json_t **ret)
+int postgres_receive_message(int fd, json_t **ret)
 {
 	char text[POSTGRES_MESSAGE_SIZE];
 	ssize_t n = recv(fd, text, sizeof text, MSG_DONTWAIT);
@@ -144,32 +144,32 @@ int postgres_receive(int fd, json_t **ret)
 	return *ret ? 0 : -EBADMSG;
 }
 
-static int make_socket(const char *run_directory, const char *name, struct sockaddr_un *ret)
+static int create_supervisor_socket(const char *run_directory, const char *name, struct sockaddr_un *ret)
 {
 	int fd;
 
 	*ret = (struct sockaddr_un){.sun_family = AF_UNIX};
-	if (snprintf(ret->sun_path, sizeof ret->sun_path, "%s/" POSTGRES_FOLDER "/%s.sock",
+	if (snprintf(ret->sun_path, sizeof ret->sun_path, "%s/" POSTGRES_DIRECTORY "/%s.sock",
 		     run_directory, name) >= (int)sizeof ret->sun_path)
 		return -ENAMETOOLONG;
 	fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	return fd < 0 ? -errno : fd;
 }
 
-int postgres_connect(const char *run_directory, const char *name)
+int postgres_connect_supervisor(const char *run_directory, const char *name)
 {
 	struct sockaddr_un address;
-	_cleanup_close_ int fd = make_socket(run_directory, name, &address);
+	_cleanup_close_ int fd = create_supervisor_socket(run_directory, name, &address);
 
 	if (fd < 0)
 		return fd;
 	return connect(fd, (struct sockaddr *)&address, sizeof address) < 0 ? -errno : TAKE_FD(fd);
 }
 
-int postgres_listen(const char *run_directory, const char *name)
+int postgres_listen_for_agent(const char *run_directory, const char *name)
 {
 	struct sockaddr_un address;
-	_cleanup_close_ int fd = make_socket(run_directory, name, &address);
+	_cleanup_close_ int fd = create_supervisor_socket(run_directory, name, &address);
 
 	if (fd < 0)
 		return fd;

@@ -16,184 +16,184 @@
 #include <sys/socket.h>
 
 /* Heartbeats and timers of the agent come first. */
-#define CTL_PRIORITY	 (SD_EVENT_PRIORITY_NORMAL + 10)
-#define ACCEPTS_PER_TURN 16
+#define VARLINK_PRIORITY	 (SD_EVENT_PRIORITY_NORMAL + 10)
+#define ACCEPTS_PER_WAKEUP 16
 #define ACCEPT_PAUSE_US	 1000000ULL /* out of descriptors: look again after that */
 #define READ_BYTES	 16384
 
-struct ctl_conn {
-	struct ctl_session session; /* first: callbacks of the session cast back */
-	struct ctl_server *server;
+struct varlink_conn {
+	struct varlink_session session; /* first: callbacks of the session cast back */
+	struct varlink_server *server;
 	int fd;
 	bool end_of_input; /* it will send nothing more, but may still read */
-	sd_event_source *io, *turn, *slow;
-	LIST_ENTRY(ctl_conn) others;
+	sd_event_source *io, *deferred, *slow_timer;
+	LIST_ENTRY(varlink_conn) entry;
 };
 
 /* How much one client has got done without a break. */
-struct turn {
+struct time_slice {
 	ha_time start;
 	unsigned int calls;
-	bool over;
+	bool exhausted;
 };
 
-struct ctl_server {
+struct varlink_server {
 	sd_event *event;
-	struct ctl_service service;
-	char *group[CTL_ACCESS_COUNT_];
-	struct ctl_groups groups;
-	struct ctl_listener listener;
+	struct varlink_service service;
+	char *group[VARLINK_ACCESS_COUNT_];
+	struct varlink_groups groups;
+	struct varlink_listener listener;
 	sd_event_source *accept, *accept_pause;
 	uint64_t slow_us;
 	struct log_ratelimit log_limit;
-	LIST_HEAD(ctl_conns, ctl_conn) conns;
+	LIST_HEAD(ctl_conns, varlink_conn) conns;
 };
 
 /* ---- one client ---- */
 
 static void close_client(int fd, uid_t uid)
 {
-	_ctl_hurry_ struct ctl_hurry hurry = ctl_hurry_begin(uid != 0);
+	_varlink_close_timer_ struct varlink_close_timer timer = varlink_close_timer_start(uid != 0);
 
 	(void)close(fd);
 }
 
-static ssize_t receive(const struct ctl_conn *conn, void *buf, size_t n)
+static ssize_t conn_recv(const struct varlink_conn *conn, void *buf, size_t n)
 {
-	_ctl_hurry_ struct ctl_hurry hurry = ctl_hurry_begin(conn->session.peer.uid != 0);
+	_varlink_close_timer_ struct varlink_close_timer timer = varlink_close_timer_start(conn->session.peer.uid != 0);
 
 	return recv(conn->fd, buf, n, MSG_DONTWAIT);
 }
 
-static void conn_free(struct ctl_conn *conn)
+static void conn_free(struct varlink_conn *conn)
 {
-	ctl_session_done(&conn->session);
+	varlink_session_cleanup(&conn->session);
 	conn->io = sd_event_source_disable_unref(conn->io);
-	conn->turn = sd_event_source_disable_unref(conn->turn);
-	conn->slow = sd_event_source_disable_unref(conn->slow);
+	conn->deferred = sd_event_source_disable_unref(conn->deferred);
+	conn->slow_timer = sd_event_source_disable_unref(conn->slow_timer);
 	close_client(conn->fd, conn->session.peer.uid);
-	LIST_REMOVE(conn, others);
+	LIST_REMOVE(conn, entry);
 	free(conn);
 }
 
-static void conn_drop(struct ctl_conn *conn, const char *why)
+static void conn_drop(struct varlink_conn *conn, const char *reason)
 {
-	const struct ctl_peer *peer = &conn->session.peer;
+	const struct varlink_peer *peer = &conn->session.peer;
 	unsigned int suppressed;
 
-	if (log_ratelimit(&conn->server->log_limit, clock_boot().us, &suppressed))
+	if (log_ratelimit(&conn->server->log_limit, clock_boottime().us, &suppressed))
 		log_notice("closed the connection of a client (process %d, user %u): %s (%u others "
 			   "were not logged)",
-			   (int)peer->pid, (unsigned int)peer->uid, why, suppressed);
+			   (int)peer->pid, (unsigned int)peer->uid, reason, suppressed);
 	conn_free(conn);
 }
 
 /* Sends what waits. 1: something went out; 0: the socket is full, or nothing waits; -errno. */
-static int conn_flush(struct ctl_conn *conn)
+static int conn_flush(struct varlink_conn *conn)
 {
-	struct ctl_bytes *out = &conn->session.out;
+	struct varlink_buffer *out = &conn->session.out;
 	int progress = 0;
 
-	while (ctl_bytes_count(out) > 0) {
-		ssize_t n = send(conn->fd, out->data + out->at, ctl_bytes_count(out),
+	while (varlink_buffer_length(out) > 0) {
+		ssize_t n = send(conn->fd, out->data + out->start, varlink_buffer_length(out),
 				 MSG_DONTWAIT | MSG_NOSIGNAL);
 
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
 			return errno == EAGAIN ? progress : -errno;
-		ctl_bytes_drop(out, (size_t)n);
+		varlink_buffer_consume(out, (size_t)n);
 		progress = 1;
 	}
 	return progress;
 }
 
 /* Reads at most a buffer of what the session has room for. -errno if the client is lost. */
-static int conn_read(struct ctl_conn *conn)
+static int conn_read(struct varlink_conn *conn)
 {
 	char buf[READ_BYTES];
-	size_t room = ctl_session_room(&conn->session);
+	size_t space = varlink_session_input_space(&conn->session);
 	ssize_t n;
 
-	if (room == 0 || conn->end_of_input)
+	if (space == 0 || conn->end_of_input)
 		return 0;
-	n = receive(conn, buf, room < sizeof(buf) ? room : sizeof(buf));
+	n = conn_recv(conn, buf, space < sizeof(buf) ? space : sizeof(buf));
 	if (n < 0)
 		return errno == EAGAIN || errno == EINTR ? 0 : -errno;
 	if (n == 0) {
 		conn->end_of_input = true;
 		return 0;
 	}
-	return ctl_session_feed(&conn->session, buf, (size_t)n);
+	return varlink_session_add_input(&conn->session, buf, (size_t)n);
 }
 
 /* The time that a client may leave its replies unread starts, starts again, or stops. */
-static int conn_arm_slow(struct ctl_conn *conn, bool progress)
+static int conn_update_slow_timer(struct varlink_conn *conn, bool progress)
 {
 	int enabled, r;
 
-	r = sd_event_source_get_enabled(conn->slow, &enabled);
+	r = sd_event_source_get_enabled(conn->slow_timer, &enabled);
 	if (r < 0)
 		return r;
-	if (ctl_bytes_count(&conn->session.out) == 0)
-		return sd_event_source_set_enabled(conn->slow, SD_EVENT_OFF);
+	if (varlink_buffer_length(&conn->session.out) == 0)
+		return sd_event_source_set_enabled(conn->slow_timer, SD_EVENT_OFF);
 	if (enabled != SD_EVENT_OFF && !progress)
 		return 0;
-	r = sd_event_source_set_time_relative(conn->slow, conn->server->slow_us);
+	r = sd_event_source_set_time_relative(conn->slow_timer, conn->server->slow_us);
 	if (r < 0)
 		return r;
-	return sd_event_source_set_enabled(conn->slow, SD_EVENT_ONESHOT);
+	return sd_event_source_set_enabled(conn->slow_timer, SD_EVENT_ONESHOT);
 }
 
-static int conn_arm(struct ctl_conn *conn, bool progress, bool again)
+static int conn_update_events(struct varlink_conn *conn, bool progress, bool again)
 {
-	const struct ctl_session *session = &conn->session;
+	const struct varlink_session *session = &conn->session;
 	uint32_t events = 0;
 	int r;
 
-	if (ctl_session_room(session) > 0 && !conn->end_of_input)
+	if (varlink_session_input_space(session) > 0 && !conn->end_of_input)
 		events |= EPOLLIN;
-	if (ctl_bytes_count(&session->out) > 0)
+	if (varlink_buffer_length(&session->out) > 0)
 		events |= EPOLLOUT;
 	r = sd_event_source_set_io_events(conn->io, events);
 	if (r < 0)
 		return r;
-	r = sd_event_source_set_enabled(conn->turn, again ? SD_EVENT_ONESHOT : SD_EVENT_OFF);
+	r = sd_event_source_set_enabled(conn->deferred, again ? SD_EVENT_ONESHOT : SD_EVENT_OFF);
 	if (r < 0)
 		return r;
-	return conn_arm_slow(conn, progress);
+	return conn_update_slow_timer(conn, progress);
 }
 
 /* Nothing is left to do for it. */
-static bool conn_finished(const struct ctl_conn *conn)
+static bool is_conn_finished(const struct varlink_conn *conn)
 {
-	const struct ctl_session *session = &conn->session;
+	const struct varlink_session *session = &conn->session;
 
-	if (ctl_bytes_count(&session->out) > 0)
+	if (varlink_buffer_length(&session->out) > 0)
 		return false;
-	return session->refusal || (conn->end_of_input && !session->call);
+	return session->close_reason || (conn->end_of_input && !session->call);
 }
 
 /* Handles a request. False: there is none to handle now. */
-static bool conn_step(struct ctl_conn *conn, struct turn *turn)
+static bool conn_handle_request(struct varlink_conn *conn, struct time_slice *slice)
 {
-	bool again = ctl_session_step(&conn->session);
+	bool again = varlink_session_handle_next(&conn->session);
 
-	turn->calls++;
-	turn->over = turn->calls >= CTL_CALLS_PER_TURN ||
-		     ha_time_since(clock_boot(), turn->start) >= CTL_TURN_US;
+	slice->calls++;
+	slice->exhausted = slice->calls >= VARLINK_CALLS_PER_SLICE ||
+		     ha_time_since(clock_boottime(), slice->start) >= VARLINK_SLICE_US;
 	return again;
 }
 
 /* Sends replies and handles requests until one of them has to wait, or it had its share: then it
  * goes on in its next turn. May free `conn`. */
-static void conn_pump(struct ctl_conn *conn)
+static void conn_process_requests(struct varlink_conn *conn)
 {
-	struct turn turn = {.start = clock_boot()};
+	struct time_slice slice = {.start = clock_boottime()};
 	bool progress = false, again = true;
 	int r;
 
-	while (again && !turn.over) {
+	while (again && !slice.exhausted) {
 		r = conn_flush(conn);
 		if (r < 0) { /* it has gone: an everyday matter */
 			conn_free(conn);
@@ -204,70 +204,70 @@ static void conn_pump(struct ctl_conn *conn)
 			conn_drop(conn, "it reads its replies too slowly");
 			return;
 		}
-		again = conn_step(conn, &turn);
+		again = conn_handle_request(conn, &slice);
 	}
-	if (!again && conn_finished(conn)) {
-		if (conn->session.refusal)
-			conn_drop(conn, conn->session.refusal);
+	if (!again && is_conn_finished(conn)) {
+		if (conn->session.close_reason)
+			conn_drop(conn, conn->session.close_reason);
 		else
 			conn_free(conn);
 		return;
 	}
-	r = conn_arm(conn, progress, again);
+	r = conn_update_events(conn, progress, again);
 	if (r < 0)
 		conn_drop(conn, strerror(-r));
 }
 
 /* Both directions of the connection are shut: nobody is left to read a reply. What it sent before
  * is still carried out, as far as one turn goes. */
-static void conn_last_turn(struct ctl_conn *conn)
+static void conn_drain_requests(struct varlink_conn *conn)
 {
-	struct turn turn = {.start = clock_boot()};
+	struct time_slice slice = {.start = clock_boottime()};
 
 	do
-		ctl_bytes_drop(&conn->session.out, ctl_bytes_count(&conn->session.out));
-	while (conn_step(conn, &turn) && !turn.over);
+		varlink_buffer_consume(&conn->session.out, varlink_buffer_length(&conn->session.out));
+	while (conn_handle_request(conn, &slice) && !slice.exhausted);
 }
 
 static int on_conn_io(sd_event_source *, int, uint32_t revents, void *userdata)
 {
-	struct ctl_conn *conn = userdata;
+	struct varlink_conn *conn = userdata;
 	int r;
 
 	r = conn_read(conn);
 	if (r >= 0 && (revents & (EPOLLHUP | EPOLLERR))) {
-		conn_last_turn(conn);
+		conn_drain_requests(conn);
 		r = -ECONNRESET;
 	}
 	if (r < 0)
 		conn_free(conn);
 	else
-		conn_pump(conn);
+		conn_process_requests(conn);
 	return 0;
 }
 
-static int on_conn_turn(sd_event_source *, void *userdata)
+static int on_conn_deferred(sd_event_source *, void *userdata)
 {
-	conn_pump(userdata);
+	conn_process_requests(userdata);
 	return 0;
 }
 
-static int on_conn_slow(sd_event_source *, uint64_t, void *userdata)
+static int on_slow_client_timeout(sd_event_source *, uint64_t, void *userdata)
 {
 	conn_drop(userdata, "it does not read its replies");
 	return 0;
 }
 
 /* Not at once: the caller may be in the middle of something with the call. */
-static void on_session_changed(struct ctl_session *session)
+static void on_session_changed(struct varlink_session *session)
 {
-	struct ctl_conn *conn = (struct ctl_conn *)session;
+	struct varlink_conn *conn = (struct varlink_conn *)session;
 
-	if (sd_event_source_set_enabled(conn->turn, SD_EVENT_ONESHOT) < 0)
+	if (sd_event_source_set_enabled(conn->deferred, SD_EVENT_ONESHOT) < 0)
 		session->overrun = true; /* noticed with its next event */
 }
 
-static int conn_add_sources(struct ctl_conn *conn)
+static int conn_add_sources(struct varlink_conn *conn)
 {
 	sd_event *event = conn->server->event;
 	int r;
@@ -275,29 +275,29 @@ static int conn_add_sources(struct ctl_conn *conn)
 	r = sd_event_add_io(event, &conn->io, conn->fd, EPOLLIN, on_conn_io, conn);
 	if (r < 0)
 		return r;
-	r = sd_event_add_defer(event, &conn->turn, on_conn_turn, conn);
+	r = sd_event_add_defer(event, &conn->deferred, on_conn_deferred, conn);
 	if (r < 0)
 		return r;
-	r = sd_event_source_set_enabled(conn->turn, SD_EVENT_OFF);
+	r = sd_event_source_set_enabled(conn->deferred, SD_EVENT_OFF);
 	if (r < 0)
 		return r;
-	r = sd_event_add_time_relative(event, &conn->slow, CLOCK_MONOTONIC, conn->server->slow_us,
-				       0, on_conn_slow, conn);
+	r = sd_event_add_time_relative(event, &conn->slow_timer, CLOCK_MONOTONIC, conn->server->slow_us,
+				       0, on_slow_client_timeout, conn);
 	if (r < 0)
 		return r;
-	r = sd_event_source_set_enabled(conn->slow, SD_EVENT_OFF);
+	r = sd_event_source_set_enabled(conn->slow_timer, SD_EVENT_OFF);
 	if (r < 0)
 		return r;
-	r = sd_event_source_set_priority(conn->io, CTL_PRIORITY);
+	r = sd_event_source_set_priority(conn->io, VARLINK_PRIORITY);
 	if (r >= 0)
-		r = sd_event_source_set_priority(conn->turn, CTL_PRIORITY);
+		r = sd_event_source_set_priority(conn->deferred, VARLINK_PRIORITY);
 	return r;
 }
 
 /* Takes over `fd`. */
-static int conn_new(struct ctl_server *server, int fd, const struct ctl_peer *peer)
+static int conn_new(struct varlink_server *server, int fd, const struct varlink_peer *peer)
 {
-	struct ctl_conn *conn = calloc(1, sizeof(*conn));
+	struct varlink_conn *conn = calloc(1, sizeof(*conn));
 	int r;
 
 	if (!conn) {
@@ -308,63 +308,63 @@ static int conn_new(struct ctl_server *server, int fd, const struct ctl_peer *pe
 	conn->fd = fd;
 	conn->session.service = &server->service;
 	conn->session.peer = *peer;
-	conn->session.changed = on_session_changed;
-	LIST_INSERT_HEAD(&server->conns, conn, others);
+	conn->session.on_change = on_session_changed;
+	LIST_INSERT_HEAD(&server->conns, conn, entry);
 	r = conn_add_sources(conn);
 	if (r < 0)
 		conn_free(conn);
 	return r;
 }
 
-int ctl_call_socket(const struct ctl_call *call)
+int varlink_call_get_socket(const struct varlink_call *call)
 {
-	return ((const struct ctl_conn *)ctl_call_client(call))->fd;
+	return ((const struct varlink_conn *)varlink_call_client(call))->fd;
 }
 
 /* ---- accepting ---- */
 
-static bool has_slot(const struct ctl_server *server, const struct ctl_peer *peer)
+static bool has_connection_slot(const struct varlink_server *server, const struct varlink_peer *peer)
 {
-	unsigned int all = 0, others = 0, same = 0, strangers = 0;
-	const struct ctl_conn *conn;
+	unsigned int all = 0, others = 0, same = 0, no_access = 0;
+	const struct varlink_conn *conn;
 
-	LIST_FOREACH (conn, &server->conns, others) {
-		const struct ctl_peer *p = &conn->session.peer;
+	LIST_FOREACH (conn, &server->conns, entry) {
+		const struct varlink_peer *p = &conn->session.peer;
 
 		all++;
 		others += p->uid != 0;
 		same += p->uid == peer->uid;
-		strangers += p->access == CTL_ACCESS_NONE;
+		no_access += p->access == VARLINK_ACCESS_NONE;
 	}
 	if (peer->uid == 0)
-		return all < CTL_CLIENTS_MAX;
-	if (peer->access == CTL_ACCESS_NONE && strangers >= CTL_CLIENTS_STRANGER_MAX)
+		return all < VARLINK_CLIENTS_MAX;
+	if (peer->access == VARLINK_ACCESS_NONE && no_access >= VARLINK_CLIENTS_NO_ACCESS_MAX)
 		return false;
-	return same < CTL_CLIENTS_UID_MAX && others < CTL_CLIENTS_MAX - CTL_CLIENTS_ROOT;
+	return same < VARLINK_CLIENTS_UID_MAX && others < VARLINK_CLIENTS_MAX - VARLINK_CLIENTS_ROOT;
 }
 
-static unsigned int count_user(const struct ctl_server *server, uid_t uid)
+static unsigned int count_user_connections(const struct varlink_server *server, uid_t uid)
 {
 	unsigned int n = 0;
-	const struct ctl_conn *conn;
+	const struct varlink_conn *conn;
 
-	LIST_FOREACH (conn, &server->conns, others)
+	LIST_FOREACH (conn, &server->conns, entry)
 		n += conn->session.peer.uid == uid;
 	return n;
 }
 
 /* No user can keep out others: who has most of the places gives one up to who has fewer, the oldest
  * of those that ask nothing, else of all. */
-static void make_room(struct ctl_server *server, const struct ctl_peer *peer)
+static void evict_connection(struct varlink_server *server, const struct varlink_peer *peer)
 {
-	unsigned int most = 2 * count_user(server, peer->uid) + 4; /* a user with 2 more */
-	struct ctl_conn *last = NULL, *conn = NULL;
+	unsigned int most = 2 * count_user_connections(server, peer->uid) + 4; /* a user with 2 more */
+	struct varlink_conn *last = NULL, *conn = NULL;
 
-	if (peer->uid == 0 || peer->access == CTL_ACCESS_NONE)
+	if (peer->uid == 0 || peer->access == VARLINK_ACCESS_NONE)
 		return;
-	LIST_FOREACH (conn, &server->conns, others) {
-		const struct ctl_session *session = &conn->session;
-		unsigned int weight = 2 * count_user(server, session->peer.uid) + !session->call;
+	LIST_FOREACH (conn, &server->conns, entry) {
+		const struct varlink_session *session = &conn->session;
+		unsigned int weight = 2 * count_user_connections(server, session->peer.uid) + !session->call;
 
 		if (session->peer.uid == 0 || weight < most)
 			continue;
@@ -376,7 +376,7 @@ static void make_room(struct ctl_server *server, const struct ctl_peer *peer)
 }
 
 /* Says why in the place of the reply to a call that it will not be able to make. */
-static void turn_away(int fd)
+static void send_busy_error(int fd)
 {
 	static const char busy[] = "{\"error\":\"io.holdfast.Agent.Busy\",\"parameters\":{}}";
 
@@ -384,22 +384,22 @@ static void turn_away(int fd)
 }
 
 /* 0: one was accepted or turned away; -EAGAIN: none waits; -errno: cannot accept now. */
-static int accept_one(struct ctl_server *server)
+static int accept_client(struct varlink_server *server)
 {
 	_cleanup_close_ int fd = -1;
-	struct ctl_peer peer;
+	struct varlink_peer peer;
 	int r;
 
 	fd = accept4(server->listener.fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	if (fd < 0)
 		return errno == EINTR || errno == ECONNABORTED ? 0 : -errno;
-	r = ctl_peer_read(fd, &server->groups, &peer);
+	r = varlink_read_peer_creds(fd, &server->groups, &peer);
 	if (r < 0)
 		return r;
-	if (!has_slot(server, &peer))
-		make_room(server, &peer);
-	if (!has_slot(server, &peer)) {
-		turn_away(fd);
+	if (!has_connection_slot(server, &peer))
+		evict_connection(server, &peer);
+	if (!has_connection_slot(server, &peer)) {
+		send_busy_error(fd);
 		close_client(TAKE_FD(fd), peer.uid);
 		return 0;
 	}
@@ -408,11 +408,11 @@ static int accept_one(struct ctl_server *server)
 
 static int on_accept(sd_event_source *source, int, uint32_t, void *userdata)
 {
-	struct ctl_server *server = userdata;
+	struct varlink_server *server = userdata;
 	int r = 0;
 
-	for (unsigned int i = 0; i < ACCEPTS_PER_TURN && r >= 0; i++)
-		r = accept_one(server);
+	for (unsigned int i = 0; i < ACCEPTS_PER_WAKEUP && r >= 0; i++)
+		r = accept_client(server);
 	if (r >= 0 || r == -EAGAIN)
 		return 0;
 	/* Out of descriptors or memory. The client still waits in the queue, so the socket stays
@@ -428,21 +428,21 @@ static int on_accept(sd_event_source *source, int, uint32_t, void *userdata)
 	return 0;
 }
 
-static int on_accept_pause(sd_event_source *, uint64_t, void *userdata)
+static int on_accept_pause_end(sd_event_source *, uint64_t, void *userdata)
 {
-	struct ctl_server *server = userdata;
+	struct varlink_server *server = userdata;
 
 	return sd_event_source_set_enabled(server->accept, SD_EVENT_ON);
 }
 
 /* ---- the server ---- */
 
-static void cleanup_server(struct ctl_server **server)
+static void cleanup_server(struct varlink_server **server)
 {
-	ctl_server_free(*server);
+	varlink_server_free(*server);
 }
 
-static int copy_name(const char *name, char **ret)
+static int dup_group_name(const char *name, char **ret)
 {
 	char *copy = NULL;
 
@@ -455,7 +455,7 @@ static int copy_name(const char *name, char **ret)
 	return 0;
 }
 
-static int server_add_sources(struct ctl_server *server)
+static int server_add_sources(struct varlink_server *server)
 {
 	int r;
 
@@ -463,37 +463,37 @@ static int server_add_sources(struct ctl_server *server)
 			    server);
 	if (r < 0)
 		return r;
-	r = sd_event_source_set_priority(server->accept, CTL_PRIORITY);
+	r = sd_event_source_set_priority(server->accept, VARLINK_PRIORITY);
 	if (r < 0)
 		return r;
 	r = sd_event_add_time_relative(server->event, &server->accept_pause, CLOCK_MONOTONIC,
-				       ACCEPT_PAUSE_US, 0, on_accept_pause, server);
+				       ACCEPT_PAUSE_US, 0, on_accept_pause_end, server);
 	if (r < 0)
 		return r;
 	return sd_event_source_set_enabled(server->accept_pause, SD_EVENT_OFF);
 }
 
-int ctl_server_new(sd_event *event, const struct ctl_server_config *config, struct ctl_server **ret)
+int varlink_server_new(sd_event *event, const struct varlink_server_config *config, struct varlink_server **ret)
 {
-	_cleanup_(cleanup_server) struct ctl_server *server = calloc(1, sizeof(*server));
+	_cleanup_(cleanup_server) struct varlink_server *server = calloc(1, sizeof(*server));
 	int r;
 
 	if (!server)
 		return -ENOMEM;
 	server->listener.fd = -1;
-	server->slow_us = CTL_SLOW_CLIENT_US;
+	server->slow_us = VARLINK_SLOW_CLIENT_US;
 	server->event = sd_event_ref(event);
-	r = ctl_service_init(&server->service, config);
+	r = varlink_service_init(&server->service, config);
 	if (r < 0)
 		return r;
-	for (size_t i = 0; i < CTL_ACCESS_COUNT_; i++) {
-		r = copy_name(config->group[i], &server->group[i]);
+	for (size_t i = 0; i < VARLINK_ACCESS_COUNT_; i++) {
+		r = dup_group_name(config->group[i], &server->group[i]);
 		if (r < 0)
 			return r;
 		server->service.group[i] = server->group[i];
 	}
-	ctl_groups_load(&server->groups, server->service.group);
-	r = ctl_listener_open(&server->listener, config->path);
+	varlink_groups_load(&server->groups, server->service.group);
+	r = varlink_listener_open(&server->listener, config->path);
 	if (r < 0)
 		return r;
 	r = server_add_sources(server);
@@ -503,9 +503,9 @@ int ctl_server_new(sd_event *event, const struct ctl_server_config *config, stru
 	return 0;
 }
 
-struct ctl_server *ctl_server_free(struct ctl_server *server)
+struct varlink_server *varlink_server_free(struct varlink_server *server)
 {
-	struct ctl_conn *conn;
+	struct varlink_conn *conn;
 
 	if (!server)
 		return NULL;
@@ -516,30 +516,30 @@ struct ctl_server *ctl_server_free(struct ctl_server *server)
 		(void)conn_flush(conn); /* a last reply, if the socket takes it */
 		conn_free(conn);
 	}
-	ctl_listener_close(&server->listener);
-	for (size_t i = 0; i < CTL_ACCESS_COUNT_; i++)
+	varlink_listener_close(&server->listener);
+	for (size_t i = 0; i < VARLINK_ACCESS_COUNT_; i++)
 		free(server->group[i]);
 	sd_event_unref(server->event);
 	free(server);
 	return NULL;
 }
 
-const struct ctl_groups *ctl_server_groups(const struct ctl_server *server)
+const struct varlink_groups *varlink_server_groups(const struct varlink_server *server)
 {
 	return &server->groups;
 }
 
-void ctl_server_set_slow_us(struct ctl_server *server, uint64_t us)
+void varlink_set_slow_client_timeout(struct varlink_server *server, uint64_t us)
 {
 	server->slow_us = us;
 }
 
-size_t ctl_server_clients(const struct ctl_server *server)
+size_t varlink_server_client_count(const struct varlink_server *server)
 {
 	size_t n = 0;
-	const struct ctl_conn *conn;
+	const struct varlink_conn *conn;
 
-	LIST_FOREACH (conn, &server->conns, others)
+	LIST_FOREACH (conn, &server->conns, entry)
 		n++;
 	return n;
 }

@@ -21,7 +21,7 @@ static const char *skip_blank_and_comments(const char *s)
 	}
 }
 
-int ctl_service_init(struct ctl_service *service, const struct ctl_server_config *config)
+int varlink_service_init(struct varlink_service *service, const struct varlink_server_config *config)
 {
 	memcpy(service, config, sizeof *config);
 	if (!service->interface_description)
@@ -32,22 +32,22 @@ int ctl_service_init(struct ctl_service *service, const struct ctl_server_config
 		       : -EINVAL;
 }
 
-static void get_info(struct ctl_call *call, const struct ctl_service *service)
+static void handle_get_info(struct varlink_call *call, const struct varlink_service *service)
 {
-	ctl_reply(call, json_pack("{s:s, s:s, s:s, s:s, s:[s, s]}", "vendor", "Holdfast", "product",
+	varlink_reply(call, json_pack("{s:s, s:s, s:s, s:s, s:[s, s]}", "vendor", "Holdfast", "product",
 				  "Holdfast agent", "version", HOLDFAST_VERSION, "url",
 				  "man:holdfastd(8)", "interfaces", SERVICE_INTERFACE,
 				  service->interface));
 }
 
-static void get_description(struct ctl_call *call, const struct ctl_service *service,
+static void handle_get_description(struct varlink_call *call, const struct varlink_service *service,
 			    const json_t *parameters)
 {
 	const char *interface = json_string_value(json_object_get(parameters, "interface"));
 	const char *text;
 
 	if (!interface) {
-		ctl_reply_invalid(call, "interface");
+		varlink_reply_invalid_param(call, "interface");
 		return;
 	}
 	if (strcmp(interface, SERVICE_INTERFACE) == 0) {
@@ -55,26 +55,26 @@ static void get_description(struct ctl_call *call, const struct ctl_service *ser
 	} else if (strcmp(interface, service->interface) == 0) {
 		text = service->interface_description;
 	} else {
-		ctl_reply_error(call, SERVICE_INTERFACE ".InterfaceNotFound",
+		varlink_reply_error(call, SERVICE_INTERFACE ".InterfaceNotFound",
 				json_pack("{s:s}", "interface", interface));
 		return;
 	}
-	ctl_reply(call, json_pack("{s:s}", "description", text));
+	varlink_reply(call, json_pack("{s:s}", "description", text));
 }
 
-void ctl_service_call(struct ctl_call *call, const struct ctl_service *service, const char *method,
+void varlink_dispatch_builtin(struct varlink_call *call, const struct varlink_service *service, const char *method,
 		      json_t *parameters)
 {
 	if (strcmp(method, SERVICE_INTERFACE ".GetInfo") == 0)
-		get_info(call, service);
+		handle_get_info(call, service);
 	else if (strcmp(method, SERVICE_INTERFACE ".GetInterfaceDescription") == 0)
-		get_description(call, service, parameters);
+		handle_get_description(call, service, parameters);
 	else
-		ctl_service_unknown(call, service, method);
+		varlink_reply_unknown_method(call, service, method);
 }
 
 /* What follows "method NAME(" at the beginning of a line; NULL: no such line. */
-static const char *find_method(const char *description, const char *name)
+static const char *find_method_signature(const char *description, const char *name)
 {
 	static const char keyword[] = "method";
 	size_t n = strlen(name);
@@ -83,54 +83,54 @@ static const char *find_method(const char *description, const char *name)
 		return NULL;
 	for (const char *s = description; (s = skip_blank_and_comments(s)), *s;
 	     s += strcspn(s, "\n")) {
-		const char *word = s + sizeof(keyword) - 1;
+		const char *p = s + sizeof(keyword) - 1;
 
 		if (strncmp(s, keyword, sizeof(keyword) - 1) != 0)
 			continue;
-		word += strspn(word, " \t");
-		if (strncmp(word, name, n) != 0)
+		p += strspn(p, " \t");
+		if (strncmp(p, name, n) != 0)
 			continue;
-		word += n + strspn(word + n, " \t");
-		if (*word == '(')
-			return word + 1;
+		p += n + strspn(p + n, " \t");
+		if (*p == '(')
+			return p + 1;
 	}
 	return NULL;
 }
 
 /* `s` is behind the "(" of a method: its members are "NAME: TYPE", and a type may have others. */
-static bool takes(const char *s, const char *name)
+static bool signature_has_parameter(const char *s, const char *name)
 {
 	int depth = 1;
 	size_t n = strlen(name);
 
 	for (s = skip_blank_and_comments(s); *s && depth > 0; s = skip_blank_and_comments(s)) {
-		size_t word = strcspn(s, " \t\r\n#:,()");
+		size_t length = strcspn(s, " \t\r\n#:,()");
 
-		if (depth == 1 && n > 0 && word == n && memcmp(s, name, n) == 0 &&
+		if (depth == 1 && n > 0 && length == n && memcmp(s, name, n) == 0 &&
 		    s[n + strspn(s + n, " \t")] == ':')
 			return true;
 		depth += *s == '(' ? 1 : *s == ')' ? -1 : 0;
-		s += word ? word : 1;
+		s += length ? length : 1;
 	}
 	return false;
 }
 
-const char *ctl_service_strange(const struct ctl_service *service, const char *method,
+const char *varlink_find_unknown_parameter(const struct varlink_service *service, const char *method,
 				const json_t *parameters)
 {
 	json_t *all = (json_t *)(uintptr_t)parameters; /* it only reads */
 	const char *dot = strrchr(method, '.'), *described = NULL;
 
 	if (json_object_size(parameters) > 0 && dot)
-		described = find_method(service->interface_description, dot + 1);
+		described = find_method_signature(service->interface_description, dot + 1);
 	for (void *i = described ? json_object_iter(all) : NULL; i;
 	     i = json_object_iter_next(all, i))
-		if (!takes(described, json_object_iter_key(i)))
+		if (!signature_has_parameter(described, json_object_iter_key(i)))
 			return json_object_iter_key(i);
 	return NULL;
 }
 
-void ctl_service_unknown(struct ctl_call *call, const struct ctl_service *service,
+void varlink_reply_unknown_method(struct varlink_call *call, const struct varlink_service *service,
 			 const char *method)
 {
 	const char *dot = strrchr(method, '.');
@@ -138,13 +138,13 @@ void ctl_service_unknown(struct ctl_call *call, const struct ctl_service *servic
 	const char *error = SERVICE_INTERFACE ".MethodNotFound";
 
 	if (dot && n == strlen(service->interface) && memcmp(method, service->interface, n) == 0) {
-		if (find_method(service->interface_description, dot + 1))
+		if (find_method_signature(service->interface_description, dot + 1))
 			error = SERVICE_INTERFACE ".MethodNotImplemented";
 	} else if (dot &&
 		   (n != strlen(SERVICE_INTERFACE) || memcmp(method, SERVICE_INTERFACE, n) != 0)) {
-		ctl_reply_error(call, SERVICE_INTERFACE ".InterfaceNotFound",
+		varlink_reply_error(call, SERVICE_INTERFACE ".InterfaceNotFound",
 				json_pack("{s:s%}", "interface", method, n));
 		return;
 	}
-	ctl_reply_error(call, error, json_pack("{s:s}", "method", method));
+	varlink_reply_error(call, error, json_pack("{s:s}", "method", method));
 }

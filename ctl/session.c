@@ -13,8 +13,8 @@
 #include <stdio.h>
 #include <string.h>
 
-struct ctl_call {
-	struct ctl_session *session;
+struct varlink_call {
+	struct varlink_session *session;
 	const char *method; /* of the table */
 	bool more, oneway;
 };
@@ -28,7 +28,7 @@ struct request {
 /* ---- replies ---- */
 
 /* Takes over `message`. */
-static void send_message(struct ctl_session *session, json_t *message)
+static void send_message(struct varlink_session *session, json_t *message)
 {
 	_cleanup_json_ json_t *owned = message;
 	_cleanup_free_ char *text = NULL;
@@ -36,22 +36,22 @@ static void send_message(struct ctl_session *session, json_t *message)
 	if (owned)
 		text = json_dumps(owned, JSON_COMPACT);
 	/* Without memory for a reply the client could wait for it for ever: drop it. */
-	if (!text || ctl_bytes_add(&session->out, text, strlen(text) + 1, CTL_QUEUE_MAX) < 0)
+	if (!text || varlink_buffer_append(&session->out, text, strlen(text) + 1, VARLINK_QUEUE_MAX) < 0)
 		session->overrun = true;
 }
 
-static void call_end(struct ctl_call *call)
+static void finish_call(struct varlink_call *call)
 {
-	struct ctl_session *session = call->session;
+	struct varlink_session *session = call->session;
 
 	assert(session->call == call);
 	session->call = NULL;
 	free(call);
-	if (session->changed)
-		session->changed(session);
+	if (session->on_change)
+		session->on_change(session);
 }
 
-void ctl_reply(struct ctl_call *call, json_t *parameters)
+void varlink_reply(struct varlink_call *call, json_t *parameters)
 {
 	if (!parameters)
 		parameters = json_object();
@@ -59,10 +59,10 @@ void ctl_reply(struct ctl_call *call, json_t *parameters)
 		json_decref(parameters);
 	else
 		send_message(call->session, json_pack("{s:o}", "parameters", parameters));
-	call_end(call);
+	finish_call(call);
 }
 
-void ctl_reply_error(struct ctl_call *call, const char *error, json_t *parameters)
+void varlink_reply_error(struct varlink_call *call, const char *error, json_t *parameters)
 {
 	if (!parameters)
 		parameters = json_object();
@@ -71,25 +71,25 @@ void ctl_reply_error(struct ctl_call *call, const char *error, json_t *parameter
 	else
 		send_message(call->session,
 			     json_pack("{s:s, s:o}", "error", error, "parameters", parameters));
-	call_end(call);
+	finish_call(call);
 }
 
-void ctl_reply_invalid(struct ctl_call *call, const char *parameter)
+void varlink_reply_invalid_param(struct varlink_call *call, const char *parameter)
 {
-	ctl_reply_error(call, "org.varlink.service.InvalidParameter",
+	varlink_reply_error(call, "org.varlink.service.InvalidParameter",
 			json_pack("{s:s}", "parameter", parameter));
 }
 
-void ctl_replied(struct ctl_call *call, bool whole)
+void varlink_finish_delegated_call(struct varlink_call *call, bool complete)
 {
-	if (!whole)
-		call->session->refusal = "the process that replied to it has ended";
-	call_end(call);
+	if (!complete)
+		call->session->close_reason = "the process that replied to it has ended";
+	finish_call(call);
 }
 
-bool ctl_reply_more(struct ctl_call *call, json_t *parameters)
+bool varlink_reply_more(struct varlink_call *call, json_t *parameters)
 {
-	struct ctl_session *session = call->session;
+	struct varlink_session *session = call->session;
 
 	/* Whether "more" was said is the client's choice, so it must not be trusted to be true. */
 	if (!call->more || session->overrun) {
@@ -99,139 +99,139 @@ bool ctl_reply_more(struct ctl_call *call, json_t *parameters)
 	if (!parameters)
 		parameters = json_object();
 	send_message(session, json_pack("{s:o, s:b}", "parameters", parameters, "continues", 1));
-	if (session->changed)
-		session->changed(session);
+	if (session->on_change)
+		session->on_change(session);
 	return !session->overrun;
 }
 
-bool ctl_call_wants_more(const struct ctl_call *call)
+bool varlink_call_wants_more(const struct varlink_call *call)
 {
 	return call->more;
 }
 
-bool ctl_call_is_oneway(const struct ctl_call *call)
+bool varlink_call_is_oneway(const struct varlink_call *call)
 {
 	return call->oneway;
 }
 
-uid_t ctl_call_uid(const struct ctl_call *call)
+uid_t varlink_call_uid(const struct varlink_call *call)
 {
-	const struct ctl_session *session = call->session;
+	const struct varlink_session *session = call->session;
 
 	return session->origin[0] ? session->origin_uid : session->peer.uid;
 }
 
-pid_t ctl_call_pid(const struct ctl_call *call)
+pid_t varlink_call_pid(const struct varlink_call *call)
 {
 	return call->session->origin[0] ? 0 : call->session->peer.pid;
 }
 
-const void *ctl_call_client(const struct ctl_call *call)
+const void *varlink_call_client(const struct varlink_call *call)
 {
 	return call->session;
 }
 
-const char *ctl_call_method(const struct ctl_call *call)
+const char *varlink_call_method(const struct varlink_call *call)
 {
 	return call->method;
 }
 
-enum ctl_access ctl_call_access(const struct ctl_call *call)
+enum varlink_access varlink_call_access(const struct varlink_call *call)
 {
 	return call->session->peer.access;
 }
 
-const char *ctl_call_origin(const struct ctl_call *call)
+const char *varlink_call_origin(const struct varlink_call *call)
 {
 	return call->session->origin[0] ? call->session->origin : NULL;
 }
 
-char *ctl_call_giver(const struct ctl_call *call, char giver[CTL_GIVER_SIZE])
+char *varlink_call_format_requester(const struct varlink_call *call, char requester[VARLINK_REQUESTER_SIZE])
 {
-	const char *origin = ctl_call_origin(call), *name = call->session->giver;
-	unsigned int uid = ctl_call_uid(call);
-	char who[CTL_ORIGIN_SIZE + 24];
+	const char *origin = varlink_call_origin(call), *name = call->session->requester;
+	unsigned int uid = varlink_call_uid(call);
+	char user[VARLINK_ORIGIN_SIZE + 24];
 
 	if (uid == 0)
-		(void)snprintf(who, sizeof who, "root%s%s", origin ? " on " : "",
+		(void)snprintf(user, sizeof user, "root%s%s", origin ? " on " : "",
 			       origin ? origin : "");
 	else
-		(void)snprintf(who, sizeof who, "user %u%s%s", uid, origin ? " on " : "",
+		(void)snprintf(user, sizeof user, "user %u%s%s", uid, origin ? " on " : "",
 			       origin ? origin : "");
 	if (!*name)
-		(void)snprintf(giver, CTL_GIVER_SIZE, "%s", who);
-	else if (call->session->peer.speaks && !origin)
-		(void)snprintf(giver, CTL_GIVER_SIZE, "%s", name);
+		(void)snprintf(requester, VARLINK_REQUESTER_SIZE, "%s", user);
+	else if (call->session->peer.may_impersonate && !origin)
+		(void)snprintf(requester, VARLINK_REQUESTER_SIZE, "%s", name);
 	else /* anybody could claim that name: the real user stands beside it */
-		(void)snprintf(giver, CTL_GIVER_SIZE, "%.*s (%s)",
-			       (int)utf8_part(name, strlen(name), CTL_GIVER_SIZE - 4 - strlen(who)),
-			       name, who);
-	return giver;
+		(void)snprintf(requester, VARLINK_REQUESTER_SIZE, "%.*s (%s)",
+			       (int)utf8_prefix_length(name, strlen(name), VARLINK_REQUESTER_SIZE - 4 - strlen(user)),
+			       name, user);
+	return requester;
 }
 
-void ctl_introduce(struct ctl_call *call, json_t *parameters, void *)
+void varlink_handle_introduce(struct varlink_call *call, json_t *parameters, void *)
 {
 	const char *user = json_string_value(json_object_get(parameters, "user"));
 
-	if (!user || !*user || strlen(user) >= CTL_GIVER_SIZE || !utf8_is_printable(user)) {
-		ctl_reply_invalid(call, "user");
+	if (!user || !*user || strlen(user) >= VARLINK_REQUESTER_SIZE || !utf8_is_printable(user)) {
+		varlink_reply_invalid_param(call, "user");
 		return;
 	}
-	(void)snprintf(call->session->giver, CTL_GIVER_SIZE, "%s", user);
-	ctl_reply(call, NULL);
+	(void)snprintf(call->session->requester, VARLINK_REQUESTER_SIZE, "%s", user);
+	varlink_reply(call, NULL);
 }
 
 /* ---- lowering ---- */
 
-void ctl_lower(struct ctl_call *call, json_t *parameters, void *)
+void varlink_handle_lower_access(struct varlink_call *call, json_t *parameters, void *)
 {
-	struct ctl_session *session = call->session;
+	struct varlink_session *session = call->session;
 	const char *access = json_string_value(json_object_get(parameters, "access"));
-	enum ctl_access wanted = ctl_access_from_string(access);
+	enum varlink_access wanted = varlink_access_from_string(access);
 	const char *origin = json_string_value(json_object_get(parameters, "origin"));
 	const json_t *uid = json_object_get(parameters, "uid");
 	json_int_t id = json_is_integer(uid) ? json_integer_value(uid) : -1;
 
 	/* Only root can speak for others, and only once: who came through stays who it is. */
 	if (session->peer.uid != 0 || session->origin[0]) {
-		ctl_reply_error(call, "io.holdfast.Agent.PermissionDenied",
+		varlink_reply_error(call, "io.holdfast.Agent.PermissionDenied",
 				json_pack("{s:s}", "needs", "root"));
 		return;
 	}
 	/* "none" is for another site: it has methods of its own, which are for nobody else */
-	if (wanted == CTL_ACCESS_NONE && (!access || strcmp(access, "none") != 0)) {
-		ctl_reply_invalid(call, "access");
+	if (wanted == VARLINK_ACCESS_NONE && (!access || strcmp(access, "none") != 0)) {
+		varlink_reply_invalid_param(call, "access");
 		return;
 	}
-	if (!origin || parse_name(origin) < 0) {
-		ctl_reply_invalid(call, "origin");
+	if (!origin || parse_object_name(origin) < 0) {
+		varlink_reply_invalid_param(call, "origin");
 		return;
 	}
 	if (id < 0 || id >= UINT32_MAX) {
-		ctl_reply_invalid(call, "uid");
+		varlink_reply_invalid_param(call, "uid");
 		return;
 	}
 	if (session->peer.access > wanted)
 		session->peer.access = wanted;
 	(void)snprintf(session->origin, sizeof session->origin, "%s", origin);
 	session->origin_uid = (uid_t)id;
-	ctl_reply(call, NULL);
+	varlink_reply(call, NULL);
 }
 
 /* ---- requests ---- */
 
 /* The last words to a client that does not speak Varlink. */
-static void refuse(struct ctl_session *session, const char *reason)
+static void reject_session(struct varlink_session *session, const char *reason)
 {
-	session->refusal = reason;
-	ctl_bytes_done(&session->in);
+	session->close_reason = reason;
+	varlink_buffer_free(&session->in);
 	session->scanned = 0;
 	send_message(session,
 		     json_pack("{s:s, s:{s:s}}", "error", "io.holdfast.Agent.InvalidMessage",
 			       "parameters", "reason", reason));
 }
 
-static bool read_flag(const json_t *message, const char *name, bool *ret)
+static bool parse_request_flag(const json_t *message, const char *name, bool *ret)
 {
 	const json_t *flag = json_object_get(message, name);
 
@@ -242,7 +242,7 @@ static bool read_flag(const json_t *message, const char *name, bool *ret)
 }
 
 /* Returns what is wrong with it, or NULL. */
-static const char *read_request(json_t *message, struct request *ret)
+static const char *parse_request(json_t *message, struct request *ret)
 {
 	struct request request = {0};
 	const json_t *method = json_object_get(message, "method");
@@ -254,9 +254,9 @@ static const char *read_request(json_t *message, struct request *ret)
 		return "'method' is missing or not a string";
 	if (parameters && !json_is_object(parameters) && !json_is_null(parameters))
 		return "'parameters' is not an object";
-	if (!read_flag(message, "more", &request.more) ||
-	    !read_flag(message, "oneway", &request.oneway) ||
-	    !read_flag(message, "upgrade", &request.upgrade))
+	if (!parse_request_flag(message, "more", &request.more) ||
+	    !parse_request_flag(message, "oneway", &request.oneway) ||
+	    !parse_request_flag(message, "upgrade", &request.upgrade))
 		return "'more', 'oneway' or 'upgrade' is not a boolean";
 	request.method = json_string_value(method);
 	request.parameters = json_is_object(parameters) ? parameters : NULL;
@@ -264,85 +264,85 @@ static const char *read_request(json_t *message, struct request *ret)
 	return NULL;
 }
 
-static const struct ctl_method *find_method(const struct ctl_service *service, const char *name)
+static const struct varlink_method *find_method(const struct varlink_service *service, const char *name)
 {
-	for (const struct ctl_method *m = service->methods; m && m->name; m++)
+	for (const struct varlink_method *m = service->methods; m && m->name; m++)
 		if (strcmp(m->name, name) == 0)
 			return m;
 	return NULL;
 }
 
-static void refuse_access(struct ctl_call *call, const struct ctl_service *service,
-			  enum ctl_access needs)
+static void reply_permission_denied(struct varlink_call *call, const struct varlink_service *service,
+			  enum varlink_access needs)
 {
-	ctl_reply_error(call, "io.holdfast.Agent.PermissionDenied",
-			json_pack("{s:s, s:s*}", "needs", ctl_access_to_string(needs), "group",
+	varlink_reply_error(call, "io.holdfast.Agent.PermissionDenied",
+			json_pack("{s:s, s:s*}", "needs", varlink_access_to_string(needs), "group",
 				  service->group[needs]));
 }
 
 /* `parameters` is an object. */
-static void dispatch(struct ctl_call *call, const struct request *request, json_t *parameters)
+static void dispatch_call(struct varlink_call *call, const struct request *request, json_t *parameters)
 {
-	const struct ctl_session *session = call->session;
-	const struct ctl_service *service = session->service;
-	const struct ctl_method *method;
-	const char *strange;
+	const struct varlink_session *session = call->session;
+	const struct varlink_service *service = session->service;
+	const struct varlink_method *method;
+	const char *unknown;
 
 	if (request->upgrade) { /* this service has no second protocol to switch to */
-		ctl_reply_invalid(call, "upgrade");
+		varlink_reply_invalid_param(call, "upgrade");
 		return;
 	}
 	if (request->more && request->oneway) { /* many replies and none at all */
-		ctl_reply_invalid(call, "oneway");
+		varlink_reply_invalid_param(call, "oneway");
 		return;
 	}
 	if (strncmp(request->method, "org.varlink.service.", 20) == 0) {
-		ctl_service_call(call, service, request->method, parameters);
+		varlink_dispatch_builtin(call, service, request->method, parameters);
 		return;
 	}
 	method = find_method(service, request->method);
 	if (!method) {
-		ctl_service_unknown(call, service, request->method);
+		varlink_reply_unknown_method(call, service, request->method);
 		return;
 	}
 	if (session->peer.access < method->access) {
-		refuse_access(call, service, method->access);
+		reply_permission_denied(call, service, method->access);
 		return;
 	}
 	/* Methods for other sites take unknown parameters: a site may run another version. */
-	strange = method->access == CTL_ACCESS_NONE
+	unknown = method->access == VARLINK_ACCESS_NONE
 			  ? NULL
-			  : ctl_service_strange(service, method->name, parameters);
-	if (strange) {
-		ctl_reply_invalid(call, strange);
+			  : varlink_find_unknown_parameter(service, method->name, parameters);
+	if (unknown) {
+		varlink_reply_invalid_param(call, unknown);
 		return;
 	}
-	if (method->access > CTL_ACCESS_VIEW && service->changing)
-		service->changing(call, method->name, service->userdata);
+	if (method->access > VARLINK_ACCESS_VIEW && service->on_write_call)
+		service->on_write_call(call, method->name, service->userdata);
 	call->method = method->name;
 	method->handler(call, parameters, service->userdata);
 }
 
 /* `text` holds `n` bytes without the NUL. */
-static void handle_message(struct ctl_session *session, const char *text, size_t n)
+static void handle_message(struct varlink_session *session, const char *text, size_t n)
 {
 	_cleanup_json_ json_t *message = NULL;
 	_cleanup_json_ json_t *none = json_object();
 	struct request request;
-	struct ctl_call *call;
-	const char *wrong;
+	struct varlink_call *call;
+	const char *errmsg;
 
 	/* jansson bounds the depth of nesting (JSON_PARSER_MAX_DEPTH, 2048). */
 	message = json_loadb(text, n, JSON_REJECT_DUPLICATES, NULL);
-	ctl_bytes_drop(&session->in, n + 1);
+	varlink_buffer_consume(&session->in, n + 1);
 	session->scanned = 0;
 	if (!message) {
-		refuse(session, "the message is not JSON, or nested too deeply");
+		reject_session(session, "the message is not JSON, or nested too deeply");
 		return;
 	}
-	wrong = read_request(message, &request);
-	if (wrong) {
-		refuse(session, wrong);
+	errmsg = parse_request(message, &request);
+	if (errmsg) {
+		reject_session(session, errmsg);
 		return;
 	}
 	call = calloc(1, sizeof(*call));
@@ -351,53 +351,53 @@ static void handle_message(struct ctl_session *session, const char *text, size_t
 		session->overrun = true;
 		return;
 	}
-	*call = (struct ctl_call){
+	*call = (struct varlink_call){
 		.session = session, .more = request.more, .oneway = request.oneway};
 	session->call = call;
-	dispatch(call, &request, request.parameters ? request.parameters : none);
+	dispatch_call(call, &request, request.parameters ? request.parameters : none);
 }
 
-size_t ctl_session_room(const struct ctl_session *session)
+size_t varlink_session_input_space(const struct varlink_session *session)
 {
-	return session->refusal ? 0 : CTL_MESSAGE_MAX - ctl_bytes_count(&session->in);
+	return session->close_reason ? 0 : VARLINK_MESSAGE_MAX - varlink_buffer_length(&session->in);
 }
 
-int ctl_session_feed(struct ctl_session *session, const void *data, size_t n)
+int varlink_session_add_input(struct varlink_session *session, const void *data, size_t n)
 {
-	return ctl_bytes_add(&session->in, data, n, CTL_MESSAGE_MAX);
+	return varlink_buffer_append(&session->in, data, n, VARLINK_MESSAGE_MAX);
 }
 
-bool ctl_session_step(struct ctl_session *session)
+bool varlink_session_handle_next(struct varlink_session *session)
 {
 	size_t n;
 
-	if (session->call || session->refusal || session->overrun ||
-	    ctl_bytes_count(&session->out) > 0)
+	if (session->call || session->close_reason || session->overrun ||
+	    varlink_buffer_length(&session->out) > 0)
 		return false;
-	n = ctl_bytes_message(&session->in, &session->scanned);
+	n = varlink_buffer_find_message(&session->in, &session->scanned);
 	if (n > 0)
-		handle_message(session, session->in.data + session->in.at, n - 1);
-	else if (ctl_session_room(session) == 0)
-		refuse(session, "the message is too long");
+		handle_message(session, session->in.data + session->in.start, n - 1);
+	else if (varlink_session_input_space(session) == 0)
+		reject_session(session, "the message is too long");
 	else
 		return false;
 	return true;
 }
 
-void ctl_session_done(struct ctl_session *session)
+void varlink_session_cleanup(struct varlink_session *session)
 {
-	struct ctl_call *call = session->call;
+	struct varlink_call *call = session->call;
 
 	if (call) {
-		session->changed = NULL;
-		if (session->service->call_gone)
-			session->service->call_gone(call, session->service->userdata);
+		session->on_change = NULL;
+		if (session->service->on_call_aborted)
+			session->service->on_call_aborted(call, session->service->userdata);
 		assert(session->call == call); /* it must be forgotten, not answered */
 		session->call = NULL;
 		free(call);
 	}
-	if (session->service->client_gone)
-		session->service->client_gone(session, session->service->userdata);
-	ctl_bytes_done(&session->in);
-	ctl_bytes_done(&session->out);
+	if (session->service->on_disconnect)
+		session->service->on_disconnect(session, session->service->userdata);
+	varlink_buffer_free(&session->in);
+	varlink_buffer_free(&session->out);
 }

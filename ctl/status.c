@@ -8,8 +8,8 @@
 #define OBJECT(object) const struct status_field fields_of_##object[] = {
 #define FIELD(object, kind, member, ...) \
 	{.name = #member, .type = STATUS_##kind, \
-	 .at = offsetof(struct status_##object, member), ##__VA_ARGS__},
-#define ALSO(object, member, ...) {.name = #member, .at = STATUS_ALSO, __VA_ARGS__},
+	 .offset = offsetof(struct status_##object, member), ##__VA_ARGS__},
+#define ALSO(object, member, ...) {.name = #member, .offset = STATUS_ALSO, __VA_ARGS__},
 #define METRIC(text, meaning) .metric = text, .help = meaning
 #define END {.name = NULL}};
 /* clang-format on */
@@ -17,15 +17,15 @@
 
 /* ---- writing ---- */
 
-static json_t *value(const struct status_field *field, const void *object)
+static json_t *encode_field_value(const struct status_field *field, const void *object)
 {
-	const void *at = (const char *)object + field->at;
+	const void *at = (const char *)object + field->offset;
 	uint64_t number;
 
 	switch (field->type) {
 	case STATUS_TEXT:
 	case STATUS_STATE:
-		return status_text(*(const char *const *)at);
+		return status_string_to_json(*(const char *const *)at);
 	case STATUS_FLAG:
 		return json_boolean(*(const bool *)at);
 	case STATUS_JSON:
@@ -42,14 +42,14 @@ static json_t *value(const struct status_field *field, const void *object)
 	}
 }
 
-json_t *status_encode(const struct status_field *fields, const void *object)
+json_t *status_encode_object(const struct status_field *fields, const void *object)
 {
 	json_t *json = json_object();
 	int r = json ? 0 : -1;
 
 	for (const struct status_field *f = fields; f->name; f++)
-		if (f->at != STATUS_ALSO) /* after a failure, too: the lists must be taken over */
-			r |= json_object_set_new(json, f->name, value(f, object));
+		if (f->offset != STATUS_ALSO) /* after a failure, too: the lists must be taken over */
+			r |= json_object_set_new(json, f->name, encode_field_value(f, object));
 	if (r == 0)
 		return json;
 	json_decref(json);

@@ -13,14 +13,14 @@
 #define RECORD_BYTES 512
 #define RECORD_LOAD  (RECORD_BYTES - 4) /* without its checksum */
 
-static void code_name(struct codec *c, char name[NAME_SIZE])
+static void codec_name_field(struct codec *c, char name[NAME_SIZE])
 {
 	codec_bytes(c, name, NAME_SIZE);
-	codec_check(c, !name[NAME_SIZE - 1] && (!*name || parse_name(name) == 0));
+	codec_validate(c, !name[NAME_SIZE - 1] && (!*name || parse_object_name(name) == 0));
 }
 
 /* Whatever is not yet used of a record: zeros, and the checksum. */
-static void code_end(struct codec *c, const uint8_t *start)
+static void codec_padding_and_checksum(struct codec *c, const uint8_t *start)
 {
 	codec_zeros(c, RECORD_LOAD - (size_t)(c->at - start));
 	codec_checksum(c, start);
@@ -30,7 +30,7 @@ static void code_end(struct codec *c, const uint8_t *start)
 
 #define LABEL_MAGIC "HFquorum"
 
-static void code_label(struct codec *c, struct area_label *label)
+static void codec_label_fields(struct codec *c, struct qdisk_label *label)
 {
 	const uint8_t *start = c->at;
 	uint32_t version = VERSION;
@@ -40,47 +40,47 @@ static void code_label(struct codec *c, struct area_label *label)
 	codec_zeros(c, 4);
 	codec_u64(c, &label->id);
 	codec_u64(c, &label->bytes);
-	code_name(c, label->cluster);
-	code_name(c, label->name);
-	codec_check(c, version == VERSION && label->bytes == AREA_BYTES && *label->cluster &&
+	codec_name_field(c, label->cluster);
+	codec_name_field(c, label->name);
+	codec_validate(c, version == VERSION && label->bytes == QDISK_BYTES && *label->cluster &&
 			       *label->name);
-	code_end(c, start);
+	codec_padding_and_checksum(c, start);
 }
 
-void area_encode_label(const struct area_label *label, uint8_t out[AREA_BLOCK])
+void qdisk_encode_label(const struct qdisk_label *label, uint8_t out[QDISK_BLOCK])
 {
 	struct codec c = codec_writer(out, RECORD_BYTES);
 
-	memset(out, 0, AREA_BLOCK);
-	code_label(&c, codec_source(label));
+	memset(out, 0, QDISK_BLOCK);
+	codec_label_fields(&c, codec_unconst(label));
 }
 
-int area_decode_label(const uint8_t in[AREA_BLOCK], struct area_label *ret)
+int qdisk_decode_label(const uint8_t in[QDISK_BLOCK], struct qdisk_label *ret)
 {
 	struct codec c = codec_reader(in, RECORD_BYTES);
-	struct area_label label = {0};
+	struct qdisk_label label = {0};
 
 	if (memcmp(in, LABEL_MAGIC, strlen(LABEL_MAGIC)) != 0)
 		return -ENOENT;
-	code_label(&c, &label);
-	if (c.bad)
+	codec_label_fields(&c, &label);
+	if (c.failed)
 		return -EBADMSG;
 	*ret = label;
 	return 0;
 }
 
-char *area_format_id(char buf[AREA_ID_SIZE], uint64_t id)
+char *qdisk_format_id(char buf[QDISK_ID_SIZE], uint64_t id)
 {
-	(void)snprintf(buf, AREA_ID_SIZE, "%016" PRIx64, id);
+	(void)snprintf(buf, QDISK_ID_SIZE, "%016" PRIx64, id);
 	return buf;
 }
 
-int area_parse_id(const char *text, uint64_t *ret)
+int qdisk_parse_id(const char *text, uint64_t *ret)
 {
 	static const char digits[] = "0123456789abcdef";
 	uint64_t id = 0;
 
-	if (strlen(text) != AREA_ID_SIZE - 1 || strspn(text, digits) != AREA_ID_SIZE - 1)
+	if (strlen(text) != QDISK_ID_SIZE - 1 || strspn(text, digits) != QDISK_ID_SIZE - 1)
 		return -EINVAL;
 	for (; *text; text++)
 		id = id << 4 | (uint64_t)(strchr(digits, *text) - digits);
@@ -95,46 +95,46 @@ static const struct {
 	uint64_t at, apart; /* of the first place; from one to the next */
 	size_t bytes;
 } kinds[] = {
-	[AREA_SLOT] = {"HFqs", 16ULL * AREA_BLOCK, AREA_BLOCK, AREA_BLOCK},
-	[AREA_ORDER] = {"HFqo", 128ULL * AREA_BLOCK, AREA_BLOCK, AREA_BLOCK},
-	[AREA_STATE] = {"HFqt", 1ULL << 20, 128ULL << 10, AREA_PLACE_MAX},
+	[QDISK_KIND_SLOT] = {"HFqs", 16ULL * QDISK_BLOCK, QDISK_BLOCK, QDISK_BLOCK},
+	[QDISK_KIND_PILL] = {"HFqo", 128ULL * QDISK_BLOCK, QDISK_BLOCK, QDISK_BLOCK},
+	[QDISK_KIND_STATE] = {"HFqt", 1ULL << 20, 128ULL << 10, QDISK_BANK_MAX},
 };
 
-size_t area_place_bytes(enum area_kind kind)
+size_t qdisk_bank_size(enum qdisk_record_kind kind)
 {
 	return kinds[kind].bytes;
 }
 
-uint64_t area_place_at(enum area_kind kind, unsigned int node, unsigned int place)
+uint64_t qdisk_bank_offset(enum qdisk_record_kind kind, unsigned int node, unsigned int bank)
 {
-	return kinds[kind].at + kinds[kind].apart * (2 * node + place);
+	return kinds[kind].at + kinds[kind].apart * (2 * node + bank);
 }
 
-static void code_beat(struct codec *c, struct disk_beat *beat)
+static void codec_heartbeat_fields(struct codec *c, struct qdisk_heartbeat *heartbeat)
 {
 	struct codec_bits bits;
 
-	codec_u64(c, &beat->incarnation);
-	codec_u64(c, &beat->number);
-	codec_u64(c, &beat->claim);
-	codec_u64(c, &beat->hold_us);
-	codec_u64(c, &beat->renewal);
-	codec_u64(c, &beat->epoch);
-	codec_u64(c, &beat->installed);
-	codec_u32(c, &beat->heard);
-	codec_u8(c, &beat->mode);
-	bits = codec_bits(c);
-	codec_bit(c, &bits, &beat->empty);
-	codec_bit(c, &bits, &beat->fit);
+	codec_u64(c, &heartbeat->incarnation);
+	codec_u64(c, &heartbeat->number);
+	codec_u64(c, &heartbeat->claim);
+	codec_u64(c, &heartbeat->lock_us);
+	codec_u64(c, &heartbeat->renewal);
+	codec_u64(c, &heartbeat->epoch);
+	codec_u64(c, &heartbeat->installed);
+	codec_u32(c, &heartbeat->reachable);
+	codec_u8(c, &heartbeat->mode);
+	bits = codec_bits_begin(c);
+	codec_bit(c, &bits, &heartbeat->empty);
+	codec_bit(c, &bits, &heartbeat->eligible);
 	codec_bits_end(c, &bits);
 	/* limits, so that adding to these numbers cannot overflow */
-	codec_check(c, beat->incarnation <= EPOCH_MAX && beat->claim <= EPOCH_MAX &&
-			       beat->hold_us <= EVENT_TIME_MAX && beat->epoch <= EPOCH_MAX &&
-			       beat->installed <= EPOCH_MAX && beat->mode < NODE_MODE_COUNT_);
+	codec_validate(c, heartbeat->incarnation <= EPOCH_MAX && heartbeat->claim <= EPOCH_MAX &&
+			       heartbeat->lock_us <= EVENT_TIME_MAX && heartbeat->epoch <= EPOCH_MAX &&
+			       heartbeat->installed <= EPOCH_MAX && heartbeat->mode < NODE_MODE_COUNT_);
 }
 
-static void code_record(struct codec *c, uint64_t disk, enum area_kind kind,
-			struct area_record *record)
+static void codec_record_fields(struct codec *c, uint64_t disk, enum qdisk_record_kind kind,
+			struct qdisk_record *record)
 {
 	const uint8_t *start = c->at;
 	uint64_t id = disk;
@@ -145,50 +145,50 @@ static void code_record(struct codec *c, uint64_t disk, enum area_kind kind,
 	codec_u64(c, &record->serial);
 	codec_u64(c, &record->wall_us);
 	codec_u64(c, &record->timeout_us);
-	code_name(c, record->writer);
-	codec_check(c, id == disk && record->serial > 0 && record->wall_us <= EVENT_TIME_MAX &&
+	codec_name_field(c, record->writer);
+	codec_validate(c, id == disk && record->serial > 0 && record->wall_us <= EVENT_TIME_MAX &&
 			       record->timeout_us <= EVENT_TIME_MAX);
-	if (kind == AREA_SLOT) {
-		code_beat(c, &record->beat);
-	} else if (kind == AREA_ORDER) {
-		codec_u64(c, &record->order.incarnation);
-		codec_u8(c, &record->order.by);
-		codec_check(c, record->order.by < NODES_MAX);
+	if (kind == QDISK_KIND_SLOT) {
+		codec_heartbeat_fields(c, &record->heartbeat);
+	} else if (kind == QDISK_KIND_PILL) {
+		codec_u64(c, &record->pill.incarnation);
+		codec_u8(c, &record->pill.by);
+		codec_validate(c, record->pill.by < NODES_MAX);
 	} else {
 		codec_u32(c, &record->checksum);
 	}
-	code_end(c, start);
+	codec_padding_and_checksum(c, start);
 }
 
-void area_encode(uint64_t disk, enum area_kind kind, const struct area_record *record, uint8_t *out)
+void qdisk_encode_record(uint64_t disk, enum qdisk_record_kind kind, const struct qdisk_record *record, uint8_t *out)
 {
 	struct codec c = codec_writer(out, RECORD_BYTES);
-	struct area_record copy = *record;
+	struct qdisk_record copy = *record;
 
-	if (kind == AREA_STATE)
-		copy.checksum = crc32c(0, out + AREA_BLOCK, STATE_SLOT_BYTES);
-	memset(out, 0, AREA_BLOCK);
-	code_record(&c, disk, kind, &copy);
+	if (kind == QDISK_KIND_STATE)
+		copy.checksum = crc32c(0, out + QDISK_BLOCK, STATE_SLOT_BYTES);
+	memset(out, 0, QDISK_BLOCK);
+	codec_record_fields(&c, disk, kind, &copy);
 }
 
-static bool is_zero(const uint8_t *in, size_t n)
+static bool is_all_zero(const uint8_t *in, size_t n)
 {
 	return in[0] == 0 && memcmp(in, in + 1, n - 1) == 0;
 }
 
-enum area_found area_decode(uint64_t disk, enum area_kind kind, const uint8_t *in,
-			    struct area_record *ret)
+enum qdisk_record_status qdisk_decode_record(uint64_t disk, enum qdisk_record_kind kind, const uint8_t *in,
+			    struct qdisk_record *ret)
 {
 	struct codec c = codec_reader(in, RECORD_BYTES);
-	struct area_record record;
+	struct qdisk_record record;
 
-	if (is_zero(in, RECORD_BYTES))
-		return AREA_EMPTY;
+	if (is_all_zero(in, RECORD_BYTES))
+		return QDISK_RECORD_EMPTY;
 	memset(&record, 0, sizeof record);
-	code_record(&c, disk, kind, &record);
-	if (c.bad ||
-	    (kind == AREA_STATE && record.checksum != crc32c(0, in + AREA_BLOCK, STATE_SLOT_BYTES)))
-		return AREA_DAMAGED;
+	codec_record_fields(&c, disk, kind, &record);
+	if (c.failed ||
+	    (kind == QDISK_KIND_STATE && record.checksum != crc32c(0, in + QDISK_BLOCK, STATE_SLOT_BYTES)))
+		return QDISK_RECORD_DAMAGED;
 	*ret = record;
-	return AREA_WHOLE;
+	return QDISK_RECORD_VALID;
 }

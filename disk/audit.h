@@ -27,6 +27,6 @@ struct audit {
 
 /* Returns the timeout in seconds with which a quorum disk on this device survives the failure of
  * one path. */
-unsigned int audit_run(const struct audit *audit);
+unsigned int audit_storage_stack(const struct audit *audit);
 
 #endif

@@ -21,14 +21,14 @@
 typedef int each_fn(const char *name, void *userdata);
 
 /* Calls `each` for the entries of a folder of `name`; the first value that is not 0 ends it. */
-static int for_all(const char *name, const char *folder, each_fn *each, void *userdata)
+static int for_each_sysfs_entry(const char *name, const char *directory, each_fn *each, void *userdata)
 {
 	char path[PATH_MAX];
 	const struct dirent *entry;
 	DIR *dir;
 	int r = 0;
 
-	(void)snprintf(path, sizeof path, CLASS "%s/%s", name, folder);
+	(void)snprintf(path, sizeof path, CLASS "%s/%s", name, directory);
 	dir = opendir(path);
 	while (dir && r == 0 && (entry = readdir(dir)))
 		if (entry->d_name[0] != '.')
@@ -38,7 +38,7 @@ static int for_all(const char *name, const char *folder, each_fn *each, void *us
 	return r;
 }
 
-static bool has(const char *name, const char *file)
+static bool has_sysfs_file(const char *name, const char *file)
 {
 	char path[PATH_MAX];
 
@@ -48,7 +48,7 @@ static bool has(const char *name, const char *file)
 
 /* ---- down ---- */
 
-bool disks_have(const struct reserve_disks *disks, const char *name)
+bool disk_list_contains(const struct disk_list *disks, const char *name)
 {
 	for (size_t i = 0; i < disks->n; i++)
 		if (strcmp(disks->name[i], name) == 0)
@@ -56,13 +56,13 @@ bool disks_have(const struct reserve_disks *disks, const char *name)
 	return false;
 }
 
-int disks_add(struct reserve_disks *disks, const char *name)
+int disk_list_add(struct disk_list *disks, const char *name)
 {
-	if (disks_have(disks, name))
+	if (disk_list_contains(disks, name))
 		return 0;
-	if (disks->n == RESERVE_DISKS_MAX || strlen(name) >= RESERVE_NAME_SIZE)
+	if (disks->n == DISK_LIST_MAX || strlen(name) >= DISK_NAME_SIZE)
 		return -E2BIG;
-	(void)snprintf(disks->name[disks->n++], RESERVE_NAME_SIZE, "%s", name);
+	(void)snprintf(disks->name[disks->n++], DISK_NAME_SIZE, "%s", name);
 	return 0;
 }
 
@@ -76,7 +76,7 @@ bool disk_is_multipath(const char *name)
 	return fd >= 0 && read(fd, uuid, sizeof uuid - 1) > 0 && strncmp(uuid, "mpath-", 6) == 0;
 }
 
-static int count(const char *name, void *userdata)
+static int count_entry(const char *name, void *userdata)
 {
 	(void)name;
 	++*(unsigned int *)userdata;
@@ -87,19 +87,19 @@ unsigned int disk_count_paths(const char *name)
 {
 	unsigned int n = 0;
 
-	(void)for_all(name, "slaves", count, &n);
+	(void)for_each_sysfs_entry(name, "slaves", count_entry, &n);
 	return n;
 }
 
 struct descent {
-	struct reserve_disks *disks;
+	struct disk_list *disks;
 	bool any;
 };
 
-static int descend(const char *name, void *userdata);
+static int collect_backing_disks(const char *name, void *userdata);
 
 /* The folder of a partition is in that of its disk. */
-static int descend_to_whole(const char *partition, struct descent *above)
+static int collect_partition_parent(const char *partition, struct descent *above)
 {
 	char link[PATH_MAX], path[PATH_MAX];
 
@@ -107,23 +107,23 @@ static int descend_to_whole(const char *partition, struct descent *above)
 	if (!realpath(link, path))
 		return -errno;
 	*strrchr(path, '/') = '\0';
-	return descend(strrchr(path, '/') + 1, above);
+	return collect_backing_disks(strrchr(path, '/') + 1, above);
 }
 
-static int descend(const char *name, void *userdata)
+static int collect_backing_disks(const char *name, void *userdata)
 {
 	struct descent *above = userdata, here = {.disks = above->disks};
 	int r;
 
 	above->any = true;
-	if (has(name, "partition"))
-		return descend_to_whole(name, above);
-	r = disk_is_multipath(name) ? 0 : for_all(name, "slaves", descend, &here);
-	return r < 0 || here.any ? r : disks_add(above->disks, name);
+	if (has_sysfs_file(name, "partition"))
+		return collect_partition_parent(name, above);
+	r = disk_is_multipath(name) ? 0 : for_each_sysfs_entry(name, "slaves", collect_backing_disks, &here);
+	return r < 0 || here.any ? r : disk_list_add(above->disks, name);
 }
 
-int reserve_add_disks(struct reserve_disks *disks, const char *device,
-		      char why[static RESERVE_WHY_SIZE])
+int disk_list_add_backing(struct disk_list *disks, const char *device,
+		      char errmsg[static DISK_ERRMSG_SIZE])
 {
 	struct descent top = {.disks = disks};
 	char link[64], path[PATH_MAX];
@@ -131,19 +131,19 @@ int reserve_add_disks(struct reserve_disks *disks, const char *device,
 	int r;
 
 	if (stat(device, &st) < 0)
-		return say_why(why, RESERVE_WHY_SIZE, -errno, "%.48s: %.40s", device,
+		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -errno, "%.48s: %.40s", device,
 			       strerror(errno));
 	(void)snprintf(link, sizeof link, "/sys/dev/block/%u:%u", major(st.st_rdev),
 		       minor(st.st_rdev));
 	if (!S_ISBLK(st.st_mode) || !realpath(link, path))
-		return say_why(why, RESERVE_WHY_SIZE, -ENOTBLK, "%.64s is no disk", device);
-	r = descend(strrchr(path, '/') + 1, &top);
-	return r < 0 ? say_why(why, RESERVE_WHY_SIZE, r, "cannot find the disks of %.32s: %.24s",
+		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -ENOTBLK, "%.64s is no disk", device);
+	r = collect_backing_disks(strrchr(path, '/') + 1, &top);
+	return r < 0 ? set_errmsg(errmsg, DISK_ERRMSG_SIZE, r, "cannot find the disks of %.32s: %.24s",
 			       device, strerror(-r))
 		     : 0;
 }
 
-const char *disks_find_same(const struct reserve_disks *a, const struct reserve_disks *b)
+const char *disk_list_find_common(const struct disk_list *a, const struct disk_list *b)
 {
 	for (size_t i = 0; i < a->n; i++)
 		for (size_t k = 0; k < b->n; k++)
@@ -154,57 +154,57 @@ const char *disks_find_same(const struct reserve_disks *a, const struct reserve_
 
 /* ---- volume groups ---- */
 
-void lvm_group_of(const char *volume, char ret[static LVM_GROUP_SIZE])
+void lvm_volume_group_name(const char *volume, char ret[static LVM_GROUP_SIZE])
 {
 	char name[LVM_NAME_SIZE];
 
 	lvm_split_path(volume, ret, name);
 }
 
-const char *lvm_settings(void)
+const char *lvm_config_argument(void)
 {
 	static const char no_hints[] = " devices/hints=\"none\"";
 	static char settings[LVM_FILTER_SIZE + sizeof no_hints];
 
 	if (!*settings) {
-		lvm_filter(LVM_HIDE_OURS, settings);
+		lvm_build_filter_config(LVM_HIDE_OURS, settings);
 		memcpy(settings + strlen(settings), no_hints, sizeof no_hints);
 	}
 	return settings;
 }
 
-int lvm_add_group_within(struct reserve_disks *disks, const char *volume, uint64_t limit_us,
-			 char why[static RESERVE_WHY_SIZE])
+int disk_list_add_vg_with_timeout(struct disk_list *disks, const char *volume, uint64_t limit_us,
+			 char errmsg[static DISK_ERRMSG_SIZE])
 {
 	char group[LVM_GROUP_SIZE], found[4096], *rest = found, *device;
 	const char *argv[] = {"vgs", "--noheadings", "-o",	     "pv_name",
-			      group, "--config",     lvm_settings(), NULL};
+			      group, "--config",     lvm_config_argument(), NULL};
 	const struct proc_program program = {.argv = (char *const *)(uintptr_t)argv,
-					     .limit_us = limit_us};
-	struct proc_output output = {.errors_apart = true, .data = found, .size = sizeof found - 1};
+					     .timeout_us = limit_us};
+	struct proc_output output = {.inherit_stderr = true, .data = found, .size = sizeof found - 1};
 	int r;
 
-	lvm_group_of(volume, group);
-	r = proc_run(&program, &output);
+	lvm_volume_group_name(volume, group);
+	r = proc_run_command(&program, &output);
 	found[output.n] = '\0';
 	if (r != 0)
-		return say_why(why, RESERVE_WHY_SIZE, -EIO, "cannot find the volume group %.48s",
+		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO, "cannot find the volume group %.48s",
 			       group);
 	while ((device = strsep(&rest, " \t\n"))) {
 		if (*device && *device != '/') /* "[unknown]" */
-			return say_why(why, RESERVE_WHY_SIZE, -ENODEV,
+			return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -ENODEV,
 				       "a disk of volume group %.48s is missing", group);
-		r = *device ? reserve_add_disks(disks, device, why) : 0;
+		r = *device ? disk_list_add_backing(disks, device, errmsg) : 0;
 		if (r < 0)
 			return r;
 	}
 	return 0;
 }
 
-int reserve_add_group(struct reserve_disks *disks, const char *volume,
-		      char why[static RESERVE_WHY_SIZE])
+int disk_list_add_volume_group(struct disk_list *disks, const char *volume,
+		      char errmsg[static DISK_ERRMSG_SIZE])
 {
-	return lvm_add_group_within(disks, volume, 0, why);
+	return disk_list_add_vg_with_timeout(disks, volume, 0, errmsg);
 }
 
 /* ---- up ---- */
@@ -214,31 +214,31 @@ struct ascent {
 	bool any;
 };
 
-static int is_used(const char *name, void *userdata);
+static int is_device_tree_in_use(const char *name, void *userdata);
 
 /* Folders of partitions stand among others. */
-static int is_used_partition(const char *name, void *userdata)
+static int is_partition_in_use(const char *name, void *userdata)
 {
 	const struct ascent *disk = userdata;
 
-	return strncmp(name, disk->disk, strlen(disk->disk)) == 0 && has(name, "partition")
-		       ? is_used(name, userdata)
+	return strncmp(name, disk->disk, strlen(disk->disk)) == 0 && has_sysfs_file(name, "partition")
+		       ? is_device_tree_in_use(name, userdata)
 		       : 0;
 }
 
 /* 1: it is open for somebody alone, as by a mount. What only stands on it, like a logical volume
  * that nobody has open, does not count: it writes nothing. */
-static int is_used(const char *name, void *userdata)
+static int is_device_tree_in_use(const char *name, void *userdata)
 {
 	struct ascent *below = userdata, here = {.disk = name};
 	_cleanup_close_ int fd = -1;
 	char path[PATH_MAX];
-	int r = for_all(name, "holders", is_used, &here);
+	int r = for_each_sysfs_entry(name, "holders", is_device_tree_in_use, &here);
 
 	if (below)
 		below->any = true;
-	if (r == 0 && !has(name, "partition"))
-		r = for_all(name, "", is_used_partition, &here);
+	if (r == 0 && !has_sysfs_file(name, "partition"))
+		r = for_each_sysfs_entry(name, "", is_partition_in_use, &here);
 	if (r != 0 || here.any)
 		return r;
 	(void)snprintf(path, sizeof path, "/dev/%s", name);
@@ -247,7 +247,7 @@ static int is_used(const char *name, void *userdata)
 }
 
 /* Asks several times: another process that only asks this has the disk for itself for a moment. */
-bool disk_is_used(const char *name)
+bool disk_is_in_use(const char *name)
 {
 	const struct timespec pause = {.tv_nsec = PAUSE_NS};
 	int used = 1;
@@ -255,7 +255,7 @@ bool disk_is_used(const char *name)
 	for (int i = 0; used && i < TRIES; i++) {
 		if (i > 0)
 			(void)nanosleep(&pause, NULL);
-		used = is_used(name, NULL);
+		used = is_device_tree_in_use(name, NULL);
 	}
 	return used;
 }

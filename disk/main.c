@@ -24,7 +24,7 @@
 
 #define EXIT_USAGE   64
 #define UDEV_TRIES   30
-#define UDEV_LOOK_MS 100 /* between them */
+#define UDEV_RETRY_MS 100 /* between them */
 
 static const char usage[] =
 	"Usage: holdfast-disk start|stop|find|look|read|test NAME=VALUE...\n"
@@ -67,27 +67,27 @@ struct argument {
 	bool *flag; /* or this: whether it is "true" */
 };
 
-static bool take(const char *given, const struct argument *all)
+static bool parse_argument(const char *arg, const struct argument *all)
 {
 	for (const struct argument *a = all; a->name; a++) {
 		size_t n = strlen(a->name);
 
-		if (strncmp(given, a->name, n) != 0)
+		if (strncmp(arg, a->name, n) != 0)
 			continue;
 		if (a->text)
-			*a->text = given + n;
+			*a->text = arg + n;
 		else
-			*a->flag = strcmp(given + n, "true") == 0;
+			*a->flag = strcmp(arg + n, "true") == 0;
 		return true;
 	}
 	return false;
 }
 
-static bool take_all(char **given, const struct argument *all)
+static bool parse_arguments(char **args, const struct argument *all)
 {
-	for (; *given; given++)
-		if (!take(*given, all)) {
-			(void)fprintf(stderr, "holdfast-disk: unknown argument \"%s\"\n", *given);
+	for (; *args; args++)
+		if (!parse_argument(*args, all)) {
+			(void)fprintf(stderr, "holdfast-disk: unknown argument \"%s\"\n", *args);
 			return false;
 		}
 	return true;
@@ -95,37 +95,37 @@ static bool take_all(char **given, const struct argument *all)
 
 /* ---- file systems ---- */
 
-static int act(const char *action, const struct mount *v)
+static int run_mount_action(const char *action, const struct mount_spec *v)
 {
-	char why[MOUNT_WHY_SIZE] = "";
+	char errmsg[MOUNT_ERRMSG_SIZE] = "";
 	int r = -1;
 
 	if (strcmp(action, "start") == 0)
-		r = mount_start(v, why);
+		r = mount_start(v, errmsg);
 	else if (strcmp(action, "stop") == 0)
-		r = mount_stop(v, why);
+		r = mount_stop(v, errmsg);
 	else if (strcmp(action, "unblock") == 0)
-		r = mount_unblock(v, why);
+		r = mount_fail_queued_io(v, errmsg);
 	else if (strcmp(action, "requeue") == 0)
-		r = queueing_restore(v->note, false, why) < 0 ? MOUNT_FAILED : MOUNT_DONE;
+		r = queueing_restore(v->record_path, false, errmsg) < 0 ? MOUNT_FAILED : MOUNT_DONE;
 	else if (strcmp(action, "find") == 0)
-		r = mount_find(v, why);
+		r = mount_probe(v, errmsg);
 	else if (strcmp(action, "test") == 0)
-		r = mount_test(v, why);
+		r = mount_test_reservation(v, errmsg);
 	else if (strcmp(action, "look") == 0 || strcmp(action, "read") == 0)
-		r = mount_look(v, *action == 'r', why);
-	if (*why)
-		(void)fprintf(stderr, DISK_REASON "%s\n", why);
+		r = mount_check_health(v, *action == 'r', errmsg);
+	if (*errmsg)
+		(void)fprintf(stderr, DISK_REASON "%s\n", errmsg);
 	return r;
 }
 
-static int work_on_filesystem(const char *action, char **given)
+static int run_filesystem_command(const char *action, char **args)
 {
-	struct mount v = {.filesystem = "",
+	struct mount_spec v = {.filesystem = "",
 			  .options = "",
-			  .note = "",
+			  .record_path = "",
 			  .quorum = "",
-			  .node = {.cluster = "", .name = "", .nodes = "", .off = ""}};
+			  .node = {.cluster = "", .name = "", .nodes = "", .fenced = ""}};
 	const char *epoch = "0";
 	uint64_t number;
 	const struct argument all[] = {
@@ -133,8 +133,8 @@ static int work_on_filesystem(const char *action, char **given)
 		{"mount_point=", &v.mount_point, NULL},
 		{"filesystem=", &v.filesystem, NULL},
 		{"options=", &v.options, NULL},
-		{"note=", &v.note, NULL},
-		{"off=", &v.node.off, NULL},
+		{"note=", &v.record_path, NULL},
+		{"off=", &v.node.fenced, NULL},
 		{"cluster=", &v.node.cluster, NULL},
 		{"node=", &v.node.name, NULL},
 		{"nodes=", &v.node.nodes, NULL},
@@ -144,15 +144,15 @@ static int work_on_filesystem(const char *action, char **given)
 		{"lvm=", NULL, &v.lvm},
 		{"check=", NULL, &v.check},
 		{"urgent=", NULL, &v.urgent},
-		{"guest=", NULL, &v.guest},
+		{"guest=", NULL, &v.non_hosting},
 		{0},
 	};
 
-	if (!take_all(given, all) || !v.device || !v.mount_point ||
+	if (!parse_arguments(args, all) || !v.device || !v.mount_point ||
 	    parse_u64(epoch, 0, UINT64_MAX, &number) < 0)
 		return -1;
 	v.node.epoch = (uint32_t)number;
-	return act(action, &v);
+	return run_mount_action(action, &v);
 }
 
 /* ---- the quorum disk ---- */
@@ -162,7 +162,7 @@ static int work_on_filesystem(const char *action, char **given)
 #define IOPRIO_FIRST   (1 << 13) /* the real-time class, its first level */
 
 /* As packaging/holdfast.service has it for holdfastd. */
-static void outlive_others(void)
+static void lower_oom_score(void)
 {
 	_cleanup_close_ int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
 
@@ -172,17 +172,17 @@ static void outlive_others(void)
 
 /* The lease of the only node that is left depends on this process, also when the machine is
  * overloaded or out of memory. */
-static void be_punctual(void)
+static void raise_priority_and_lock_memory(void)
 {
 	if (mlockall(MCL_CURRENT | MCL_FUTURE) < 0 || setpriority(PRIO_PROCESS, 0, -20) < 0 ||
 	    syscall(SYS_ioprio_set, IOPRIO_PROCESS, 0, IOPRIO_FIRST) < 0)
 		log_warning("the quorum disk may be late under load: %m");
-	outlive_others();
+	lower_oom_score();
 }
 
-static int work_on_quorum(char **given)
+static int run_quorum_command(char **args)
 {
-	struct quorum q = {.name = ""};
+	struct qdisk_settings q = {.name = ""};
 	const char *id = "", *node = "", *nodes = "";
 	const struct argument all[] = {
 		{"device=", &q.device, NULL},	{"id=", &id, NULL},
@@ -193,14 +193,14 @@ static int work_on_quorum(char **given)
 	uint64_t n, self;
 	int r;
 
-	if (!take_all(given, all) || !q.device || !q.cluster || !q.lock ||
-	    area_parse_id(id, &q.id) < 0 || parse_u64(nodes, 1, NODES_MAX, &n) < 0 ||
+	if (!parse_arguments(args, all) || !q.device || !q.cluster || !q.lock ||
+	    qdisk_parse_id(id, &q.id) < 0 || parse_u64(nodes, 1, NODES_MAX, &n) < 0 ||
 	    parse_u64(node, 0, n - 1, &self) < 0)
 		return -1;
 	q.node = (uint8_t)self;
 	q.n_nodes = (uint8_t)n;
-	be_punctual();
-	r = quorum_serve(&q, STDIN_FILENO);
+	raise_priority_and_lock_memory();
+	r = qdisk_serve_daemon(&q, STDIN_FILENO);
 	if (r < 0)
 		log_err("cannot serve holdfastd: %s",
 			r == -EBADMSG ? "it is of another version and has to be restarted"
@@ -219,7 +219,7 @@ static void print_finding(enum disk_finding kind, const char *text, void *)
 	(void)fflush(stdout);
 }
 
-static int work_on_audit(char **given)
+static int run_audit_command(char **args)
 {
 	struct audit a = {.tool_limit_us = AUDIT_TOOL_US, .report = print_finding};
 	const char *timeout = "0";
@@ -229,10 +229,10 @@ static int work_on_audit(char **given)
 		{"quorum=", NULL, &a.quorum}, {0},
 	};
 
-	if (!take_all(given, all) || !a.device ||
+	if (!parse_arguments(args, all) || !a.device ||
 	    parse_u64(timeout, 0, UINT64_MAX, &a.timeout_us) < 0)
 		return -1;
-	(void)audit_run(&a);
+	(void)audit_storage_stack(&a);
 	return 0;
 }
 
@@ -249,7 +249,7 @@ static json_t *add_quorum_advice(json_t *result, const char *device)
 				.tool_limit_us = AUDIT_TOOL_US,
 				.report = collect_finding,
 				.userdata = json_array()};
-	uint64_t timeout_us = audit_run(&a) * USEC_PER_SEC;
+	uint64_t timeout_us = audit_storage_stack(&a) * USEC_PER_SEC;
 
 	(void)json_object_set_new(result, "timeout_us", json_integer((json_int_t)timeout_us));
 	(void)json_object_set_new(result, "warnings", a.userdata);
@@ -258,12 +258,12 @@ static json_t *add_quorum_advice(json_t *result, const char *device)
 
 /* ---- for people ---- */
 
-static int answer(const struct medium *m, int r, json_t *result)
+static int print_json_result(const struct qdisk_device *m, int r, json_t *result)
 {
 	const char *name = r == -EBUSY ? "InUse" : r == -EEXIST ? "NotEmpty" : "DiskFailed";
 
 	if (r < 0)
-		result = json_pack("{s:{s:s, s:s}}", "error", "name", name, "message", m->why);
+		result = json_pack("{s:{s:s, s:s}}", "error", "name", name, "message", m->errmsg);
 	if (!result || json_dumpf(result, stdout, 0) < 0)
 		r = -ENOMEM;
 	json_decref(result);
@@ -273,7 +273,7 @@ static int answer(const struct medium *m, int r, json_t *result)
 #define CONFIG "/etc/holdfast/holdfast.conf"
 
 /* The cluster of this node's configuration, which need not be complete yet. */
-static void find_cluster(char ret[NAME_SIZE])
+static void read_cluster_name(char ret[NAME_SIZE])
 {
 	const char *name = "";
 	config_t config;
@@ -285,80 +285,80 @@ static void find_cluster(char ret[NAME_SIZE])
 	config_destroy(&config);
 }
 
-static int init(struct medium *m, const char *name, const char *cluster, bool force)
+static int init_quorum_disk(struct qdisk_device *m, const char *name, const char *cluster, bool force)
 {
-	struct area_label label = {0};
-	char id[AREA_ID_SIZE];
+	struct qdisk_label label = {0};
+	char id[QDISK_ID_SIZE];
 	json_t *made;
 	int r;
 
 	(void)snprintf(label.name, sizeof label.name, "%s", name);
 	(void)snprintf(label.cluster, sizeof label.cluster, "%s", cluster);
 	if (!*cluster)
-		find_cluster(label.cluster);
-	if (parse_name(label.name) < 0 || parse_name(label.cluster) < 0)
-		r = medium_fail(m, -EINVAL,
+		read_cluster_name(label.cluster);
+	if (parse_object_name(label.name) < 0 || parse_object_name(label.cluster) < 0)
+		r = qdisk_fail(m, -EINVAL,
 				"which cluster will use the disk? " CONFIG
 				" does not name it: --cluster NAME");
 	else
-		r = prepare_init(m, &label, force);
+		r = qdisk_format(m, &label, force);
 	if (r < 0)
-		return answer(m, r, NULL);
-	made = json_pack("{s:s, s:s, s:s}", "id", area_format_id(id, label.id), "name", label.name,
+		return print_json_result(m, r, NULL);
+	made = json_pack("{s:s, s:s, s:s}", "id", qdisk_format_id(id, label.id), "name", label.name,
 			 "cluster", label.cluster);
-	return answer(m, r, add_quorum_advice(made, m->device));
+	return print_json_result(m, r, add_quorum_advice(made, m->device));
 }
 
 /* As udev(7) imports it. Nothing is said of other disks. */
-static int tell_label(struct medium *m)
+static int print_label_for_udev(struct qdisk_device *m)
 {
-	int r = medium_open(m, O_RDONLY);
+	int r = qdisk_open(m, O_RDONLY);
 
 	if (r >= 0)
-		r = medium_look(m);
+		r = qdisk_read_label(m);
 	if (r >= 0)
 		(void)printf("HOLDFAST_DISK=%s\n", m->label.name);
-	medium_close(m);
+	qdisk_close(m);
 	return r < 0 ? DISK_FAILED : 0;
 }
 
 /* `disk init` on another node has told only that node's udev: here the link may be missing yet. */
-static int open_named(struct medium *m)
+static int open_with_udev_retry(struct qdisk_device *m)
 {
-	int r = medium_open(m, O_RDONLY);
+	int r = qdisk_open(m, O_RDONLY);
 
 	if (r != -ENOENT || !m->device || strncmp(m->device, UDEV_LINKS, strlen(UDEV_LINKS)) != 0)
 		return r;
-	udev_look_at_all();
+	udev_trigger_all_devices();
 	for (int i = 0; i < UDEV_TRIES && r == -ENOENT; i++) {
-		(void)poll(NULL, 0, UDEV_LOOK_MS);
-		r = medium_open(m, O_RDONLY);
+		(void)poll(NULL, 0, UDEV_RETRY_MS);
+		r = qdisk_open(m, O_RDONLY);
 	}
 	return r;
 }
 
 /* For the check of a configuration, before a node needs the disk. */
-static int compare(struct medium *m, const char *cluster, const char *id)
+static int verify_quorum_disk_identity(struct qdisk_device *m, const char *cluster, const char *id)
 {
-	struct quorum q = {.cluster = cluster};
-	int r = area_parse_id(id, &q.id);
+	struct qdisk_settings q = {.cluster = cluster};
+	int r = qdisk_parse_id(id, &q.id);
 
 	if (r < 0)
 		return -1;
-	r = open_named(m);
+	r = open_with_udev_retry(m);
 	if (r >= 0)
-		r = medium_look(m);
+		r = qdisk_read_label(m);
 	if (r >= 0)
-		r = quorum_compare(m, &q);
+		r = qdisk_verify_identity(m, &q);
 	if (r < 0)
-		(void)fprintf(stderr, DISK_REASON "%s\n", m->why);
-	medium_close(m);
+		(void)fprintf(stderr, DISK_REASON "%s\n", m->errmsg);
+	qdisk_close(m);
 	return r < 0 ? DISK_FAILED : 0;
 }
 
-static int work_by_hand(const char *action, char **given)
+static int run_admin_command(const char *action, char **args)
 {
-	static struct medium m = {.fd = -1};
+	static struct qdisk_device m = {.fd = -1};
 	const char *name = "", *cluster = "", *id = "";
 	bool force = false;
 	const struct argument all[] = {
@@ -369,23 +369,23 @@ static int work_by_hand(const char *action, char **given)
 	json_t *shown = NULL;
 	int r;
 
-	if (!take_all(given, all) || !m.device)
+	if (!parse_arguments(args, all) || !m.device)
 		return -1;
 	if (strcmp(action, "init") == 0)
-		return init(&m, name, cluster, force);
+		return init_quorum_disk(&m, name, cluster, force);
 	if (strcmp(action, "label") == 0)
-		return tell_label(&m);
+		return print_label_for_udev(&m);
 	if (strcmp(action, "compare") == 0)
-		return compare(&m, cluster, id);
+		return verify_quorum_disk_identity(&m, cluster, id);
 	if (strcmp(action, "wipe") == 0) {
-		r = prepare_wipe(&m);
-		return answer(&m, r, r < 0 ? NULL : json_object());
+		r = qdisk_wipe_label(&m);
+		return print_json_result(&m, r, r < 0 ? NULL : json_object());
 	}
-	r = show(&m, strcmp(action, "dump") == 0, &shown);
-	return answer(&m, r, shown);
+	r = qdisk_dump_json(&m, strcmp(action, "dump") == 0, &shown);
+	return print_json_result(&m, r, shown);
 }
 
-static bool is_by_hand(const char *action)
+static bool is_admin_command(const char *action)
 {
 	static const char *const all[] = {"init", "status", "dump", "wipe", "label", "compare"};
 
@@ -405,17 +405,17 @@ int main(int argc, char **argv)
 		return fflush(stdout) == 0 ? 0 : 1;
 	}
 	if (argc > 1 && strcmp(argv[1], "quorum") == 0)
-		r = work_on_quorum(argv + 2);
+		r = run_quorum_command(argv + 2);
 	else if (argc > 1 && strcmp(argv[1], "audit") == 0)
-		r = work_on_audit(argv + 2);
+		r = run_audit_command(argv + 2);
 	else if (argc > 2 && strcmp(argv[1], "paths") == 0)
-		r = paths_serve(argv + 2, STDIN_FILENO);
+		r = paths_run_monitor(argv + 2, STDIN_FILENO);
 	else if (argc == 3 && strcmp(argv[1], "changes") == 0)
-		r = changes_wait(argv[2]) < 0 ? DISK_FAILED : 0;
-	else if (argc > 1 && is_by_hand(argv[1]))
-		r = work_by_hand(argv[1], argv + 2);
+		r = mount_wait_for_change(argv[2]) < 0 ? DISK_FAILED : 0;
+	else if (argc > 1 && is_admin_command(argv[1]))
+		r = run_admin_command(argv[1], argv + 2);
 	else if (argc > 1)
-		r = work_on_filesystem(argv[1], argv + 2);
+		r = run_filesystem_command(argv[1], argv + 2);
 	if (r < 0)
 		(void)fputs(usage, stderr);
 	return r < 0 ? EXIT_USAGE : r;

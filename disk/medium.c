@@ -13,9 +13,9 @@
 #include <sys/sysmacros.h>
 
 /* Reads of a pair with a damaged place: that one may just be being written. */
-#define LOOKS 3
+#define READ_ATTEMPTS 3
 
-static const char *reason(int r)
+static const char *describe_io_error(int r)
 {
 	switch (-r) {
 	case EBADE:
@@ -31,87 +31,87 @@ static const char *reason(int r)
 	}
 }
 
-static int cannot(struct medium *m, const char *what, int r)
+static int fail_io(struct qdisk_device *m, const char *action, int r)
 {
-	return medium_fail(m, r, "cannot %s %.48s: %s", what, m->device, reason(r));
+	return qdisk_fail(m, r, "cannot %s %.48s: %s", action, m->device, describe_io_error(r));
 }
 
-int medium_open(struct medium *m, int how)
+int qdisk_open(struct qdisk_device *disk, int flags)
 {
 	int read_only = 0;
 
-	m->fd = open(m->device, how | O_DIRECT | O_DSYNC | O_CLOEXEC);
-	if (m->fd < 0)
-		return cannot(m, "open", -errno);
+	disk->fd = open(disk->device, flags | O_DIRECT | O_DSYNC | O_CLOEXEC);
+	if (disk->fd < 0)
+		return fail_io(disk, "open", -errno);
 	/* else only a write would fail */
-	if ((how & O_ACCMODE) != O_RDONLY && ioctl(m->fd, BLKROGET, &read_only) == 0 && read_only)
-		return cannot(m, "write to", -EROFS);
+	if ((flags & O_ACCMODE) != O_RDONLY && ioctl(disk->fd, BLKROGET, &read_only) == 0 && read_only)
+		return fail_io(disk, "write to", -EROFS);
 	return 0;
 }
 
-void medium_close(struct medium *m)
+void qdisk_close(struct qdisk_device *disk)
 {
-	if (m->fd >= 0)
-		(void)close(m->fd);
-	m->fd = -1;
+	if (disk->fd >= 0)
+		(void)close(disk->fd);
+	disk->fd = -1;
 }
 
-int medium_read(struct medium *m, uint64_t at, void *data, size_t n)
+int qdisk_read(struct qdisk_device *disk, uint64_t at, void *data, size_t n)
 {
-	ssize_t got = pread(m->fd, data, n, (off_t)at);
+	ssize_t got = pread(disk->fd, data, n, (off_t)at);
 
-	return got == (ssize_t)n ? 0 : cannot(m, "read", got < 0 ? -errno : -EIO);
+	return got == (ssize_t)n ? 0 : fail_io(disk, "read", got < 0 ? -errno : -EIO);
 }
 
-int medium_write(struct medium *m, uint64_t at, const void *data, size_t n)
+int qdisk_write(struct qdisk_device *disk, uint64_t at, const void *data, size_t n)
 {
-	ssize_t got = pwrite(m->fd, data, n, (off_t)at);
+	ssize_t got = pwrite(disk->fd, data, n, (off_t)at);
 
-	return got == (ssize_t)n ? 0 : cannot(m, "write to", got < 0 ? -errno : -EIO);
+	return got == (ssize_t)n ? 0 : fail_io(disk, "write to", got < 0 ? -errno : -EIO);
 }
 
-int medium_look(struct medium *m)
+int qdisk_read_label(struct qdisk_device *disk)
 {
-	off_t size = lseek(m->fd, 0, SEEK_END);
-	int r = medium_read(m, 0, m->data, AREA_BLOCK);
+	off_t size = lseek(disk->fd, 0, SEEK_END);
+	int r = qdisk_read(disk, 0, disk->data, QDISK_BLOCK);
 
 	if (r < 0)
 		return r;
-	r = area_decode_label(m->data, &m->label);
+	r = qdisk_decode_label(disk->data, &disk->label);
 	if (r == -ENOENT)
-		return medium_fail(m, r,
+		return qdisk_fail(disk, r,
 				   "%.40s is no quorum disk. To make it one: holdfast disk init",
-				   m->device);
+				   disk->device);
 	if (r < 0)
-		return medium_fail(m, r, "the label of %.48s is damaged", m->device);
-	if (size < 0 || (uint64_t)size < m->label.bytes)
-		return medium_fail(m, -ENOSPC, "%.48s is smaller than its label says", m->device);
+		return qdisk_fail(disk, r, "the label of %.48s is damaged", disk->device);
+	if (size < 0 || (uint64_t)size < disk->label.bytes)
+		return qdisk_fail(disk, -ENOSPC, "%.48s is smaller than its label says", disk->device);
 	return 0;
 }
 
 /* ---- pairs of places, which lie side by side ---- */
 
 /* Where a place is in `data`, when pairs were read. All slots fit, or the pair of one state. */
-static uint8_t *place_in(struct medium *m, enum area_kind kind, unsigned int i)
+static uint8_t *bank_in_buffer(struct qdisk_device *m, enum qdisk_record_kind kind, unsigned int i)
 {
-	return m->data + (area_place_at(kind, 0, i) - area_place_at(kind, 0, 0));
+	return m->data + (qdisk_bank_offset(kind, 0, i) - qdisk_bank_offset(kind, 0, 0));
 }
 
 /* The two places of each of `n` nodes from `node` on. A place with a lost sector reads as
  * damaged. */
-static int read_pairs(struct medium *m, enum area_kind kind, unsigned int node, unsigned int n)
+static int read_bank_pairs(struct qdisk_device *m, enum qdisk_record_kind kind, unsigned int node, unsigned int n)
 {
-	size_t one = area_place_bytes(kind);
-	uint64_t at = area_place_at(kind, node, 0);
-	uint64_t end = area_place_at(kind, node, 2 * n - 1) + one;
-	int r = medium_read(m, at, m->data, end - at);
+	size_t one = qdisk_bank_size(kind);
+	uint64_t at = qdisk_bank_offset(kind, node, 0);
+	uint64_t end = qdisk_bank_offset(kind, node, 2 * n - 1) + one;
+	int r = qdisk_read(m, at, m->data, end - at);
 
 	if (r != -ENODATA)
 		return r;
 	for (unsigned int i = 0; i < 2 * n; i++) {
-		r = medium_read(m, area_place_at(kind, node, i), place_in(m, kind, i), one);
+		r = qdisk_read(m, qdisk_bank_offset(kind, node, i), bank_in_buffer(m, kind, i), one);
 		if (r == -ENODATA)
-			memset(place_in(m, kind, i), 0xff, AREA_BLOCK);
+			memset(bank_in_buffer(m, kind, i), 0xff, QDISK_BLOCK);
 		else if (r < 0)
 			return r;
 	}
@@ -120,53 +120,53 @@ static int read_pairs(struct medium *m, enum area_kind kind, unsigned int node, 
 
 /* Finds the newest record of a pair in `data`. Returns how many places are damaged: if any is, they
  * have to be read again (rule B2a). */
-static unsigned int choose(struct medium *m, enum area_kind kind, unsigned int pair,
-			   struct newest *ret)
+static unsigned int select_newest_bank(struct qdisk_device *m, enum qdisk_record_kind kind, unsigned int pair,
+			   struct qdisk_newest *ret)
 {
 	unsigned int damaged = 0;
 
-	*ret = (struct newest){.found = AREA_EMPTY};
+	*ret = (struct qdisk_newest){.status = QDISK_RECORD_EMPTY};
 	for (unsigned int i = 0; i < 2; i++) {
-		const uint8_t *bytes = place_in(m, kind, 2 * pair + i);
-		struct area_record record;
-		enum area_found found = area_decode(m->label.id, kind, bytes, &record);
+		const uint8_t *bytes = bank_in_buffer(m, kind, 2 * pair + i);
+		struct qdisk_record record;
+		enum qdisk_record_status found = qdisk_decode_record(m->label.id, kind, bytes, &record);
 
-		damaged += found == AREA_DAMAGED;
-		if (found == AREA_WHOLE && record.serial > ret->record.serial)
-			*ret = (struct newest){AREA_WHOLE, i, bytes, ret->record.serial, record};
-		else if (found == AREA_WHOLE)
-			ret->former = record.serial;
+		damaged += found == QDISK_RECORD_DAMAGED;
+		if (found == QDISK_RECORD_VALID && record.serial > ret->record.serial)
+			*ret = (struct qdisk_newest){QDISK_RECORD_VALID, i, bytes, ret->record.serial, record};
+		else if (found == QDISK_RECORD_VALID)
+			ret->other_serial = record.serial;
 	}
 	if (damaged)
-		ret->former = UINT64_MAX;
+		ret->other_serial = UINT64_MAX;
 	if (damaged == 2)
-		ret->found = AREA_DAMAGED;
+		ret->status = QDISK_RECORD_DAMAGED;
 	return damaged;
 }
 
-int medium_newest(struct medium *m, enum area_kind kind, unsigned int node, struct newest *ret)
+int qdisk_read_newest_record(struct qdisk_device *disk, enum qdisk_record_kind kind, unsigned int node, struct qdisk_newest *ret)
 {
-	unsigned int looks = 0;
+	unsigned int attempts = 0;
 
 	do {
-		int r = read_pairs(m, kind, node, 1);
+		int r = read_bank_pairs(disk, kind, node, 1);
 
 		if (r < 0)
 			return r;
-	} while (choose(m, kind, 0, ret) > 0 && ++looks < LOOKS);
+	} while (select_newest_bank(disk, kind, 0, ret) > 0 && ++attempts < READ_ATTEMPTS);
 	return 0;
 }
 
-int medium_slots(struct medium *m, unsigned int n, struct newest ret[NODES_MAX])
+int qdisk_read_slots(struct qdisk_device *disk, unsigned int n, struct qdisk_newest ret[NODES_MAX])
 {
-	int r = read_pairs(m, AREA_SLOT, 0, n);
+	int r = read_bank_pairs(disk, QDISK_KIND_SLOT, 0, n);
 	node_mask again = 0;
 	unsigned int node;
 
 	for (node = 0; r >= 0 && node < n; node++)
-		again |= choose(m, AREA_SLOT, node, &ret[node]) > 0 ? node_bit(node) : 0;
+		again |= select_newest_bank(disk, QDISK_KIND_SLOT, node, &ret[node]) > 0 ? node_bit(node) : 0;
 	node_mask_for_each (node, again) {
-		r = medium_newest(m, AREA_SLOT, node, &ret[node]);
+		r = qdisk_read_newest_record(disk, QDISK_KIND_SLOT, node, &ret[node]);
 		if (r < 0)
 			break;
 	}
@@ -175,7 +175,7 @@ int medium_slots(struct medium *m, unsigned int n, struct newest ret[NODES_MAX])
 
 /* ---- udev(7) makes and removes /dev/holdfast/NAME (udev/61-holdfast-disk.rules) ---- */
 
-static void tell(const char *path)
+static void write_change_uevent(const char *path)
 {
 	_cleanup_close_ int fd = open(path, O_WRONLY | O_CLOEXEC);
 
@@ -183,21 +183,21 @@ static void tell(const char *path)
 		(void)fprintf(stderr, "cannot tell udev of a disk: %s: %m\n", path);
 }
 
-void udev_look_at(dev_t device)
+void udev_trigger_device(dev_t device)
 {
 	char path[64];
 
 	(void)snprintf(path, sizeof path, "/sys/dev/block/%u:%u/uevent", major(device),
 		       minor(device));
-	tell(path);
+	write_change_uevent(path);
 }
 
-void udev_look_at_all(void)
+void udev_trigger_all_devices(void)
 {
 	glob_t found;
 
 	if (glob("/sys/class/block/*/uevent", 0, NULL, &found) == 0)
 		for (size_t i = 0; i < found.gl_pathc; i++)
-			tell(found.gl_pathv[i]);
+			write_change_uevent(found.gl_pathv[i]);
 	globfree(&found);
 }

@@ -37,7 +37,7 @@
 #define FREE_PAUSE_US 50000
 
 /* -EBUSY: it is mounted, or a container or another program has opened it for itself alone. */
-static int device_in_use(const char *device)
+static int try_exclusive_open_and_flush(const char *device)
 {
 	_cleanup_close_ int fd = open(device, O_RDONLY | O_EXCL | O_CLOEXEC);
 
@@ -48,19 +48,19 @@ static int device_in_use(const char *device)
 }
 
 /* As device_in_use(): who only looks whether it is in use has it for a moment. */
-static int device_wait(const char *device)
+static int wait_until_device_free(const char *device)
 {
-	int r = device_in_use(device);
+	int r = try_exclusive_open_and_flush(device);
 
 	for (int i = 0; r == -EBUSY && i < FREE_TRIES; i++) {
 		(void)usleep(FREE_PAUSE_US);
-		r = device_in_use(device);
+		r = try_exclusive_open_and_flush(device);
 	}
 	return r;
 }
 
 /* A block, past the page cache. -errno */
-static int device_read(const char *device)
+static int read_first_block(const char *device)
 {
 	static uint8_t block[BLOCK] __attribute__((aligned(BLOCK)));
 	_cleanup_close_ int fd = open(device, O_RDONLY | O_DIRECT | O_CLOEXEC);
@@ -72,7 +72,7 @@ static int device_read(const char *device)
 /* ---- mount points: made, and reached also when another mount hides what is mounted there ---- */
 
 /* With the folders above it. -errno */
-static int point_make(const char *path)
+static int create_mount_point(const char *path)
 {
 	char part[PATH_MAX];
 
@@ -87,7 +87,7 @@ static int point_make(const char *path)
 }
 
 /* Mount `id`, which is mounted there, is below another one. */
-static bool point_is_hidden(const char *path, int id)
+static bool is_mount_point_hidden(const char *path, int id)
 {
 	struct statx st;
 
@@ -111,23 +111,23 @@ static bool point_is_shut_down(const char *path)
  * But a copy of the mount that the folder is on, without what is mounted within, shows it and tells
  * its handle; and a handle is opened without a path.
  */
-static int point_reach(const char *around, const char *path, char ret[static PATH_MAX])
+static int open_hidden_mount_point(const char *around, const char *path, char ret[static PATH_MAX])
 {
 	_cleanup_close_ int root = open(around, O_RDONLY | O_DIRECTORY | O_CLOEXEC), copy = -1;
 	const char *name = strrchr(path, '/') + 1;
 	size_t n = strcmp(around, "/") == 0 ? 0 : strlen(around);
 	_cleanup_free_ struct file_handle *handle = malloc(sizeof *handle + MAX_HANDLE_SZ);
-	char folder[PATH_MAX];
+	char directory[PATH_MAX];
 	int fd, id;
 
 	if (root < 0 || !handle || strncmp(path, around, n) != 0 || path[n] != '/')
 		return -EINVAL;
 	copy = (int)syscall(SYS_open_tree, root, "",
 			    AT_EMPTY_PATH | OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
-	(void)snprintf(folder, sizeof folder, ".%.*s", (int)(name - path - 1 - (ptrdiff_t)n),
+	(void)snprintf(directory, sizeof directory, ".%.*s", (int)(name - path - 1 - (ptrdiff_t)n),
 		       path + n);
 	handle->handle_bytes = MAX_HANDLE_SZ;
-	if (copy < 0 || name_to_handle_at(copy, folder, handle, &id, 0) < 0)
+	if (copy < 0 || name_to_handle_at(copy, directory, handle, &id, 0) < 0)
 		return -errno;
 	fd = open_by_handle_at(root, handle, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
@@ -138,44 +138,44 @@ static int point_reach(const char *around, const char *path, char ret[static PAT
 
 /* ---- a file in the run directory, which tells of a mount what its device no longer may ---- */
 
-#define NOTE_MAX 8192
+#define RECORD_MAX 8192
 #define BOOT_ID	 "/proc/sys/kernel/random/boot_id"
 
 /* What this node has mounted, until it reboots. */
-struct note {
+struct mount_record {
 	char *text; /* allocated; NULL: there is none */
 	const char *device;
-	struct reserve_node node; /* as in struct mount, without `off` */
+	struct scsi_pr_node node; /* as in struct mount, without `off` */
 };
 
 /* Allocated, "" if this kernel does not tell. */
-static char *read_boot(void)
+static char *read_boot_id(void)
 {
 	char *text = NULL;
 	mode_t mode;
 	size_t n;
 
-	if (file_load(BOOT_ID, NOTE_MAX, &text, &n, &mode) < 0)
+	if (file_load(BOOT_ID, RECORD_MAX, &text, &n, &mode) < 0)
 		return strdup("");
 	text[strcspn(text, "\n")] = '\0';
 	return text;
 }
 
-static void note_free(const struct note *note)
+static void mount_record_free(const struct mount_record *record)
 {
-	free(note->text);
+	free(record->text);
 }
 
-static void note_read(const char *path, struct note *ret)
+static void mount_record_read(const char *path, struct mount_record *ret)
 {
-	_cleanup_free_ char *boot = read_boot();
+	_cleanup_free_ char *boot = read_boot_id();
 	const char *written;
 	char *rest;
 	mode_t mode;
 	size_t n;
 
-	*ret = (struct note){0};
-	if (!*path || file_load(path, NOTE_MAX, &ret->text, &n, &mode) < 0)
+	*ret = (struct mount_record){0};
+	if (!*path || file_load(path, RECORD_MAX, &ret->text, &n, &mode) < 0)
 		return;
 	rest = ret->text;
 	written = strsep(&rest, "\n");
@@ -185,14 +185,14 @@ static void note_read(const char *path, struct note *ret)
 	ret->node.nodes = strsep(&rest, "\n");
 	if (ret->node.nodes && boot && strcmp(written, boot) == 0)
 		return;
-	note_free(ret); /* a reboot has ended what it tells of */
-	*ret = (struct note){0};
+	mount_record_free(ret); /* a reboot has ended what it tells of */
+	*ret = (struct mount_record){0};
 }
 
 /* -errno */
-static int note_write(const char *path, const char *device, const struct reserve_node *node)
+static int mount_record_write(const char *path, const char *device, const struct scsi_pr_node *node)
 {
-	_cleanup_free_ char *boot = read_boot(), *text = NULL;
+	_cleanup_free_ char *boot = read_boot_id(), *text = NULL;
 	int n;
 
 	if (!*path)
@@ -204,34 +204,34 @@ static int note_write(const char *path, const char *device, const struct reserve
 		text = NULL; /* not defined after a failure */
 		return -ENOMEM;
 	}
-	return file_put(path, text, (size_t)n, NULL);
+	return file_write_atomic(path, text, (size_t)n, NULL);
 }
 
 /* What a call works with. */
-struct work {
-	const struct mount *wanted;
+struct mount_op {
+	const struct mount_spec *spec;
 	struct libmnt_cache *cache;
 	struct libmnt_table *mounts; /* as of the last look */
 	char *device;		     /* that `wanted->device` stands for; NULL: there is none */
-	struct note note;
-	bool noted;    /* we have mounted it, and not freed it since */
+	struct mount_record record;
+	bool mounted_by_us;    /* we have mounted it, and not freed it since */
 	bool urgent;   /* whoever uses it is killed at once */
-	bool stranded; /* stop: a map has no path, so LVM and SCSI commands would fail or hang */
-	struct reserve_disks disks;
-	char *why;
+	bool no_path; /* stop: a map has no path, so LVM and SCSI commands would fail or hang */
+	struct disk_list disks;
+	char *errmsg;
 };
 
-#define say(w, ...) ((void)snprintf((w)->why, MOUNT_WHY_SIZE, __VA_ARGS__))
+#define set_errmsg(w, ...) ((void)snprintf((w)->errmsg, MOUNT_ERRMSG_SIZE, __VA_ARGS__))
 
-static void done(struct work *w)
+static void mount_op_free(struct mount_op *w)
 {
 	mnt_unref_table(w->mounts);
 	mnt_unref_cache(w->cache);
-	note_free(&w->note);
+	mount_record_free(&w->record);
 	free(w->device);
 }
 
-static bool look_at_mounts(struct work *w)
+static bool reload_mount_table(struct mount_op *w)
 {
 	mnt_unref_table(w->mounts);
 	w->mounts = mnt_new_table();
@@ -240,68 +240,68 @@ static bool look_at_mounts(struct work *w)
 }
 
 /* The note is written before the mount: else a stop might not know of that mount. */
-static bool write_note(struct work *w)
+static bool save_mount_record(struct mount_op *w)
 {
-	int r = note_write(w->wanted->note, w->device, &w->wanted->node);
+	int r = mount_record_write(w->spec->record_path, w->device, &w->spec->node);
 
 	if (r < 0)
-		say(w, "cannot write %.40s: %.32s", w->wanted->note, strerror(-r));
+		set_errmsg(w, "cannot write %.40s: %.32s", w->spec->record_path, strerror(-r));
 	return r >= 0;
 }
 
 /* While it is mounted a link to the disk, or what a tag stands for, may lead elsewhere or nowhere:
  * udev takes links away when a path to the disk fails. Then only the note tells what is written to,
  * if somebody still has that device. */
-static bool is_noted(const struct work *w)
+static bool is_recorded_device_in_use(const struct mount_op *w)
 {
-	const char *device = w->note.device;
+	const char *device = w->record.device;
 
 	return device && (mnt_table_find_source(w->mounts, device, MNT_ITER_BACKWARD) ||
-			  device_in_use(device) == -EBUSY);
+			  try_exclusive_open_and_flush(device) == -EBUSY);
 }
 
-static bool begin(struct work *w)
+static bool load_mounts_and_device(struct mount_op *w)
 {
 	const char *found;
 
 	w->cache = mnt_new_cache();
-	if (!w->cache || !look_at_mounts(w)) {
-		say(w, "cannot read the list of mounts");
+	if (!w->cache || !reload_mount_table(w)) {
+		set_errmsg(w, "cannot read the list of mounts");
 		return false;
 	}
-	note_free(&w->note);
-	note_read(w->wanted->note, &w->note);
-	w->noted = is_noted(w);
-	found = w->noted ? w->note.device : mnt_resolve_spec(w->wanted->device, w->cache);
+	mount_record_free(&w->record);
+	mount_record_read(w->spec->record_path, &w->record);
+	w->mounted_by_us = is_recorded_device_in_use(w);
+	found = w->mounted_by_us ? w->record.device : mnt_resolve_spec(w->spec->device, w->cache);
 	w->device = found ? strdup(found) : NULL;
 	return !found || w->device;
 }
 
-static bool is_ours(const struct work *w, struct libmnt_fs *fs)
+static bool is_mount_of_our_device(const struct mount_op *w, struct libmnt_fs *fs)
 {
 	return fs && w->device && mnt_fs_match_source(fs, w->device, w->cache);
 }
 
 /* The newest mount of our device, wherever; NULL: there is none. */
-static struct libmnt_fs *any_of_ours(const struct work *w)
+static struct libmnt_fs *find_mount_of_our_device(const struct mount_op *w)
 {
 	return w->device ? mnt_table_find_source(w->mounts, w->device, MNT_ITER_BACKWARD) : NULL;
 }
 
-static struct libmnt_fs *at_mount_point(const struct work *w)
+static struct libmnt_fs *find_mount_at_target(const struct mount_op *w)
 {
-	return mnt_table_find_target(w->mounts, w->wanted->mount_point, MNT_ITER_BACKWARD);
+	return mnt_table_find_target(w->mounts, w->spec->mount_point, MNT_ITER_BACKWARD);
 }
 
 /* Whoever uses its mount point meets another file system. */
-static bool is_hidden(const struct work *w)
+static bool is_our_mount_hidden(const struct mount_op *w)
 {
-	struct libmnt_fs *there = at_mount_point(w);
+	struct libmnt_fs *existing = find_mount_at_target(w);
 
-	return is_ours(w, there) && point_is_hidden(w->wanted->mount_point, mnt_fs_get_id(there));
+	return is_mount_of_our_device(w, existing) && is_mount_point_hidden(w->spec->mount_point, mnt_fs_get_id(existing));
 }
 
-static bool has_option(const char *options, const char *name)
+static bool has_mount_option(const char *options, const char *name)
 {
 	char *value;
 	size_t n;
@@ -312,218 +312,218 @@ static bool has_option(const char *options, const char *name)
 /* ---- the disks below (docs/disk.md, Reservations) ---- */
 
 /* The disks below the device; with `lvm` those of its volume group, which need not be active. */
-static bool find_disks(struct work *w)
+static bool find_backing_disks(struct mount_op *w)
 {
-	const char *device = w->wanted->device;
+	const char *device = w->spec->device;
 
 	w->disks.n = 0;
 	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): done() frees w->device */
-	return (w->wanted->lvm ? reserve_add_group(&w->disks, device, w->why)
-			       : reserve_add_disks(&w->disks, w->device, w->why)) >= 0;
+	return (w->spec->lvm ? disk_list_add_volume_group(&w->disks, device, w->errmsg)
+			       : disk_list_add_backing(&w->disks, w->device, w->errmsg)) >= 0;
 }
 
 /* The quorum disk must not be on a disk that is reserved for one node (rule E10). */
-static bool has_quorum_disk(struct work *w)
+static bool shares_quorum_disk(struct mount_op *w)
 {
-	struct reserve_disks quorum = {0};
-	char why[MOUNT_WHY_SIZE];
+	struct disk_list quorum = {0};
+	char errmsg[MOUNT_ERRMSG_SIZE];
 	const char *same;
 
-	if (!*w->wanted->quorum || reserve_add_disks(&quorum, w->wanted->quorum, why) < 0)
+	if (!*w->spec->quorum || disk_list_add_backing(&quorum, w->spec->quorum, errmsg) < 0)
 		return false; /* it is not here, so it is no part of this one */
-	same = disks_find_same(&w->disks, &quorum);
+	same = disk_list_find_common(&w->disks, &quorum);
 	if (same)
-		say(w, "the quorum disk is on the same disk (%s), and all nodes write to that",
+		set_errmsg(w, "the quorum disk is on the same disk (%s), and all nodes write to that",
 		    same);
 	return same;
 }
 
 /* Reserves the disks for this node, if the resource wants that (rule E3). */
-static bool take_disks(struct work *w)
+static bool reserve_backing_disks(struct mount_op *w)
 {
-	if (!*w->wanted->node.cluster)
+	if (!*w->spec->node.cluster)
 		return true;
 	if (w->device) /* what could not be written is not to be written later */
-		(void)device_in_use(w->device);
-	if (w->device && btrfs_has_parts(w->device)) {
-		say(w, "btrfs has several devices, and reservation needs to know all. Use LVM");
+		(void)try_exclusive_open_and_flush(w->device);
+	if (w->device && btrfs_is_multi_device(w->device)) {
+		set_errmsg(w, "btrfs has several devices, and reservation needs to know all. Use LVM");
 		return false;
 	}
-	return (w->wanted->lvm ? lv_find_disks(w->wanted->device, &w->disks, w->why) >= 0
-			       : find_disks(w)) &&
-	       !has_quorum_disk(w) &&
-	       reserve_take(&w->disks, &w->wanted->node, w->why) == RESERVE_DONE;
+	return (w->spec->lvm ? lv_find_disks(w->spec->device, &w->disks, w->errmsg) >= 0
+			       : find_backing_disks(w)) &&
+	       !shares_quorum_disk(w) &&
+	       scsi_pr_acquire(&w->disks, &w->spec->node, w->errmsg) == SCSI_PR_OK;
 }
 
-static struct reserved_set reserved_set(const struct work *w, const struct reserve_node *node)
+static struct reserved_set make_reserved_set(const struct mount_op *w, const struct scsi_pr_node *node)
 {
-	return (struct reserved_set){.note = w->wanted->note,
+	return (struct reserved_set){.record_path = w->spec->record_path,
 				     .device = w->device,
-				     .volume = w->wanted->lvm ? w->wanted->device : NULL,
+				     .volume = w->spec->lvm ? w->spec->device : NULL,
 				     .node = node};
 }
 
 /* Whether the disks of what is mounted are still reserved for this node (rule E6). With `update`
  * the reservations follow changes of the volume group (rule E34). */
-static enum reserve_result check_reservations(struct work *w, bool update)
+static enum scsi_pr_result check_reservations(struct mount_op *w, bool update)
 {
-	const struct reserved_set set = reserved_set(w, &w->note.node);
+	const struct reserved_set set = make_reserved_set(w, &w->record.node);
 
-	if (!w->note.node.cluster || !*w->note.node.cluster)
-		return RESERVE_DONE;
+	if (!w->record.node.cluster || !*w->record.node.cluster)
+		return SCSI_PR_OK;
 	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): done() frees w->device */
-	return reserved_set_look(&set, update, w->why);
+	return reserved_set_check(&set, update, w->errmsg);
 }
 
-static enum reserve_result look_at_disks(struct work *w)
+static enum scsi_pr_result check_reservations_readonly(struct mount_op *w)
 {
 	return check_reservations(w, false);
 }
 
 /* Rule E8: without a reservation the disk would accept what a former owner still has queued. */
-static void leave_disks(struct work *w)
+static void release_backing_disks(struct mount_op *w)
 {
-	const char *unconfirmed = w->wanted->unconfirmed;
+	const char *unconfirmed = w->spec->unconfirmed;
 
-	if (!*w->wanted->node.cluster || (!w->wanted->lvm && !w->device))
+	if (!*w->spec->node.cluster || (!w->spec->lvm && !w->device))
 		return;
 	if (unconfirmed && *unconfirmed)
-		say(w, "its reservation is kept, because %.32s may still write to it", unconfirmed);
-	else if (w->stranded)
-		say(w, "its reservation is left to the next owner: a multipath map has no path");
-	else if (find_disks(w))
-		(void)reserve_leave(&w->disks, &w->wanted->node, w->why);
+		set_errmsg(w, "its reservation is kept, because %.32s may still write to it", unconfirmed);
+	else if (w->no_path)
+		set_errmsg(w, "its reservation is left to the next owner: a multipath map has no path");
+	else if (find_backing_disks(w))
+		(void)scsi_pr_release(&w->disks, &w->spec->node, w->errmsg);
 }
 
 /* ---- start ---- */
 
-static bool stands_on_drbd(const char *name)
+static bool is_backed_by_drbd(const char *name)
 {
-	_cleanup_list_ struct sysfs_list below = sysfs_list(name, "slaves");
+	_cleanup_list_ struct sysfs_list below = sysfs_list_directory(name, "slaves");
 	bool found = strncmp(name, "drbd", strlen("drbd")) == 0;
 
 	for (int i = 0; !found && i < below.n; i++)
-		found = stands_on_drbd(below.entry[i]->d_name);
+		found = is_backed_by_drbd(below.entry[i]->d_name);
 	return found;
 }
 
-static bool is_replicated(const char *device)
+static bool is_device_replicated(const char *device)
 {
-	char name[RESERVE_NAME_SIZE];
+	char name[DISK_NAME_SIZE];
 
-	return sysfs_name_of(device, name) && stands_on_drbd(name);
+	return sysfs_kernel_name(device, name) && is_backed_by_drbd(name);
 }
 
-static bool find_device(struct work *w)
+static bool resolve_device_again(struct mount_op *w)
 {
 	free(w->device);
 	w->device = NULL;
 	mnt_unref_cache(w->cache); /* it remembers where links led */
-	if (!begin(w))
+	if (!load_mounts_and_device(w))
 		return false;
 	if (w->device && access(w->device, F_OK) == 0)
 		return true;
-	say(w, "there is no device %.64s", w->wanted->device);
+	set_errmsg(w, "there is no device %.64s", w->spec->device);
 	return false;
 }
 
 /* Rule E31. Old mappings are removed before the disks are taken, because a thin pool or a RAID
  * volume may write its stale metadata when it is removed. Activation may write, too. */
-static bool prepare_logical_volume(struct work *w)
+static bool prepare_logical_volume(struct mount_op *w)
 {
-	const char *volume = w->wanted->device;
-	int dropped = lv_drop(volume, w->why);
+	const char *volume = w->spec->device;
+	int dropped = lv_remove_mappings(volume, w->errmsg);
 
 	/* The thin pool cannot be looked up while this node lacks a disk of the group. */
-	if (dropped == -EIO && lv_find_disks(volume, &w->disks, w->why) >= 0)
-		dropped = lv_drop(volume, w->why);
+	if (dropped == -EIO && lv_find_disks(volume, &w->disks, w->errmsg) >= 0)
+		dropped = lv_remove_mappings(volume, w->errmsg);
 	w->disks.n = 0;
 	if (dropped > 0)
 		(void)fprintf(stderr, DISK_REASON "the logical volume was already active and has "
 						  "been reloaded; turn off autoactivation\n");
-	return dropped >= 0 && take_disks(w) && refresh_disks(&w->disks, w->why) >= 0 &&
-	       lv_activate(volume, w->why) >= 0 && find_device(w);
+	return dropped >= 0 && reserve_backing_disks(w) && refresh_sizes_and_partitions(&w->disks, w->errmsg) >= 0 &&
+	       lv_activate(volume, w->errmsg) >= 0 && resolve_device_again(w);
 }
 
 /* Rule E31. The device may be a logical volume although Holdfast does not activate it. Only its
  * current table tells which disks to take, and their former owner can change it until then. */
-static bool prepare_device(struct work *w)
+static bool prepare_device(struct mount_op *w)
 {
 	int volumes;
 
-	if (!find_device(w))
+	if (!resolve_device_again(w))
 		return false;
-	volumes = any_of_ours(w) ? 0 : lv_reload_below(w->device, w->why);
-	if (volumes < 0 || (volumes > 0 && !find_device(w)) || !take_disks(w))
+	volumes = find_mount_of_our_device(w) ? 0 : lv_reload_backing_volumes(w->device, w->errmsg);
+	if (volumes < 0 || (volumes > 0 && !resolve_device_again(w)) || !reserve_backing_disks(w))
 		return false;
 	return volumes == 0 || w->disks.n == 0 ||
-	       (lv_reload_below(w->device, w->why) >= 0 && find_device(w));
+	       (lv_reload_backing_volumes(w->device, w->errmsg) >= 0 && resolve_device_again(w));
 }
 
 /* Rules E30 and E33, for the disks that the file system will really use. */
-static bool verify_disks(struct work *w)
+static bool verify_backing_disks(struct mount_op *w)
 {
-	const struct reserved_set set = reserved_set(w, &w->wanted->node);
-	const bool reserved = w->disks.n > 0, refreshed = reserved && w->wanted->lvm;
-	char ignored[MOUNT_WHY_SIZE] = "", label[SYSFS_TEXT_SIZE];
-	struct reserve_disks below = {0};
+	const struct reserved_set set = make_reserved_set(w, &w->spec->node);
+	const bool reserved = w->disks.n > 0, refreshed = reserved && w->spec->lvm;
+	char ignored[MOUNT_ERRMSG_SIZE] = "", label[SYSFS_TEXT_SIZE];
+	struct disk_list below = {0};
 
-	if (reserve_add_disks(&below, w->device, reserved ? w->why : ignored) < 0)
+	if (disk_list_add_backing(&below, w->device, reserved ? w->errmsg : ignored) < 0)
 		return !reserved;
 	for (size_t i = 0; reserved && i < below.n; i++)
-		if (!disks_have(&w->disks, below.name[i])) {
-			say(w, "the volume moved to %.32s during the start; start it again",
-			    sysfs_label(below.name[i], label));
+		if (!disk_list_contains(&w->disks, below.name[i])) {
+			set_errmsg(w, "the volume moved to %.32s during the start; start it again",
+			    sysfs_display_name(below.name[i], label));
 			return false;
 		}
-	if (reserved && reserved_set_save(&set, &w->disks, w->why) < 0)
+	if (reserved && reserved_set_save(&set, &w->disks, w->errmsg) < 0)
 		return false;
-	if (is_replicated(w->device))
+	if (is_device_replicated(w->device))
 		return true; /* the disks below are local */
-	if (!refreshed && refresh_disks(&below, w->why) < 0)
+	if (!refreshed && refresh_sizes_and_partitions(&below, w->errmsg) < 0)
 		return false;
-	for (size_t i = 0; i < below.n && !has_option(w->wanted->options, "ro"); i++)
-		if (scsi_check_writes(below.name[i], w->why) < 0)
+	for (size_t i = 0; i < below.n && !has_mount_option(w->spec->options, "ro"); i++)
+		if (scsi_check_writable(below.name[i], w->errmsg) < 0)
 			return false;
 	return true;
 }
 
-static bool find_filesystem(struct work *w, char **ret)
+static bool detect_filesystem_type(struct mount_op *w, char **ret)
 {
 	int ambiguous = 0;
 
-	if (*w->wanted->filesystem) {
-		*ret = strdup(w->wanted->filesystem);
+	if (*w->spec->filesystem) {
+		*ret = strdup(w->spec->filesystem);
 		return *ret != NULL;
 	}
 	*ret = mnt_get_fstype(w->device, &ambiguous, NULL);
 	if (!*ret)
-		say(w, "%.48s has %s file system", w->device, ambiguous ? "more than one" : "no");
+		set_errmsg(w, "%.48s has %s file system", w->device, ambiguous ? "more than one" : "no");
 	return *ret != NULL;
 }
 
 /* fsck(8): 1 is "mended", 2 is for the file system of the running machine. */
-static bool check(struct work *w, const char *filesystem)
+static bool run_fsck_if_needed(struct mount_op *w, const char *filesystem)
 {
 	char program[32];
 	char *argv[] = {program, (char[]){"-a"}, w->device, NULL};
 	int code;
 
-	if (!w->wanted->check || !ext_needs_check(w->device))
+	if (!w->spec->check || !ext_needs_fsck(w->device))
 		return true;
 	(void)snprintf(program, sizeof program, "fsck.%.24s", filesystem);
-	code = run_program(argv);
+	code = run_system_program(argv);
 	if (code == -ENOENT || (code >= 0 && (code & ~3) == 0))
 		return true;
-	say(w, "%.32s needs a check by hand: %.24s ended with %d", w->device, program, code);
+	set_errmsg(w, "%.32s needs a check by hand: %.24s ended with %d", w->device, program, code);
 	return false;
 }
 
-static enum mount_result mount_it(struct work *w, const char *filesystem)
+static enum mount_result mount_filesystem(struct mount_op *w, const char *filesystem)
 {
-	const struct mount *v = w->wanted;
+	const struct mount_spec *v = w->spec;
 	struct libmnt_context *context = mnt_new_context();
-	char text[MOUNT_WHY_SIZE] = "";
+	char text[MOUNT_ERRMSG_SIZE] = "";
 	int r = -ENOMEM;
 
 	if (context && mnt_context_set_source(context, w->device) == 0 &&
@@ -531,58 +531,58 @@ static enum mount_result mount_it(struct work *w, const char *filesystem)
 	    mnt_context_set_fstype(context, filesystem) == 0 &&
 	    mnt_context_set_options(context, *v->options ? v->options : NULL) == 0 &&
 	    /* else libmount mounts a write-protected disk read-only, and the service would begin */
-	    mnt_context_enable_rwonly_mount(context, !has_option(v->options, "ro")) == 0) {
+	    mnt_context_enable_rwonly_mount(context, !has_mount_option(v->options, "ro")) == 0) {
 		r = mnt_context_mount(context);
 		r = mnt_context_get_excode(context, r, text, sizeof text);
 	}
 	mnt_free_context(context);
 	if (r != 0)
-		say(w, "cannot mount it: %.70s", *text ? text : strerror(ENOMEM));
+		set_errmsg(w, "cannot mount it: %.70s", *text ? text : strerror(ENOMEM));
 	return r == 0 ? MOUNT_DONE : MOUNT_FAILED;
 }
 
 /* btrfs with several devices: the kernel calls it by one of them. */
-static bool note_its_name(struct work *w)
+static bool record_kernel_source_name(struct mount_op *w)
 {
-	struct libmnt_fs *there = look_at_mounts(w) ? at_mount_point(w) : NULL;
-	const char *source = there ? mnt_fs_get_source(there) : NULL;
+	struct libmnt_fs *existing = reload_mount_table(w) ? find_mount_at_target(w) : NULL;
+	const char *source = existing ? mnt_fs_get_source(existing) : NULL;
 
-	if (!source || is_ours(w, there))
+	if (!source || is_mount_of_our_device(w, existing))
 		return true;
 	free(w->device);
 	w->device = strdup(source);
-	return w->device && write_note(w);
+	return w->device && save_mount_record(w);
 }
 
-static enum mount_result prepare_and_mount(struct work *w)
+static enum mount_result fsck_and_mount(struct mount_op *w)
 {
 	_cleanup_free_ char *filesystem = NULL;
-	int r = device_wait(w->device);
+	int r = wait_until_device_free(w->device);
 
 	if (r < 0) {
-		say(w,
+		set_errmsg(w,
 		    r == -EBUSY ? "%.40s is in use by another program or container"
 				: "%.40s cannot be opened",
 		    w->device);
 		return MOUNT_FAILED;
 	}
-	if (!find_filesystem(w, &filesystem))
+	if (!detect_filesystem_type(w, &filesystem))
 		return MOUNT_FAILED;
 	if (strcmp(filesystem, "ext4") == 0 &&
-	    ext_release(w->device, w->disks.n ? NULL : w->wanted->node.off) < 0)
+	    ext_clear_mmp_if_safe(w->device, w->disks.n ? NULL : w->spec->node.fenced) < 0)
 		(void)fprintf(stderr,
 			      "%s may be mounted elsewhere: mounting takes up to a minute\n",
 			      w->device);
-	if (!check(w, filesystem) || !write_note(w) || mount_it(w, filesystem) != MOUNT_DONE)
+	if (!run_fsck_if_needed(w, filesystem) || !save_mount_record(w) || mount_filesystem(w, filesystem) != MOUNT_DONE)
 		return MOUNT_FAILED;
-	return note_its_name(w) ? MOUNT_DONE : MOUNT_FAILED;
+	return record_kernel_source_name(w) ? MOUNT_DONE : MOUNT_FAILED;
 }
 
-static enum mount_result start(struct work *w)
+static enum mount_result prepare_storage_and_mount(struct mount_op *w)
 {
-	const struct mount *v = w->wanted;
-	_cleanup_close_ int lock = v->lvm ? lv_lock(v->device, v->note) : -1;
-	struct libmnt_fs *there;
+	const struct mount_spec *v = w->spec;
+	_cleanup_close_ int lock = v->lvm ? lv_lock_volume_group(v->device, v->record_path) : -1;
+	struct libmnt_fs *existing;
 	int r;
 
 	if (!(v->lvm ? prepare_logical_volume(w) : prepare_device(w)))
@@ -590,81 +590,81 @@ static enum mount_result start(struct work *w)
 	if (lock >= 0 && !lv_group_has_shared_layer(v->device))
 		(void)flock(lock, LOCK_UN); /* fsck may take long */
 	/* a partition that was updated may have another device number */
-	if (!verify_disks(w) || !find_device(w))
+	if (!verify_backing_disks(w) || !resolve_device_again(w))
 		return MOUNT_FAILED;
-	there = at_mount_point(w);
-	if (is_ours(w, there))
-		return write_note(w) ? MOUNT_DONE : MOUNT_FAILED;
-	if (there) {
-		say(w, "%.32s is already mounted on it", mnt_fs_get_source(there));
-		return MOUNT_FAILED;
-	}
-	there = any_of_ours(w);
-	if (there) {
-		say(w, "it is already mounted on %.64s", mnt_fs_get_target(there));
+	existing = find_mount_at_target(w);
+	if (is_mount_of_our_device(w, existing))
+		return save_mount_record(w) ? MOUNT_DONE : MOUNT_FAILED;
+	if (existing) {
+		set_errmsg(w, "%.32s is already mounted on it", mnt_fs_get_source(existing));
 		return MOUNT_FAILED;
 	}
-	r = point_make(w->wanted->mount_point);
+	existing = find_mount_of_our_device(w);
+	if (existing) {
+		set_errmsg(w, "it is already mounted on %.64s", mnt_fs_get_target(existing));
+		return MOUNT_FAILED;
+	}
+	r = create_mount_point(w->spec->mount_point);
 	if (r < 0) {
-		say(w, "cannot make its mount point: %.48s", strerror(-r));
+		set_errmsg(w, "cannot make its mount point: %.48s", strerror(-r));
 		return MOUNT_FAILED;
 	}
-	return prepare_and_mount(w);
+	return fsck_and_mount(w);
 }
 
-static bool was_given_up(const struct mount *wanted, struct libmnt_fs *fs);
+static bool has_gone_read_only(const struct mount_spec *spec, struct libmnt_fs *fs);
 
 /* Our mount is still there, and the kernel has given its file system up after I/O errors. */
-static bool has_failed(const struct mount *wanted)
+static bool has_failed(const struct mount_spec *spec)
 {
-	char ignored[MOUNT_WHY_SIZE];
-	_cleanup_(done) struct work w = {.wanted = wanted, .why = ignored};
+	char ignored[MOUNT_ERRMSG_SIZE];
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = ignored};
 
-	return begin(&w) && w.noted && is_ours(&w, at_mount_point(&w)) &&
-	       (was_given_up(wanted, at_mount_point(&w)) ||
-		point_is_shut_down(wanted->mount_point));
+	return load_mounts_and_device(&w) && w.mounted_by_us && is_mount_of_our_device(&w, find_mount_at_target(&w)) &&
+	       (has_gone_read_only(spec, find_mount_at_target(&w)) ||
+		point_is_shut_down(spec->mount_point));
 }
 
 /* A mount that is of no use: an earlier stop has left it, and others have had the disk since (E6)
  * or its I/O was failed (E14); or another mount hides it (G31). */
-static bool is_dead(const struct mount *wanted, char why[static MOUNT_WHY_SIZE])
+static bool is_stale_mount(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
-	_cleanup_(done) struct work w = {.wanted = wanted, .why = why};
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
 
-	return has_failed(wanted) ||
-	       (begin(&w) && ((w.noted && look_at_disks(&w) == RESERVE_TAKEN) || is_hidden(&w)));
+	return has_failed(spec) ||
+	       (load_mounts_and_device(&w) && ((w.mounted_by_us && check_reservations_readonly(&w) == SCSI_PR_TAKEN) || is_our_mount_hidden(&w)));
 }
 
-enum mount_result mount_start(const struct mount *wanted, char why[static MOUNT_WHY_SIZE])
+enum mount_result mount_start(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
-	_cleanup_(done) struct work w = {.wanted = wanted, .why = why};
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
 	enum mount_result result;
 
-	if (is_dead(wanted, why) && mount_stop(wanted, why) != MOUNT_DONE && has_failed(wanted))
+	if (is_stale_mount(spec, errmsg) && mount_stop(spec, errmsg) != MOUNT_DONE && has_failed(spec))
 		return MOUNT_FAILED;
-	why[0] = '\0';
+	errmsg[0] = '\0';
 	/* If this fails, so does writing the note, which reports it. */
-	(void)!queueing_begin(wanted->note);
-	result = start(&w);
+	(void)!queueing_create_journal(spec->record_path);
+	result = prepare_storage_and_mount(&w);
 	/* another start or stop on the same disk may have met this one */
 	if (result == MOUNT_DONE && w.disks.n &&
-	    reserve_look(&w.disks, &wanted->node, why) != RESERVE_DONE)
+	    scsi_pr_check_held(&w.disks, &spec->node, errmsg) != SCSI_PR_OK)
 		return MOUNT_FAILED;
 	return result;
 }
 
 /* ---- stop ---- */
 
-static void tell_ended(struct work *w, const struct proc_users *users)
+static void report_killed_users(struct mount_op *w, const struct proc_users *users)
 {
 	if (users->names[0])
-		say(w, "ended %.56s%s, which still used it", users->names,
+		set_errmsg(w, "ended %.56s%s, which still used it", users->names,
 		    users->n > 2 ? " and others" : "");
 }
 
 /* Another file system than ours that is mounted elsewhere, too: /dev or /proc of a chroot, or a
  * folder from another disk. Who uses that has nothing to do with ours. */
-static bool is_lent(const struct work *w, struct libmnt_fs *fs)
+static bool is_foreign_bind_mount(const struct mount_op *w, struct libmnt_fs *fs)
 {
 	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_FORWARD);
 	struct libmnt_fs *other;
@@ -673,33 +673,33 @@ static bool is_lent(const struct work *w, struct libmnt_fs *fs)
 	while (i && !found && mnt_table_next_fs(w->mounts, i, &other) == 0)
 		found = other != fs && mnt_fs_get_devno(other) == mnt_fs_get_devno(fs);
 	mnt_free_iter(i);
-	return found && !is_ours(w, fs);
+	return found && !is_mount_of_our_device(w, fs);
 }
 
 /* Rule G31: a path to this mount, also if another mount hides it. */
-static const char *find_path(const struct work *w, struct libmnt_fs *fs, char buf[static PATH_MAX],
+static const char *find_path_to_mount(const struct mount_op *w, struct libmnt_fs *fs, char buf[static PATH_MAX],
 			     int *ret_fd)
 {
 	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_FORWARD);
 	const char *target = mnt_fs_get_target(fs);
 	struct libmnt_fs *around;
 
-	while (i && point_is_hidden(target, mnt_fs_get_id(fs)) && *ret_fd < 0 &&
+	while (i && is_mount_point_hidden(target, mnt_fs_get_id(fs)) && *ret_fd < 0 &&
 	       mnt_table_next_fs(w->mounts, i, &around) == 0)
 		if (mnt_fs_get_id(around) == mnt_fs_get_parent_id(fs))
-			*ret_fd = point_reach(mnt_fs_get_target(around), target, buf);
+			*ret_fd = open_hidden_mount_point(mnt_fs_get_target(around), target, buf);
 	mnt_free_iter(i);
 	return *ret_fd < 0 ? target : buf;
 }
 
 /* Whoever uses it is ended: there is a time limit for all of this, and a file system that stays
  * mounted is worse. True: it is not mounted there any more. */
-static bool unmount(struct work *w, struct libmnt_fs *fs)
+static bool unmount_killing_users(struct mount_op *w, struct libmnt_fs *fs)
 {
 	char path[PATH_MAX];
 	_cleanup_close_ int fd = -1;
-	const char *target = find_path(w, fs, path, &fd);
-	const int how = UMOUNT_NOFOLLOW | (is_lent(w, fs) ? MNT_DETACH : 0);
+	const char *target = find_path_to_mount(w, fs, path, &fd);
+	const int how = UMOUNT_NOFOLLOW | (is_foreign_bind_mount(w, fs) ? MNT_DETACH : 0);
 	struct proc_users users = {.urgent = w->urgent};
 	struct statx st;
 
@@ -712,50 +712,50 @@ static bool unmount(struct work *w, struct libmnt_fs *fs)
 			if (st.stx_attributes_mask & ~st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
 				break;
 			users.device = makedev(st.stx_dev_major, st.stx_dev_minor);
-		} else if (errno == EIO && is_ours(w, fs)) { /* see point_is_shut_down() */
+		} else if (errno == EIO && is_mount_of_our_device(w, fs)) { /* see point_is_shut_down() */
 			users.device = mnt_fs_get_devno(fs);
 		} else {
-			say(w, "cannot unmount %.40s: %.32s", target, strerror(errno));
+			set_errmsg(w, "cannot unmount %.40s: %.32s", target, strerror(errno));
 			return false;
 		}
-		if (!proc_users_press(&users)) {
-			say(w, "%.40s is used by the kernel (NFS, a loop device, swap)", target);
+		if (!proc_evict_device_users(&users)) {
+			set_errmsg(w, "%.40s is used by the kernel (NFS, a loop device, swap)", target);
 			return false;
 		}
 	}
-	tell_ended(w, &users);
+	report_killed_users(w, &users);
 	return true;
 }
 
 /* Containers may still have the device mounted, each in a namespace of its own; after a lazy
  * unmount, processes may still have files open. If we have not mounted it, it is theirs, and nobody
  * is ended for it. */
-static bool free_device(struct work *w)
+static bool kill_remaining_device_users(struct mount_op *w)
 {
-	struct proc_users users = {.urgent = w->urgent, .of = PROC_USERS_OF_MOUNTS};
-	struct proc_users lazy = {.urgent = w->urgent, .of = PROC_USERS_OF_FILES};
-	bool has_mounts = w->noted, has_files = has_mounts;
+	struct proc_users users = {.urgent = w->urgent, .kind = PROC_USERS_OF_MOUNTS};
+	struct proc_users lazy = {.urgent = w->urgent, .kind = PROC_USERS_OF_FILES};
+	bool has_mounts = w->mounted_by_us, has_files = has_mounts;
 	struct stat st;
 
 	if (!w->device || stat(w->device, &st) < 0)
 		return true;
 	users.device = lazy.device = st.st_rdev;
-	while (device_in_use(w->device) == -EBUSY) {
-		has_mounts = has_mounts && proc_users_press(&users);
-		has_files = has_files && proc_users_press(&lazy);
+	while (try_exclusive_open_and_flush(w->device) == -EBUSY) {
+		has_mounts = has_mounts && proc_evict_device_users(&users);
+		has_files = has_files && proc_evict_device_users(&lazy);
 		if (!has_mounts && !has_files) {
-			say(w, "%.40s is still in use by %s", w->device,
-			    w->noted ? "the kernel" : "others");
+			set_errmsg(w, "%.40s is still in use by %s", w->device,
+			    w->mounted_by_us ? "the kernel" : "others");
 			return false;
 		}
 	}
-	tell_ended(w, &lazy);
-	tell_ended(w, &users);
+	report_killed_users(w, &lazy);
+	report_killed_users(w, &users);
 	return true;
 }
 
 /* What is mounted within it, or over it, first. */
-static struct libmnt_fs *next_to_unmount(const struct work *w, struct libmnt_fs *top)
+static struct libmnt_fs *find_next_mount_to_remove(const struct mount_op *w, struct libmnt_fs *top)
 {
 	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_BACKWARD);
 	struct libmnt_fs *fs, *found = top;
@@ -776,213 +776,213 @@ static struct libmnt_fs *next_to_unmount(const struct work *w, struct libmnt_fs 
 
 /* What others have mounted elsewhere is left to them, be it the root of this node that a wrong name
  * leads to. But it is not free either. */
-static bool unmount_all(struct work *w)
+static bool unmount_all_of_device(struct mount_op *w)
 {
 	struct libmnt_fs *top, *fs;
 	int last = -1;
 
-	while ((top = any_of_ours(w))) {
-		if (!w->noted && !mnt_fs_match_target(top, w->wanted->mount_point, w->cache)) {
-			say(w, "it is mounted on %.40s, but not by Holdfast",
+	while ((top = find_mount_of_our_device(w))) {
+		if (!w->mounted_by_us && !mnt_fs_match_target(top, w->spec->mount_point, w->cache)) {
+			set_errmsg(w, "it is mounted on %.40s, but not by Holdfast",
 			    mnt_fs_get_target(top));
 			return false;
 		}
-		fs = next_to_unmount(w, top);
+		fs = find_next_mount_to_remove(w, top);
 		if (mnt_fs_get_id(fs) == last) { /* its path leads elsewhere */
-			say(w, "another mount hides %.64s", mnt_fs_get_target(fs));
+			set_errmsg(w, "another mount hides %.64s", mnt_fs_get_target(fs));
 			return false;
 		}
 		last = mnt_fs_get_id(fs);
-		if (!unmount(w, fs) || !look_at_mounts(w))
+		if (!unmount_killing_users(w, fs) || !reload_mount_table(w))
 			return false;
 	}
 	return true;
 }
 
 /* Rule E31: lvchange can leave a thin pool or a pvmove active, and both write on their own. */
-static bool drop_shared_layers(struct work *w)
+static bool remove_shared_lvm_layers(struct mount_op *w)
 {
 	_cleanup_close_ int lock = -1;
 
-	if (!lv_group_has_shared_layer(w->wanted->device))
+	if (!lv_group_has_shared_layer(w->spec->device))
 		return true;
-	lock = lv_lock(w->wanted->device, w->wanted->note);
-	return (w->stranded ? lv_drop_layers : lv_drop)(w->wanted->device, w->why) >= 0;
+	lock = lv_lock_volume_group(w->spec->device, w->spec->record_path);
+	return (w->no_path ? lv_remove_shared_layers : lv_remove_mappings)(w->spec->device, w->errmsg) >= 0;
 }
 
 /* LVM does not find a volume that has lost its disk, and other nodes wait for this one. */
-static bool deactivate(struct work *w)
+static bool deactivate_logical_volume(struct mount_op *w)
 {
-	if (!w->wanted->lvm)
+	if (!w->spec->lvm)
 		return true;
-	if ((!w->stranded && lv_change(w->wanted->device, "-an")) || !w->device ||
+	if ((!w->no_path && lv_run_lvchange(w->spec->device, "-an")) || !w->device ||
 	    dm_volume_remove(w->device) >= 0)
-		return drop_shared_layers(w);
-	say(w, "cannot deactivate the logical volume");
+		return remove_shared_lvm_layers(w);
+	set_errmsg(w, "cannot deactivate the logical volume");
 	return false;
 }
 
 /* The disks on which this resource can have I/O queued. An LVM command writes to all disks of a
  * reserved volume group, not only to those below the file system. */
-static struct reserve_disks disks_in_use(const struct work *w)
+static struct disk_list disks_in_use(const struct mount_op *w)
 {
-	struct reserve_disks disks = {0};
-	char ignored[MOUNT_WHY_SIZE];
+	struct disk_list disks = {0};
+	char ignored[MOUNT_ERRMSG_SIZE];
 
-	if (w->device && reserve_add_disks(&disks, w->device, ignored) < 0)
+	if (w->device && disk_list_add_backing(&disks, w->device, ignored) < 0)
 		disks.n = 0;
-	if (w->note.node.cluster && *w->note.node.cluster)
-		reserved_set_add_to(w->wanted->note, &disks);
+	if (w->record.node.cluster && *w->record.node.cluster)
+		reserved_set_add_to(w->spec->record_path, &disks);
 	return disks;
 }
 
-static bool is_stranded(const struct work *w)
+static bool is_blocked_by_pathless_map(const struct mount_op *w)
 {
-	const struct reserve_disks disks = disks_in_use(w);
+	const struct disk_list disks = disks_in_use(w);
 
-	return queueing_is_in_the_way(&disks);
+	return queueing_would_block_lvm(&disks);
 }
 
 /* Rule E14. The unmount does not wait for the writes of an LVM command, or of a thin pool. */
-static bool fail_queued_io(struct work *w)
+static bool fail_queued_io(struct mount_op *w)
 {
-	const struct reserve_disks disks = disks_in_use(w);
-	char why[MOUNT_WHY_SIZE];
+	const struct disk_list disks = disks_in_use(w);
+	char errmsg[MOUNT_ERRMSG_SIZE];
 
-	if (queueing_disable(w->wanted->note, &disks, why) >= 0)
+	if (queueing_disable(w->spec->record_path, &disks, errmsg) >= 0)
 		return true;
-	say(w, "%s", why);
+	set_errmsg(w, "%s", errmsg);
 	return false;
 }
 
 /* Rule E13: MOUNT_DONE means that this node has no write left for the disk, in any cache or queue.
  * The kernel releases the device only when all I/O of the file system has completed or failed. */
-static enum mount_result stop(struct work *w)
+static enum mount_result unmount_and_release(struct mount_op *w)
 {
-	char ignored[MOUNT_WHY_SIZE];
+	char ignored[MOUNT_ERRMSG_SIZE];
 
-	if (!begin(w))
+	if (!load_mounts_and_device(w))
 		return MOUNT_FAILED;
 	/* if the disk was taken, its users read from memory, and what they write goes nowhere */
-	w->urgent = w->wanted->urgent ||
-		    (w->noted && !is_stranded(w) && look_at_disks(w) == RESERVE_TAKEN);
-	if (!unmount_all(w) || !free_device(w))
+	w->urgent = w->spec->urgent ||
+		    (w->mounted_by_us && !is_blocked_by_pathless_map(w) && check_reservations_readonly(w) == SCSI_PR_TAKEN);
+	if (!unmount_all_of_device(w) || !kill_remaining_device_users(w))
 		return MOUNT_FAILED;
-	w->stranded = is_stranded(w);
-	if ((w->stranded && !fail_queued_io(w)) || !deactivate(w))
+	w->no_path = is_blocked_by_pathless_map(w);
+	if ((w->no_path && !fail_queued_io(w)) || !deactivate_logical_volume(w))
 		return MOUNT_FAILED;
-	(void)unlink(w->wanted->note); /* -ENOENT: it was not mounted */
-	leave_disks(w);
+	(void)unlink(w->spec->record_path); /* -ENOENT: it was not mounted */
+	release_backing_disks(w);
 	/* The daemon may exit right after this stop. If it stays, it retries after a failure. */
-	(void)queueing_restore(w->wanted->note, true, ignored);
+	(void)queueing_restore(w->spec->record_path, true, ignored);
 	return MOUNT_DONE;
 }
 
-enum mount_result mount_unblock(const struct mount *wanted, char why[static MOUNT_WHY_SIZE])
+enum mount_result mount_fail_queued_io(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
-	_cleanup_(done) struct work w = {.wanted = wanted, .why = why};
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
 
-	why[0] = '\0';
-	note_read(wanted->note, &w.note); /* not begin(), which opens and flushes the device */
-	if (w.note.device)
-		(void)!queueing_begin(wanted->note); /* an older version may have mounted it */
-	w.device = w.note.device ? strdup(w.note.device) : mnt_resolve_spec(wanted->device, NULL);
+	errmsg[0] = '\0';
+	mount_record_read(spec->record_path, &w.record); /* not begin(), which opens and flushes the device */
+	if (w.record.device)
+		(void)!queueing_create_journal(spec->record_path); /* an older version may have mounted it */
+	w.device = w.record.device ? strdup(w.record.device) : mnt_resolve_spec(spec->device, NULL);
 	w.disks = disks_in_use(&w);
-	return queueing_disable(wanted->note, &w.disks, why) < 0 ? MOUNT_FAILED : MOUNT_DONE;
+	return queueing_disable(spec->record_path, &w.disks, errmsg) < 0 ? MOUNT_FAILED : MOUNT_DONE;
 }
 
-enum mount_result mount_stop(const struct mount *wanted, char why[static MOUNT_WHY_SIZE])
+enum mount_result mount_stop(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
-	_cleanup_(done) struct work w = {.wanted = wanted, .why = why};
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
 
-	why[0] = '\0';
-	return stop(&w);
+	errmsg[0] = '\0';
+	return unmount_and_release(&w);
 }
 
 /* ---- look ---- */
 
-enum mount_result mount_find(const struct mount *wanted, char why[static MOUNT_WHY_SIZE])
+enum mount_result mount_probe(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
-	_cleanup_(done) struct work w = {.wanted = wanted, .why = why};
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
 	struct libmnt_fs *fs;
 
-	why[0] = '\0';
-	if (!begin(&w))
+	errmsg[0] = '\0';
+	if (!load_mounts_and_device(&w))
 		return MOUNT_FAILED;
-	fs = any_of_ours(&w);
+	fs = find_mount_of_our_device(&w);
 	if (!fs)
 		return MOUNT_GONE;
-	if (!wanted->guest && (w.noted || is_ours(&w, at_mount_point(&w))))
+	if (!spec->non_hosting && (w.mounted_by_us || is_mount_of_our_device(&w, find_mount_at_target(&w))))
 		return MOUNT_DONE;
-	say(&w, "umount %.80s", mnt_fs_get_target(fs));
+	set_errmsg(&w, "umount %.80s", mnt_fs_get_target(fs));
 	return MOUNT_IN_USE;
 }
 
 /* ext4 and others go read-only when the disk errs. Since Linux 6.15 they go on to call it "rw". */
-static bool was_given_up(const struct mount *wanted, struct libmnt_fs *fs)
+static bool has_gone_read_only(const struct mount_spec *spec, struct libmnt_fs *fs)
 {
 	const char *options = mnt_fs_get_fs_options(fs);
 
-	return has_option(options, "emergency_ro") || has_option(options, "shutdown") ||
-	       (has_option(options, "ro") && !has_option(wanted->options, "ro"));
+	return has_mount_option(options, "emergency_ro") || has_mount_option(options, "shutdown") ||
+	       (has_mount_option(options, "ro") && !has_mount_option(spec->options, "ro"));
 }
 
 /* The device answers, and not from memory. */
-static bool can_be_read(struct work *w)
+static bool check_device_readable(struct mount_op *w)
 {
-	int r = device_read(w->device);
+	int r = read_first_block(w->device);
 
 	if (r < 0)
-		say(w, "%.40s cannot be read: %.32s", w->device, strerror(-r));
+		set_errmsg(w, "%.40s cannot be read: %.32s", w->device, strerror(-r));
 	return r >= 0;
 }
 
-enum mount_result mount_look(const struct mount *wanted, bool read, char why[static MOUNT_WHY_SIZE])
+enum mount_result mount_check_health(const struct mount_spec *spec, bool read, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
-	_cleanup_(done) struct work w = {.wanted = wanted, .why = why};
-	enum reserve_result ours;
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+	enum scsi_pr_result ours;
 	struct libmnt_fs *fs;
 
-	why[0] = '\0';
-	if (!begin(&w))
+	errmsg[0] = '\0';
+	if (!load_mounts_and_device(&w))
 		return MOUNT_FAILED;
-	fs = at_mount_point(&w);
+	fs = find_mount_at_target(&w);
 	if (fs && (!w.device || access(w.device, F_OK) < 0)) { /* only its link may have gone */
 		free(w.device);
 		w.device = strdup(mnt_fs_get_source(fs));
 	}
-	if (!fs || !is_ours(&w, fs)) {
-		say(&w, "it is not mounted");
+	if (!fs || !is_mount_of_our_device(&w, fs)) {
+		set_errmsg(&w, "it is not mounted");
 		return MOUNT_GONE;
 	}
-	if (is_hidden(&w)) {
-		say(&w, "another mount hides it");
+	if (is_our_mount_hidden(&w)) {
+		set_errmsg(&w, "another mount hides it");
 		return MOUNT_GONE;
 	}
 	ours = check_reservations(&w, true);
-	if (ours != RESERVE_DONE)
-		return ours == RESERVE_TAKEN ? MOUNT_GONE : MOUNT_FAILED;
-	if (was_given_up(wanted, fs)) {
-		say(&w, "it has become read-only, as after an error of the disk");
+	if (ours != SCSI_PR_OK)
+		return ours == SCSI_PR_TAKEN ? MOUNT_GONE : MOUNT_FAILED;
+	if (has_gone_read_only(spec, fs)) {
+		set_errmsg(&w, "it has become read-only, as after an error of the disk");
 		return MOUNT_GONE;
 	}
-	if (point_is_shut_down(wanted->mount_point)) {
-		say(&w, "the file system has shut down, as after an error of the disk");
+	if (point_is_shut_down(spec->mount_point)) {
+		set_errmsg(&w, "the file system has shut down, as after an error of the disk");
 		return MOUNT_GONE;
 	}
-	return read && !can_be_read(&w) ? MOUNT_GONE : MOUNT_DONE;
+	return read && !check_device_readable(&w) ? MOUNT_GONE : MOUNT_DONE;
 }
 
-enum mount_result mount_test(const struct mount *wanted, char why[static MOUNT_WHY_SIZE])
+enum mount_result mount_test_reservation(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
-	_cleanup_(done) struct work w = {.wanted = wanted, .why = why};
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
 
-	why[0] = '\0';
-	if (!begin(&w) || (!wanted->lvm && !w.device) || !find_disks(&w)) {
-		why[0] = '\0';
+	errmsg[0] = '\0';
+	if (!load_mounts_and_device(&w) || (!spec->lvm && !w.device) || !find_backing_disks(&w)) {
+		errmsg[0] = '\0';
 		return MOUNT_GONE;
 	}
-	return reserve_test(&w.disks, why) == RESERVE_DONE ? MOUNT_DONE : MOUNT_FAILED;
+	return scsi_pr_test_support(&w.disks, errmsg) == SCSI_PR_OK ? MOUNT_DONE : MOUNT_FAILED;
 }
 
 /* ---- until other disks are mounted on this node than before ---- */
@@ -990,7 +990,7 @@ enum mount_result mount_test(const struct mount *wanted, char why[static MOUNT_W
 #define MOUNTS "/proc/self/mountinfo"
 
 /* A hash of the lines that name a device as their source. -errno */
-static int read_mounts(FILE *f, uint64_t *ret)
+static int hash_block_device_mounts(FILE *f, uint64_t *ret)
 {
 	_cleanup_free_ char *line = NULL;
 	size_t size = 0;
@@ -1007,7 +1007,7 @@ static int read_mounts(FILE *f, uint64_t *ret)
 	return ferror(f) ? -EIO : 0;
 }
 
-int changes_wait(const char *former)
+int mount_wait_for_change(const char *old_hash)
 {
 	FILE *f = fopen(MOUNTS, "re");
 	char now[20] = "";
@@ -1017,9 +1017,9 @@ int changes_wait(const char *former)
 	while (r >= 0) {
 		struct pollfd change = {.fd = fileno(f), .events = POLLPRI};
 
-		r = read_mounts(f, &hash);
+		r = hash_block_device_mounts(f, &hash);
 		(void)snprintf(now, sizeof now, "%016" PRIx64, hash);
-		if (r < 0 || strcmp(now, former) != 0)
+		if (r < 0 || strcmp(now, old_hash) != 0)
 			break;
 		if (poll(&change, 1, -1) < 0 &&
 		    errno != EINTR) /* also what came since it was read */

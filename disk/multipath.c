@@ -21,7 +21,7 @@
 
 /* multipathd adds keys without flushing them. After a power cut there may be zeros in their place,
  * behind which it finds none, and so it refuses every key from then on. */
-int multipath_mend_keys(const char *path)
+int multipath_repair_prkeys_file(const char *path)
 {
 	struct flock lock = {.l_type = F_WRLCK}; /* as multipathd has it */
 	_cleanup_close_ int fd = open(path, O_RDWR | O_CLOEXEC);
@@ -44,93 +44,93 @@ int multipath_mend_keys(const char *path)
 }
 
 /* What it says first is the cause, sometimes behind a time and " | ". */
-static const char *find_cause(char *said)
+static const char *extract_error_cause(char *printed)
 {
 	const char *bar;
 
-	said[strcspn(said, "\n")] = '\0';
-	bar = strstr(said, "| ");
-	return bar ? bar + 2 : *said ? said : "failed";
+	printed[strcspn(printed, "\n")] = '\0';
+	bar = strstr(printed, "| ");
+	return bar ? bar + 2 : *printed ? printed : "failed";
 }
 
-static int call(const struct scsi_disk *disk, const struct scsi_order *order,
-		char why[static RESERVE_WHY_SIZE])
+static int run_mpathpersist(const struct scsi_disk *disk, const struct scsi_pr_command *cmd,
+		char errmsg[static DISK_ERRMSG_SIZE])
 {
-	static const char *const words[] = {[SCSI_RESERVE] = "--reserve",
+	static const char *const options[] = {[SCSI_RESERVE] = "--reserve",
 					    [SCSI_PREEMPT] = "--preempt-abort",
 					    [SCSI_REGISTER] = "--register-ignore"};
-	char key[40], other[40], said[1024];
+	char key[40], other[40], printed[1024];
 	const char *argv[] = {MULTIPATH_PROGRAM,
 			      "--out",
-			      words[order->action],
+			      options[cmd->action],
 			      key,
 			      other,
-			      order->lasts ? "--param-aptpl" : "--prout-type=5",
+			      cmd->aptpl ? "--param-aptpl" : "--prout-type=5",
 			      disk->path,
 			      NULL};
-	struct proc_output output = {.data = said, .size = sizeof said - 1};
-	int answer;
+	struct proc_output output = {.data = printed, .size = sizeof printed - 1};
+	int status;
 
-	(void)snprintf(key, sizeof key, "--param-rk=%" PRIx64, order->key);
-	(void)snprintf(other, sizeof other, "--param-sark=%" PRIx64, order->other);
-	answer = proc_run(&(struct proc_program){.argv = (char *const *)(uintptr_t)argv}, &output);
-	said[output.n] = '\0';
-	if (answer == 0)
+	(void)snprintf(key, sizeof key, "--param-rk=%" PRIx64, cmd->key);
+	(void)snprintf(other, sizeof other, "--param-sark=%" PRIx64, cmd->action_key);
+	status = proc_run_command(&(struct proc_program){.argv = (char *const *)(uintptr_t)argv}, &output);
+	printed[output.n] = '\0';
+	if (status == 0)
 		return 0;
-	if (answer == -ENOENT)
-		return say_why(why, RESERVE_WHY_SIZE, answer,
+	if (status == -ENOENT)
+		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, status,
 			       "%s: " MULTIPATH_PROGRAM " is not installed", disk->path);
-	if (answer == BAD_CONFIG)
-		return say_why(why, RESERVE_WHY_SIZE, -EINVAL,
+	if (status == BAD_CONFIG)
+		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EINVAL,
 			       "%s: multipath.conf needs \"reservation_key file\"", disk->path);
-	return say_why(why, RESERVE_WHY_SIZE, -EIO, "%s: " MULTIPATH_PROGRAM ": %.42s", disk->path,
-		       find_cause(said));
+	return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO, "%s: " MULTIPATH_PROGRAM ": %.42s", disk->path,
+		       extract_error_cause(printed));
 }
 
 /* Whether a path came while the key was registered: nobody has given it one. One that does not work
  * is missing, too. */
-static bool misses_path(const struct scsi_disk *disk, uint64_t key)
+static bool has_unregistered_path(const struct scsi_disk *disk, uint64_t key)
 {
-	char why[RESERVE_WHY_SIZE];
-	struct scsi_holders now;
+	char errmsg[DISK_ERRMSG_SIZE];
+	struct scsi_pr_state now;
 	unsigned int n = 0;
 
-	if (scsi_ask(disk, true, &now, why) < 0)
+	if (scsi_read_pr_state(disk, true, &now, errmsg) < 0)
 		return false;
 	for (size_t i = 0; i < now.n; i++)
 		n += now.key[i] == key;
 	return n < disk_count_paths(disk->path + strlen("/dev/"));
 }
 
-static int enter(const struct scsi_disk *disk, const struct scsi_order *order,
-		 char why[static RESERVE_WHY_SIZE])
+static int register_on_all_paths(const struct scsi_disk *disk, const struct scsi_pr_command *cmd,
+		 char errmsg[static DISK_ERRMSG_SIZE])
 {
 	int r;
 
-	if (multipath_mend_keys(KEYS) > 0)
+	if (multipath_repair_prkeys_file(KEYS) > 0)
 		(void)fprintf(stderr,
 			      DISK_REASON KEYS " was damaged by a power cut and is repaired\n");
-	r = call(disk, order, why);
-	return r == 0 && order->other && misses_path(disk, order->other) ? call(disk, order, why)
+	r = run_mpathpersist(disk, cmd, errmsg);
+	return r == 0 && cmd->action_key && has_unregistered_path(disk, cmd->action_key) ? run_mpathpersist(disk, cmd, errmsg)
 									 : r;
 }
 
-int multipath_order(const struct scsi_disk *disk, const struct scsi_order *order,
-		    char why[static RESERVE_WHY_SIZE])
+int multipath_send_pr_command(const struct scsi_disk *disk, const struct scsi_pr_command *cmd,
+		    char errmsg[static DISK_ERRMSG_SIZE])
 {
-	struct scsi_order mine = {.action = SCSI_REGISTER, .other = order->key, .lasts = true};
-	char ignored[RESERVE_WHY_SIZE];
+	struct scsi_pr_command reregister = {.action = SCSI_REGISTER, .action_key = cmd->key, .aptpl = true};
+	char ignored[DISK_ERRMSG_SIZE];
 	int r;
 
-	if (order->action == SCSI_REGISTER)
-		return enter(disk, order, why);
-	r = call(disk, order, why);
+	if (cmd->action == SCSI_REGISTER)
+		return register_on_all_paths(disk, cmd, errmsg);
+	r = run_mpathpersist(disk, cmd, errmsg);
 	if (r == 0)
 		return 0;
 	/* it may have chosen a path that has just come back without a key: not the next time */
-	if (enter(disk, &mine, ignored) < 0) {
-		mine.lasts = false;
-		(void)enter(disk, &mine, ignored);
+	if (register_on_all_paths(disk, &reregister, ignored) < 0) {
+		reregister.aptpl = false;
+		(void)register_on_all_paths(disk, &reregister, ignored);
 	}
 	return r;
 }

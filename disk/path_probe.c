@@ -32,7 +32,7 @@ enum probe_state { PROBE_IDLE, PROBE_RUNNING, PROBE_GOOD, PROBE_FAILED };
 
 struct path {
 	struct path *next;
-	char name[RESERVE_NAME_SIZE];
+	char name[DISK_NAME_SIZE];
 	atomic_int probe; /* enum probe_state; a thread uses this structure while it is RUNNING */
 	ha_time probe_started, seen;
 	ha_time answered; /* the start of the last good probe, or when the path was first seen */
@@ -59,7 +59,7 @@ bool path_reply_is_good(unsigned int status, const uint8_t *sense, size_t n)
 	       header.sense_key != SPC_SK_HARDWARE_ERROR;
 }
 
-static bool answers(const char *name)
+static bool probe_path_device(const char *name)
 {
 	uint8_t block[BLOCK_SIZE] __attribute__((aligned(BLOCK_SIZE)));
 	uint8_t test_unit_ready[6] = {0}, sense[32] = {0};
@@ -70,7 +70,7 @@ static bool answers(const char *name)
 			       .sbp = sense,
 			       .mx_sb_len = sizeof sense,
 			       .timeout = COMMAND_TIMEOUT_MS};
-	char device[RESERVE_NAME_SIZE + 8];
+	char device[DISK_NAME_SIZE + 8];
 	_cleanup_close_ int fd = -1;
 
 	(void)snprintf(device, sizeof device, "/dev/%s", name);
@@ -85,11 +85,11 @@ static bool answers(const char *name)
 	       pread(fd, block, sizeof block, 0) == (ssize_t)sizeof block;
 }
 
-static void *probe(void *userdata)
+static void *run_probe_thread(void *userdata)
 {
 	struct path *path = userdata;
 
-	atomic_store(&path->probe, answers(path->name) ? PROBE_GOOD : PROBE_FAILED);
+	atomic_store(&path->probe, probe_path_device(path->name) ? PROBE_GOOD : PROBE_FAILED);
 	return NULL;
 }
 
@@ -106,14 +106,14 @@ static void start_probe(struct path *path, ha_time now)
 	(void)pthread_attr_setstacksize(&attributes, STACK_SIZE);
 	path->probe_started = now;
 	atomic_store(&path->probe, PROBE_RUNNING);
-	if (pthread_create(&thread, &attributes, probe, path) != 0) {
+	if (pthread_create(&thread, &attributes, run_probe_thread, path) != 0) {
 		atomic_store(&path->probe, PROBE_IDLE);
 		path->answered = now; /* a lack of memory says nothing about the path */
 	}
 	(void)pthread_attr_destroy(&attributes);
 }
 
-static struct path *find_path(const char *name, ha_time now)
+static struct path *find_or_add_path(const char *name, ha_time now)
 {
 	struct path *path = paths;
 
@@ -133,11 +133,11 @@ static bool transport_is_up(const char *name)
 {
 	char state[SYSFS_TEXT_SIZE];
 
-	return !*sysfs_text(name, "device/state", state) || strcmp(state, "running") == 0 ||
+	return !*sysfs_read_text(name, "device/state", state) || strcmp(state, "running") == 0 ||
 	       strcmp(state, "quiesce") == 0 || strcmp(state, "live") == 0;
 }
 
-static void update_path(struct path *path, ha_time now)
+static void collect_and_restart_probe(struct path *path, ha_time now)
 {
 	int result = atomic_load(&path->probe);
 	bool up = transport_is_up(path->name);
@@ -154,15 +154,15 @@ static void update_path(struct path *path, ha_time now)
 		start_probe(path, now);
 }
 
-static void count_path(const char *name, ha_time now, struct path_count *count)
+static void add_path_to_count(const char *name, ha_time now, struct path_count *count)
 {
-	struct path *path = find_path(name, now);
+	struct path *path = find_or_add_path(name, now);
 	bool probing;
 
 	if (!path)
 		return;
 	if (path->seen.us != now.us) /* several targets can share a disk */
-		update_path(path, now);
+		collect_and_restart_probe(path, now);
 	/* If this process was delayed, the age of the last answer is not the path's fault. */
 	probing = path->probe_started.us != now.us;
 	count->total++;
@@ -173,33 +173,33 @@ static void count_path(const char *name, ha_time now, struct path_count *count)
 	count->answering |= !probing || ha_time_since(now, path->answered) < PROMPT_US;
 }
 
-static void count_map(const char *disk, ha_time now, struct path_count *count)
+static void count_multipath_paths(const char *disk, ha_time now, struct path_count *count)
 {
-	_cleanup_list_ struct sysfs_list slaves = sysfs_list(disk, "slaves");
+	_cleanup_list_ struct sysfs_list slaves = sysfs_list_directory(disk, "slaves");
 	struct dm_map map;
 
 	for (int i = 0; i < slaves.n; i++)
-		count_path(slaves.entry[i]->d_name, now, count);
+		add_path_to_count(slaves.entry[i]->d_name, now, count);
 	if (dm_map_read(disk, &map) >= 0 && map.working_paths < count->working)
 		count->working = map.working_paths;
 }
 
-bool paths_count(const char *disk, ha_time now, struct path_count *ret)
+bool paths_probe_and_count(const char *disk, ha_time now, struct path_count *ret)
 {
 	char state[SYSFS_TEXT_SIZE];
 
 	*ret = (struct path_count){0};
 	if (disk_is_multipath(disk))
-		count_map(disk, now, ret);
-	else if (strncmp(disk, "sd", 2) == 0 && *sysfs_text(disk, "device/state", state))
-		count_path(disk, now, ret);
+		count_multipath_paths(disk, now, ret);
+	else if (strncmp(disk, "sd", 2) == 0 && *sysfs_read_text(disk, "device/state", state))
+		add_path_to_count(disk, now, ret);
 	else
 		return false;
 	ret->prompt = ret->working && ret->answering;
 	return true;
 }
 
-void paths_prune(ha_time now)
+void paths_prune_unseen(ha_time now)
 {
 	for (struct path **link = &paths, *path; (path = *link);) {
 		if (path->seen.us == now.us || atomic_load(&path->probe) == PROBE_RUNNING) {

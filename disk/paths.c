@@ -33,7 +33,7 @@ struct target {
 	uint64_t number;
 	const char *device;
 	bool lvm, reservation;
-	struct reserve_disks below; /* the disks below the device, when it last existed */
+	struct disk_list below; /* the disks below the device, when it last existed */
 	bool watched;		    /* one of them had paths */
 	ha_time answered;	    /* when all of them last had a working path */
 
@@ -41,7 +41,7 @@ struct target {
 	struct takeover_needs *result;	/* shared with the child process */
 	pid_t inspector;		/* 0: none is running */
 	ha_time inspected;		/* when the last one began; ZERO: another one is due */
-	bool troubled;
+	bool has_problem;
 };
 
 /* What the disks of one set have in common. */
@@ -63,14 +63,14 @@ struct report {
 
 /* ---- disks ---- */
 
-static void list_disk(struct report *report, const char *disk, const char *label,
+static void report_disk_once(struct report *report, const char *disk, const char *label,
 		      const struct path_count *count)
 {
 	unsigned int total = count->total ?: 1; /* a map can outlive all of its paths */
 	char wwid[SYSFS_TEXT_SIZE];
 	uint32_t id;
 
-	if (!*sysfs_text(disk, "dm/uuid", wwid) && !*sysfs_text(disk, "device/wwid", wwid))
+	if (!*sysfs_read_text(disk, "dm/uuid", wwid) && !*sysfs_read_text(disk, "device/wwid", wwid))
 		(void)snprintf(wwid, sizeof wwid, "%s", disk);
 	id = crc32c(0, wwid, strlen(wwid));
 	for (size_t i = 0; i < report->n_listed; i++)
@@ -82,17 +82,17 @@ static void list_disk(struct report *report, const char *disk, const char *label
 	(void)fprintf(report->out, "disk %" PRIu32 " %u %u %s\n", id, count->working, total, label);
 }
 
-static void summarize(struct report *report, const struct reserve_disks *disks, struct summary *ret)
+static void summarize_disk_paths(struct report *report, const struct disk_list *disks, struct summary *ret)
 {
 	*ret = (struct summary){.answering = true};
 	for (size_t i = 0; i < disks->n; i++) {
 		struct path_count count;
 		char label[LABEL_SIZE], text[SYSFS_TEXT_SIZE];
 
-		if (!paths_count(disks->name[i], report->now, &count))
+		if (!paths_probe_and_count(disks->name[i], report->now, &count))
 			continue;
-		(void)snprintf(label, sizeof label, "%.39s", sysfs_label(disks->name[i], text));
-		list_disk(report, disks->name[i], label, &count);
+		(void)snprintf(label, sizeof label, "%.39s", sysfs_display_name(disks->name[i], text));
+		report_disk_once(report, disks->name[i], label, &count);
 		if (!ret->lost && (!count.working || (!count.prompt && !ret->silent))) {
 			memcpy(ret->label, label, sizeof label);
 			ret->answered = count.answered;
@@ -125,7 +125,7 @@ static void finish_inspection(struct target *t)
 /* An inspection that hangs is not killed: its LVM command could not end, and they would pile up. */
 static bool start_inspection(struct target *t, ha_time now, int fd)
 {
-	uint64_t interval_us = t->troubled ? INSPECT_SOON_US : INSPECT_US;
+	uint64_t interval_us = t->has_problem ? INSPECT_SOON_US : INSPECT_US;
 	pid_t pid;
 
 	if (t->inspector || !(t->lvm || (t->reservation && t->watched)) ||
@@ -136,7 +136,7 @@ static bool start_inspection(struct target *t, ha_time now, int fd)
 	if (pid == 0) {
 		(void)dup2(STDERR_FILENO, fd); /* the daemon must see the end of its socket */
 		(void)close_range(STDERR_FILENO + 1, UINT_MAX, 0); /* paths that are being probed */
-		takeover_inspect(t->device, t->lvm, t->reservation, t->result);
+		takeover_check_prerequisites(t->device, t->lvm, t->reservation, t->result);
 		_exit(0);
 	}
 	t->inspector = pid > 0 ? pid : 0;
@@ -162,11 +162,11 @@ static uint32_t hash_disk_names(void)
 
 /* udev removes the links to a disk whose paths have failed, so the last known disks stay in force.
  * A logical volume without a device is merely inactive. Returns whether the device exists. */
-static bool find_disks_below(struct target *t)
+static bool update_backing_disks(struct target *t)
 {
-	struct reserve_disks below = {0};
-	char why[RESERVE_WHY_SIZE];
-	bool found = reserve_add_disks(&below, t->device, why) >= 0;
+	struct disk_list below = {0};
+	char errmsg[DISK_ERRMSG_SIZE];
+	bool found = disk_list_add_backing(&below, t->device, errmsg) >= 0;
 
 	if (found || t->lvm) {
 		t->below = below;
@@ -175,7 +175,7 @@ static bool find_disks_below(struct target *t)
 	return found;
 }
 
-static void report_loss(struct report *report, const struct target *t, const struct summary *s)
+static void report_lost_disk(struct report *report, const struct target *t, const struct summary *s)
 {
 	/* A path that answers without being in use does not end the outage. */
 	ha_time since = s->answered.us ? ha_time_min(s->answered, t->answered) : t->answered;
@@ -186,7 +186,7 @@ static void report_loss(struct report *report, const struct target *t, const str
 }
 
 /* Returns whether there is a problem. */
-static bool report_problem(struct report *report, const struct target *t, bool exists,
+static bool report_takeover_problem(struct report *report, const struct target *t, bool exists,
 			   bool multipath)
 {
 	const char *kind = t->reservation ? "blocked" : "warning", *text = "";
@@ -210,12 +210,12 @@ static bool report_problem(struct report *report, const struct target *t, bool e
 /* Returns whether the disks that the device itself needs have a path. */
 static bool report_target(struct report *report, struct target *t)
 {
-	bool exists = find_disks_below(t);
+	bool exists = update_backing_disks(t);
 	struct summary below, group;
 	const struct summary *lost = NULL;
 
-	summarize(report, &t->below, &below);
-	summarize(report, &t->takeover.group, &group);
+	summarize_disk_paths(report, &t->below, &below);
+	summarize_disk_paths(report, &t->takeover.group, &group);
 	if (t->watched && !below.n) { /* the kernel has removed the disk */
 		(void)snprintf(below.label, sizeof below.label, "%s", t->below.name[0]);
 		lost = &below;
@@ -226,15 +226,15 @@ static bool report_target(struct report *report, struct target *t)
 	}
 	t->watched |= below.n > 0;
 	if (lost)
-		report_loss(report, t, lost);
+		report_lost_disk(report, t, lost);
 	else
 		t->answered = report->now;
 	/* A start reserves every disk of the volume group, even one that is unused. */
 	if (below.silent || (group.silent && (t->reservation || group.silent == group.n)))
 		(void)fprintf(report->out, "silent %" PRIu64 " no path to disk %s answers\n",
 			      t->number, below.silent ? below.label : group.label);
-	t->troubled =
-		report_problem(report, t, exists, below.multipath || group.multipath) || group.lost;
+	t->has_problem =
+		report_takeover_problem(report, t, exists, below.multipath || group.multipath) || group.lost;
 	return !below.lost;
 }
 
@@ -247,13 +247,13 @@ static bool parse_target(char *text, struct target *ret)
 	ret->device = text;
 	ret->lvm = strchr(flags, 'l');
 	ret->reservation = strchr(flags, 'r');
-	ret->answered = clock_boot();
+	ret->answered = clock_boottime();
 	return true;
 }
 
 /* ---- the loop ---- */
 
-struct watch {
+struct path_watch {
 	struct target *targets;
 	size_t n;
 	size_t next;		 /* the first target to consider for an inspection */
@@ -262,7 +262,7 @@ struct watch {
 	int fd;
 };
 
-static void check_targets(struct watch *w, struct report *report)
+static void check_all_targets(struct path_watch *w, struct report *report)
 {
 	uint32_t disk_names = hash_disk_names();
 	size_t first = w->next;
@@ -285,22 +285,22 @@ static void check_targets(struct watch *w, struct report *report)
 		}
 	}
 	w->disk_names = disk_names;
-	paths_prune(report->now);
+	paths_prune_unseen(report->now);
 }
 
-static int serve(struct watch *w)
+static int run_report_loop(struct path_watch *w)
 {
 	static char text[DISK_PATHS_REPORT_SIZE];
 	struct pollfd daemon = {.fd = w->fd, .events = POLLIN};
 
 	do {
 		struct report report = {.out = fmemopen(text, sizeof text, "w"),
-					.now = clock_boot()};
+					.now = clock_boottime()};
 
 		if (!report.out)
 			return DISK_FAILED;
 		(void)fputc('\n', report.out); /* an empty message would read as the end */
-		check_targets(w, &report);
+		check_all_targets(w, &report);
 		(void)fclose(report.out);
 		if (send(w->fd, text, strnlen(text, sizeof text), MSG_DONTWAIT | MSG_NOSIGNAL) <
 			    0 &&
@@ -310,9 +310,9 @@ static int serve(struct watch *w)
 	return 0;
 }
 
-int paths_serve(char **targets, int fd)
+int paths_run_monitor(char **targets, int fd)
 {
-	struct watch w = {.fd = fd, .multipathd_seen = clock_boot()};
+	struct path_watch w = {.fd = fd, .multipathd_seen = clock_boottime()};
 	_cleanup_free_ struct target *all = NULL;
 	struct takeover_needs *results;
 
@@ -330,5 +330,5 @@ int paths_serve(char **targets, int fd)
 		if (!parse_target(targets[i], &all[i]))
 			return -1;
 	}
-	return serve(&w);
+	return run_report_loop(&w);
 }

@@ -10,7 +10,7 @@
 
 /* Reports on the NULL-terminated `targets` to the socket `fd` until its peer closes it. Returns an
  * exit status, or -1 if a target is malformed. */
-int paths_serve(char **targets, int fd);
+int paths_run_monitor(char **targets, int fd);
 
 /* ---- path_probe.c ---- */
 
@@ -27,22 +27,22 @@ struct path_count {
  * next probe on each. Never waits for a device. Returns false for any other device, such as a
  * virtio disk, and for one that does not exist.
  */
-bool paths_count(const char *disk, ha_time now, struct path_count *ret);
+bool paths_probe_and_count(const char *disk, ha_time now, struct path_count *ret);
 /* Forgets the paths that paths_count() has not seen at `now`. */
-void paths_prune(ha_time now);
+void paths_prune_unseen(ha_time now);
 /* Whether the reply to TEST UNIT READY shows that the path leads to a usable disk. */
 bool path_reply_is_good(unsigned int status, const uint8_t *sense, size_t n);
 
 /* ---- takeover.c ---- */
 
 struct takeover_needs {
-	struct reserve_disks group;	    /* the disks of the volume group; none without LVM */
-	char lvm_problem[RESERVE_WHY_SIZE]; /* why `group` is incomplete; or "" */
-	char problem[RESERVE_WHY_SIZE];	    /* why the disks cannot be reserved; or "" */
+	struct disk_list group;	    /* the disks of the volume group; none without LVM */
+	char lvm_problem[DISK_ERRMSG_SIZE]; /* why `group` is incomplete; or "" */
+	char problem[DISK_ERRMSG_SIZE];	    /* why the disks cannot be reserved; or "" */
 };
 
 /* Runs LVM and multipath-tools, so it can wait as long as a disk does. Changes nothing. */
-void takeover_inspect(const char *device, bool lvm, bool reservation, struct takeover_needs *ret);
+void takeover_check_prerequisites(const char *device, bool lvm, bool reservation, struct takeover_needs *ret);
 /* Does not connect to multipathd, because systemd would then start it. */
 bool multipathd_is_running(void);
 

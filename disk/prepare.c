@@ -21,17 +21,17 @@
 
 #define CHUNK	   (1U << 20)
 #define SECTOR	   512
-#define LOOK_NS	   200000000L
+#define POLL_NS	   200000000L
 #define TIMEOUT_US (5 * USEC_PER_SEC)  /* of a disk whose writer has not said it */
 #define WATCH_US   (60 * USEC_PER_SEC) /* for a writer, unless it may write less often */
-#define TOLD_S	   10
+#define ANNOUNCE_WAIT_S	   10
 
-static uint8_t chunk[CHUNK] __attribute__((aligned(AREA_BLOCK)));
+static uint8_t chunk[CHUNK] __attribute__((aligned(QDISK_BLOCK)));
 
 /* ---- who uses it ---- */
 
 /* The device of LVM, RAID or multipath that this one is a part of. */
-static bool find_holder(dev_t device, char ret[static NAME_MAX + 1])
+static bool find_holder_device(dev_t device, char ret[static NAME_MAX + 1])
 {
 	char path[64];
 	const struct dirent *entry;
@@ -49,7 +49,7 @@ static bool find_holder(dev_t device, char ret[static NAME_MAX + 1])
 	return holders && entry;
 }
 
-static int say_who(struct medium *m, dev_t device)
+static int report_device_user(struct qdisk_device *m, dev_t device)
 {
 	struct libmnt_table *mounts = mnt_new_table_from_file("/proc/self/mountinfo");
 	struct libmnt_fs *fs =
@@ -58,15 +58,15 @@ static int say_who(struct medium *m, dev_t device)
 	struct stack stack = {0};
 
 	if (fs)
-		(void)medium_fail(m, 0, "%s is mounted on %s", m->device, mnt_fs_get_target(fs));
-	else if (stack_add(&stack, m->device) >= 0 && *stack.lun[0].claimed_by)
-		(void)medium_fail(m, 0,
+		(void)qdisk_fail(m, 0, "%s is mounted on %s", m->device, mnt_fs_get_target(fs));
+	else if (stack_add_device(&stack, m->device) >= 0 && *stack.lun[0].claimed_by)
+		(void)qdisk_fail(m, 0,
 				  "%s is only one path of a multipath map. Use /dev/mapper/%s",
 				  m->device, stack.lun[0].claimed_by);
-	else if (find_holder(device, holder))
-		(void)medium_fail(m, 0, "%s is a part of /dev/%s", m->device, holder);
+	else if (find_holder_device(device, holder))
+		(void)qdisk_fail(m, 0, "%s is a part of /dev/%s", m->device, holder);
 	else
-		(void)medium_fail(m, 0,
+		(void)qdisk_fail(m, 0,
 				  "%s is in use by another program, such as holdfastd, or one of "
 				  "its partitions is",
 				  m->device);
@@ -75,29 +75,29 @@ static int say_who(struct medium *m, dev_t device)
 }
 
 /* Opens the device for us alone. */
-static int open_device(struct medium *m, struct stat *ret)
+static int open_device_exclusively(struct qdisk_device *m, struct stat *ret)
 {
 	int r;
 
 	m->fd = -1;
 	if (stat(m->device, ret) < 0)
-		return medium_fail(m, -errno, "%s: %s", m->device, strerror(errno));
+		return qdisk_fail(m, -errno, "%s: %s", m->device, strerror(errno));
 	if (!S_ISBLK(ret->st_mode))
-		return medium_fail(m, -ENOTBLK, "%s is no disk or partition", m->device);
-	r = medium_open(m, O_RDWR | O_EXCL);
-	return r == -EBUSY ? say_who(m, ret->st_rdev) : r;
+		return qdisk_fail(m, -ENOTBLK, "%s is no disk or partition", m->device);
+	r = qdisk_open(m, O_RDWR | O_EXCL);
+	return r == -EBUSY ? report_device_user(m, ret->st_rdev) : r;
 }
 
 /* How long to watch the slots for a writer: a node that runs writes five times in each timeout. */
-static uint64_t watch_us(const struct newest slots[NODES_MAX])
+static uint64_t writer_watch_time_us(const struct qdisk_newest slots[NODES_MAX])
 {
 	uint64_t longest = 0;
 
 	for (unsigned int node = 0; node < NODES_MAX; node++) {
-		const struct area_record *record = &slots[node].record;
+		const struct qdisk_record *record = &slots[node].record;
 		uint64_t us = record->timeout_us ? record->timeout_us : TIMEOUT_US;
 
-		if (slots[node].found == AREA_WHOLE && us > longest)
+		if (slots[node].status == QDISK_RECORD_VALID && us > longest)
 			longest = us;
 	}
 	if (longest <= WATCH_US)
@@ -105,29 +105,29 @@ static uint64_t watch_us(const struct newest slots[NODES_MAX])
 	return longest / 2 > WATCH_US ? longest / 2 : WATCH_US;
 }
 
-static int refuse_writer(struct medium *m)
+static int reject_if_node_writes(struct qdisk_device *m)
 {
-	const struct timespec pause = {.tv_nsec = LOOK_NS};
-	struct newest before[NODES_MAX], now[NODES_MAX];
-	int r = medium_slots(m, NODES_MAX, before);
+	const struct timespec pause = {.tv_nsec = POLL_NS};
+	struct qdisk_newest before[NODES_MAX], now[NODES_MAX];
+	int r = qdisk_read_slots(m, NODES_MAX, before);
 	uint64_t us;
 	ha_time until;
 
 	if (r < 0)
 		return r;
-	us = watch_us(before);
-	if (us > TOLD_S * USEC_PER_SEC)
+	us = writer_watch_time_us(before);
+	if (us > ANNOUNCE_WAIT_S * USEC_PER_SEC)
 		(void)fprintf(stderr, "Waiting %u s to see whether a node writes to %s\n",
 			      (unsigned int)(us / USEC_PER_SEC), m->device);
-	until = ha_time_add(clock_boot(), us);
-	while (!ha_time_reached(until, clock_boot())) {
+	until = ha_time_add(clock_boottime(), us);
+	while (!ha_time_reached(until, clock_boottime())) {
 		(void)nanosleep(&pause, NULL);
-		r = medium_slots(m, NODES_MAX, now);
+		r = qdisk_read_slots(m, NODES_MAX, now);
 		if (r < 0)
 			return r;
 		for (unsigned int node = 0; node < NODES_MAX; node++)
 			if (now[node].record.serial != before[node].record.serial)
-				return medium_fail(
+				return qdisk_fail(
 					m, -EBUSY,
 					"node %s writes to %s. Stop the cluster there, or "
 					"remove quorum_disk from its configuration",
@@ -138,7 +138,7 @@ static int refuse_writer(struct medium *m)
 
 /* ---- what is on it ---- */
 
-static const char *value_of(blkid_probe probe, const char *name)
+static const char *get_blkid_value(blkid_probe probe, const char *name)
 {
 	const char *value = NULL;
 
@@ -146,23 +146,23 @@ static const char *value_of(blkid_probe probe, const char *name)
 }
 
 /* One thing that libblkid knows. */
-static int judge(struct medium *m, blkid_probe probe, bool force)
+static int reject_found_signature(struct qdisk_device *m, blkid_probe probe, bool force)
 {
-	const char *table = value_of(probe, "PTTYPE"), *type = value_of(probe, "TYPE");
-	const char *at = value_of(probe, "SBMAGIC_OFFSET"), *label = value_of(probe, "LABEL");
+	const char *table = get_blkid_value(probe, "PTTYPE"), *type = get_blkid_value(probe, "TYPE");
+	const char *at = get_blkid_value(probe, "SBMAGIC_OFFSET"), *label = get_blkid_value(probe, "LABEL");
 
 	if (table)
-		return medium_fail(
+		return qdisk_fail(
 			m, -EEXIST,
 			"%s has a partition table (%s). Use a partition of it, or remove "
 			"the table: wipefs -a %s",
 			m->device, table, m->device);
 	if (!force)
-		return medium_fail(m, -EEXIST, "%s contains data: %s%s%s. To overwrite it: --force",
+		return qdisk_fail(m, -EEXIST, "%s contains data: %s%s%s. To overwrite it: --force",
 				   m->device, type ? type : "of a known kind", label ? " " : "",
 				   label ? label : "");
-	if (at && strtoull(at, NULL, 10) >= AREA_BYTES)
-		return medium_fail(
+	if (at && strtoull(at, NULL, 10) >= QDISK_BYTES)
+		return qdisk_fail(
 			m, -EEXIST,
 			"%s contains data (%s) behind what would be overwritten. To remove "
 			"it: wipefs -a %s",
@@ -170,7 +170,7 @@ static int judge(struct medium *m, blkid_probe probe, bool force)
 	return 0;
 }
 
-static int refuse_known(struct medium *m, bool force)
+static int reject_known_signatures(struct qdisk_device *m, bool force)
 {
 	blkid_probe probe = blkid_new_probe_from_filename(m->device);
 	int more = -1, r = 0;
@@ -180,109 +180,109 @@ static int refuse_known(struct medium *m, bool force)
 							     BLKID_SUBLKS_MAGIC) == 0 &&
 	    blkid_probe_enable_partitions(probe, 1) == 0)
 		while (r >= 0 && (more = blkid_do_probe(probe)) == 0)
-			r = judge(m, probe, force);
+			r = reject_found_signature(m, probe, force);
 	blkid_free_probe(probe);
-	return r >= 0 && more < 0 ? medium_fail(m, -EIO, "cannot look for data on %s", m->device)
+	return r >= 0 && more < 0 ? qdisk_fail(m, -EIO, "cannot look for data on %s", m->device)
 				  : r;
 }
 
 /* Raw volumes of databases and others have no signature. What a quorum disk was before may stay. */
-static int refuse_unknown(struct medium *m)
+static int reject_unknown_data(struct qdisk_device *m)
 {
 	static const uint8_t zeros[SECTOR];
 
-	for (uint64_t at = 0; at < AREA_BYTES; at += CHUNK) {
-		int r = medium_read(m, at, chunk, CHUNK);
+	for (uint64_t at = 0; at < QDISK_BYTES; at += CHUNK) {
+		int r = qdisk_read(m, at, chunk, CHUNK);
 
 		if (r < 0)
 			return r;
 		for (size_t i = 0; i < CHUNK; i += SECTOR)
 			if (memcmp(chunk + i, "HF", 2) != 0 &&
 			    memcmp(chunk + i, zeros, SECTOR) != 0)
-				return medium_fail(m, -EEXIST,
+				return qdisk_fail(m, -EEXIST,
 						   "%s is not empty. To overwrite it: --force",
 						   m->device);
 	}
 	return 0;
 }
 
-static int refuse_data(struct medium *m, bool force)
+static int reject_if_not_empty(struct qdisk_device *m, bool force)
 {
-	int r = medium_look(m);
+	int r = qdisk_read_label(m);
 
 	if (r >= 0 && !force)
-		return medium_fail(
+		return qdisk_fail(
 			m, -EEXIST,
 			"%s is already a quorum disk: %s of cluster %s. To make it anew: "
 			"--force",
 			m->device, m->label.name, m->label.cluster);
 	if (r == -EBADMSG && !force)
-		return medium_fail(m, -EEXIST,
+		return qdisk_fail(m, -EEXIST,
 				   "%s has the label of a quorum disk, damaged or of another "
 				   "version. To make it anew: --force",
 				   m->device);
 	if (r >= 0)
-		r = refuse_writer(m);
+		r = reject_if_node_writes(m);
 	else if (r == -ENOENT || r == -EBADMSG)
 		r = 0;
 	if (r >= 0)
-		r = refuse_known(m, force);
-	return r < 0 || force ? r : refuse_unknown(m);
+		r = reject_known_signatures(m, force);
+	return r < 0 || force ? r : reject_unknown_data(m);
 }
 
 /* ---- changes ---- */
 
 /* The label comes last: without it nothing of this is used. */
-static int write_all(struct medium *m, struct area_label *label)
+static int zero_area_and_write_label(struct qdisk_device *m, struct qdisk_label *label)
 {
 	int r = 0;
 
 	memset(chunk, 0, sizeof chunk);
-	for (uint64_t at = 0; r >= 0 && at < AREA_BYTES; at += CHUNK)
-		r = medium_write(m, at, chunk, CHUNK);
-	label->bytes = AREA_BYTES;
+	for (uint64_t at = 0; r >= 0 && at < QDISK_BYTES; at += CHUNK)
+		r = qdisk_write(m, at, chunk, CHUNK);
+	label->bytes = QDISK_BYTES;
 	if (r >= 0 && getrandom(&label->id, sizeof label->id, 0) != sizeof label->id)
-		r = medium_fail(m, -errno, "there are no random numbers: %s", strerror(errno));
+		r = qdisk_fail(m, -errno, "there are no random numbers: %s", strerror(errno));
 	if (r < 0)
 		return r;
-	area_encode_label(label, chunk);
-	r = medium_write(m, 0, chunk, AREA_BLOCK);
-	return r < 0 ? r : medium_look(m);
+	qdisk_encode_label(label, chunk);
+	r = qdisk_write(m, 0, chunk, QDISK_BLOCK);
+	return r < 0 ? r : qdisk_read_label(m);
 }
 
-int prepare_init(struct medium *m, struct area_label *label, bool force)
+int qdisk_format(struct qdisk_device *disk, struct qdisk_label *label, bool force)
 {
 	struct stat st;
-	int r = open_device(m, &st);
-	off_t size = r < 0 ? 0 : lseek(m->fd, 0, SEEK_END);
+	int r = open_device_exclusively(disk, &st);
+	off_t size = r < 0 ? 0 : lseek(disk->fd, 0, SEEK_END);
 
-	if (r >= 0 && size < AREA_BYTES)
-		r = medium_fail(m, -ENOSPC,
+	if (r >= 0 && size < QDISK_BYTES)
+		r = qdisk_fail(disk, -ENOSPC,
 				"%s is too small: a quorum disk needs %u MiB, it has %lld",
-				m->device, AREA_BYTES >> 20, (long long)size >> 20);
+				disk->device, QDISK_BYTES >> 20, (long long)size >> 20);
 	if (r >= 0)
-		r = refuse_data(m, force);
+		r = reject_if_not_empty(disk, force);
 	if (r >= 0)
-		r = write_all(m, label);
-	medium_close(m);
+		r = zero_area_and_write_label(disk, label);
+	qdisk_close(disk);
 	if (r >= 0)
-		udev_look_at(st.st_rdev);
+		udev_trigger_device(st.st_rdev);
 	return r;
 }
 
-int prepare_wipe(struct medium *m)
+int qdisk_wipe_label(struct qdisk_device *disk)
 {
 	struct stat st;
-	int r = open_device(m, &st);
+	int r = open_device_exclusively(disk, &st);
 
 	if (r >= 0)
-		r = medium_look(m);
+		r = qdisk_read_label(disk);
 	if (r >= 0)
-		r = refuse_writer(m);
+		r = reject_if_node_writes(disk);
 	if (r >= 0 || r == -EBADMSG) /* a damaged label is wiped, too */
-		r = medium_write(m, 0, memset(chunk, 0, AREA_BLOCK), AREA_BLOCK);
-	medium_close(m);
+		r = qdisk_write(disk, 0, memset(chunk, 0, QDISK_BLOCK), QDISK_BLOCK);
+	qdisk_close(disk);
 	if (r >= 0)
-		udev_look_at(st.st_rdev);
+		udev_trigger_device(st.st_rdev);
 	return r;
 }

@@ -20,7 +20,7 @@
 struct journal {
 	int fd;
 	char path[PATH_MAX];
-	struct reserve_disks maps;
+	struct disk_list maps;
 };
 
 static void journal_close(const struct journal *journal)
@@ -29,7 +29,7 @@ static void journal_close(const struct journal *journal)
 		(void)close(journal->fd);
 }
 
-static bool journal_has(const struct journal *journal, const char *name)
+static bool journal_contains_map(const struct journal *journal, const char *name)
 {
 	for (size_t i = 0; i < journal->maps.n; i++)
 		if (strcmp(journal->maps.name[i], name) == 0)
@@ -38,15 +38,15 @@ static bool journal_has(const struct journal *journal, const char *name)
 }
 
 /* Opens, locks and reads the journal. -ENOENT: there is none, or a stop has just removed it. */
-static int journal_open(const char *note, int flags, struct journal *ret)
+static int journal_open(const char *record_path, int flags, struct journal *ret)
 {
-	char text[RESERVE_DISKS_MAX * RESERVE_NAME_SIZE + 1], *rest = text, *name;
+	char text[DISK_LIST_MAX * DISK_NAME_SIZE + 1], *rest = text, *name;
 	struct stat st;
 	ssize_t n;
 
-	if (!*note)
+	if (!*record_path)
 		return -ENOENT;
-	(void)snprintf(ret->path, sizeof ret->path, "%s" DISK_QUEUEING_SUFFIX, note);
+	(void)snprintf(ret->path, sizeof ret->path, "%s" DISK_QUEUEING_SUFFIX, record_path);
 	ret->fd = open(ret->path, O_RDWR | O_APPEND | O_CLOEXEC | flags, 0600);
 	if (ret->fd < 0 || flock(ret->fd, LOCK_EX) < 0 || fstat(ret->fd, &st) < 0)
 		return -errno;
@@ -56,40 +56,40 @@ static int journal_open(const char *note, int flags, struct journal *ret)
 	if (n < 0)
 		return (int)n;
 	text[n] = '\0';
-	while (ret->maps.n < RESERVE_DISKS_MAX && (name = strsep(&rest, "\n")))
+	while (ret->maps.n < DISK_LIST_MAX && (name = strsep(&rest, "\n")))
 		if (*name)
-			(void)snprintf(ret->maps.name[ret->maps.n++], RESERVE_NAME_SIZE, "%.31s",
+			(void)snprintf(ret->maps.name[ret->maps.n++], DISK_NAME_SIZE, "%.31s",
 				       name);
 	return 0;
 }
 
-int queueing_begin(const char *note)
+int queueing_create_journal(const char *record_path)
 {
 	_cleanup_(journal_close) struct journal journal = {.fd = -1};
 
-	return *note ? journal_open(note, O_CREAT, &journal) : 0;
+	return *record_path ? journal_open(record_path, O_CREAT, &journal) : 0;
 }
 
 /* ---- the tools ---- */
 
-static bool run(const char *const argv[])
+static bool run_tool_quietly(const char *const argv[])
 {
 	char ignored[256];
 	struct proc_output output = {.data = ignored, .size = sizeof ignored};
 
-	return proc_run(&(struct proc_program){.argv = (char *const *)(uintptr_t)argv,
-					       .limit_us = TOOL_LIMIT_US},
+	return proc_run_command(&(struct proc_program){.argv = (char *const *)(uintptr_t)argv,
+					       .timeout_us = TOOL_LIMIT_US},
 			&output) == 0;
 }
 
-static bool tell_multipathd(const char *command, const struct dm_map *map)
+static bool send_multipathd_command(const char *command, const struct dm_map *map)
 {
-	return run((const char *[]){"multipathd", command, "map", map->alias, NULL});
+	return run_tool_quietly((const char *[]){"multipathd", command, "map", map->alias, NULL});
 }
 
-static bool tell_kernel(const char *message, const struct dm_map *map)
+static bool send_dm_message(const char *message, const struct dm_map *map)
 {
-	return run((const char *[]){"dmsetup", "message", map->alias, "0", message, NULL});
+	return run_tool_quietly((const char *[]){"dmsetup", "message", map->alias, "0", message, NULL});
 }
 
 /* ---- off and on ---- */
@@ -98,35 +98,35 @@ static bool tell_kernel(const char *message, const struct dm_map *map)
  * The kernel is told first, because multipathd may be stopped, or busy with the failed paths. But
  * multipathd must know as well, or its next path check turns queueing on again.
  */
-static bool disable(const struct dm_map *map)
+static bool disable_map_queueing(const struct dm_map *map)
 {
-	bool by_kernel = tell_kernel("fail_if_no_path", map);
+	bool by_kernel = send_dm_message("fail_if_no_path", map);
 
-	return tell_multipathd("disablequeueing", map) || by_kernel;
+	return send_multipathd_command("disablequeueing", map) || by_kernel;
 }
 
-int queueing_disable(const char *note, const struct reserve_disks *disks,
-		     char text[static RESERVE_WHY_SIZE])
+int queueing_disable(const char *record_path, const struct disk_list *disks,
+		     char text[static DISK_ERRMSG_SIZE])
 {
 	_cleanup_(journal_close) struct journal journal = {.fd = -1};
-	int r = journal_open(note, 0, &journal), added = 0, failure = 0;
-	char last[RESERVE_WHY_SIZE] = "";
+	int r = journal_open(record_path, 0, &journal), added = 0, failure = 0;
+	char last[DISK_ERRMSG_SIZE] = "";
 
 	if (r == -ENOENT)
 		return 0;
 	if (r < 0)
-		return say_why(text, RESERVE_WHY_SIZE, r, "cannot read %.48s: %.32s", journal.path,
+		return set_errmsg(text, DISK_ERRMSG_SIZE, r, "cannot read %.48s: %.32s", journal.path,
 			       strerror(-r));
 	for (size_t i = 0; i < disks->n; i++) {
 		const char *name = disks->name[i];
-		bool known = journal_has(&journal, name);
+		bool known = journal_contains_map(&journal, name);
 		struct dm_map map;
 
 		if (dm_map_read(name, &map) < 0 || map.working_paths > 0 || !map.queueing)
 			continue;
 		/* The journal comes first: this process may be killed at any moment. */
-		if ((!known && dprintf(journal.fd, "%s\n", name) < 0) || !disable(&map)) {
-			failure = say_why(text, RESERVE_WHY_SIZE, -EIO,
+		if ((!known && dprintf(journal.fd, "%s\n", name) < 0) || !disable_map_queueing(&map)) {
+			failure = set_errmsg(text, DISK_ERRMSG_SIZE, -EIO,
 					  "cannot turn off queueing on map %.48s", map.alias);
 		} else if (!known) {
 			(void)snprintf(last, sizeof last, "map %.80s", map.alias);
@@ -135,12 +135,12 @@ int queueing_disable(const char *note, const struct reserve_disks *disks,
 	}
 	if (failure < 0)
 		return failure;
-	(void)snprintf(text, RESERVE_WHY_SIZE, "%s", last);
+	(void)snprintf(text, DISK_ERRMSG_SIZE, "%s", last);
 	return added;
 }
 
 /* Only multipathd knows whether the setting is "queue" or a number of retries. */
-static int restore(const char *name, char text[static RESERVE_WHY_SIZE])
+static int restore_map_queueing(const char *name, char text[static DISK_ERRMSG_SIZE])
 {
 	struct dm_map map;
 	int r = dm_map_read(name, &map);
@@ -148,28 +148,28 @@ static int restore(const char *name, char text[static RESERVE_WHY_SIZE])
 	if (r == -ENXIO) /* a map that is created again has the configured setting */
 		return 0;
 	if (r < 0)
-		return say_why(text, RESERVE_WHY_SIZE, r, "cannot read map %s: %.40s", name,
+		return set_errmsg(text, DISK_ERRMSG_SIZE, r, "cannot read map %s: %.40s", name,
 			       strerror(-r));
-	if (tell_multipathd("restorequeueing", &map)) {
-		(void)snprintf(text, RESERVE_WHY_SIZE, "map %.80s", map.alias);
+	if (send_multipathd_command("restorequeueing", &map)) {
+		(void)snprintf(text, DISK_ERRMSG_SIZE, "map %.80s", map.alias);
 		return 1;
 	}
 	if (!map.queueing) /* it did queue, or it would not be in the journal */
-		(void)tell_kernel("queue_if_no_path", &map);
-	return say_why(text, RESERVE_WHY_SIZE, -EIO,
+		(void)send_dm_message("queue_if_no_path", &map);
+	return set_errmsg(text, DISK_ERRMSG_SIZE, -EIO,
 		       "multipathd does not restore queueing on map %.48s", map.alias);
 }
 
-int queueing_restore(const char *note, bool end, char text[static RESERVE_WHY_SIZE])
+int queueing_restore(const char *record_path, bool end, char text[static DISK_ERRMSG_SIZE])
 {
 	_cleanup_(journal_close) struct journal journal = {.fd = -1};
-	int r = journal_open(note, 0, &journal), restored = 0, failure = 0;
-	char later[RESERVE_WHY_SIZE] = "";
+	int r = journal_open(record_path, 0, &journal), restored = 0, failure = 0;
+	char later[DISK_ERRMSG_SIZE] = "";
 
 	if (r == -ENOENT)
 		return 0;
 	for (size_t i = 0; r >= 0 && i < journal.maps.n; i++) {
-		int k = restore(journal.maps.name[i], failure < 0 ? later : text);
+		int k = restore_map_queueing(journal.maps.name[i], failure < 0 ? later : text);
 
 		if (k < 0)
 			failure = k;
@@ -180,19 +180,19 @@ int queueing_restore(const char *note, bool end, char text[static RESERVE_WHY_SI
 		return failure;
 	if (r >= 0 && (end ? unlink(journal.path) : ftruncate(journal.fd, 0)) < 0)
 		r = -errno;
-	return r < 0 ? say_why(text, RESERVE_WHY_SIZE, r, "cannot update %.44s: %.32s",
+	return r < 0 ? set_errmsg(text, DISK_ERRMSG_SIZE, r, "cannot update %.44s: %.32s",
 			       journal.path, strerror(-r))
 		     : restored;
 }
 
-static int holds_io(const char *name)
+static int is_map_queueing_io(const char *name)
 {
 	struct dm_map map;
 
 	return dm_map_read(name, &map) >= 0 && map.working_paths == 0 && map.queueing;
 }
 
-bool queueing_is_in_the_way(const struct reserve_disks *disks)
+bool queueing_would_block_lvm(const struct disk_list *disks)
 {
 	for (size_t i = 0; i < disks->n; i++) {
 		struct dm_map map;
@@ -200,5 +200,5 @@ bool queueing_is_in_the_way(const struct reserve_disks *disks)
 		if (dm_map_read(disks->name[i], &map) >= 0 && map.working_paths == 0)
 			return true;
 	}
-	return dm_map_for_each(holds_io) != 0;
+	return dm_map_for_each(is_map_queueing_io) != 0;
 }

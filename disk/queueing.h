@@ -15,26 +15,26 @@
 #include "include/reserve.h"
 
 /* Creates the journal if it is missing. Returns -errno. */
-_must_check_ int queueing_begin(const char *note);
+_must_check_ int queueing_create_journal(const char *record_path);
 
 /*
  * Turns queueing off on each map of `disks` that has no working path. Does nothing without a
  * journal. Returns the number of maps that this call added to the journal, and `text` names the
  * last one; or -errno, and `text` has the reason.
  */
-_must_check_ int queueing_disable(const char *note, const struct reserve_disks *disks,
-				  char text[static RESERVE_WHY_SIZE]);
+_must_check_ int queueing_disable(const char *record_path, const struct disk_list *disks,
+				  char text[static DISK_ERRMSG_SIZE]);
 
 /*
  * Restores the configured setting of the maps in the journal, and empties it; with `end`, removes
  * it. Returns the number of maps, and `text` names the last one; or -errno, `text` has the reason,
  * and the journal stays for another attempt.
  */
-int queueing_restore(const char *note, bool end, char text[static RESERVE_WHY_SIZE]);
+int queueing_restore(const char *record_path, bool end, char text[static DISK_ERRMSG_SIZE]);
 
 /* Whether a map of `disks` has no working path, or any map of this node holds I/O for lack of one.
  * LVM commands read all maps, and would then fail or hang. */
-bool queueing_is_in_the_way(const struct reserve_disks *disks);
+bool queueing_would_block_lvm(const struct disk_list *disks);
 
 /* ---- dm_map.c: the kernel's view, which needs neither multipathd nor a working path ---- */
 
@@ -51,7 +51,7 @@ _must_check_ int dm_map_read(const char *name, struct dm_map *ret);
  * `each`, and returns it. */
 int dm_map_for_each(int (*each)(const char *name));
 /* The number of paths that the status line of a multipath target shows as active. */
-unsigned int dm_map_count_working(const char *status);
+unsigned int dm_map_count_working_paths(const char *status);
 
 /*
  * Removes the logical volume `device` from the device mapper without reading LVM metadata, with

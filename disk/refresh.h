@@ -9,11 +9,11 @@
 
 /* Rule E30: brings the size and the partitions of each disk up to date. Returns 0, or -errno with
  * `why` if something is known to be stale and stays so. */
-_must_check_ int refresh_disks(const struct reserve_disks *disks,
-			       char why[static RESERVE_WHY_SIZE]);
+_must_check_ int refresh_sizes_and_partitions(const struct disk_list *disks,
+			       char errmsg[static DISK_ERRMSG_SIZE]);
 
 /* Rule E32: scans the iSCSI, Fibre Channel and SAS adapters for new LUNs, and waits for udev.
  * Returns whether a block device appeared. */
-bool refresh_find_luns(void);
+bool refresh_scan_for_luns(void);
 
 #endif

@@ -15,31 +15,31 @@
 #include <stdio.h>
 #include <time.h>
 
-#define SAME_MAX    7	 /* orders without effect, one after the other: in 6.3 s */
+#define REPEATS_MAX    7	 /* orders without effect, one after the other: in 6.3 s */
 #define PAUSE_MS    100U /* after the first one; then it doubles */
 #define REPAIRS_MAX 3
 
-static uint64_t own_key(const struct reserve_node *node)
+static uint64_t local_node_key(const struct scsi_pr_node *node)
 {
-	return reserve_key(node->cluster, node->name, node->epoch);
+	return scsi_pr_make_key(node->cluster, node->name, node->epoch);
 }
 
 /* ---- whose key it is ---- */
 
 /* Of the same node, whatever the epoch. */
-static bool is_same_node(uint64_t a, uint64_t b)
+static bool is_same_node_key(uint64_t a, uint64_t b)
 {
 	return a >> 32 == b >> 32;
 }
 
 /* The name in a list with commas that a key belongs to. */
-static bool find_name(const char *cluster, const char *list, uint64_t key, char ret[static 32])
+static bool find_key_owner_name(const char *cluster, const char *list, uint64_t key, char ret[static 32])
 {
 	while (*list) {
 		size_t n = strcspn(list, ",");
 
 		(void)snprintf(ret, 32, "%.*s", (int)n, list);
-		if (is_same_node(reserve_key(cluster, ret, 0), key))
+		if (is_same_node_key(scsi_pr_make_key(cluster, ret, 0), key))
 			return true;
 		list += n + (list[n] == ',');
 	}
@@ -47,43 +47,43 @@ static bool find_name(const char *cluster, const char *list, uint64_t key, char 
 }
 
 /* Who it is, before " has taken the disk". */
-static const char *describe(const struct reserve_node *node, uint64_t key, char buf[static 64])
+static const char *describe_key_owner(const struct scsi_pr_node *node, uint64_t key, char buf[static 64])
 {
 	char name[32];
 
-	if (find_name(node->cluster, node->nodes, key, name))
+	if (find_key_owner_name(node->cluster, node->nodes, key, name))
 		(void)snprintf(buf, 64, "%s", name);
 	else
 		(void)snprintf(buf, 64, "another cluster or program (key 0x%016" PRIx64 ")", key);
 	return buf;
 }
 
-static bool is_newer(uint32_t epoch, uint32_t than)
+static bool is_epoch_newer(uint32_t epoch, uint32_t than)
 {
 	return epoch && (!than || (int32_t)(epoch - than) > 0);
 }
 
 /* Rule E4: a key that must stay; 0: there is none. */
-static uint64_t find_obstacle(const struct reserve_node *node, const struct scsi_holders *now)
+static uint64_t find_unpreemptable_key(const struct scsi_pr_node *node, const struct scsi_pr_state *state)
 {
-	const uint64_t own = own_key(node);
+	const uint64_t local_key = local_node_key(node);
 	char name[32];
 
-	for (size_t i = 0; i < now->n; i++) {
-		uint64_t key = now->key[i];
+	for (size_t i = 0; i < state->n; i++) {
+		uint64_t key = state->key[i];
 
-		if (!is_same_node(key, own) && !find_name(node->cluster, node->off, key, name) &&
-		    (key >> 48 != own >> 48 || is_newer((uint32_t)key, node->epoch)))
+		if (!is_same_node_key(key, local_key) && !find_key_owner_name(node->cluster, node->fenced, key, name) &&
+		    (key >> 48 != local_key >> 48 || is_epoch_newer((uint32_t)key, node->epoch)))
 			return key;
 	}
 	return 0;
 }
 
-static bool has_node(const struct scsi_holders *now, uint64_t key, uint64_t *ret_key)
+static bool find_registered_node_key(const struct scsi_pr_state *state, uint64_t key, uint64_t *ret_key)
 {
-	for (size_t i = 0; i < now->n; i++)
-		if (is_same_node(now->key[i], key)) {
-			*ret_key = now->key[i];
+	for (size_t i = 0; i < state->n; i++)
+		if (is_same_node_key(state->key[i], key)) {
+			*ret_key = state->key[i];
 			return true;
 		}
 	return false;
@@ -92,395 +92,395 @@ static bool has_node(const struct scsi_holders *now, uint64_t key, uint64_t *ret
 /* ---- orders ---- */
 
 /* One disk, and what is done with it. */
-struct claim {
-	const struct reserve_node *node;
+struct pr_operation {
+	const struct scsi_pr_node *node;
 	const char *victim; /* who is to lose it; NULL: nobody */
 	const char *name;
 	struct scsi_disk disk;
-	struct scsi_holders now;
-	struct scsi_order last;
-	unsigned int same;	      /* times that `last` was given, one after the other */
-	char error[RESERVE_WHY_SIZE]; /* its answer */
-	char *why;
+	struct scsi_pr_state state;
+	struct scsi_pr_command last;
+	unsigned int repeats;	      /* times that `last` was given, one after the other */
+	char error[DISK_ERRMSG_SIZE]; /* its answer */
+	char *errmsg;
 };
 
-static int begin(struct claim *claim)
+static int open_and_read_reservation(struct pr_operation *op)
 {
-	int r = scsi_open(claim->name, &claim->disk, claim->why);
+	int r = scsi_open(op->name, &op->disk, op->errmsg);
 
-	return r < 0 ? r : scsi_ask(&claim->disk, true, &claim->now, claim->why);
+	return r < 0 ? r : scsi_read_pr_state(&op->disk, true, &op->state, op->errmsg);
 }
 
 /* Gives an order, and asks what is so now. -EIO: it has no effect, or the disk does not answer. */
-static int give(struct claim *claim, struct scsi_order order)
+static int send_command_and_reread(struct pr_operation *op, struct scsi_pr_command cmd)
 {
 	struct timespec pause;
 	unsigned int ms;
 
-	if (order.action != claim->last.action || order.other != claim->last.other)
-		claim->same = 0;
-	if (claim->same == SAME_MAX)
-		return say_why(claim->why, RESERVE_WHY_SIZE, -EIO, "cannot reserve %.80s",
-			       claim->error);
-	ms = claim->same > 0 ? PAUSE_MS << (claim->same - 1) : 0;
+	if (cmd.action != op->last.action || cmd.action_key != op->last.action_key)
+		op->repeats = 0;
+	if (op->repeats == REPEATS_MAX)
+		return set_errmsg(op->errmsg, DISK_ERRMSG_SIZE, -EIO, "cannot reserve %.80s",
+			       op->error);
+	ms = op->repeats > 0 ? PAUSE_MS << (op->repeats - 1) : 0;
 	pause = (struct timespec){.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000L};
 	(void)nanosleep(&pause, NULL);
-	claim->last = order;
+	op->last = cmd;
 	/* not every disk keeps a key without power (E7): every other try does not ask for that */
-	order.lasts = order.action == SCSI_REGISTER && order.other && claim->same % 2 == 0;
-	claim->same++;
-	(void)snprintf(claim->error, sizeof claim->error, "%s: orders have no effect",
-		       claim->disk.path);
-	(void)scsi_order(&claim->disk, &order, claim->error);
-	return scsi_ask(&claim->disk, true, &claim->now, claim->why);
+	cmd.aptpl = cmd.action == SCSI_REGISTER && cmd.action_key && op->repeats % 2 == 0;
+	op->repeats++;
+	(void)snprintf(op->error, sizeof op->error, "%s: orders have no effect",
+		       op->disk.path);
+	(void)scsi_send_pr_command(&op->disk, &cmd, op->error);
+	return scsi_read_pr_state(&op->disk, true, &op->state, op->errmsg);
 }
 
 /* The next order, until our key is the only one and has the reservation. False: none is left. */
-static bool find_order(const struct scsi_holders *now, uint64_t key, struct scsi_order *ret)
+static bool next_acquire_command(const struct scsi_pr_state *state, uint64_t key, struct scsi_pr_command *ret)
 {
 	bool registered = false;
 
-	*ret = (struct scsi_order){.action = SCSI_RESERVE, .key = key};
-	for (size_t i = 0; i < now->n; i++) {
-		registered |= now->key[i] == key;
-		if (now->key[i] != key)
-			*ret = (struct scsi_order){
-				.action = SCSI_PREEMPT, .key = key, .other = now->key[i]};
+	*ret = (struct scsi_pr_command){.action = SCSI_RESERVE, .key = key};
+	for (size_t i = 0; i < state->n; i++) {
+		registered |= state->key[i] == key;
+		if (state->key[i] != key)
+			*ret = (struct scsi_pr_command){
+				.action = SCSI_PREEMPT, .key = key, .action_key = state->key[i]};
 	}
 	if (!registered)
-		*ret = (struct scsi_order){.action = SCSI_REGISTER, .other = key};
-	return ret->action != SCSI_RESERVE || now->type != SCSI_WRITE_REGISTRANTS ||
-	       now->holder != key;
+		*ret = (struct scsi_pr_command){.action = SCSI_REGISTER, .action_key = key};
+	return ret->action != SCSI_RESERVE || state->type != SCSI_WRITE_REGISTRANTS ||
+	       state->holder != key;
 }
 
 /* ---- one disk ---- */
 
 /* Gives orders for as long as `find` finds one. */
-static enum reserve_result pursue(struct claim *claim,
-				  bool (*find)(const struct claim *claim, struct scsi_order *ret))
+static enum scsi_pr_result send_commands_until_done(struct pr_operation *op,
+				  bool (*find)(const struct pr_operation *op, struct scsi_pr_command *ret))
 {
-	struct scsi_order order;
+	struct scsi_pr_command cmd;
 
-	while (find(claim, &order))
-		if (give(claim, order) < 0)
-			return RESERVE_FAILED;
-	return RESERVE_DONE;
+	while (find(op, &cmd))
+		if (send_command_and_reread(op, cmd) < 0)
+			return SCSI_PR_FAILED;
+	return SCSI_PR_OK;
 }
 
-static bool find_leave(const struct claim *claim, struct scsi_order *ret)
+static bool next_release_command(const struct pr_operation *op, struct scsi_pr_command *ret)
 {
-	*ret = (struct scsi_order){.action = SCSI_REGISTER};
-	return has_node(&claim->now, own_key(claim->node), &ret->key) && !disk_is_used(claim->name);
+	*ret = (struct scsi_pr_command){.action = SCSI_REGISTER};
+	return find_registered_node_key(&op->state, local_node_key(op->node), &ret->key) && !disk_is_in_use(op->name);
 }
 
-static enum reserve_result leave(struct claim *claim)
+static enum scsi_pr_result release_disk(struct pr_operation *op)
 {
-	return begin(claim) < 0 ? RESERVE_FAILED : pursue(claim, find_leave);
+	return open_and_read_reservation(op) < 0 ? SCSI_PR_FAILED : send_commands_until_done(op, next_release_command);
 }
 
-static enum reserve_result refuse(struct claim *claim, uint64_t obstacle)
+static enum scsi_pr_result fail_as_taken(struct pr_operation *op, uint64_t blocking_key)
 {
-	struct claim end = {
-		.node = claim->node, .name = claim->name, .disk.fd = -1, .why = claim->error};
+	struct pr_operation end = {
+		.node = op->node, .name = op->name, .disk.fd = -1, .errmsg = op->error};
 	char name[64];
 
-	if (claim->last.action)
-		(void)leave(&end);
+	if (op->last.action)
+		(void)release_disk(&end);
 	scsi_close(&end.disk);
-	(void)snprintf(claim->why, RESERVE_WHY_SIZE, "%s has taken the disk",
-		       describe(claim->node, obstacle, name));
-	return RESERVE_TAKEN;
+	(void)snprintf(op->errmsg, DISK_ERRMSG_SIZE, "%s has taken the disk",
+		       describe_key_owner(op->node, blocking_key, name));
+	return SCSI_PR_TAKEN;
 }
 
 /* Rule E6: this node has lost its key while the disk is still in use here. With a new key, what it
  * could not write any more would be written after all. */
-static bool is_stale(const struct claim *claim)
+static bool is_preempted_but_in_use(const struct pr_operation *op)
 {
 	uint64_t key;
 
-	if (has_node(&claim->now, own_key(claim->node), &key) || !disk_is_used(claim->name))
+	if (find_registered_node_key(&op->state, local_node_key(op->node), &key) || !disk_is_in_use(op->name))
 		return false;
-	(void)snprintf(claim->why, RESERVE_WHY_SIZE,
-		       "%s was taken by another node, but is still in use here", claim->disk.path);
+	(void)snprintf(op->errmsg, DISK_ERRMSG_SIZE,
+		       "%s was taken by another node, but is still in use here", op->disk.path);
 	return true;
 }
 
-static enum reserve_result acquire(struct claim *claim)
+static enum scsi_pr_result acquire_reservation(struct pr_operation *op)
 {
-	const uint64_t key = own_key(claim->node);
+	const uint64_t key = local_node_key(op->node);
 	/* the key is always registered first, for a path may have come since */
-	struct scsi_order order = {.action = SCSI_REGISTER, .other = key};
+	struct scsi_pr_command cmd = {.action = SCSI_REGISTER, .action_key = key};
 	uint64_t other;
 
-	if (scsi_test(&claim->disk, key, claim->why) < 0)
-		return RESERVE_FAILED;
+	if (scsi_test_preempt_abort(&op->disk, key, op->errmsg) < 0)
+		return SCSI_PR_FAILED;
 	do {
-		other = find_obstacle(claim->node, &claim->now);
+		other = find_unpreemptable_key(op->node, &op->state);
 		if (other)
-			return refuse(claim, other);
-		if (give(claim, order) < 0)
-			return RESERVE_FAILED;
-	} while (find_order(&claim->now, key, &order));
-	return RESERVE_DONE;
+			return fail_as_taken(op, other);
+		if (send_command_and_reread(op, cmd) < 0)
+			return SCSI_PR_FAILED;
+	} while (next_acquire_command(&op->state, key, &cmd));
+	return SCSI_PR_OK;
 }
 
 /* Preempting our own key removes the registrations of sessions that no longer exist, and moves the
  * reservation to a live session without a gap. It also unregisters our other paths for a moment, so
  * it is not done while the disk is in use. */
-static enum reserve_result register_afresh(struct claim *claim)
+static enum scsi_pr_result purge_keys_and_reacquire(struct pr_operation *op)
 {
-	const uint64_t key = own_key(claim->node);
-	const struct scsi_order preempt = {.action = SCSI_PREEMPT, .key = key, .other = key};
+	const uint64_t key = local_node_key(op->node);
+	const struct scsi_pr_command preempt = {.action = SCSI_PREEMPT, .key = key, .action_key = key};
 
-	if (!disk_is_used(claim->name) && give(claim, preempt) < 0)
-		return RESERVE_FAILED;
-	return acquire(claim);
+	if (!disk_is_in_use(op->name) && send_command_and_reread(op, preempt) < 0)
+		return SCSI_PR_FAILED;
+	return acquire_reservation(op);
 }
 
 /* Rule E33. After a reboot this node's sessions have new identifiers, and a path may refuse writes
  * although the disk lists our key for it. */
-static enum reserve_result repair_paths(struct claim *claim)
+static enum scsi_pr_result repair_path_registrations(struct pr_operation *op)
 {
-	char conflict[RESERVE_WHY_SIZE];
+	char conflict[DISK_ERRMSG_SIZE];
 
-	for (int i = 0; scsi_check_writes(claim->name, conflict) == -EBADE; i++) {
-		enum reserve_result result;
+	for (int i = 0; scsi_check_writable(op->name, conflict) == -EBADE; i++) {
+		enum scsi_pr_result result;
 
 		if (i == REPAIRS_MAX)
-			return say_why(claim->why, RESERVE_WHY_SIZE, RESERVE_FAILED, "%s",
+			return set_errmsg(op->errmsg, DISK_ERRMSG_SIZE, SCSI_PR_FAILED, "%s",
 				       conflict);
 		(void)fprintf(stderr, "%s; registering it again\n", conflict);
-		result = register_afresh(claim);
-		if (result != RESERVE_DONE)
+		result = purge_keys_and_reacquire(op);
+		if (result != SCSI_PR_OK)
 			return result;
 	}
-	return RESERVE_DONE;
+	return SCSI_PR_OK;
 }
 
-static unsigned int count_own_keys(const struct claim *claim)
+static unsigned int count_local_registrations(const struct pr_operation *op)
 {
 	unsigned int n = 0;
 
-	for (size_t i = 0; i < claim->now.n; i++)
-		n += claim->now.key[i] == own_key(claim->node);
+	for (size_t i = 0; i < op->state.n; i++)
+		n += op->state.key[i] == local_node_key(op->node);
 	return n;
 }
 
-static enum reserve_result take(struct claim *claim)
+static enum scsi_pr_result reserve_disk(struct pr_operation *op)
 {
-	const unsigned int paths = disk_count_paths(claim->name);
-	enum reserve_result result;
+	const unsigned int paths = disk_count_paths(op->name);
+	enum scsi_pr_result result;
 	bool was_registered;
 
-	if (begin(claim) < 0 || is_stale(claim))
-		return RESERVE_FAILED;
-	was_registered = count_own_keys(claim) > 0;
-	result = acquire(claim);
+	if (open_and_read_reservation(op) < 0 || is_preempted_but_in_use(op))
+		return SCSI_PR_FAILED;
+	was_registered = count_local_registrations(op) > 0;
+	result = acquire_reservation(op);
 	/* A stop cannot unregister the sessions from before a reboot, so they are removed now. */
-	if (result == RESERVE_DONE && was_registered && count_own_keys(claim) > (paths ? paths : 1))
-		result = register_afresh(claim);
-	return result == RESERVE_DONE ? repair_paths(claim) : result;
+	if (result == SCSI_PR_OK && was_registered && count_local_registrations(op) > (paths ? paths : 1))
+		result = purge_keys_and_reacquire(op);
+	return result == SCSI_PR_OK ? repair_path_registrations(op) : result;
 }
 
 /* Rule E34. Unlike take(), this preempts no other node: the cluster has not decided that this node
  * may have the disk. */
-static enum reserve_result take_unclaimed(struct claim *claim)
+static enum scsi_pr_result reserve_unclaimed_disk(struct pr_operation *op)
 {
-	enum reserve_result result;
+	enum scsi_pr_result result;
 
-	if (begin(claim) < 0)
-		return RESERVE_FAILED;
-	for (size_t i = 0; i < claim->now.n; i++)
-		if (!is_same_node(claim->now.key[i], own_key(claim->node)))
-			return refuse(claim, claim->now.key[i]);
-	result = acquire(claim);
-	return result == RESERVE_DONE ? repair_paths(claim) : result;
+	if (open_and_read_reservation(op) < 0)
+		return SCSI_PR_FAILED;
+	for (size_t i = 0; i < op->state.n; i++)
+		if (!is_same_node_key(op->state.key[i], local_node_key(op->node)))
+			return fail_as_taken(op, op->state.key[i]);
+	result = acquire_reservation(op);
+	return result == SCSI_PR_OK ? repair_path_registrations(op) : result;
 }
 
-static enum reserve_result look(struct claim *claim)
+static enum scsi_pr_result check_disk_reservation(struct pr_operation *op)
 {
-	const struct scsi_holders *now = &claim->now;
+	const struct scsi_pr_state *state = &op->state;
 	char name[64];
 
-	if (scsi_open(claim->name, &claim->disk, claim->why) < 0 ||
-	    scsi_ask(&claim->disk, false, &claim->now, claim->why) < 0)
-		return RESERVE_FAILED;
-	if (now->type == SCSI_WRITE_REGISTRANTS && is_same_node(now->holder, own_key(claim->node)))
-		return RESERVE_DONE;
-	if (now->type == SCSI_FREE)
-		(void)snprintf(claim->why, RESERVE_WHY_SIZE,
+	if (scsi_open(op->name, &op->disk, op->errmsg) < 0 ||
+	    scsi_read_pr_state(&op->disk, false, &op->state, op->errmsg) < 0)
+		return SCSI_PR_FAILED;
+	if (state->type == SCSI_WRITE_REGISTRANTS && is_same_node_key(state->holder, local_node_key(op->node)))
+		return SCSI_PR_OK;
+	if (state->type == SCSI_FREE)
+		(void)snprintf(op->errmsg, DISK_ERRMSG_SIZE,
 			       "its reservation is gone, as after a restart of the storage");
 	else
-		(void)snprintf(claim->why, RESERVE_WHY_SIZE, "%s has taken the disk",
-			       describe(claim->node, now->holder, name));
-	return RESERVE_TAKEN;
+		(void)snprintf(op->errmsg, DISK_ERRMSG_SIZE, "%s has taken the disk",
+			       describe_key_owner(op->node, state->holder, name));
+	return SCSI_PR_TAKEN;
 }
 
 /* ---- for fence agents ---- */
 
 /* Rule E11. */
-static bool find_join(const struct claim *claim, struct scsi_order *ret)
+static bool next_join_command(const struct pr_operation *op, struct scsi_pr_command *ret)
 {
-	uint64_t own = own_key(claim->node);
+	uint64_t local_key = local_node_key(op->node);
 
-	*ret = (struct scsi_order){.action = SCSI_REGISTER, .other = own};
-	if (has_node(&claim->now, own, &ret->key))
-		*ret = (struct scsi_order){.action = SCSI_RESERVE, .key = ret->key};
-	return ret->action == SCSI_REGISTER || claim->now.type != SCSI_WRITE_REGISTRANTS;
+	*ret = (struct scsi_pr_command){.action = SCSI_REGISTER, .action_key = local_key};
+	if (find_registered_node_key(&op->state, local_key, &ret->key))
+		*ret = (struct scsi_pr_command){.action = SCSI_RESERVE, .key = ret->key};
+	return ret->action == SCSI_REGISTER || op->state.type != SCSI_WRITE_REGISTRANTS;
 }
 
-static enum reserve_result join(struct claim *claim)
+static enum scsi_pr_result join_shared_reservation(struct pr_operation *op)
 {
-	const struct scsi_holders *now = &claim->now;
+	const struct scsi_pr_state *state = &op->state;
 	char name[64];
 
-	if (begin(claim) < 0 || is_stale(claim))
-		return RESERVE_FAILED;
+	if (open_and_read_reservation(op) < 0 || is_preempted_but_in_use(op))
+		return SCSI_PR_FAILED;
 	/* a key with an epoch is that of a node which the cluster has given the disk for itself */
-	if (now->type != SCSI_FREE && (uint32_t)now->holder &&
-	    !is_same_node(now->holder, own_key(claim->node))) {
-		(void)snprintf(claim->why, RESERVE_WHY_SIZE, "%s has the disk for itself",
-			       describe(claim->node, now->holder, name));
-		return RESERVE_TAKEN;
+	if (state->type != SCSI_FREE && (uint32_t)state->holder &&
+	    !is_same_node_key(state->holder, local_node_key(op->node))) {
+		(void)snprintf(op->errmsg, DISK_ERRMSG_SIZE, "%s has the disk for itself",
+			       describe_key_owner(op->node, state->holder, name));
+		return SCSI_PR_TAKEN;
 	}
-	return pursue(claim, find_join);
+	return send_commands_until_done(op, next_join_command);
 }
 
 /* Only those who are registered can write, and the victim is not. */
-static bool is_cut_off(const struct claim *claim, uint64_t *ret_key)
+static bool is_victim_locked_out(const struct pr_operation *op, uint64_t *ret_key)
 {
-	uint64_t victim = reserve_key(claim->node->cluster, claim->victim, 0);
+	uint64_t victim = scsi_pr_make_key(op->node->cluster, op->victim, 0);
 
-	return !has_node(&claim->now, victim, ret_key) && claim->now.type == SCSI_WRITE_REGISTRANTS;
+	return !find_registered_node_key(&op->state, victim, ret_key) && op->state.type == SCSI_WRITE_REGISTRANTS;
 }
 
 /* Rule E12: by a key of ours, which must be registered first. */
-static bool find_expel(const struct claim *claim, struct scsi_order *ret)
+static bool next_preempt_command(const struct pr_operation *op, struct scsi_pr_command *ret)
 {
-	uint64_t own = own_key(claim->node), victim = 0;
+	uint64_t local_key = local_node_key(op->node), victim = 0;
 
-	*ret = (struct scsi_order){.action = SCSI_REGISTER, .other = own};
-	if (is_cut_off(claim, &victim))
+	*ret = (struct scsi_pr_command){.action = SCSI_REGISTER, .action_key = local_key};
+	if (is_victim_locked_out(op, &victim))
 		return false;
-	if (has_node(&claim->now, own, &ret->key))
-		*ret = (struct scsi_order){.action = victim ? SCSI_PREEMPT : SCSI_RESERVE,
+	if (find_registered_node_key(&op->state, local_key, &ret->key))
+		*ret = (struct scsi_pr_command){.action = victim ? SCSI_PREEMPT : SCSI_RESERVE,
 					   .key = ret->key,
-					   .other = victim};
+					   .action_key = victim};
 	return true;
 }
 
-static enum reserve_result expel(struct claim *claim)
+static enum scsi_pr_result preempt_victim(struct pr_operation *op)
 {
-	return begin(claim) < 0 ? RESERVE_FAILED : pursue(claim, find_expel);
+	return open_and_read_reservation(op) < 0 ? SCSI_PR_FAILED : send_commands_until_done(op, next_preempt_command);
 }
 
-static enum reserve_result see(struct claim *claim)
+static enum scsi_pr_result check_victim_locked_out(struct pr_operation *op)
 {
 	uint64_t key;
 
-	if (begin(claim) < 0)
-		return RESERVE_FAILED;
-	return is_cut_off(claim, &key) ? RESERVE_DONE : RESERVE_TAKEN;
+	if (open_and_read_reservation(op) < 0)
+		return SCSI_PR_FAILED;
+	return is_victim_locked_out(op, &key) ? SCSI_PR_OK : SCSI_PR_TAKEN;
 }
 
 /* ---- all of them ---- */
 
-static enum reserve_result do_all(enum reserve_result (*what)(struct claim *claim),
-				  const struct reserve_disks *disks,
-				  const struct reserve_node *node, const char *victim, char *why)
+static enum scsi_pr_result apply_to_each_disk(enum scsi_pr_result (*action)(struct pr_operation *op),
+				  const struct disk_list *disks,
+				  const struct scsi_pr_node *node, const char *victim, char *errmsg)
 {
-	enum reserve_result result = RESERVE_FAILED;
+	enum scsi_pr_result result = SCSI_PR_FAILED;
 
 	for (size_t i = 0; i < disks->n; i++) {
-		struct claim claim = {.node = node,
+		struct pr_operation op = {.node = node,
 				      .victim = victim,
 				      .name = disks->name[i],
 				      .disk.fd = -1,
-				      .why = why};
+				      .errmsg = errmsg};
 
-		result = what(&claim);
-		scsi_close(&claim.disk);
-		if (result != RESERVE_DONE)
+		result = action(&op);
+		scsi_close(&op.disk);
+		if (result != SCSI_PR_OK)
 			break;
 	}
 	return result;
 }
 
 /* Reads it, and asks for what is needed later. */
-static enum reserve_result test(struct claim *claim)
+static enum scsi_pr_result test_disk_support(struct pr_operation *op)
 {
-	return begin(claim) < 0 || scsi_test(&claim->disk, own_key(claim->node), claim->why) < 0
-		       ? RESERVE_FAILED
-		       : RESERVE_DONE;
+	return open_and_read_reservation(op) < 0 || scsi_test_preempt_abort(&op->disk, local_node_key(op->node), op->errmsg) < 0
+		       ? SCSI_PR_FAILED
+		       : SCSI_PR_OK;
 }
 
-enum reserve_result reserve_test(const struct reserve_disks *disks,
-				 char why[static RESERVE_WHY_SIZE])
+enum scsi_pr_result scsi_pr_test_support(const struct disk_list *disks,
+				 char errmsg[static DISK_ERRMSG_SIZE])
 {
-	const struct reserve_node nobody = {.cluster = "", .name = "", .nodes = "", .off = ""};
+	const struct scsi_pr_node anonymous = {.cluster = "", .name = "", .nodes = "", .fenced = ""};
 
-	return do_all(test, disks, &nobody, NULL, why);
+	return apply_to_each_disk(test_disk_support, disks, &anonymous, NULL, errmsg);
 }
 
-enum reserve_result reserve_take(const struct reserve_disks *disks, const struct reserve_node *node,
-				 char why[static RESERVE_WHY_SIZE])
+enum scsi_pr_result scsi_pr_acquire(const struct disk_list *disks, const struct scsi_pr_node *node,
+				 char errmsg[static DISK_ERRMSG_SIZE])
 {
-	return do_all(take, disks, node, NULL, why);
+	return apply_to_each_disk(reserve_disk, disks, node, NULL, errmsg);
 }
 
-enum reserve_result reserve_look(const struct reserve_disks *disks, const struct reserve_node *node,
-				 char why[static RESERVE_WHY_SIZE])
+enum scsi_pr_result scsi_pr_check_held(const struct disk_list *disks, const struct scsi_pr_node *node,
+				 char errmsg[static DISK_ERRMSG_SIZE])
 {
-	return do_all(look, disks, node, NULL, why);
+	return apply_to_each_disk(check_disk_reservation, disks, node, NULL, errmsg);
 }
 
-enum reserve_result reserve_extend(const struct reserve_disks *held, const char *name,
-				   const struct reserve_node *node,
-				   char why[static RESERVE_WHY_SIZE])
+enum scsi_pr_result scsi_pr_extend_to_disk(const struct disk_list *held, const char *name,
+				   const struct scsi_pr_node *node,
+				   char errmsg[static DISK_ERRMSG_SIZE])
 {
-	enum reserve_result result = RESERVE_TAKEN;
-	struct reserve_node owner = *node;
-	struct reserve_disks one = {0};
+	enum scsi_pr_result result = SCSI_PR_TAKEN;
+	struct scsi_pr_node owner = *node;
+	struct disk_list one = {0};
 
-	(void)snprintf(why, RESERVE_WHY_SIZE, "the disks that were reserved for it are gone");
-	for (size_t i = 0; result != RESERVE_DONE && i < held->n; i++) {
-		struct claim claim = {
-			.node = node, .name = held->name[i], .disk.fd = -1, .why = why};
+	(void)snprintf(errmsg, DISK_ERRMSG_SIZE, "the disks that were reserved for it are gone");
+	for (size_t i = 0; result != SCSI_PR_OK && i < held->n; i++) {
+		struct pr_operation op = {
+			.node = node, .name = held->name[i], .disk.fd = -1, .errmsg = errmsg};
 
-		result = look(&claim);
-		scsi_close(&claim.disk);
-		owner.epoch = (uint32_t)claim.now.holder;
+		result = check_disk_reservation(&op);
+		scsi_close(&op.disk);
+		owner.epoch = (uint32_t)op.state.holder;
 	}
-	if (result != RESERVE_DONE)
+	if (result != SCSI_PR_OK)
 		return result;
-	why[0] = '\0';
-	owner.off = "";
-	(void)disks_add(&one, name);
-	return do_all(take_unclaimed, &one, &owner, NULL, why);
+	errmsg[0] = '\0';
+	owner.fenced = "";
+	(void)disk_list_add(&one, name);
+	return apply_to_each_disk(reserve_unclaimed_disk, &one, &owner, NULL, errmsg);
 }
 
-enum reserve_result reserve_leave(const struct reserve_disks *disks,
-				  const struct reserve_node *node,
-				  char why[static RESERVE_WHY_SIZE])
+enum scsi_pr_result scsi_pr_release(const struct disk_list *disks,
+				  const struct scsi_pr_node *node,
+				  char errmsg[static DISK_ERRMSG_SIZE])
 {
-	return do_all(leave, disks, node, NULL, why);
+	return apply_to_each_disk(release_disk, disks, node, NULL, errmsg);
 }
 
-enum reserve_result reserve_join(const struct reserve_disks *disks, const struct reserve_node *node,
-				 char why[static RESERVE_WHY_SIZE])
+enum scsi_pr_result scsi_pr_register_node(const struct disk_list *disks, const struct scsi_pr_node *node,
+				 char errmsg[static DISK_ERRMSG_SIZE])
 {
-	return do_all(join, disks, node, NULL, why);
+	return apply_to_each_disk(join_shared_reservation, disks, node, NULL, errmsg);
 }
 
-enum reserve_result reserve_expel(const struct reserve_disks *disks,
-				  const struct reserve_node *node, const char *victim,
-				  char why[static RESERVE_WHY_SIZE])
+enum scsi_pr_result scsi_pr_preempt_node(const struct disk_list *disks,
+				  const struct scsi_pr_node *node, const char *victim,
+				  char errmsg[static DISK_ERRMSG_SIZE])
 {
-	return do_all(expel, disks, node, victim, why);
+	return apply_to_each_disk(preempt_victim, disks, node, victim, errmsg);
 }
 
-enum reserve_result reserve_see(const struct reserve_disks *disks, const struct reserve_node *node,
-				const char *victim, char why[static RESERVE_WHY_SIZE])
+enum scsi_pr_result scsi_pr_check_node_fenced(const struct disk_list *disks, const struct scsi_pr_node *node,
+				const char *victim, char errmsg[static DISK_ERRMSG_SIZE])
 {
-	return do_all(see, disks, node, victim, why);
+	return apply_to_each_disk(check_victim_locked_out, disks, node, victim, errmsg);
 }

@@ -22,25 +22,25 @@
 #define COMMAND_READ	 0x5e /* PERSISTENT RESERVE IN */
 #define READ_KEYS	 0
 #define READ_RESERVATION 1
-#define HEAD		 8 /* of an answer: a generation, and how many bytes follow */
-#define ANSWER_SIZE	 (HEAD + 8 * SCSI_KEYS_MAX)
+#define HEADER_SIZE		 8 /* of an answer: a generation, and how many bytes follow */
+#define REPLY_SIZE	 (HEADER_SIZE + 8 * SCSI_KEYS_MAX)
 #define RESERVATION_SIZE 16
 #define PARAMETERS_SIZE	 24
-#define FLAG_LASTS	 1 /* APTPL */
-#define PREEMPT_ALONE	 4
+#define FLAG_APTPL	 1 /* APTPL */
+#define PREEMPT_WITHOUT_ABORT	 4
 #define TIMEOUT_S	 60 /* of one command */
 #define TRIES		 250
 #define PAUSE_NS	 20000000L /* so 5 s in all */
-#define NO_ANSWER	 (-1)
+#define NO_REPLY	 (-1)
 #define LOST_MAX	 3 /* commands without an answer, through several paths */
 
-int scsi_open(const char *name, struct scsi_disk *ret, char why[static RESERVE_WHY_SIZE])
+int scsi_open(const char *name, struct scsi_disk *ret, char errmsg[static DISK_ERRMSG_SIZE])
 {
 	*ret = (struct scsi_disk){.multipath = disk_is_multipath(name)};
 	(void)snprintf(ret->path, sizeof ret->path, "/dev/%s", name);
 	/* read-only: after a close for writing udev would look at the whole disk again */
 	ret->fd = open(ret->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	return ret->fd < 0 ? say_why(why, RESERVE_WHY_SIZE, -errno, "cannot open %s: %.40s",
+	return ret->fd < 0 ? set_errmsg(errmsg, DISK_ERRMSG_SIZE, -errno, "cannot open %s: %.40s",
 				     ret->path, strerror(errno))
 			   : 0;
 }
@@ -52,148 +52,148 @@ void scsi_close(const struct scsi_disk *disk)
 }
 
 /* The disk does not know the command, or takes none, as virtual disks do. */
-static bool is_unable(int answer)
+static bool is_unsupported_status(int status)
 {
-	return answer == SG_LIB_CAT_INVALID_OP || answer == SG_LIB_CAT_ILLEGAL_REQ ||
-	       answer == SG_LIB_OS_BASE_ERR + EINVAL || answer == SG_LIB_OS_BASE_ERR + ENOTTY ||
-	       answer == SG_LIB_OS_BASE_ERR + EOPNOTSUPP;
+	return status == SG_LIB_CAT_INVALID_OP || status == SG_LIB_CAT_ILLEGAL_REQ ||
+	       status == SG_LIB_OS_BASE_ERR + EINVAL || status == SG_LIB_OS_BASE_ERR + ENOTTY ||
+	       status == SG_LIB_OS_BASE_ERR + EOPNOTSUPP;
 }
 
 /* The answer of a command, as words. */
-static int fail(const struct scsi_disk *disk, int answer, char why[static RESERVE_WHY_SIZE])
+static int format_scsi_error(const struct scsi_disk *disk, int status, char errmsg[static DISK_ERRMSG_SIZE])
 {
 	char text[56] = "no answer";
 
-	if (is_unable(answer))
-		return say_why(why, RESERVE_WHY_SIZE, -EOPNOTSUPP,
+	if (is_unsupported_status(status))
+		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EOPNOTSUPP,
 			       "%s has no SCSI-3 persistent reservations", disk->path);
-	if (answer > 0)
-		(void)sg_get_category_sense_str(answer, sizeof text, text, 0);
-	return say_why(why, RESERVE_WHY_SIZE, -EIO, "%s: %s", disk->path, text);
+	if (status > 0)
+		(void)sg_get_category_sense_str(status, sizeof text, text, 0);
+	return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO, "%s: %s", disk->path, text);
 }
 
 /* ---- reading ---- */
 
 /* A failure that may pass: something has happened to the disk, or it is busy. */
-static bool passes(int answer)
+static bool is_transient_status(int status)
 {
-	return answer == SG_LIB_CAT_UNIT_ATTENTION || answer == SG_LIB_CAT_NOT_READY ||
-	       answer == SG_LIB_CAT_BUSY || answer == SG_LIB_CAT_TS_FULL ||
-	       answer == SG_LIB_CAT_ABORTED_COMMAND || answer == SG_LIB_CAT_TASK_ABORTED;
+	return status == SG_LIB_CAT_UNIT_ATTENTION || status == SG_LIB_CAT_NOT_READY ||
+	       status == SG_LIB_CAT_BUSY || status == SG_LIB_CAT_TS_FULL ||
+	       status == SG_LIB_CAT_ABORTED_COMMAND || status == SG_LIB_CAT_TASK_ABORTED;
 }
 
 /* The category of `sense`, or the answer of a device that takes no such commands. */
-static int judge(const struct sg_pt_base *command, int n, int category)
+static int classify_command_result(const struct sg_pt_base *command, int n, int category)
 {
 	int error = sg_convert_errno(get_scsi_pt_os_err(command));
 
-	if (n >= HEAD || category == SG_LIB_CAT_RECOVERED || category == SG_LIB_CAT_NO_SENSE)
+	if (n >= HEADER_SIZE || category == SG_LIB_CAT_RECOVERED || category == SG_LIB_CAT_NO_SENSE)
 		return 0;
-	return category ? category : error ? error : NO_ANSWER;
+	return category ? category : error ? error : NO_REPLY;
 }
 
 /* sg_ll_persistent_reserve_in() is good for this only from sg3_utils 1.47 on: before, it calls it a
  * success when the disk was not reached, and has read nothing (findings/). */
-static int receive(int fd, int what, uint8_t *ret)
+static int send_pr_in(int fd, int service_action, uint8_t *ret)
 {
-	uint8_t block[10] = {COMMAND_READ, (uint8_t)what}, sense[64] = {0};
+	uint8_t block[10] = {COMMAND_READ, (uint8_t)service_action}, sense[64] = {0};
 	struct sg_pt_base *command = construct_scsi_pt_obj();
-	int n, category = 0, answer;
+	int n, category = 0, status;
 
 	if (!command)
-		return NO_ANSWER;
-	sg_put_unaligned_be16(ANSWER_SIZE, block + 7);
+		return NO_REPLY;
+	sg_put_unaligned_be16(REPLY_SIZE, block + 7);
 	set_scsi_pt_cdb(command, block, sizeof block);
 	set_scsi_pt_sense(command, sense, sizeof sense);
-	set_scsi_pt_data_in(command, ret, ANSWER_SIZE);
+	set_scsi_pt_data_in(command, ret, REPLY_SIZE);
 	n = do_scsi_pt(command, fd, TIMEOUT_S, 0);
 	n = sg_cmds_process_resp(command, "", n, false, 0, &category);
-	answer = judge(command, n, n == -2 ? category : 0);
+	status = classify_command_result(command, n, n == -2 ? category : 0);
 	destruct_scsi_pt_obj(command);
-	return answer;
+	return status;
 }
 
 /* Returns how many bytes follow the head. */
-static int ask(const struct scsi_disk *disk, int what, uint8_t *ret, char why[RESERVE_WHY_SIZE])
+static int send_pr_in_with_retries(const struct scsi_disk *disk, int service_action, uint8_t *ret, char errmsg[DISK_ERRMSG_SIZE])
 {
 	const struct timespec pause = {.tv_nsec = PAUSE_NS};
 	uint32_t n;
-	int answer = 0, losses = disk->multipath ? LOST_MAX : 1;
+	int status = 0, losses = disk->multipath ? LOST_MAX : 1;
 
 	for (int i = 0; i < TRIES; i++) {
-		memset(ret, 0, ANSWER_SIZE);
-		answer = receive(disk->fd, what, ret);
-		if (answer == NO_ANSWER ? --losses == 0 : !passes(answer))
+		memset(ret, 0, REPLY_SIZE);
+		status = send_pr_in(disk->fd, service_action, ret);
+		if (status == NO_REPLY ? --losses == 0 : !is_transient_status(status))
 			break;
 		(void)nanosleep(&pause, NULL);
 	}
-	if (answer != 0)
-		return fail(disk, answer, why);
+	if (status != 0)
+		return format_scsi_error(disk, status, errmsg);
 	n = sg_get_unaligned_be32(ret + 4);
-	return n <= ANSWER_SIZE - HEAD ? (int)n
-				       : say_why(why, RESERVE_WHY_SIZE, -EIO,
+	return n <= REPLY_SIZE - HEADER_SIZE ? (int)n
+				       : set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO,
 						 "%s: has too many registrations", disk->path);
 }
 
 /* The reservation last: if the disk has forgotten everything since, it has none. */
-int scsi_ask(const struct scsi_disk *disk, bool keys, struct scsi_holders *ret,
-	     char why[static RESERVE_WHY_SIZE])
+int scsi_read_pr_state(const struct scsi_disk *disk, bool keys, struct scsi_pr_state *ret,
+	     char errmsg[static DISK_ERRMSG_SIZE])
 {
-	uint8_t answer[ANSWER_SIZE];
-	int n = keys ? ask(disk, READ_KEYS, answer, why) : 0;
+	uint8_t reply[REPLY_SIZE];
+	int n = keys ? send_pr_in_with_retries(disk, READ_KEYS, reply, errmsg) : 0;
 
-	*ret = (struct scsi_holders){0};
+	*ret = (struct scsi_pr_state){0};
 	for (int i = 0; i + 8 <= n; i += 8)
-		ret->key[ret->n++] = sg_get_unaligned_be64(answer + HEAD + i);
+		ret->key[ret->n++] = sg_get_unaligned_be64(reply + HEADER_SIZE + i);
 	if (n >= 0)
-		n = ask(disk, READ_RESERVATION, answer, why);
+		n = send_pr_in_with_retries(disk, READ_RESERVATION, reply, errmsg);
 	if (n >= RESERVATION_SIZE) {
-		ret->holder = sg_get_unaligned_be64(answer + HEAD);
-		ret->type = answer[HEAD + 13] & 15;
+		ret->holder = sg_get_unaligned_be64(reply + HEADER_SIZE);
+		ret->type = reply[HEADER_SIZE + 13] & 15;
 	}
 	return n < 0 ? n : 0;
 }
 
 /* ---- orders ---- */
 
-static int send_order(const struct scsi_disk *disk, const struct scsi_order *order, int action)
+static int send_pr_out(const struct scsi_disk *disk, const struct scsi_pr_command *cmd, int action)
 {
 	uint8_t parameters[PARAMETERS_SIZE] = {0};
 
-	sg_put_unaligned_be64(order->key, parameters);
-	sg_put_unaligned_be64(order->other, parameters + 8);
-	parameters[20] = order->lasts ? FLAG_LASTS : 0;
+	sg_put_unaligned_be64(cmd->key, parameters);
+	sg_put_unaligned_be64(cmd->action_key, parameters + 8);
+	parameters[20] = cmd->aptpl ? FLAG_APTPL : 0;
 	return sg_ll_persistent_reserve_out(disk->fd, action, 0, SCSI_WRITE_REGISTRANTS, parameters,
 					    sizeof parameters, false, 0);
 }
 
-int scsi_order(const struct scsi_disk *disk, const struct scsi_order *order,
-	       char why[static RESERVE_WHY_SIZE])
+int scsi_send_pr_command(const struct scsi_disk *disk, const struct scsi_pr_command *cmd,
+	       char errmsg[static DISK_ERRMSG_SIZE])
 {
-	int answer;
+	int status;
 
 	if (disk->multipath)
-		return multipath_order(disk, order, why);
-	answer = send_order(disk, order, (int)order->action);
-	return answer == 0 ? 0 : fail(disk, answer, why);
+		return multipath_send_pr_command(disk, cmd, errmsg);
+	status = send_pr_out(disk, cmd, (int)cmd->action);
+	return status == 0 ? 0 : format_scsi_error(disk, status, errmsg);
 }
 
 /* Preempts a key that nobody has, which is only a conflict. A disk fails the test only if it knows
  * PREEMPT but not PREEMPT AND ABORT; what else it complains of is none of our business here. */
-int scsi_test(const struct scsi_disk *disk, uint64_t key, char why[static RESERVE_WHY_SIZE])
+int scsi_test_preempt_abort(const struct scsi_disk *disk, uint64_t key, char errmsg[static DISK_ERRMSG_SIZE])
 {
-	const struct scsi_order order = {.key = key, .other = ~key};
+	const struct scsi_pr_command cmd = {.key = key, .action_key = ~key};
 	char path[PATH_MAX];
 
-	if (disk->multipath && !proc_find(MULTIPATH_PROGRAM, path))
-		return say_why(why, RESERVE_WHY_SIZE, -ENOENT,
+	if (disk->multipath && !proc_find_in_path(MULTIPATH_PROGRAM, path))
+		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -ENOENT,
 			       "%s is a multipath device, and " MULTIPATH_PROGRAM
 			       " is not installed",
 			       disk->path);
-	if (!is_unable(send_order(disk, &order, SCSI_PREEMPT)) ||
-	    is_unable(send_order(disk, &order, PREEMPT_ALONE)))
+	if (!is_unsupported_status(send_pr_out(disk, &cmd, SCSI_PREEMPT)) ||
+	    is_unsupported_status(send_pr_out(disk, &cmd, PREEMPT_WITHOUT_ABORT)))
 		return 0;
-	return say_why(why, RESERVE_WHY_SIZE, -EOPNOTSUPP,
+	return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EOPNOTSUPP,
 		       "%s has no PREEMPT AND ABORT, which a failover needs", disk->path);
 }
 
@@ -208,16 +208,16 @@ int scsi_test(const struct scsi_disk *disk, uint64_t key, char why[static RESERV
 
 /* Sends a command that transfers no data to the disk. Returns 0, a category of sg_lib.h, or
  * NO_ANSWER. */
-static int inquire(const char *name, uint8_t *command, uint8_t length, uint8_t *ret,
+static int send_sg_io_command(const char *name, uint8_t *command, uint8_t length, uint8_t *ret,
 		   unsigned int size)
 {
 	_cleanup_(scsi_close) struct scsi_disk disk;
-	int answer = SG_LIB_CAT_UNIT_ATTENTION;
-	char why[RESERVE_WHY_SIZE];
+	int status = SG_LIB_CAT_UNIT_ATTENTION;
+	char errmsg[DISK_ERRMSG_SIZE];
 
-	if (scsi_open(name, &disk, why) < 0)
-		return NO_ANSWER;
-	for (int i = 0; answer == SG_LIB_CAT_UNIT_ATTENTION && i < CHECK_TRIES; i++) {
+	if (scsi_open(name, &disk, errmsg) < 0)
+		return NO_REPLY;
+	for (int i = 0; status == SG_LIB_CAT_UNIT_ATTENTION && i < CHECK_TRIES; i++) {
 		uint8_t sense[64] = {0};
 		struct sg_io_hdr io = {.interface_id = 'S',
 				       .dxfer_direction = size ? SG_DXFER_FROM_DEV : SG_DXFER_NONE,
@@ -230,24 +230,24 @@ static int inquire(const char *name, uint8_t *command, uint8_t length, uint8_t *
 				       .timeout = CHECK_TIMEOUT_MS};
 
 		if (ioctl(disk.fd, SG_IO, &io) < 0)
-			return NO_ANSWER;
+			return NO_REPLY;
 		if (io.status == STATUS_CONFLICT)
 			return SG_LIB_CAT_RES_CONFLICT;
 		if (io.status != STATUS_CHECK)
-			return io.status == 0 && io.host_status == 0 ? 0 : NO_ANSWER;
-		answer = sg_err_category_sense(sense, io.sb_len_wr);
+			return io.status == 0 && io.host_status == 0 ? 0 : NO_REPLY;
+		status = sg_err_category_sense(sense, io.sb_len_wr);
 	}
-	return answer;
+	return status;
 }
 
-uint64_t scsi_capacity(const char *name)
+uint64_t scsi_read_capacity(const char *name)
 {
 	uint8_t read_capacity_16[16] = {0x9e, 0x10, [13] = CAPACITY_SIZE};
-	uint8_t answer[CAPACITY_SIZE] = {0};
+	uint8_t reply[CAPACITY_SIZE] = {0};
 
-	if (inquire(name, read_capacity_16, sizeof read_capacity_16, answer, sizeof answer) != 0)
+	if (send_sg_io_command(name, read_capacity_16, sizeof read_capacity_16, reply, sizeof reply) != 0)
 		return 0;
-	return (sg_get_unaligned_be64(answer) + 1) * (sg_get_unaligned_be32(answer + 8) / SECTOR);
+	return (sg_get_unaligned_be64(reply) + 1) * (sg_get_unaligned_be32(reply + 8) / SECTOR);
 }
 
 /*
@@ -258,21 +258,21 @@ uint64_t scsi_capacity(const char *name)
  * Only an explicit refusal counts. A path that does not answer, or is in ALUA standby, is left to
  * multipath, and a disk may reject the empty write as an illegal request.
  */
-int scsi_check_writes(const char *name, char why[static RESERVE_WHY_SIZE])
+int scsi_check_writable(const char *name, char errmsg[static DISK_ERRMSG_SIZE])
 {
 	char label[SYSFS_TEXT_SIZE];
-	struct reserve_disks paths;
+	struct disk_list paths;
 
-	sysfs_running_paths(name, &paths);
+	sysfs_list_running_paths(name, &paths);
 	for (size_t i = 0; i < paths.n; i++) {
 		uint8_t empty_write_10[10] = {0x2a};
-		int answer = inquire(paths.name[i], empty_write_10, sizeof empty_write_10, NULL, 0);
-		bool conflict = answer == SG_LIB_CAT_RES_CONFLICT;
+		int status = send_sg_io_command(paths.name[i], empty_write_10, sizeof empty_write_10, NULL, 0);
+		bool conflict = status == SG_LIB_CAT_RES_CONFLICT;
 
-		if (conflict || answer == SG_LIB_CAT_DATA_PROTECT)
-			return say_why(why, RESERVE_WHY_SIZE, conflict ? -EBADE : -EROFS,
+		if (conflict || status == SG_LIB_CAT_DATA_PROTECT)
+			return set_errmsg(errmsg, DISK_ERRMSG_SIZE, conflict ? -EBADE : -EROFS,
 				       "%.32s refuses writes on path %.12s: %s",
-				       sysfs_label(name, label), paths.name[i],
+				       sysfs_display_name(name, label), paths.name[i],
 				       conflict ? "reservation conflict" : "write-protected");
 	}
 	return 0;

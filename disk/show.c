@@ -10,38 +10,38 @@
 #include <string.h>
 
 struct names {
-	char of[NODES_MAX][NAME_SIZE]; /* as they call themselves */
+	char by_node[NODES_MAX][NAME_SIZE]; /* as they call themselves */
 };
 
-static void name_nodes(struct names *names, const struct newest slots[NODES_MAX])
+static void collect_node_names(struct names *names, const struct qdisk_newest slots[NODES_MAX])
 {
 	for (unsigned int node = 0; node < NODES_MAX; node++) {
 		const char *writer = slots[node].record.writer;
 
 		if (*writer)
-			memcpy(names->of[node], writer, NAME_SIZE);
+			memcpy(names->by_node[node], writer, NAME_SIZE);
 		else
-			(void)snprintf(names->of[node], NAME_SIZE, "node %u", node + 1);
+			(void)snprintf(names->by_node[node], NAME_SIZE, "node %u", node + 1);
 	}
 }
 
 /* ---- one record ---- */
 
-static json_t *beat_to_json(const struct disk_beat *b, const struct names *names)
+static json_t *heartbeat_to_json(const struct qdisk_heartbeat *b, const struct names *names)
 {
 	static const char *const modes[] = {
 		[NODE_MODE_UNKNOWN] = "unknown", [NODE_MODE_STARTING] = "starting",
 		[NODE_MODE_ONLINE] = "online",	 [NODE_MODE_STOPPING] = "stopping",
 		[NODE_MODE_STOPPED] = "stopped",
 	};
-	json_t *hears = json_array();
+	json_t *reachable = json_array();
 	unsigned int node;
 
-	node_mask_for_each (node, b->heard)
-		(void)json_array_append_new(hears, json_string(names->of[node]));
+	node_mask_for_each (node, b->reachable)
+		(void)json_array_append_new(reachable, json_string(names->by_node[node]));
 	return json_pack("{s:s, s:o, s:b, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "mode",
-			 modes[b->mode], "reaches", hears, "runs_nothing", b->empty, "fit", b->fit,
-			 "vote_us", (json_int_t)b->hold_us, "claim", (json_int_t)b->claim,
+			 modes[b->mode], "reaches", reachable, "runs_nothing", b->empty, "fit", b->eligible,
+			 "vote_us", (json_int_t)b->lock_us, "claim", (json_int_t)b->claim,
 			 "renewal", (json_int_t)b->renewal, "incarnation",
 			 (json_int_t)b->incarnation, "number", (json_int_t)b->number, "epoch",
 			 (json_int_t)b->epoch, "installed", (json_int_t)b->installed);
@@ -52,24 +52,24 @@ static json_t *state_to_json(const uint8_t bytes[STATE_SLOT_BYTES])
 	static struct durable_state state;
 	json_t *groups = json_array();
 
-	if (state_decode(bytes, &state) < 0)
+	if (state_decode_slot(bytes, &state) < 0)
 		return json_pack("{s:o, s:s}", "groups", groups, "problem",
 				 "of another version of Holdfast");
 	for (unsigned int g = 0; g < state.n_groups; g++) {
-		const struct group_intent *row = &state.group_intents[g];
-		bool owned = row->owner < state.n_nodes;
+		const struct group_desired *record = &state.desired_groups[g];
+		bool owned = record->owner < state.n_nodes;
 
 		(void)json_array_append_new(
 			groups, json_pack("{s:s, s:b, s:s}", "name", state.group_names[g], "wanted",
-					  row->wanted == WANTED_ONLINE, "node",
-					  owned ? state.node_names[row->owner] : ""));
+					  record->target_state == TARGET_ONLINE, "node",
+					  owned ? state.node_names[record->owner] : ""));
 	}
 	return json_pack("{s:o, s:I, s:I}", "groups", groups, "generation",
 			 (json_int_t)state.generation, "incarnation",
 			 (json_int_t)state.incarnation);
 }
 
-static json_t *to_json(enum area_kind kind, const struct area_record *record, const uint8_t *place,
+static json_t *record_to_json(enum qdisk_record_kind kind, const struct qdisk_record *record, const uint8_t *bank,
 		       const struct names *names)
 {
 	json_t *o = json_pack("{s:s, s:s, s:I, s:I, s:I}", "condition", "whole", "written_by",
@@ -78,13 +78,13 @@ static json_t *to_json(enum area_kind kind, const struct area_record *record, co
 			      (json_int_t)record->serial);
 	json_t *more;
 
-	if (kind == AREA_SLOT)
-		more = beat_to_json(&record->beat, names);
-	else if (kind == AREA_STATE)
-		more = state_to_json(place + AREA_BLOCK);
+	if (kind == QDISK_KIND_SLOT)
+		more = heartbeat_to_json(&record->heartbeat, names);
+	else if (kind == QDISK_KIND_STATE)
+		more = state_to_json(bank + QDISK_BLOCK);
 	else
-		more = json_pack("{s:s, s:I}", "ends_by", names->of[record->order.by],
-				 "incarnation", (json_int_t)record->order.incarnation);
+		more = json_pack("{s:s, s:I}", "ends_by", names->by_node[record->pill.by],
+				 "incarnation", (json_int_t)record->pill.incarnation);
 	(void)json_object_update(o, more);
 	json_decref(more);
 	return o;
@@ -93,47 +93,47 @@ static json_t *to_json(enum area_kind kind, const struct area_record *record, co
 /* ---- all of them ---- */
 
 /* NULL: nothing was ever written there. */
-static json_t *place_to_json(struct medium *m, enum area_kind kind, uint64_t at,
+static json_t *bank_to_json(struct qdisk_device *m, enum qdisk_record_kind kind, uint64_t at,
 			     const struct names *names)
 {
-	struct area_record record;
+	struct qdisk_record record;
 
-	if (medium_read(m, at, m->data, area_place_bytes(kind)) < 0)
-		return json_pack("{s:s, s:s}", "condition", "unreadable", "problem", m->why);
-	switch (area_decode(m->label.id, kind, m->data, &record)) {
-	case AREA_WHOLE:
-		return to_json(kind, &record, m->data, names);
-	case AREA_DAMAGED:
+	if (qdisk_read(m, at, m->data, qdisk_bank_size(kind)) < 0)
+		return json_pack("{s:s, s:s}", "condition", "unreadable", "problem", m->errmsg);
+	switch (qdisk_decode_record(m->label.id, kind, m->data, &record)) {
+	case QDISK_RECORD_VALID:
+		return record_to_json(kind, &record, m->data, names);
+	case QDISK_RECORD_DAMAGED:
 		return json_pack("{s:s}", "condition", "damaged");
-	case AREA_EMPTY:
+	case QDISK_RECORD_EMPTY:
 	default:
 		return NULL;
 	}
 }
 
-static json_t *places_to_json(struct medium *m, const struct names *names)
+static json_t *all_banks_to_json(struct qdisk_device *m, const struct names *names)
 {
 	static const char *const what[] = {
-		[AREA_SLOT] = "slot", [AREA_ORDER] = "order", [AREA_STATE] = "state"};
-	json_t *places = json_array();
+		[QDISK_KIND_SLOT] = "slot", [QDISK_KIND_PILL] = "order", [QDISK_KIND_STATE] = "state"};
+	json_t *banks = json_array();
 
-	for (unsigned int i = 0; i < NODES_MAX * AREA_KIND_COUNT_ * 2; i++) {
-		enum area_kind kind = i / 2 % AREA_KIND_COUNT_;
-		unsigned int node = i / 2 / AREA_KIND_COUNT_;
-		json_t *o = place_to_json(m, kind, area_place_at(kind, node, i % 2), names);
+	for (unsigned int i = 0; i < NODES_MAX * QDISK_KIND_COUNT_ * 2; i++) {
+		enum qdisk_record_kind kind = i / 2 % QDISK_KIND_COUNT_;
+		unsigned int node = i / 2 / QDISK_KIND_COUNT_;
+		json_t *o = bank_to_json(m, kind, qdisk_bank_offset(kind, node, i % 2), names);
 
 		if (!o)
 			continue;
-		(void)json_object_set_new(o, "node", json_string(names->of[node]));
+		(void)json_object_set_new(o, "node", json_string(names->by_node[node]));
 		(void)json_object_set_new(o, "what", json_string(what[kind]));
 		(void)json_object_set_new(o, "place", json_integer(i % 2 + 1));
-		(void)json_array_append_new(places, o);
+		(void)json_array_append_new(banks, o);
 	}
-	return places;
+	return banks;
 }
 
 /* One by one: a sector that is lost hides no other node. */
-static json_t *nodes_to_json(const struct newest slots[NODES_MAX], const int result[NODES_MAX],
+static json_t *node_slots_to_json(const struct qdisk_newest slots[NODES_MAX], const int result[NODES_MAX],
 			     const struct names *names)
 {
 	json_t *nodes = json_array();
@@ -143,46 +143,46 @@ static json_t *nodes_to_json(const struct newest slots[NODES_MAX], const int res
 
 		if (result[node] < 0)
 			o = json_pack("{s:s}", "condition", "unreadable");
-		else if (slots[node].found == AREA_WHOLE)
-			o = to_json(AREA_SLOT, &slots[node].record, NULL, names);
-		else if (slots[node].found == AREA_DAMAGED)
+		else if (slots[node].status == QDISK_RECORD_VALID)
+			o = record_to_json(QDISK_KIND_SLOT, &slots[node].record, NULL, names);
+		else if (slots[node].status == QDISK_RECORD_DAMAGED)
 			o = json_pack("{s:s}", "condition", "damaged");
 		else
 			continue;
-		(void)json_object_set_new(o, "name", json_string(names->of[node]));
+		(void)json_object_set_new(o, "name", json_string(names->by_node[node]));
 		(void)json_array_append_new(nodes, o);
 	}
 	return nodes;
 }
 
-static int look(struct medium *m, bool all, json_t **ret)
+static int read_disk_as_json(struct qdisk_device *m, bool all, json_t **ret)
 {
-	static struct newest slots[NODES_MAX];
-	int result[NODES_MAX], r = medium_open(m, O_RDONLY);
-	char id[AREA_ID_SIZE];
+	static struct qdisk_newest slots[NODES_MAX];
+	int result[NODES_MAX], r = qdisk_open(m, O_RDONLY);
+	char id[QDISK_ID_SIZE];
 	struct names names;
 
 	if (r >= 0)
-		r = medium_look(m);
+		r = qdisk_read_label(m);
 	if (r < 0)
 		return r;
 	for (unsigned int node = 0; node < NODES_MAX; node++) {
 		memset(&slots[node], 0, sizeof slots[node]);
-		result[node] = medium_newest(m, AREA_SLOT, node, &slots[node]);
+		result[node] = qdisk_read_newest_record(m, QDISK_KIND_SLOT, node, &slots[node]);
 	}
-	name_nodes(&names, slots);
+	collect_node_names(&names, slots);
 	*ret = json_pack("{s:s, s:s, s:s, s:I, s:I, s:o}", "name", m->label.name, "cluster",
-			 m->label.cluster, "id", area_format_id(id, m->label.id), "bytes",
+			 m->label.cluster, "id", qdisk_format_id(id, m->label.id), "bytes",
 			 (json_int_t)m->label.bytes, "now_wall_us", (json_int_t)clock_wall_us(),
 			 all ? "places" : "nodes",
-			 all ? places_to_json(m, &names) : nodes_to_json(slots, result, &names));
+			 all ? all_banks_to_json(m, &names) : node_slots_to_json(slots, result, &names));
 	return *ret ? 0 : -ENOMEM;
 }
 
-int show(struct medium *m, bool all, json_t **ret)
+int qdisk_dump_json(struct qdisk_device *disk, bool all, json_t **ret)
 {
-	int r = look(m, all, ret);
+	int r = read_disk_as_json(disk, all, ret);
 
-	medium_close(m);
+	qdisk_close(disk);
 	return r;
 }

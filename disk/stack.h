@@ -48,10 +48,10 @@ struct stack {
 
 /* Adds the LUNs below the path `device` to `stack`, which starts zeroed. Returns -ENOTBLK, or the
  * -errno of stat(2). */
-_must_check_ int stack_add(struct stack *stack, const char *device);
+_must_check_ int stack_add_device(struct stack *stack, const char *device);
 
 /* The longest stall that the failure of one path causes on any map of the stack, in seconds.
  * 0: there is no map, or its timeouts are unknown. */
-unsigned int stack_stall_s(const struct stack *stack);
+unsigned int stack_max_stall_s(const struct stack *stack);
 
 #endif

@@ -27,7 +27,7 @@
 #define MMP_NAME_SIZE	64
 #define MMP_INTERVAL_AT 112
 
-static uint32_t get32(const uint8_t *at)
+static uint32_t read_le32(const uint8_t *at)
 {
 	uint32_t v;
 
@@ -37,7 +37,7 @@ static uint32_t get32(const uint8_t *at)
 
 /* The part of the device from `at` on, past the page cache: another node wrote it. It must not go
  * beyond the next multiple of BLOCK. */
-static int read_part(int fd, uint64_t at, uint8_t *ret, size_t n)
+static int read_direct_range(int fd, uint64_t at, uint8_t *ret, size_t n)
 {
 	static uint8_t block[BLOCK] __attribute__((aligned(BLOCK)));
 	ssize_t got = pread(fd, block, BLOCK, (off_t)(at / BLOCK * BLOCK));
@@ -56,69 +56,69 @@ struct super {
 };
 
 /* 1: it is ext2, 3 or 4; 0: it is another file system. */
-static int open_super(const char *device, struct super *ret)
+static int open_ext_superblock(const char *device, struct super *ret)
 {
 	int r;
 
 	*ret = (struct super){.fd = open(device, O_RDONLY | O_DIRECT | O_CLOEXEC)};
 	if (ret->fd < 0)
 		return -errno;
-	r = read_part(ret->fd, SUPER_AT, ret->bytes, SUPER_SIZE);
-	return r < 0 ? r : (get32(ret->bytes + 56) & 0xffff) == SUPER_MAGIC;
+	r = read_direct_range(ret->fd, SUPER_AT, ret->bytes, SUPER_SIZE);
+	return r < 0 ? r : (read_le32(ret->bytes + 56) & 0xffff) == SUPER_MAGIC;
 }
 
-static void close_super(const struct super *super)
+static void close_ext_superblock(const struct super *super)
 {
 	if (super->fd >= 0)
 		(void)close(super->fd);
 }
 
-bool ext_needs_check(const char *device)
+bool ext_needs_fsck(const char *device)
 {
-	_cleanup_(close_super) struct super super;
+	_cleanup_(close_ext_superblock) struct super super;
 	uint32_t state;
 
-	if (open_super(device, &super) <= 0)
+	if (open_ext_superblock(device, &super) <= 0)
 		return true;
-	state = get32(super.bytes + 56) >> 16;
+	state = read_le32(super.bytes + 56) >> 16;
 	return !(state & STATE_VALID) || state & STATE_ERRORS;
 }
 
-struct owner {
+struct mmp_owner {
 	char name[MMP_NAME_SIZE + 1]; /* "": nobody has it mounted, or it does not protect itself */
-	uint8_t beat[MMP_NAME_AT];    /* another one with each write */
+	uint8_t sequence[MMP_NAME_AT];    /* another one with each write */
 	unsigned int interval_s;      /* from one to the next, at most */
 };
 
 /* The host that wrote last. */
-static int read_owner(const char *device, struct owner *ret)
+static int read_mmp_owner(const char *device, struct mmp_owner *ret)
 {
-	_cleanup_(close_super) struct super super;
+	_cleanup_(close_ext_superblock) struct super super;
 	uint32_t log_size;
 	uint64_t block;
 	uint8_t mmp[MMP_SIZE] = {0};
-	int r = open_super(device, &super);
+	int r = open_ext_superblock(device, &super);
 
-	*ret = (struct owner){.name = ""};
-	if (r <= 0 || !(get32(super.bytes + 96) & INCOMPAT_MMP))
+	*ret = (struct mmp_owner){.name = ""};
+	if (r <= 0 || !(read_le32(super.bytes + 96) & INCOMPAT_MMP))
 		return r < 0 ? r : 0;
-	log_size = get32(super.bytes + 24);
-	block = get32(super.bytes + 360) | (uint64_t)get32(super.bytes + 364) << 32;
+	log_size = read_le32(super.bytes + 24);
+	block = read_le32(super.bytes + 360) | (uint64_t)read_le32(super.bytes + 364) << 32;
 	if (log_size > LOG_SIZE_MAX)
 		return -EBADMSG;
-	r = read_part(super.fd, block << (10 + log_size), mmp, sizeof mmp);
+	r = read_direct_range(super.fd, block << (10 + log_size), mmp, sizeof mmp);
 	if (r < 0)
 		return r;
-	if (get32(mmp) != MMP_MAGIC)
+	if (read_le32(mmp) != MMP_MAGIC)
 		return -EBADMSG;
-	if (get32(mmp + 4) != MMP_SEQ_CLEAN)
+	if (read_le32(mmp + 4) != MMP_SEQ_CLEAN)
 		memcpy(ret->name, mmp + MMP_NAME_AT, MMP_NAME_SIZE);
-	memcpy(ret->beat, mmp, sizeof ret->beat);
+	memcpy(ret->sequence, mmp, sizeof ret->sequence);
 	ret->interval_s = mmp[MMP_INTERVAL_AT] | (unsigned int)mmp[MMP_INTERVAL_AT + 1] << 8;
 	return 0;
 }
 
-static bool is_listed(const char *name, const char *list)
+static bool is_in_comma_list(const char *name, const char *list)
 {
 	size_t n = strlen(name);
 
@@ -134,31 +134,31 @@ static bool is_listed(const char *name, const char *list)
 
 /* The owner was off, but may have been switched on again: somebody can have it mounted there while
  * the agent is silent. */
-static bool is_alive(const char *device, const struct owner *owner)
+static bool is_mmp_owner_alive(const char *device, const struct mmp_owner *owner)
 {
-	struct owner now;
+	struct mmp_owner now;
 
 	for (unsigned int s = 0; s <= owner->interval_s; s++) {
 		(void)sleep(1);
-		if (read_owner(device, &now) < 0 ||
-		    memcmp(now.beat, owner->beat, sizeof now.beat) != 0)
+		if (read_mmp_owner(device, &now) < 0 ||
+		    memcmp(now.sequence, owner->sequence, sizeof now.sequence) != 0)
 			return true;
 	}
 	return false;
 }
 
-int ext_release(const char *device, const char *off)
+int ext_clear_mmp_if_safe(const char *device, const char *fenced)
 {
-	struct owner owner;
+	struct mmp_owner owner;
 	char *argv[] = {(char[]){"tune2fs"},   (char[]){"-f"}, (char[]){"-E"},
 			(char[]){"clear_mmp"}, (char *)device, NULL};
-	int r = read_owner(device, &owner);
+	int r = read_mmp_owner(device, &owner);
 
 	if (r < 0 || !*owner.name)
 		return r;
-	if (off && (!is_listed(owner.name, off) || is_alive(device, &owner)))
+	if (fenced && (!is_in_comma_list(owner.name, fenced) || is_mmp_owner_alive(device, &owner)))
 		return -EBUSY;
-	return run_program(argv) == 0 ? 0 : -EIO;
+	return run_system_program(argv) == 0 ? 0 : -EIO;
 }
 
 /* ---- btrfs: Documentation/filesystems/btrfs of Linux leads to its layout ---- */
@@ -168,7 +168,7 @@ int ext_release(const char *device, const char *off)
 #define MAGIC	   "_BHRfS_M"
 #define DEVICES_AT 136
 
-bool btrfs_has_parts(const char *device)
+bool btrfs_is_multi_device(const char *device)
 {
 	static uint8_t block[BLOCK] __attribute__((aligned(BLOCK)));
 	_cleanup_close_ int fd = open(device, O_RDONLY | O_DIRECT | O_CLOEXEC);

@@ -35,34 +35,34 @@ const char *sysfs_class_text(const char *class, const char *name, const char *at
 	return buf;
 }
 
-const char *sysfs_text(const char *name, const char *attribute, char buf[static SYSFS_TEXT_SIZE])
+const char *sysfs_read_text(const char *name, const char *attribute, char buf[static SYSFS_TEXT_SIZE])
 {
 	return sysfs_class_text("block", name, attribute, buf);
 }
 
-uint64_t sysfs_number(const char *name, const char *attribute)
+uint64_t sysfs_read_number(const char *name, const char *attribute)
 {
 	char text[SYSFS_TEXT_SIZE];
 	uint64_t n;
 
-	return parse_u64(sysfs_text(name, attribute, text), 0, UINT64_MAX, &n) < 0 ? 0 : n;
+	return parse_u64(sysfs_read_text(name, attribute, text), 0, UINT64_MAX, &n) < 0 ? 0 : n;
 }
 
-bool sysfs_uuid_begins(const char *name, const char *prefix)
+bool sysfs_dm_uuid_has_prefix(const char *name, const char *prefix)
 {
 	char uuid[SYSFS_TEXT_SIZE];
 
-	return strncmp(sysfs_text(name, "dm/uuid", uuid), prefix, strlen(prefix)) == 0;
+	return strncmp(sysfs_read_text(name, "dm/uuid", uuid), prefix, strlen(prefix)) == 0;
 }
 
-const char *sysfs_label(const char *name, char buf[static SYSFS_TEXT_SIZE])
+const char *sysfs_display_name(const char *name, char buf[static SYSFS_TEXT_SIZE])
 {
-	if (!*sysfs_text(name, "dm/name", buf))
+	if (!*sysfs_read_text(name, "dm/name", buf))
 		(void)snprintf(buf, SYSFS_TEXT_SIZE, "%s", name);
 	return buf;
 }
 
-bool sysfs_name_of(const char *path, char ret[static RESERVE_NAME_SIZE])
+bool sysfs_kernel_name(const char *path, char ret[static DISK_NAME_SIZE])
 {
 	char link[64], target[PATH_MAX];
 	struct stat st;
@@ -72,7 +72,7 @@ bool sysfs_name_of(const char *path, char ret[static RESERVE_NAME_SIZE])
 	(void)snprintf(link, sizeof link, "/sys/dev/block/%u:%u", major(st.st_rdev),
 		       minor(st.st_rdev));
 	return realpath(link, target) &&
-	       snprintf(ret, RESERVE_NAME_SIZE, "%s", strrchr(target, '/') + 1) < RESERVE_NAME_SIZE;
+	       snprintf(ret, DISK_NAME_SIZE, "%s", strrchr(target, '/') + 1) < DISK_NAME_SIZE;
 }
 
 int sysfs_write(const char *path, const char *text)
@@ -82,17 +82,17 @@ int sysfs_write(const char *path, const char *text)
 	return fd < 0 || write(fd, text, strlen(text)) < 0 ? -errno : 0;
 }
 
-static int is_visible(const struct dirent *entry)
+static int is_not_dot_entry(const struct dirent *entry)
 {
 	return entry->d_name[0] != '.';
 }
 
-struct sysfs_list sysfs_list(const char *name, const char *directory)
+struct sysfs_list sysfs_list_directory(const char *name, const char *directory)
 {
 	struct sysfs_list list = {0};
 	char path[PATH_MAX];
 
-	list.n = scandir(sysfs_path("block", name, directory, path), &list.entry, is_visible,
+	list.n = scandir(sysfs_path("block", name, directory, path), &list.entry, is_not_dot_entry,
 			 alphasort);
 	if (list.n < 0)
 		list = (struct sysfs_list){0};
@@ -106,23 +106,23 @@ void sysfs_list_free(const struct sysfs_list *list)
 	free(list->entry);
 }
 
-static void add_if_running(struct reserve_disks *paths, const char *name)
+static void add_path_if_running(struct disk_list *paths, const char *name)
 {
 	char state[SYSFS_TEXT_SIZE];
 
-	if (strcmp(sysfs_text(name, "device/state", state), "running") == 0)
-		(void)disks_add(paths, name);
+	if (strcmp(sysfs_read_text(name, "device/state", state), "running") == 0)
+		(void)disk_list_add(paths, name);
 }
 
-void sysfs_running_paths(const char *disk, struct reserve_disks *ret)
+void sysfs_list_running_paths(const char *disk, struct disk_list *ret)
 {
-	_cleanup_list_ struct sysfs_list paths = sysfs_list(disk, "slaves");
+	_cleanup_list_ struct sysfs_list paths = sysfs_list_directory(disk, "slaves");
 
 	ret->n = 0;
 	if (!disk_is_multipath(disk)) {
-		add_if_running(ret, disk);
+		add_path_if_running(ret, disk);
 		return;
 	}
 	for (int i = 0; i < paths.n; i++)
-		add_if_running(ret, paths.entry[i]->d_name);
+		add_path_if_running(ret, paths.entry[i]->d_name);
 }

@@ -23,15 +23,15 @@ const char *sysfs_path(const char *class, const char *name, const char *file,
 const char *sysfs_class_text(const char *class, const char *name, const char *attribute,
 			     char buf[static SYSFS_TEXT_SIZE]);
 /* Returns `buf` with the first line of an attribute such as "dm/uuid"; "" if it cannot be read. */
-const char *sysfs_text(const char *name, const char *attribute, char buf[static SYSFS_TEXT_SIZE]);
+const char *sysfs_read_text(const char *name, const char *attribute, char buf[static SYSFS_TEXT_SIZE]);
 /* A decimal attribute; 0 if it cannot be read. Sizes and offsets are in units of 512 bytes. */
-uint64_t sysfs_number(const char *name, const char *attribute);
+uint64_t sysfs_read_number(const char *name, const char *attribute);
 /* Whether the device is a mapping whose UUID begins with `prefix`, such as "LVM-". */
-bool sysfs_uuid_begins(const char *name, const char *prefix);
+bool sysfs_dm_uuid_has_prefix(const char *name, const char *prefix);
 /* Returns `buf` with the name that an administrator knows: that of the mapping, or else `name`. */
-const char *sysfs_label(const char *name, char buf[static SYSFS_TEXT_SIZE]);
+const char *sysfs_display_name(const char *name, char buf[static SYSFS_TEXT_SIZE]);
 /* The name of the device that a path leads to. False if the path is not a block device. */
-bool sysfs_name_of(const char *path, char ret[static RESERVE_NAME_SIZE]);
+bool sysfs_kernel_name(const char *path, char ret[static DISK_NAME_SIZE]);
 /* Writes to a file, given by its full path. Returns 0 or -errno. */
 int sysfs_write(const char *path, const char *text);
 
@@ -41,12 +41,12 @@ struct sysfs_list {
 };
 /* The sorted entries of a device's subdirectory, such as "slaves"; empty if it cannot be read. With
  * two empty strings, all block devices. The caller frees it with sysfs_list_free(). */
-struct sysfs_list sysfs_list(const char *name, const char *directory);
+struct sysfs_list sysfs_list_directory(const char *name, const char *directory);
 void sysfs_list_free(const struct sysfs_list *list);
 #define _cleanup_list_ _cleanup_(sysfs_list_free)
 
 /* The SCSI devices through which a disk is reached: the paths of a multipath map, or the disk
  * itself. Paths that the kernel has blocked or taken offline are omitted. */
-void sysfs_running_paths(const char *disk, struct reserve_disks *ret);
+void sysfs_list_running_paths(const char *disk, struct disk_list *ret);
 
 #endif

@@ -28,29 +28,29 @@ bool multipathd_is_running(void)
 }
 
 /* Allocated; NULL if the command fails. */
-static char *query(const char *const argv[])
+static char *capture_command_output(const char *const argv[])
 {
 	_cleanup_free_ char *text = malloc(CONFIG_SIZE);
-	struct proc_output output = {.errors_lost = true, .data = text, .size = CONFIG_SIZE - 1};
+	struct proc_output output = {.discard_stderr = true, .data = text, .size = CONFIG_SIZE - 1};
 	const struct proc_program program = {.argv = (char *const *)(uintptr_t)argv,
-					     .limit_us = TOOL_LIMIT_US};
+					     .timeout_us = TOOL_LIMIT_US};
 
-	if (!text || proc_run(&program, &output) != 0)
+	if (!text || proc_run_command(&program, &output) != 0)
 		return NULL;
 	text[output.n] = '\0';
 	return TAKE_PTR(text);
 }
 
 /* A configuration that cannot be read proves nothing, and must not keep a group from this node. */
-static bool lacks_key_file(const char *const argv[], const struct reserve_disks *disks)
+static bool lacks_reservation_key_file(const char *const argv[], const struct disk_list *disks)
 {
-	_cleanup_free_ char *config = query(argv);
+	_cleanup_free_ char *config = capture_command_output(argv);
 
 	for (size_t i = 0; config && i < disks->n; i++) {
 		struct multipath_settings settings;
 		char uuid[SYSFS_TEXT_SIZE];
 
-		if (strncmp(sysfs_text(disks->name[i], "dm/uuid", uuid), "mpath-", 6) == 0 &&
+		if (strncmp(sysfs_read_text(disks->name[i], "dm/uuid", uuid), "mpath-", 6) == 0 &&
 		    multipath_conf_parse(config, uuid + strlen("mpath-"), &settings) &&
 		    settings.key != MULTIPATH_KEY_FILE)
 			return true;
@@ -59,7 +59,7 @@ static bool lacks_key_file(const char *const argv[], const struct reserve_disks 
 }
 
 /* mpathpersist reads the files, and multipathd registers the paths that return (rule E9). */
-static const char *find_reservation_problem(const struct reserve_disks *disks)
+static const char *find_reservation_problem(const struct disk_list *disks)
 {
 	static const char *const files[] = {"multipath", "-t", NULL};
 	static const char *const daemon[] = {"multipathd", "show", "config", "local", NULL};
@@ -70,26 +70,26 @@ static const char *find_reservation_problem(const struct reserve_disks *disks)
 		any |= disk_is_multipath(disks->name[i]);
 	if (!any)
 		return "";
-	if (!proc_find(MULTIPATH_PROGRAM, path))
+	if (!proc_find_in_path(MULTIPATH_PROGRAM, path))
 		return MULTIPATH_PROGRAM " is missing. Install the package multipath-tools";
-	if (lacks_key_file(files, disks))
+	if (lacks_reservation_key_file(files, disks))
 		return "multipath.conf needs \"reservation_key file\". Then run: multipathd "
 		       "reconfigure";
-	if (multipathd_is_running() && lacks_key_file(daemon, disks))
+	if (multipathd_is_running() && lacks_reservation_key_file(daemon, disks))
 		return "multipathd has not loaded \"reservation_key file\". Run: multipathd "
 		       "reconfigure";
 	return "";
 }
 
-void takeover_inspect(const char *device, bool lvm, bool reservation, struct takeover_needs *ret)
+void takeover_check_prerequisites(const char *device, bool lvm, bool reservation, struct takeover_needs *ret)
 {
-	struct reserve_disks below = {0};
-	char why[RESERVE_WHY_SIZE] = "";
+	struct disk_list below = {0};
+	char errmsg[DISK_ERRMSG_SIZE] = "";
 
 	*ret = (struct takeover_needs){0};
-	if (lvm && reserve_add_group(&ret->group, device, why) < 0)
-		memcpy(ret->lvm_problem, why, sizeof why);
-	if (reservation && (lvm || reserve_add_disks(&below, device, why) >= 0))
+	if (lvm && disk_list_add_volume_group(&ret->group, device, errmsg) < 0)
+		memcpy(ret->lvm_problem, errmsg, sizeof errmsg);
+	if (reservation && (lvm || disk_list_add_backing(&below, device, errmsg) >= 0))
 		(void)snprintf(ret->problem, sizeof ret->problem, "%s",
 			       find_reservation_problem(lvm ? &ret->group : &below));
 }

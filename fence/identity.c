@@ -18,7 +18,7 @@
  * Firmware encodes one UUID in four ways: as RFC 4122 does, with the first three fields in
  * little-endian order (SMBIOS), and each of these reversed (IPMI specifies the first reversed).
  */
-static void reorder(const uint8_t uuid[FENCE_UUID_SIZE], unsigned int order,
+static void reorder_uuid_bytes(const uint8_t uuid[FENCE_UUID_SIZE], unsigned int order,
 		    uint8_t ret[FENCE_UUID_SIZE])
 {
 	static const uint8_t smbios[8] = {3, 2, 1, 0, 5, 4, 7, 6};
@@ -30,15 +30,15 @@ static void reorder(const uint8_t uuid[FENCE_UUID_SIZE], unsigned int order,
 	}
 }
 
-static bool same_uuid(const uint8_t a[FENCE_UUID_SIZE], const uint8_t b[FENCE_UUID_SIZE])
+static bool is_same_uuid_any_order(const uint8_t a[FENCE_UUID_SIZE], const uint8_t b[FENCE_UUID_SIZE])
 {
 	uint8_t other[FENCE_UUID_SIZE];
 
 	for (unsigned int order = 0; order < UUID_ORDERS; order++) {
-		reorder(b, order, other);
+		reorder_uuid_bytes(b, order, other);
 		if (memcmp(a, other, sizeof other) == 0)
 			return true;
-		reorder(a, order, other); /* the last order is not its own inverse */
+		reorder_uuid_bytes(a, order, other); /* the last order is not its own inverse */
 		if (memcmp(b, other, sizeof other) == 0)
 			return true;
 	}
@@ -82,7 +82,7 @@ static bool is_placeholder_uuid(const uint8_t uuid[FENCE_UUID_SIZE])
 	uint8_t other[FENCE_UUID_SIZE];
 
 	for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-		if (parse_uuid(known[i], other) && same_uuid(uuid, other))
+		if (parse_uuid(known[i], other) && is_same_uuid_any_order(uuid, other))
 			return true;
 	return memcmp(uuid, uuid + 1, FENCE_UUID_SIZE - 1) == 0;
 }
@@ -90,7 +90,7 @@ static bool is_placeholder_uuid(const uint8_t uuid[FENCE_UUID_SIZE])
 /* ---- serial numbers ---- */
 
 /* A hash of the letters and digits, in lower case; 0 for a placeholder. */
-static uint64_t serial_hash(const char *text)
+static uint64_t hash_serial_number(const char *text)
 {
 	/* clang-format off */
 	static const char *const placeholders[] = {
@@ -122,21 +122,21 @@ struct fence_identity fence_identity_parse(const char *uuid, const char *serial,
 					   const char *board_serial)
 {
 	struct fence_identity identity = {
-		.serials = {serial_hash(serial), serial_hash(board_serial)}};
+		.serials = {hash_serial_number(serial), hash_serial_number(board_serial)}};
 
 	if (!parse_uuid(uuid, identity.uuid) || is_placeholder_uuid(identity.uuid))
 		memset(identity.uuid, 0, sizeof identity.uuid);
 	return identity;
 }
 
-struct fence_identity fence_identity_read(const char *directory)
+struct fence_identity fence_identity_read_dmi(const char *directory)
 {
 	static const char *const files[] = {"product_uuid", "product_serial", "board_serial"};
 	char text[3][FENCE_TEXT] = {""}, path[PATH_MAX];
 
 	for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
 		(void)snprintf(path, sizeof path, "%s/%s", directory, files[i]);
-		(void)file_line(path, text[i], sizeof text[i]); /* a missing file means unknown */
+		(void)file_read_line(path, text[i], sizeof text[i]); /* a missing file means unknown */
 	}
 	return fence_identity_parse(text[0], text[1], text[2]);
 }
@@ -146,17 +146,17 @@ bool fence_identity_is_known(const struct fence_identity *identity)
 	return has_uuid(identity) || identity->serials[0] || identity->serials[1];
 }
 
-static node_mask with_uuid(const struct fence_identity *nodes, const struct fence_identity *of)
+static node_mask find_nodes_with_uuid(const struct fence_identity *nodes, const struct fence_identity *of)
 {
 	node_mask mask = 0;
 
 	for (uint8_t n = 0; has_uuid(of) && n < NODES_MAX; n++)
-		if (same_uuid(nodes[n].uuid, of->uuid))
+		if (is_same_uuid_any_order(nodes[n].uuid, of->uuid))
 			mask |= node_bit(n);
 	return mask;
 }
 
-static node_mask with_serial(const struct fence_identity *nodes, uint64_t serial)
+static node_mask find_nodes_with_serial(const struct fence_identity *nodes, uint64_t serial)
 {
 	node_mask mask = 0;
 
@@ -170,7 +170,7 @@ static node_mask with_serial(const struct fence_identity *nodes, uint64_t serial
  * `same`: the nodes that have the identifier of the device. `unique`: the target has an identifier
  * of that kind which no other node has. Containers and cloned virtual machines share theirs.
  */
-static enum fence_match match_by(node_mask same, bool unique, uint8_t target, uint8_t *ret_node)
+static enum fence_match evaluate_identifier_match(node_mask same, bool unique, uint8_t target, uint8_t *ret_node)
 {
 	if (node_mask_has(same, target))
 		return same == node_bit(target) ? FENCE_MATCH_YES : FENCE_MATCH_UNKNOWN;
@@ -190,12 +190,12 @@ enum fence_match fence_identity_match(const struct fence_identity *device,
 		return FENCE_MATCH_NOT_REPORTED;
 	/* The UUID decides if it can: the blades of one chassis may share a serial number. */
 	if (has_uuid(device))
-		match = match_by(with_uuid(nodes, device),
-				 with_uuid(nodes, &nodes[target]) == node_bit(target), target,
+		match = evaluate_identifier_match(find_nodes_with_uuid(nodes, device),
+				 find_nodes_with_uuid(nodes, &nodes[target]) == node_bit(target), target,
 				 ret_node);
 	if (match == FENCE_MATCH_UNKNOWN && device->serials[0])
-		match = match_by(with_serial(nodes, device->serials[0]),
-				 with_serial(nodes, nodes[target].serials[0]) == node_bit(target),
+		match = evaluate_identifier_match(find_nodes_with_serial(nodes, device->serials[0]),
+				 find_nodes_with_serial(nodes, nodes[target].serials[0]) == node_bit(target),
 				 target, ret_node);
 	return match;
 }

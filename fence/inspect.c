@@ -8,7 +8,7 @@
 
 struct inspection {
 	const struct fence_device_config *device;
-	bool refused; /* it can never fence a node */
+	bool unusable; /* it can never fence a node */
 	struct config_report *report;
 };
 
@@ -16,12 +16,12 @@ static void report_problem(const char *problem, void *userdata)
 {
 	const struct inspection *i = userdata;
 
-	config_report_add(i->report, !i->refused, i->device->line, "device \"%s\": %s",
+	config_report_add(i->report, !i->unusable, i->device->line, "device \"%s\": %s",
 			  i->device->name, problem);
 }
 
 /* As fence_metadata_check() wants it. */
-static unsigned int plugs_of(const struct config *config, uint8_t device)
+static unsigned int classify_plug_usage(const struct config *config, uint8_t device)
 {
 	unsigned int with = 0, without = 0;
 
@@ -41,54 +41,54 @@ static unsigned int plugs_of(const struct config *config, uint8_t device)
 	return without == 0 ? 2 : 1;
 }
 
-static int read_of(struct inspection *i, struct fence_metadata *meta)
+static int read_agent_metadata(struct inspection *i, struct fence_metadata *meta)
 {
 	const char *agent = i->device->agent;
-	char path[PATH_MAX], why[FENCE_METADATA_WHY];
-	int r = fence_unit_find_agent(agent, path, why, sizeof why);
+	char path[PATH_MAX], errmsg[FENCE_METADATA_ERRMSG_SIZE];
+	int r = fence_unit_find_agent(agent, path, errmsg, sizeof errmsg);
 
 	/* one that is not here was named already */
 	if (r == -ENOENT || (r >= 0 && access(path, X_OK) < 0))
 		return -ENOENT;
 	if (r >= 0) {
-		r = fence_metadata_read(path, meta, why);
+		r = fence_metadata_read(path, meta, errmsg);
 		/* its `off` would never count (fence/tool.c) */
-		i->refused = r < 0 && fence_unit_kind(agent) == FENCE_UNIT_FOREIGN;
+		i->unusable = r < 0 && fence_unit_classify_agent(agent) == FENCE_UNIT_THIRD_PARTY;
 	}
 	if (r < 0)
-		report_problem(r == -ENOMEM ? "no memory" : why, i);
+		report_problem(r == -ENOMEM ? "no memory" : errmsg, i);
 	return r;
 }
 
-void fence_inspect(const struct config *config, struct config_report *report)
+void fence_check_device_parameters(const struct config *config, struct config_report *report)
 {
 	_cleanup_free_ struct fence_metadata *meta = calloc(1, sizeof *meta);
 	const struct fence_device_config *devices = config->fencing.devices;
 	bool done[FENCE_DEVICES_MAX] = {false};
 
 	for (uint8_t i = 0; meta && i < config->fencing.n_devices; i++) {
-		struct inspection of = {&devices[i], false, report};
-		int r = done[i] ? -EALREADY : read_of(&of, meta);
+		struct inspection inspection = {&devices[i], false, report};
+		int r = done[i] ? -EALREADY : read_agent_metadata(&inspection, meta);
 
 		for (uint8_t k = i; r >= 0 && k < config->fencing.n_devices; k++) {
 			if (strcmp(devices[k].agent, devices[i].agent) != 0)
 				continue;
 			const char *refusal =
-				fence_metadata_refusal(meta, &devices[k], plugs_of(config, k) > 0);
+				fence_metadata_unusable_reason(meta, &devices[k], classify_plug_usage(config, k) > 0);
 
 			done[k] = true;
-			of.device = &devices[k];
-			of.refused = refusal;
+			inspection.device = &devices[k];
+			inspection.unusable = refusal;
 			if (refusal)
-				report_problem(refusal, &of);
+				report_problem(refusal, &inspection);
 			else
-				fence_metadata_check(meta, of.device, plugs_of(config, k),
-						     report_problem, &of);
+				fence_metadata_check_device(meta, inspection.device, classify_plug_usage(config, k),
+						     report_problem, &inspection);
 		}
 	}
 }
 
 int fence_test_main(int argc, char **argv)
 {
-	return fence_tool_run(argc, argv, fence_metadata_check);
+	return fence_level_run_argv(argc, argv, fence_metadata_check_device);
 }

@@ -28,10 +28,10 @@ static const char *const action_names[FENCE_META_ACTION_COUNT_] = {
 };
 
 /* False: it was refused. */
-static bool copy_name(struct reader *reader, char to[FENCE_METADATA_NAME], const char *from)
+static bool copy_name_checked(struct reader *reader, char to[FENCE_METADATA_NAME], const char *from)
 {
 	if (strlen(from) >= FENCE_METADATA_NAME) {
-		xml_refuse(&reader->xml, "the name %.40s... is longer than %d bytes", from,
+		xml_abort_parse(&reader->xml, "the name %.40s... is longer than %d bytes", from,
 			   FENCE_METADATA_NAME - 1);
 		return false;
 	}
@@ -39,116 +39,116 @@ static bool copy_name(struct reader *reader, char to[FENCE_METADATA_NAME], const
 	return true;
 }
 
-static void on_parameter(struct reader *reader, const char **attributes)
+static void parse_parameter_element(struct reader *reader, const char **attributes)
 {
 	struct fence_metadata *meta = reader->meta;
-	const char *name = xml_attribute(attributes, "name");
-	const char *obsoletes = xml_attribute(attributes, "obsoletes");
+	const char *name = xml_get_attribute(attributes, "name");
+	const char *obsoletes = xml_get_attribute(attributes, "obsoletes");
 	struct fence_meta_param *param;
 
 	if (!name) {
-		xml_refuse(&reader->xml, "a parameter has no name");
+		xml_abort_parse(&reader->xml, "a parameter has no name");
 		return;
 	}
 	if (meta->n_params == FENCE_META_PARAMS_MAX) {
-		xml_refuse(&reader->xml, "there are more than %d parameters",
+		xml_abort_parse(&reader->xml, "there are more than %d parameters",
 			   FENCE_META_PARAMS_MAX);
 		return;
 	}
 	param = &meta->params[meta->n_params];
 	*param = (struct fence_meta_param){
-		.required = xml_is_set(attributes, "required"),
-		.deprecated = xml_is_set(attributes, "deprecated"),
+		.required = xml_attribute_is_true(attributes, "required"),
+		.deprecated = xml_attribute_is_true(attributes, "deprecated"),
 		.first_option = meta->n_options,
 	};
-	if (!copy_name(reader, param->name, name) ||
-	    (obsoletes && !copy_name(reader, param->obsoletes, obsoletes)))
+	if (!copy_name_checked(reader, param->name, name) ||
+	    (obsoletes && !copy_name_checked(reader, param->obsoletes, obsoletes)))
 		return;
 	meta->n_params++;
 	reader->param = param;
 }
 
-static void on_content(struct reader *reader, const char **attributes)
+static void parse_content_element(struct reader *reader, const char **attributes)
 {
 	static const char *const kinds[] = {
 		[FENCE_META_STRING] = "string",	  [FENCE_META_BOOLEAN] = "boolean",
 		[FENCE_META_INTEGER] = "integer", [FENCE_META_SECOND] = "second",
 		[FENCE_META_SELECT] = "select",
 	};
-	const char *type = xml_attribute(attributes, "type");
+	const char *type = xml_get_attribute(attributes, "type");
 
-	reader->param->has_default = xml_attribute(attributes, "default") != NULL;
+	reader->param->has_default = xml_get_attribute(attributes, "default") != NULL;
 	for (unsigned int i = 0; type && i < sizeof kinds / sizeof *kinds; i++)
 		if (strcmp(type, kinds[i]) == 0)
 			reader->param->kind = (enum fence_meta_kind)i;
 }
 
-static void on_option(struct reader *reader, const char **attributes)
+static void parse_option_element(struct reader *reader, const char **attributes)
 {
 	struct fence_metadata *meta = reader->meta;
-	const char *value = xml_attribute(attributes, "value");
+	const char *value = xml_get_attribute(attributes, "value");
 
 	if (!value)
 		return;
 	if (meta->n_options == FENCE_META_OPTIONS_MAX)
-		xml_refuse(&reader->xml, "there are more than %d choices", FENCE_META_OPTIONS_MAX);
-	else if (copy_name(reader, meta->options[meta->n_options], value)) {
+		xml_abort_parse(&reader->xml, "there are more than %d choices", FENCE_META_OPTIONS_MAX);
+	else if (copy_name_checked(reader, meta->options[meta->n_options], value)) {
 		meta->n_options++;
 		reader->param->n_options++;
 	}
 }
 
-static void on_action(struct reader *reader, const char **attributes)
+static void parse_action_element(struct reader *reader, const char **attributes)
 {
-	const char *name = xml_attribute(attributes, "name");
+	const char *name = xml_get_attribute(attributes, "name");
 
-	if (name && strcmp(name, "on") == 0 && xml_is_set(attributes, "automatic"))
+	if (name && strcmp(name, "on") == 0 && xml_attribute_is_true(attributes, "automatic"))
 		reader->meta->isolates = true;
 	for (unsigned int i = 0; name && i < FENCE_META_ACTION_COUNT_; i++)
 		if (strcmp(name, action_names[i]) == 0)
 			reader->meta->actions |= 1U << i;
 }
 
-static void on_begin(struct xml *xml, const char *tag, const char **attributes)
+static void on_element_start(struct xml *xml, const char *tag, const char **attributes)
 {
 	struct reader *reader = xml->userdata;
 
 	if (strcmp(tag, "parameter") == 0)
-		on_parameter(reader, attributes);
+		parse_parameter_element(reader, attributes);
 	else if (strcmp(tag, "content") == 0 && reader->param)
-		on_content(reader, attributes);
+		parse_content_element(reader, attributes);
 	else if (strcmp(tag, "option") == 0 && reader->param)
-		on_option(reader, attributes);
+		parse_option_element(reader, attributes);
 	else if (strcmp(tag, "action") == 0)
-		on_action(reader, attributes);
+		parse_action_element(reader, attributes);
 }
 
-static void on_end(struct xml *xml, const char *tag)
+static void on_element_end(struct xml *xml, const char *tag)
 {
 	if (strcmp(tag, "parameter") == 0)
 		((struct reader *)xml->userdata)->param = NULL;
 }
 
 int fence_metadata_parse(const char *text, size_t n, struct fence_metadata *ret,
-			 char why[FENCE_METADATA_WHY])
+			 char errmsg[FENCE_METADATA_ERRMSG_SIZE])
 {
 	_cleanup_free_ struct fence_metadata *meta = calloc(1, sizeof *meta);
-	struct reader reader = {.xml = {.begin = on_begin,
-					.end = on_end,
+	struct reader reader = {.xml = {.begin = on_element_start,
+					.end = on_element_end,
 					.userdata = &reader,
-					.why = why,
-					.why_size = FENCE_METADATA_WHY},
+					.errmsg = errmsg,
+					.errmsg_size = FENCE_METADATA_ERRMSG_SIZE},
 				.meta = meta};
 	int r;
 
 	if (!meta)
 		return -ENOMEM;
 	if (n > FENCE_METADATA_MAX) {
-		(void)snprintf(why, FENCE_METADATA_WHY, "the metadata is longer than %u bytes",
+		(void)snprintf(errmsg, FENCE_METADATA_ERRMSG_SIZE, "the metadata is longer than %u bytes",
 			       FENCE_METADATA_MAX);
 		return -EBADMSG;
 	}
-	r = xml_read(&reader.xml, "resource-agent", text, n);
+	r = xml_parse(&reader.xml, "resource-agent", text, n);
 	if (r >= 0)
 		*ret = *meta;
 	return r;
@@ -157,24 +157,24 @@ int fence_metadata_parse(const char *text, size_t n, struct fence_metadata *ret,
 /* ---- questions ---- */
 
 /* Agents for a single machine list `plug` too, but only as an alias of `ip`, with port_as_ip. */
-static bool ignores_plug(const struct fence_metadata *meta,
+static bool agent_ignores_plug(const struct fence_metadata *meta,
 			 const struct fence_device_config *device)
 {
 	/* These two do select a machine by the plug, although their metadata say otherwise. */
 	if (config_fence_agent_is(device, "fence_vmware") ||
 	    config_fence_agent_is(device, "fence_powerman"))
 		return false;
-	if (fence_metadata_find(meta, "port_as_ip"))
-		return !config_fence_parameter(device, "port_as_ip");
-	return !fence_metadata_find(meta, "plug") && !fence_metadata_find(meta, "port");
+	if (fence_metadata_find_param(meta, "port_as_ip"))
+		return !config_get_fence_parameter(device, "port_as_ip");
+	return !fence_metadata_find_param(meta, "plug") && !fence_metadata_find_param(meta, "port");
 }
 
-const char *fence_metadata_refusal(const struct fence_metadata *meta,
+const char *fence_metadata_unusable_reason(const struct fence_metadata *meta,
 				   const struct fence_device_config *device, bool plug)
 {
-	plug = plug || config_fence_parameter(device, "plug") ||
-	       config_fence_parameter(device, "port");
-	if (plug && ignores_plug(meta, device))
+	plug = plug || config_get_fence_parameter(device, "plug") ||
+	       config_get_fence_parameter(device, "port");
+	if (plug && agent_ignores_plug(meta, device))
 		return "the fence agent ignores plugs, and could switch off another machine. "
 		       "Remove the plug, and select the machine with a parameter (Redfish: "
 		       "systems_uri)";
@@ -188,12 +188,12 @@ const char *fence_metadata_refusal(const struct fence_metadata *meta,
 	return NULL;
 }
 
-bool fence_metadata_offers(const struct fence_metadata *meta, enum fence_meta_action action)
+bool fence_metadata_has_action(const struct fence_metadata *meta, enum fence_meta_action action)
 {
 	return meta->actions & 1U << action;
 }
 
-const struct fence_meta_param *fence_metadata_find(const struct fence_metadata *meta,
+const struct fence_meta_param *fence_metadata_find_param(const struct fence_metadata *meta,
 						   const char *name)
 {
 	for (uint16_t i = 0; i < meta->n_params; i++)
@@ -215,11 +215,11 @@ bool fence_metadata_has_option(const struct fence_metadata *meta,
 
 /* Asked by argument, and on standard input too: an agent that reads only that would do its default
  * action, which mostly is to reboot. */
-void fence_metadata_begin(struct fence_metadata_reading *reading, const char *path,
+void fence_metadata_read_start(struct fence_metadata_reader *reader, const char *path,
 			  uint64_t limit_us)
 {
-	static const char order[] = "action=metadata\n";
-	_cleanup_close_ int input = file_in_memory("fence-metadata", order, sizeof order - 1);
+	static const char request[] = "action=metadata\n";
+	_cleanup_close_ int input = file_create_memfd("fence-metadata", request, sizeof request - 1);
 	/* Else Python's warnings of old agents would be in every journal, and on the terminal. */
 	char *const env[] = {fence_environment[0], fence_environment[1], fence_environment[2],
 			     (char[]){"PYTHONWARNINGS=ignore"}, NULL};
@@ -228,41 +228,41 @@ void fence_metadata_begin(struct fence_metadata_reading *reading, const char *pa
 								(char[]){"metadata"}, NULL},
 					     .env = env,
 					     .input = input,
-					     .limit_us = limit_us,
-					     .ends_with_us = true};
+					     .timeout_us = limit_us,
+					     .dies_with_parent = true};
 
 	/* a warning of an interpreter is no part of the XML */
-	reading->output = (struct proc_output){.errors_apart = true,
+	reader->output = (struct proc_output){.inherit_stderr = true,
 					       .data = malloc(FENCE_METADATA_MAX),
 					       .size = FENCE_METADATA_MAX,
-					       .most = FENCE_OUTPUT_MOST};
-	reading->process = (struct proc_watch){.end.text = "no memory"};
-	if (reading->output.data && input >= 0)
-		proc_watch_start(&reading->process, &program, &reading->output);
+					       .max_total = FENCE_OUTPUT_MAX};
+	reader->process = (struct proc_watch){.result.text = "no memory"};
+	if (reader->output.data && input >= 0)
+		proc_watch_start(&reader->process, &program, &reader->output);
 }
 
-int fence_metadata_end(struct fence_metadata_reading *reading, struct fence_metadata *ret,
-		       char why[FENCE_METADATA_WHY])
+int fence_metadata_read_finish(struct fence_metadata_reader *reader, struct fence_metadata *ret,
+		       char errmsg[FENCE_METADATA_ERRMSG_SIZE])
 {
-	_cleanup_free_ char *data = reading->output.data;
-	char parse_why[FENCE_METADATA_WHY - 48] = "";
+	_cleanup_free_ char *data = reader->output.data;
+	char cause[FENCE_METADATA_ERRMSG_SIZE - 48] = "";
 	int r = -EIO;
 
-	proc_watch_wait(&reading->process);
-	if (proc_is_good(&reading->process.end))
-		r = fence_metadata_parse(data, reading->output.n, ret, why);
-	(void)snprintf(parse_why, sizeof parse_why, "%.*s", (int)sizeof parse_why - 1,
-		       proc_is_good(&reading->process.end) ? why : reading->process.end.text);
+	proc_watch_wait(&reader->process);
+	if (proc_succeeded(&reader->process.result))
+		r = fence_metadata_parse(data, reader->output.n, ret, errmsg);
+	(void)snprintf(cause, sizeof cause, "%.*s", (int)sizeof cause - 1,
+		       proc_succeeded(&reader->process.result) ? errmsg : reader->process.result.text);
 	if (r < 0)
-		(void)snprintf(why, FENCE_METADATA_WHY,
-			       "cannot read the metadata of the fence agent: %s", parse_why);
+		(void)snprintf(errmsg, FENCE_METADATA_ERRMSG_SIZE,
+			       "cannot read the metadata of the fence agent: %s", cause);
 	return r;
 }
 
-int fence_metadata_read(const char *path, struct fence_metadata *ret, char why[FENCE_METADATA_WHY])
+int fence_metadata_read(const char *path, struct fence_metadata *ret, char errmsg[FENCE_METADATA_ERRMSG_SIZE])
 {
-	struct fence_metadata_reading reading;
+	struct fence_metadata_reader reader;
 
-	fence_metadata_begin(&reading, path, READ_US);
-	return fence_metadata_end(&reading, ret, why);
+	fence_metadata_read_start(&reader, path, READ_US);
+	return fence_metadata_read_finish(&reader, ret, errmsg);
 }

@@ -9,7 +9,7 @@
 
 #define FENCE_METADATA_MAX  (512U * 1024)
 #define FENCE_METADATA_NAME 64
-#define FENCE_METADATA_WHY  240
+#define FENCE_METADATA_ERRMSG_SIZE  240
 
 enum fence_meta_action {
 	FENCE_META_OFF,
@@ -50,16 +50,16 @@ struct fence_metadata {
 
 /* -EBADMSG with a sentence; *ret is written on success only. */
 _must_check_ int fence_metadata_parse(const char *xml, size_t n, struct fence_metadata *ret,
-				      char why[FENCE_METADATA_WHY]);
-bool fence_metadata_offers(const struct fence_metadata *meta, enum fence_meta_action action);
+				      char errmsg[FENCE_METADATA_ERRMSG_SIZE]);
+bool fence_metadata_has_action(const struct fence_metadata *meta, enum fence_meta_action action);
 /* The parameter of this name; NULL. */
-const struct fence_meta_param *fence_metadata_find(const struct fence_metadata *meta,
+const struct fence_meta_param *fence_metadata_find_param(const struct fence_metadata *meta,
 						   const char *name);
 /* Whether `value` is among the choices of `param`. */
 bool fence_metadata_has_option(const struct fence_metadata *meta,
 			       const struct fence_meta_param *param, const char *value);
 
-typedef void (*fence_metadata_say_fn)(const char *problem, void *userdata);
+typedef void (*fence_metadata_report_fn)(const char *problem, void *userdata);
 /*
  * Names everything that is wrong with the parameters of a device: those that the agent does not
  * know, values that cannot be, and those that it needs. `plugs`: 0 none of its uses has one, 1
@@ -67,30 +67,30 @@ typedef void (*fence_metadata_say_fn)(const char *problem, void *userdata);
  */
 typedef void fence_metadata_check_fn(const struct fence_metadata *meta,
 				     const struct fence_device_config *device, unsigned int plugs,
-				     fence_metadata_say_fn say, void *userdata);
-fence_metadata_check_fn fence_metadata_check;
+				     fence_metadata_report_fn say, void *userdata);
+fence_metadata_check_fn fence_metadata_check_device;
 
 /* NULL, or why a device with this agent cannot fence a node as it is configured: what does not
  * switch power never proves that a node is off, nor does an agent that ignores its plug. `plug`: a
  * level names a plug of the device. */
-const char *fence_metadata_refusal(const struct fence_metadata *meta,
+const char *fence_metadata_unusable_reason(const struct fence_metadata *meta,
 				   const struct fence_device_config *device, bool plug);
 
 /* ---- what follows runs the agents, and waits for them ---- */
 
 /* Begins to read, while something else is done. */
-struct fence_metadata_reading {
+struct fence_metadata_reader {
 	struct proc_watch process;
 	struct proc_output output;
 };
-void fence_metadata_begin(struct fence_metadata_reading *reading, const char *path,
+void fence_metadata_read_start(struct fence_metadata_reader *reader, const char *path,
 			  uint64_t limit_us);
 /* Waits for the end of the metadata, and parses them; errors as of fence_metadata_read(). */
-_must_check_ int fence_metadata_end(struct fence_metadata_reading *reading,
-				    struct fence_metadata *ret, char why[FENCE_METADATA_WHY]);
+_must_check_ int fence_metadata_read_finish(struct fence_metadata_reader *reader,
+				    struct fence_metadata *ret, char errmsg[FENCE_METADATA_ERRMSG_SIZE]);
 
 /* -errno, -EBADMSG, with a sentence. */
 _must_check_ int fence_metadata_read(const char *path, struct fence_metadata *ret,
-				     char why[FENCE_METADATA_WHY]);
+				     char errmsg[FENCE_METADATA_ERRMSG_SIZE]);
 
 #endif

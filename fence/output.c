@@ -10,7 +10,7 @@
 static const char blank[] = "***";
 
 /* Without white space at its end, such as the CR of a file from elsewhere: agents drop it. */
-static size_t secret_length(const char *secret)
+static size_t trimmed_secret_length(const char *secret)
 {
 	size_t n = strlen(secret);
 
@@ -20,12 +20,12 @@ static size_t secret_length(const char *secret)
 }
 
 /* Length of the longest secret that begins here; 0: none. */
-static size_t secret_at(const struct fence_secrets *secrets, const char *s, size_t n)
+static size_t match_secret_at(const struct fence_secrets *secrets, const char *s, size_t n)
 {
 	size_t longest = 0;
 
 	for (size_t i = 0; i < secrets->n; i++) {
-		size_t len = secret_length(secrets->value[i]);
+		size_t len = trimmed_secret_length(secrets->value[i]);
 
 		if (len > longest && len <= n && memcmp(s, secrets->value[i], len) == 0)
 			longest = len;
@@ -34,7 +34,7 @@ static size_t secret_at(const struct fence_secrets *secrets, const char *s, size
 }
 
 /* Where the last line begins that has more than white space; *ret_n: its length. */
-static const char *last_line(const char *data, size_t n, size_t *ret_n)
+static const char *find_last_nonblank_line(const char *data, size_t n, size_t *ret_n)
 {
 	size_t begin;
 
@@ -49,15 +49,15 @@ static const char *last_line(const char *data, size_t n, size_t *ret_n)
 	return data + begin;
 }
 
-void fence_text_clean(const char *data, size_t n, const struct fence_secrets *secrets, char *text,
+void fence_redact_last_line(const char *data, size_t n, const struct fence_secrets *secrets, char *text,
 		      size_t size)
 {
 	size_t used = 0, step;
 
-	data = last_line(data, n, &n);
+	data = find_last_nonblank_line(data, n, &n);
 	for (size_t i = 0; i < n; i += step) {
-		size_t secret = secret_at(secrets, data + i, n - i);
-		size_t length = utf8_printable(data + i, n - i);
+		size_t secret = match_secret_at(secrets, data + i, n - i);
+		size_t length = utf8_printable_length(data + i, n - i);
 		const char *from = secret ? blank : length ? data + i : "?";
 		size_t more = secret ? sizeof blank - 1 : length ? length : 1;
 
@@ -70,7 +70,7 @@ void fence_text_clean(const char *data, size_t n, const struct fence_secrets *se
 	text[used] = '\0';
 }
 
-void fence_output_text(const struct proc_output *output, const struct fence_secrets *secrets,
+void fence_output_last_line(const struct proc_output *output, const struct fence_secrets *secrets,
 		       char *text, size_t size)
 {
 	const char *data = output->data, *end = data + output->n;
@@ -80,10 +80,10 @@ void fence_output_text(const struct proc_output *output, const struct fence_secr
 		if (!data)
 			data = end;
 	}
-	fence_text_clean(data, (size_t)(end - data), secrets, text, size);
+	fence_redact_last_line(data, (size_t)(end - data), secrets, text, size);
 }
 
-void fence_output_value(const struct proc_output *output, const struct fence_secrets *secrets,
+void fence_output_get_value(const struct proc_output *output, const struct fence_secrets *secrets,
 			const char *key, char *text, size_t size)
 {
 	size_t length = strlen(key);
@@ -94,13 +94,13 @@ void fence_output_value(const struct proc_output *output, const struct fence_sec
 
 		n = end ? (size_t)(end - line) : output->n - at;
 		if (n > length && memcmp(line, key, length) == 0 && line[length] == '=') {
-			fence_text_clean(line + length + 1, n - length - 1, secrets, text, size);
+			fence_redact_last_line(line + length + 1, n - length - 1, secrets, text, size);
 			return;
 		}
 	}
 }
 
-static bool is_word_part(const char *data, size_t n, size_t i)
+static bool is_word_character(const char *data, size_t n, size_t i)
 {
 	return i < n && (isalnum((unsigned char)data[i]) || data[i] == '_');
 }
@@ -111,8 +111,8 @@ bool fence_output_allows_off(const struct proc_output *output)
 	size_t n = output->n;
 
 	for (size_t i = 0; i + 3 <= n; i++)
-		if (strncasecmp(data + i, "off", 3) == 0 && !is_word_part(data, n, i + 3) &&
-		    (i == 0 || !is_word_part(data, n, i - 1)))
+		if (strncasecmp(data + i, "off", 3) == 0 && !is_word_character(data, n, i + 3) &&
+		    (i == 0 || !is_word_character(data, n, i - 1)))
 			return true;
 	return output->total == 0;
 }

@@ -18,13 +18,13 @@ struct fence_secrets {
  * The last line that is not empty, as printable text with each secret blanked out; "" if there is
  * none. Whatever was cut off in front, perhaps within a secret, is not shown.
  */
-void fence_output_text(const struct proc_output *output, const struct fence_secrets *secrets,
+void fence_output_last_line(const struct proc_output *output, const struct fence_secrets *secrets,
 		       char *text, size_t size);
 /* The same for any text: of several lines the last one. */
-void fence_text_clean(const char *data, size_t n, const struct fence_secrets *secrets, char *text,
+void fence_redact_last_line(const char *data, size_t n, const struct fence_secrets *secrets, char *text,
 		      size_t size);
 /* The value of the first line "key=value", cleaned like the above; "" if there is none. */
-void fence_output_value(const struct proc_output *output, const struct fence_secrets *secrets,
+void fence_output_get_value(const struct proc_output *output, const struct fence_secrets *secrets,
 			const char *key, char *text, size_t size);
 /* The output has the word "off", or is empty. A `status` that ends with 2 for another reason (a
  * shell or an interpreter that found a mistake does so) always prints something. */

@@ -20,11 +20,11 @@
 #define ARENA_SIZE (256U * 1024)
 #define PAUSE_MS   500 /* between rounds of readings */
 
-struct level {
+struct level_run {
 	const struct fence_task *task;
-	struct fence_work *work;
+	struct fence_runner *runner;
 	struct fence_metadata *meta; /* of one unit at a time */
-	struct fence_metadata_reading reading[FENCE_LEVEL_DEVICES_MAX];
+	struct fence_metadata_reader reader[FENCE_LEVEL_DEVICES_MAX];
 	struct fence_end end;
 	unsigned int identifies;		     /* units whose agents offer "identify" */
 	uint64_t status_us[FENCE_LEVEL_DEVICES_MAX]; /* duration of the last check's "status" */
@@ -32,15 +32,15 @@ struct level {
 
 /* ---- words ---- */
 
-static unsigned int all_units(const struct fence_work *work)
+static unsigned int all_units_mask(const struct fence_runner *runner)
 {
-	return (1U << work->n) - 1;
+	return (1U << runner->n) - 1;
 }
 
 /* Adds "device:plug: text" to the text of the result. */
-static void add_text(struct level *level, size_t i, const char *text)
+static void append_result_text(struct level_run *level, size_t i, const char *text)
 {
-	const struct fence_unit *unit = &level->work->unit[i];
+	const struct fence_unit *unit = &level->runner->unit[i];
 	char *at = level->end.text;
 	size_t n = strlen(at);
 
@@ -50,266 +50,266 @@ static void add_text(struct level *level, size_t i, const char *text)
 }
 
 /* False, with the texts of those of the last step that are not ok. */
-static bool failed(struct level *level, unsigned int mask, const char *step)
+static bool fail_with_unit_errors(struct level_run *level, unsigned int mask, const char *step)
 {
-	struct fence_work *work = level->work;
+	struct fence_runner *runner = level->runner;
 
-	for (size_t i = 0; i < work->n; i++) {
+	for (size_t i = 0; i < runner->n; i++) {
 		char text[FENCE_TEXT + 32];
 
-		if (!(mask & 1U << i) || work->result[i].ok)
+		if (!(mask & 1U << i) || runner->result[i].ok)
 			continue;
-		(void)snprintf(text, sizeof text, "%s: %s", step, work->result[i].text);
-		add_text(level, i, text);
+		(void)snprintf(text, sizeof text, "%s: %s", step, runner->result[i].text);
+		append_result_text(level, i, text);
 	}
 	return false;
 }
 
-static bool refuse(struct level *level, size_t i, const char *text)
+static bool fail_with_text(struct level_run *level, size_t i, const char *text)
 {
-	add_text(level, i, text);
+	append_result_text(level, i, text);
 	return false;
 }
 
 /* ---- steps ---- */
 
-static bool do_some(struct level *level, const char *action, unsigned int mask)
+static bool run_action_on_units(struct level_run *level, const char *action, unsigned int mask)
 {
-	const struct fence_action some = {.name = action, .extra = "", .mask = mask};
+	const struct fence_agent_call some = {.name = action, .extra = "", .mask = mask};
 
-	return fence_work_run(level->work, &some) || failed(level, mask, action);
+	return fence_runner_run_action(level->runner, &some) || fail_with_unit_errors(level, mask, action);
 }
 
 /* The units that cut off storage. */
-static unsigned int storage_units(const struct fence_work *work)
+static unsigned int storage_units_mask(const struct fence_runner *runner)
 {
 	unsigned int mask = 0;
 
-	for (size_t i = 0; i < work->n; i++)
-		if (work->unit[i].device->cuts == FENCE_CUTS_STORAGE)
+	for (size_t i = 0; i < runner->n; i++)
+		if (runner->unit[i].device->cuts == FENCE_CUTS_STORAGE)
 			mask |= 1U << i;
 	return mask;
 }
 
-static unsigned int readable(const struct fence_work *work)
+static unsigned int readable_units_mask(const struct fence_runner *runner)
 {
 	unsigned int mask = 0;
 
-	for (size_t i = 0; i < work->n; i++)
-		if (work->unit[i].kind != FENCE_UNIT_SCRIPT)
+	for (size_t i = 0; i < runner->n; i++)
+		if (runner->unit[i].kind != FENCE_UNIT_SCRIPT)
 			mask |= 1U << i;
 	return mask;
 }
 
-static bool read_all(struct level *level)
+static bool read_all_power_states(struct level_run *level)
 {
-	const struct fence_action status = {
-		.name = "status", .extra = "", .mask = readable(level->work), .reads = true};
+	const struct fence_agent_call status = {
+		.name = "status", .extra = "", .mask = readable_units_mask(level->runner), .reads = true};
 
-	return fence_work_run(level->work, &status);
+	return fence_runner_run_action(level->runner, &status);
 }
 
 /* What the last readings said: off only if all that can be read say so. */
-static enum fence_power_word power_of(const struct fence_work *work)
+static enum fence_power_reading combine_power_states(const struct fence_runner *runner)
 {
-	unsigned int mask = readable(work);
-	enum fence_power_word all = mask ? FENCE_READ_OFF : FENCE_READ_UNKNOWN;
+	unsigned int mask = readable_units_mask(runner);
+	enum fence_power_reading all = mask ? FENCE_READ_OFF : FENCE_READ_UNKNOWN;
 
-	for (size_t i = 0; i < work->n; i++) {
+	for (size_t i = 0; i < runner->n; i++) {
 		if (!(mask & 1U << i))
 			continue;
-		if (work->result[i].power == FENCE_READ_ON)
+		if (runner->result[i].power == FENCE_READ_ON)
 			return FENCE_READ_ON;
-		if (work->result[i].power == FENCE_READ_UNKNOWN)
+		if (runner->result[i].power == FENCE_READ_UNKNOWN)
 			all = FENCE_READ_UNKNOWN;
 	}
 	return all;
 }
 
 /* Readings of all, in rounds: one in which all say off, all of it after the last order. */
-static bool read_until_off(struct level *level, ha_time until)
+static bool poll_until_all_off(struct level_run *level, ha_time until)
 {
-	struct fence_work *work = level->work;
+	struct fence_runner *runner = level->runner;
 	/* by their newest answers: the last question may come too late */
 	bool on[FENCE_LEVEL_DEVICES_MAX] = {false};
 
 	for (;;) {
-		bool answered = read_all(level);
-		struct pollfd ended = {.fd = work->signals, .events = POLLIN};
-		ha_time next = ha_time_add(clock_boot(), PAUSE_MS * USEC_PER_MSEC);
+		bool answered = read_all_power_states(level);
+		struct pollfd ended = {.fd = runner->signals, .events = POLLIN};
+		ha_time next = ha_time_add(clock_boottime(), PAUSE_MS * USEC_PER_MSEC);
 
-		level->end.power = power_of(work);
-		for (size_t i = 0; i < work->n; i++)
-			if (work->result[i].power != FENCE_READ_UNKNOWN)
-				on[i] = work->result[i].power == FENCE_READ_ON;
+		level->end.power = combine_power_states(runner);
+		for (size_t i = 0; i < runner->n; i++)
+			if (runner->result[i].power != FENCE_READ_UNKNOWN)
+				on[i] = runner->result[i].power == FENCE_READ_ON;
 		if (answered && level->end.power == FENCE_READ_OFF)
 			return true;
-		if (work->ended || !ha_time_before(next, until))
+		if (runner->aborted || !ha_time_before(next, until))
 			break;
-		work->ended = poll(&ended, 1, PAUSE_MS) > 0;
+		runner->aborted = poll(&ended, 1, PAUSE_MS) > 0;
 	}
-	for (size_t i = 0; i < work->n; i++)
+	for (size_t i = 0; i < runner->n; i++)
 		if (on[i])
-			add_text(level, i, "told to switch off, but still on");
-	return failed(level, readable(work), "status");
+			append_result_text(level, i, "told to switch off, but still on");
+	return fail_with_unit_errors(level, readable_units_mask(runner), "status");
 }
 
 /* The first unit with the agent of this one. */
-static size_t same_agent(const struct fence_work *work, size_t i)
+static size_t first_unit_with_same_agent(const struct fence_runner *runner, size_t i)
 {
 	size_t k = 0;
 
-	while (strcmp(work->unit[k].path, work->unit[i].path) != 0)
+	while (strcmp(runner->unit[k].path, runner->unit[i].path) != 0)
 		k++;
 	return k;
 }
 
 /* Our agents switch power, so "off" does not wait for their metadata. A check reads them too. */
-static bool needs_metadata(const struct level *level, size_t i)
+static bool needs_metadata(const struct level_run *level, size_t i)
 {
-	enum fence_unit_kind kind = level->work->unit[i].kind;
+	enum fence_unit_kind kind = level->runner->unit[i].kind;
 
-	return same_agent(level->work, i) == i &&
-	       (kind == FENCE_UNIT_FOREIGN ||
-		(kind == FENCE_UNIT_OWN && level->task->verb == FENCE_VERB_CHECK));
+	return first_unit_with_same_agent(level->runner, i) == i &&
+	       (kind == FENCE_UNIT_THIRD_PARTY ||
+		(kind == FENCE_UNIT_OWN && level->task->op == FENCE_OP_CHECK));
 }
 
 /* Notes what the metadata of unit i, which were read last, offer; returns why they refuse it. */
-static const char *take_metadata(struct level *level, size_t i)
+static const char *apply_unit_metadata(struct level_run *level, size_t i)
 {
-	const struct fence_unit *unit = &level->work->unit[i];
+	const struct fence_unit *unit = &level->runner->unit[i];
 
-	if (unit->device->check_identity && fence_metadata_offers(level->meta, FENCE_META_IDENTIFY))
+	if (unit->device->check_identity && fence_metadata_has_action(level->meta, FENCE_META_IDENTIFY))
 		level->identifies |= 1U << i;
-	return fence_metadata_refusal(level->meta, unit->device, unit->plug);
+	return fence_metadata_unusable_reason(level->meta, unit->device, unit->plug);
 }
 
 /* Whether an agent switches power is in its metadata, which are read while it works. */
-static void begin_asking(struct level *level)
+static void start_metadata_reads(struct level_run *level)
 {
-	struct fence_work *work = level->work;
+	struct fence_runner *runner = level->runner;
 
-	for (size_t i = 0; i < work->n; i++)
+	for (size_t i = 0; i < runner->n; i++)
 		if (needs_metadata(level, i))
-			fence_metadata_begin(&level->reading[i], work->unit[i].path,
-					     ha_time_since(work->until, clock_boot()) + 1);
+			fence_metadata_read_start(&level->reader[i], runner->unit[i].path,
+					     ha_time_since(runner->until, clock_boottime()) + 1);
 }
 
 /* False, with the texts of those devices with the agent of unit i that it refuses. */
-static bool judge_agent(struct level *level, size_t i)
+static bool check_units_against_metadata(struct level_run *level, size_t i)
 {
-	struct fence_work *work = level->work;
+	struct fence_runner *runner = level->runner;
 	bool ok = true;
 
-	for (size_t k = i; k < work->n; k++) {
-		const char *refusal = same_agent(work, k) == i ? take_metadata(level, k) : NULL;
+	for (size_t k = i; k < runner->n; k++) {
+		const char *reason = first_unit_with_same_agent(runner, k) == i ? apply_unit_metadata(level, k) : NULL;
 
-		if (refusal)
-			ok = refuse(level, k, refusal);
+		if (reason)
+			ok = fail_with_text(level, k, reason);
 	}
 	return ok;
 }
 
 /* Whether all foreign agents cut what their devices are configured to cut; in any doubt not.
  * `good`: the work has succeeded; if not, the result is false anyway. */
-static bool cut_power(struct level *level, bool good)
+static bool verify_agents_by_metadata(struct level_run *level, bool succeeded)
 {
-	struct fence_work *work = level->work;
-	bool ok = good;
+	struct fence_runner *runner = level->runner;
+	bool ok = succeeded;
 
-	for (size_t i = 0; i < work->n; i++) {
-		char why[FENCE_METADATA_WHY] = "";
+	for (size_t i = 0; i < runner->n; i++) {
+		char errmsg[FENCE_METADATA_ERRMSG_SIZE] = "";
 
 		if (!needs_metadata(level, i))
 			continue;
-		if (!good)
-			proc_watch_kill(&level->reading[i].process);
-		if (fence_metadata_end(&level->reading[i], level->meta, why) < 0)
-			ok = good ? refuse(level, i, why) : false;
-		else if (good && !judge_agent(level, i))
+		if (!succeeded)
+			proc_watch_kill(&level->reader[i].process);
+		if (fence_metadata_read_finish(&level->reader[i], level->meta, errmsg) < 0)
+			ok = succeeded ? fail_with_text(level, i, errmsg) : false;
+		else if (succeeded && !check_units_against_metadata(level, i))
 			ok = false;
 	}
 	return ok;
 }
 
-static bool confirm_off(struct level *level)
+static bool send_off_and_confirm(struct level_run *level)
 {
 	const struct fence_task *task = level->task;
-	struct fence_work *work = level->work;
-	ha_time until = ha_time_add(clock_boot(),
-				    config_fence_level_us(task->config, task->target, task->level));
+	struct fence_runner *runner = level->runner;
+	ha_time until = ha_time_add(clock_boottime(),
+				    config_fence_level_timeout_us(task->config, task->target, task->level));
 
-	if (!do_some(level, "off", all_units(work)))
+	if (!run_action_on_units(level, "off", all_units_mask(runner)))
 		return false;
 	/* Our agents have read "off" twice themselves; of several devices one may be on again. */
-	if (work->n == 1 && work->unit[0].kind != FENCE_UNIT_FOREIGN) {
+	if (runner->n == 1 && runner->unit[0].kind != FENCE_UNIT_THIRD_PARTY) {
 		level->end.power = FENCE_READ_OFF;
 		return true;
 	}
-	if (!readable(work)) {
+	if (!readable_units_mask(runner)) {
 		level->end.power = FENCE_READ_OFF; /* their word is all there is */
 		return true;
 	}
-	return read_until_off(level, ha_time_min(until, work->until));
+	return poll_until_all_off(level, ha_time_min(until, runner->until));
 }
 
-static bool switch_off(struct level *level)
+static bool power_off_level(struct level_run *level)
 {
-	begin_asking(level);
-	if (!cut_power(level, confirm_off(level)))
+	start_metadata_reads(level);
+	if (!verify_agents_by_metadata(level, send_off_and_confirm(level)))
 		return false;
-	if (storage_units(level->work) == all_units(level->work))
-		add_text(level, 0, "cut off from its storage; the node itself runs on");
+	if (storage_units_mask(level->runner) == all_units_mask(level->runner))
+		append_result_text(level, 0, "cut off from its storage; the node itself runs on");
 	return true;
 }
 
 /* Rule X14: a node gets its storage back by itself, and never its power. */
-static bool switch_on(struct level *level)
+static bool power_on_level(struct level_run *level)
 {
 	const struct fence_task *task = level->task;
-	unsigned int storage = storage_units(level->work), all = all_units(level->work);
+	unsigned int storage = storage_units_mask(level->runner), all = all_units_mask(level->runner);
 
-	if (!do_some(level, "on", task->self == task->target ? storage : all & ~storage))
+	if (!run_action_on_units(level, "on", task->self == task->target ? storage : all & ~storage))
 		return false;
 	level->end.power = FENCE_READ_ON;
 	return true;
 }
 
-static bool look(struct level *level)
+static bool query_level_status(struct level_run *level)
 {
-	bool ok = read_all(level);
+	bool ok = read_all_power_states(level);
 
-	level->end.power = power_of(level->work);
-	if (!readable(level->work))
-		return refuse(level, 0, "a script cannot tell whether the power is on");
-	return ok || failed(level, readable(level->work), "status");
+	level->end.power = combine_power_states(level->runner);
+	if (!readable_units_mask(level->runner))
+		return fail_with_text(level, 0, "a script cannot tell whether the power is on");
+	return ok || fail_with_unit_errors(level, readable_units_mask(level->runner), "status");
 }
 
 /* Our own agents' `monitor` is their `status`, but the Redfish one also looks for ForceOff. */
-static bool check(struct level *level)
+static bool monitor_level_devices(struct level_run *level)
 {
-	struct fence_work *work = level->work;
-	struct fence_action monitor = {.name = "monitor", .extra = ""};
+	struct fence_runner *runner = level->runner;
+	struct fence_agent_call monitor = {.name = "monitor", .extra = ""};
 
-	for (size_t i = 0; i < work->n; i++)
-		if (work->unit[i].kind != FENCE_UNIT_OWN ||
-		    config_fence_agent_is(work->unit[i].device, "fence_holdfast_redfish"))
+	for (size_t i = 0; i < runner->n; i++)
+		if (runner->unit[i].kind != FENCE_UNIT_OWN ||
+		    config_fence_agent_is(runner->unit[i].device, "fence_holdfast_redfish"))
 			monitor.mask |= 1U << i;
-	if (monitor.mask && !fence_work_run(work, &monitor))
-		return failed(level, monitor.mask, "monitor");
-	if (readable(work) && !look(level))
+	if (monitor.mask && !fence_runner_run_action(runner, &monitor))
+		return fail_with_unit_errors(level, monitor.mask, "monitor");
+	if (readable_units_mask(runner) && !query_level_status(level))
 		return false;
-	for (size_t i = 0; i < work->n; i++)
-		level->status_us[i] = readable(work) & 1U << i ? work->result[i].took_us : 0;
+	for (size_t i = 0; i < runner->n; i++)
+		level->status_us[i] = readable_units_mask(runner) & 1U << i ? runner->result[i].took_us : 0;
 	return true;
 }
 
-static bool identify(struct level *level)
+static bool identify_level_devices(struct level_run *level)
 {
-	const struct fence_action action = {
+	const struct fence_agent_call action = {
 		.name = "identify", .extra = "", .mask = level->identifies, .identifies = true};
 
-	return fence_work_run(level->work, &action) || failed(level, action.mask, action.name);
+	return fence_runner_run_action(level->runner, &action) || fail_with_unit_errors(level, action.mask, action.name);
 }
 
 /*
@@ -317,16 +317,16 @@ static bool identify(struct level *level)
  * That takes up to four sessions, each as long as a "status": the agents of fence-agents read the
  * state, switch, and read it again, and then we read it. Ours need three.
  */
-static bool check_timing(struct level *level)
+static bool check_timeouts_sufficient(struct level_run *level)
 {
-	struct fence_work *work = level->work;
+	struct fence_runner *runner = level->runner;
 	bool ok = true;
 
-	for (size_t i = 0; i < work->n; i++) {
-		const struct fence_unit *unit = &work->unit[i];
-		unsigned int sessions = unit->kind == FENCE_UNIT_OWN && work->n == 1 ? 3 : 4;
+	for (size_t i = 0; i < runner->n; i++) {
+		const struct fence_unit *unit = &runner->unit[i];
+		unsigned int sessions = unit->kind == FENCE_UNIT_OWN && runner->n == 1 ? 3 : 4;
 		uint64_t needed_us = sessions * level->status_us[i];
-		struct fence_result *r = &work->result[i];
+		struct fence_result *r = &runner->result[i];
 
 		if (needed_us <= unit->device->timeout_us)
 			continue;
@@ -338,98 +338,98 @@ static bool check_timing(struct level *level)
 			       (double)level->status_us[i] / USEC_PER_SEC,
 			       (double)needed_us / USEC_PER_SEC,
 			       (unsigned int)(needed_us * 3 / 2 / USEC_PER_SEC + 1));
-		fence_work_say(work, i, "timing");
-		ok = refuse(level, i, r->text);
+		fence_runner_print_step(runner, i, "timing");
+		ok = fail_with_text(level, i, r->text);
 	}
 	return ok;
 }
 
 /* Finds a device whose "off" would not count, in good time. */
-static bool periodic_check(struct level *level)
+static bool run_periodic_check(struct level_run *level)
 {
-	begin_asking(level);
-	if (!cut_power(level, check(level)) || !identify(level))
+	start_metadata_reads(level);
+	if (!verify_agents_by_metadata(level, monitor_level_devices(level)) || !identify_level_devices(level))
 		return false;
 	/* The failed step marks the device, but the readings of a slow device are still true. */
-	(void)check_timing(level);
+	(void)check_timeouts_sufficient(level);
 	return true;
 }
 
 /* ---- what an agent offers ---- */
 
-static bool ask(struct level *level, size_t i)
+static bool read_unit_metadata(struct level_run *level, size_t i)
 {
-	struct fence_result *r = &level->work->result[i];
-	char why[FENCE_METADATA_WHY] = "no memory";
-	ha_time begin = clock_boot();
-	int ret = fence_metadata_read(level->work->unit[i].path, level->meta, why);
+	struct fence_result *r = &level->runner->result[i];
+	char errmsg[FENCE_METADATA_ERRMSG_SIZE] = "no memory";
+	ha_time begin = clock_boottime();
+	int ret = fence_metadata_read(level->runner->unit[i].path, level->meta, errmsg);
 
-	*r = (struct fence_result){.ok = ret >= 0, .took_us = ha_time_since(clock_boot(), begin)};
-	fence_text_clean(why, ret < 0 ? strlen(why) : 0, &level->work->secrets, r->text,
+	*r = (struct fence_result){.ok = ret >= 0, .took_us = ha_time_since(clock_boottime(), begin)};
+	fence_redact_last_line(errmsg, ret < 0 ? strlen(errmsg) : 0, &level->runner->secrets, r->text,
 			 sizeof r->text);
 	if (ret >= 0)
 		return true;
-	fence_work_say(level->work, i, "metadata");
-	return refuse(level, i, r->text);
+	fence_runner_print_step(level->runner, i, "metadata");
+	return fail_with_text(level, i, r->text);
 }
 
-struct found {
-	struct level *level;
+struct problem_context {
+	struct level_run *level;
 	size_t unit;
 };
 
-static void take_problem(const char *problem, void *userdata)
+static void record_parameter_problem(const char *problem, void *userdata)
 {
-	struct found *found = userdata;
-	struct fence_result *r = &found->level->work->result[found->unit];
+	struct problem_context *context = userdata;
+	struct fence_result *r = &context->level->runner->result[context->unit];
 
 	if (r->ok) /* the first one */
 		(void)snprintf(r->text, sizeof r->text, "%s", problem);
 	r->ok = false;
-	add_text(found->level, found->unit, problem);
+	append_result_text(context->level, context->unit, problem);
 }
 
-static bool test(struct level *level)
+static bool test_level_devices(struct level_run *level)
 {
-	struct fence_work *work = level->work;
+	struct fence_runner *runner = level->runner;
 	bool ok = true;
 
-	for (size_t i = 0; i < work->n && !work->ended; i++) {
-		struct found found = {level, i};
-		const char *refusal;
+	for (size_t i = 0; i < runner->n && !runner->aborted; i++) {
+		struct problem_context context = {level, i};
+		const char *reason;
 
-		if (!ask(level, i)) {
+		if (!read_unit_metadata(level, i)) {
 			ok = false;
 			continue;
 		}
-		refusal = take_metadata(level, i);
-		if (refusal)
-			take_problem(refusal, &found);
-		level->task->check(level->meta, work->unit[i].device, work->unit[i].plug ? 2 : 0,
-				   take_problem, &found);
-		ok = ok && work->result[i].ok;
-		fence_work_say(work, i, "metadata");
+		reason = apply_unit_metadata(level, i);
+		if (reason)
+			record_parameter_problem(reason, &context);
+		level->task->check(level->meta, runner->unit[i].device, runner->unit[i].plug ? 2 : 0,
+				   record_parameter_problem, &context);
+		ok = ok && runner->result[i].ok;
+		fence_runner_print_step(runner, i, "metadata");
 	}
-	return ok && check(level) && identify(level) && check_timing(level);
+	return ok && monitor_level_devices(level) && identify_level_devices(level) && check_timeouts_sufficient(level);
 }
 
 /* reset and cycle of one device, as far as its agent has them: by its action, or by a reboot that
  * the device does by itself. False: it has neither. */
-static bool one_action(struct level *level, enum fence_meta_action wanted, struct fence_action *ret)
+static bool choose_single_agent_action(struct level_run *level, enum fence_meta_action wanted, struct fence_agent_call *ret)
 {
-	const struct fence_meta_param *method = fence_metadata_find(level->meta, "method");
+	const struct fence_meta_param *method = fence_metadata_find_param(level->meta, "method");
 
 	ret->mask = 1;
 	ret->extra = "";
-	ret->name = fence_verb_to_string(level->task->verb);
-	if (fence_metadata_offers(level->meta, wanted))
+	ret->name = fence_op_to_string(level->task->op);
+	if (fence_metadata_has_action(level->meta, wanted))
 		return true;
 	/* Agents report a refused cycle as a success, so another node is cycled with readings. */
 	if (wanted == FENCE_META_CYCLE && level->task->self != level->task->target)
 		return false;
 	if (wanted == FENCE_META_DIAG || !method ||
 	    !fence_metadata_has_option(level->meta, method, "cycle") ||
-	    !fence_metadata_offers(level->meta, FENCE_META_REBOOT))
+	    !fence_metadata_has_action(level->meta, FENCE_META_REBOOT))
 		return false;
 	ret->name = "reboot";
 	ret->extra = "method=cycle\n";
@@ -437,58 +437,58 @@ static bool one_action(struct level *level, enum fence_meta_action wanted, struc
 }
 
 /* Off, and then on: all of them are off before anything is switched on. */
-static bool off_and_on(struct level *level)
+static bool power_off_then_on(struct level_run *level)
 {
 	if (level->task->self == level->task->target)
-		return refuse(
+		return fail_with_text(
 			level, 0,
 			"a node cannot switch itself on again: this needs a single device whose "
 			"agent has the action reset, or a reboot with method=cycle");
-	return switch_off(level) && switch_on(level);
+	return power_off_level(level) && power_on_level(level);
 }
 
-static bool interrupt(struct level *level, enum fence_meta_action wanted)
+static bool reset_cycle_or_diag(struct level_run *level, enum fence_meta_action wanted)
 {
-	struct fence_action action;
+	struct fence_agent_call action;
 
-	if (level->work->n > 1 && wanted == FENCE_META_DIAG)
-		return refuse(level, 0, "diag takes a level of one device");
-	if (level->work->n > 1)
-		return off_and_on(level);
-	if (!ask(level, 0))
+	if (level->runner->n > 1 && wanted == FENCE_META_DIAG)
+		return fail_with_text(level, 0, "diag takes a level of one device");
+	if (level->runner->n > 1)
+		return power_off_then_on(level);
+	if (!read_unit_metadata(level, 0))
 		return false;
-	if (one_action(level, wanted, &action)) {
-		if (!fence_work_run(level->work, &action))
-			return failed(level, 1, action.name);
+	if (choose_single_agent_action(level, wanted, &action)) {
+		if (!fence_runner_run_action(level->runner, &action))
+			return fail_with_unit_errors(level, 1, action.name);
 		if (action.extra[0])
-			add_text(level, 0, "the agent reports success, which was not confirmed");
+			append_result_text(level, 0, "the agent reports success, which was not confirmed");
 		return true;
 	}
 	if (wanted == FENCE_META_DIAG)
-		return refuse(level, 0, "its fence agent has no action diag");
-	return off_and_on(level);
+		return fail_with_text(level, 0, "its fence agent has no action diag");
+	return power_off_then_on(level);
 }
 
-static bool carry_out(struct level *level)
+static bool dispatch_operation(struct level_run *level)
 {
-	switch (level->task->verb) {
-	case FENCE_VERB_OFF:
-		return switch_off(level);
-	case FENCE_VERB_ON:
-		return switch_on(level);
-	case FENCE_VERB_RESET:
-		return interrupt(level, FENCE_META_RESET);
-	case FENCE_VERB_CYCLE:
-		return interrupt(level, FENCE_META_CYCLE);
-	case FENCE_VERB_DIAG:
-		return interrupt(level, FENCE_META_DIAG);
-	case FENCE_VERB_TEST:
-		return level->task->check && test(level);
-	case FENCE_VERB_STATUS:
-		return look(level);
-	case FENCE_VERB_CHECK:
-		return periodic_check(level);
-	case FENCE_VERB_COUNT_:
+	switch (level->task->op) {
+	case FENCE_OP_OFF:
+		return power_off_level(level);
+	case FENCE_OP_ON:
+		return power_on_level(level);
+	case FENCE_OP_RESET:
+		return reset_cycle_or_diag(level, FENCE_META_RESET);
+	case FENCE_OP_CYCLE:
+		return reset_cycle_or_diag(level, FENCE_META_CYCLE);
+	case FENCE_OP_DIAG:
+		return reset_cycle_or_diag(level, FENCE_META_DIAG);
+	case FENCE_OP_TEST:
+		return level->task->check && test_level_devices(level);
+	case FENCE_OP_STATUS:
+		return query_level_status(level);
+	case FENCE_OP_CHECK:
+		return run_periodic_check(level);
+	case FENCE_OP_COUNT_:
 	default:
 		return false;
 	}
@@ -496,71 +496,71 @@ static bool carry_out(struct level *level)
 
 /* ---- the whole ---- */
 
-static bool prepare(struct level *level, bool inband)
+static bool prepare_level_units(struct level_run *level, bool inband)
 {
 	const struct fence_task *task = level->task;
 	const struct fence_level_config *from =
 		&task->config->nodes[task->target].fence[task->level];
-	const struct fence_unit_for what = {.nodename = task->config->nodes[task->target].name,
+	const struct fence_unit_target target = {.nodename = task->config->nodes[task->target].name,
 					    .self = task->config->nodes[task->self].name,
 					    .inband = inband};
-	struct fence_work *work = level->work;
+	struct fence_runner *runner = level->runner;
 	bool ok = true;
 
-	work->arena.used = 0;
-	work->secrets.n = 0;
-	work->n = config_fence_outlets(task->config, from, work->outlet);
-	if (work->n == 0)
+	runner->arena.used = 0;
+	runner->secrets.n = 0;
+	runner->n = config_list_fence_outlets(task->config, from, runner->outlet);
+	if (runner->n == 0)
 		return false; /* the check of the configuration has refused it */
-	for (size_t i = 0; i < work->n; i++) {
-		char why[SECRET_WHY] = "";
+	for (size_t i = 0; i < runner->n; i++) {
+		char errmsg[SECRET_ERRMSG_SIZE] = "";
 		int r;
 
-		work->unit[i] = (struct fence_unit){
-			.device = work->outlet[i].device,
-			.plug = work->outlet[i].plug[0] ? work->outlet[i].plug : NULL,
+		runner->unit[i] = (struct fence_unit){
+			.device = runner->outlet[i].device,
+			.plug = runner->outlet[i].plug[0] ? runner->outlet[i].plug : NULL,
 		};
-		r = fence_unit_prepare(&work->unit[i], &what, &work->arena, &work->secrets, why);
+		r = fence_unit_prepare(&runner->unit[i], &target, &runner->arena, &runner->secrets, errmsg);
 		if (r >= 0)
 			continue;
 		ok = false;
-		work->result[i] = (struct fence_result){0};
-		fence_text_clean(why, strlen(why), &work->secrets, work->result[i].text,
-				 sizeof work->result[i].text);
-		fence_work_say(work, i, "prepare");
-		add_text(level, i, work->result[i].text);
+		runner->result[i] = (struct fence_result){0};
+		fence_redact_last_line(errmsg, strlen(errmsg), &runner->secrets, runner->result[i].text,
+				 sizeof runner->result[i].text);
+		fence_runner_print_step(runner, i, "prepare");
+		append_result_text(level, i, runner->result[i].text);
 	}
 	return ok;
 }
 
 /* This server's own BMC is there without a network, too. */
-static bool own_bmc(struct level *level)
+static bool can_use_inband_bmc(struct level_run *level)
 {
 	const struct fence_task *task = level->task;
 
-	return task->self == task->target && level->work->n == 1 &&
-	       fence_unit_has_inband(&level->work->unit[0]) && access("/dev/ipmi0", F_OK) == 0;
+	return task->self == task->target && level->runner->n == 1 &&
+	       fence_unit_supports_inband(&level->runner->unit[0]) && access("/dev/ipmi0", F_OK) == 0;
 }
 
-static bool run(struct level *level)
+static bool run_level_with_fallback(struct level_run *level)
 {
 	const struct fence_task *task = level->task;
 
-	if (!prepare(level, false))
+	if (!prepare_level_units(level, false))
 		return false;
-	if (own_bmc(level) && prepare(level, true)) {
-		if (carry_out(level))
+	if (can_use_inband_bmc(level) && prepare_level_units(level, true)) {
+		if (dispatch_operation(level))
 			return true;
-		if (level->work->ended || !prepare(level, false))
+		if (level->runner->aborted || !prepare_level_units(level, false))
 			return false;
-		level->work->until =
-			ha_time_add(clock_boot(), fence_verb_limit_us(task->config, task->target,
-								      task->level, task->verb));
+		level->runner->until =
+			ha_time_add(clock_boottime(), fence_op_timeout_us(task->config, task->target,
+								      task->level, task->op));
 	}
-	return carry_out(level);
+	return dispatch_operation(level);
 }
 
-static int open_signals(void)
+static int open_signalfd(void)
 {
 	sigset_t set;
 
@@ -573,51 +573,51 @@ static int open_signals(void)
 	return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-static int work_through(const struct fence_task *task, struct fence_work *work)
+static int run_task_and_print_result(const struct fence_task *task, struct fence_runner *runner)
 {
 	_cleanup_free_ struct fence_metadata *meta = calloc(1, sizeof *meta);
-	struct level level = {.task = task, .work = work, .meta = meta};
-	ha_time begin = clock_boot();
+	struct level_run level = {.task = task, .runner = runner, .meta = meta};
+	ha_time begin = clock_boottime();
 	bool ok;
 
-	work->out = task->out;
-	work->patience = task->verb == FENCE_VERB_TEST ? FENCE_TEST_PATIENCE : 1;
-	work->until = ha_time_add(
-		begin, fence_verb_limit_us(task->config, task->target, task->level, task->verb));
-	work->signals = open_signals();
-	ok = meta && work->signals >= 0 && run(&level);
-	if (work->ended)
+	runner->out = task->out;
+	runner->timeout_factor = task->op == FENCE_OP_TEST ? FENCE_TEST_TIMEOUT_FACTOR : 1;
+	runner->until = ha_time_add(
+		begin, fence_op_timeout_us(task->config, task->target, task->level, task->op));
+	runner->signals = open_signalfd();
+	ok = meta && runner->signals >= 0 && run_level_with_fallback(&level);
+	if (runner->aborted)
 		(void)snprintf(level.end.text, sizeof level.end.text, "was stopped");
 	proc_kill_tree(getpid());
-	level.end.took_us = ha_time_since(clock_boot(), begin);
-	if (!ok && task->verb == FENCE_VERB_OFF && level.end.power == FENCE_READ_OFF)
+	level.end.took_us = ha_time_since(clock_boottime(), begin);
+	if (!ok && task->op == FENCE_OP_OFF && level.end.power == FENCE_READ_OFF)
 		level.end.power = FENCE_READ_UNKNOWN;
-	fence_work_end(work,
+	fence_runner_print_final(runner,
 		       !ok			      ? "failed"
-		       : task->verb == FENCE_VERB_OFF ? "confirmed"
+		       : task->op == FENCE_OP_OFF ? "confirmed"
 						      : "done",
 		       &level.end);
-	if (work->signals >= 0)
-		(void)close(work->signals);
+	if (runner->signals >= 0)
+		(void)close(runner->signals);
 	return ok ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-int fence_tool_do(const struct fence_task *task)
+int fence_level_run_task(const struct fence_task *task)
 {
 	struct secret_arena arena = {0}, secrets = {0};
 	int r, code = EXIT_FAILURE;
 
-	secret_guard_process();
+	secret_harden_process();
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
 	/* What agents print may have secrets in it: the whole of it is where those are. */
-	r = secret_arena_open(&arena, sizeof(struct fence_work));
+	r = secret_arena_open(&arena, sizeof(struct fence_runner));
 	if (r >= 0)
 		r = secret_arena_open(&secrets, ARENA_SIZE);
 	if (r >= 0) {
-		struct fence_work *work = (struct fence_work *)(void *)arena.data;
+		struct fence_runner *runner = (struct fence_runner *)(void *)arena.data;
 
-		work->arena = secrets;
-		code = work_through(task, work);
+		runner->arena = secrets;
+		code = run_task_and_print_result(task, runner);
 	} else {
 		log_err("no memory: %s", strerror(-r));
 	}
@@ -629,23 +629,23 @@ int fence_tool_do(const struct fence_task *task)
 /* ---- command line ---- */
 
 /* As agent/fence/job.c writes it. */
-enum { CONFIG = 2, SELF = 4, TARGET, LEVEL, ORDER, ARGUMENTS };
+enum { CONFIG = 2, SELF = 4, TARGET, LEVEL, OPERATION, ARGUMENTS };
 
-static int find(const char *what, const char *name, int index)
+static int log_if_not_found(const char *what, const char *name, int index)
 {
 	if (index < 0)
 		log_err("there is no %s \"%s\"", what, name);
 	return index;
 }
 
-static int make_task(char **argv, const struct config *config, struct fence_task *task)
+static int parse_task_arguments(char **argv, const struct config *config, struct fence_task *task)
 {
-	int self = find("node", argv[SELF], config_find_node(config, argv[SELF]));
-	int target = find("node", argv[TARGET], config_find_node(config, argv[TARGET]));
-	int verb = find("order", argv[ORDER], fence_verb_from_string(argv[ORDER]));
+	int self = log_if_not_found("node", argv[SELF], config_find_node(config, argv[SELF]));
+	int target = log_if_not_found("node", argv[TARGET], config_find_node(config, argv[TARGET]));
+	int op = log_if_not_found("order", argv[OPERATION], fence_op_from_string(argv[OPERATION]));
 	uint64_t level;
 
-	if (self < 0 || target < 0 || verb < 0)
+	if (self < 0 || target < 0 || op < 0)
 		return -EINVAL;
 	if (parse_u64(argv[LEVEL], 1, config->nodes[target].n_fence_levels, &level) < 0) {
 		log_err("node %s has no level %s of fencing devices", argv[TARGET], argv[LEVEL]);
@@ -655,17 +655,17 @@ static int make_task(char **argv, const struct config *config, struct fence_task
 	task->self = (uint8_t)self;
 	task->target = (uint8_t)target;
 	task->level = (uint8_t)(level - 1);
-	task->verb = (enum fence_verb)verb;
+	task->op = (enum fence_op)op;
 	task->out = STDOUT_FILENO;
 	return 0;
 }
 
-int fence_tool_run(int argc, char **argv, fence_metadata_check_fn *check_fn)
+int fence_level_run_argv(int argc, char **argv, fence_metadata_check_fn *check_fn)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *text = NULL;
 	struct config *config = NULL;
-	char why[CONFIG_BRIEF_SIZE];
+	char errmsg[CONFIG_BRIEF_SIZE];
 	struct fence_task task = {.check = check_fn};
 	int r, code = EX_USAGE;
 
@@ -674,18 +674,18 @@ int fence_tool_run(int argc, char **argv, fence_metadata_check_fn *check_fn)
 		return EX_USAGE;
 	r = config_text_load(argv[CONFIG], &text, &(mode_t){0}, report);
 	if (r >= 0) /* the text in force, so it has been checked */
-		r = config_take_text(text, &config, report);
+		r = config_load_validated_text(text, &config, report);
 	if (r < 0) {
-		log_err("%s: %s", argv[CONFIG], config_report_brief(report, why));
+		log_err("%s: %s", argv[CONFIG], config_report_first_error(report, errmsg));
 		return EX_CONFIG;
 	}
-	if (make_task(argv, config, &task) >= 0)
-		code = fence_tool_do(&task);
+	if (parse_task_arguments(argv, config, &task) >= 0)
+		code = fence_level_run_task(&task);
 	(void)config_free(config);
 	return code;
 }
 
-int fence_tool_main(int argc, char **argv)
+int fence_level_main(int argc, char **argv)
 {
-	return fence_tool_run(argc, argv, NULL);
+	return fence_level_run_argv(argc, argv, NULL);
 }

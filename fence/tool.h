@@ -19,32 +19,32 @@
 struct fence_result {
 	bool ok;
 	int code; /* exit code; -1: it did not exit by itself */
-	enum fence_power_word power;
+	enum fence_power_reading power;
 	uint64_t took_us;
 	char text[FENCE_TEXT];
 	char uuid[FENCE_IDENTIFIER_SIZE], serial[FENCE_IDENTIFIER_SIZE]; /* action "identify" */
 };
 
-struct fence_work {
+struct fence_runner {
 	size_t n;
 	struct fence_outlet outlet[FENCE_LEVEL_DEVICES_MAX];
 	struct fence_unit unit[FENCE_LEVEL_DEVICES_MAX];
 	struct proc_watch process[FENCE_LEVEL_DEVICES_MAX];
 	struct proc_output output[FENCE_LEVEL_DEVICES_MAX];
-	char kept[FENCE_LEVEL_DEVICES_MAX][FENCE_OUTPUT_KEPT];
+	char output_buffer[FENCE_LEVEL_DEVICES_MAX][FENCE_OUTPUT_KEPT];
 	struct fence_result result[FENCE_LEVEL_DEVICES_MAX]; /* of the newest step */
 	unsigned int waiting;				     /* of a step: bit i: unit i */
 	struct secret_arena arena;
 	struct fence_secrets secrets;
 	ha_time until;
-	unsigned int patience; /* an agent may take this multiple of its device's timeout */
+	unsigned int timeout_factor; /* an agent may take this multiple of its device's timeout */
 	int signals;	       /* signalfd */
 	int out;	       /* where lines go */
-	bool ended;	       /* by a signal, or whoever asked has gone */
+	bool aborted;	       /* by a signal, or whoever asked has gone */
 };
 
 /* One step: what the units of `mask` are told. */
-struct fence_action {
+struct fence_agent_call {
 	const char *name;  /* "off" */
 	const char *extra; /* a further line of parameters, or "" */
 	unsigned int mask;
@@ -52,21 +52,21 @@ struct fence_action {
 	bool identifies; /* the output has lines "uuid=", "serial=" and "name=" */
 };
 /* Runs the agent of each unit of the mask, and prints its line as it ends. True: all are ok. */
-bool fence_work_run(struct fence_work *work, const struct fence_action *action);
+bool fence_runner_run_action(struct fence_runner *runner, const struct fence_agent_call *action);
 /* The result of a step that is no run of an agent. */
-void fence_work_say(struct fence_work *work, size_t i, const char *step);
-void fence_work_end(struct fence_work *work, const char *result, const struct fence_end *end);
+void fence_runner_print_step(struct fence_runner *runner, size_t i, const char *step);
+void fence_runner_print_final(struct fence_runner *runner, const char *result, const struct fence_end *end);
 
 struct fence_task {
 	const struct config *config;
 	uint8_t self, target, level; /* `level` counts from 0 */
-	enum fence_verb verb;
+	enum fence_op op;
 	int out;
 	fence_metadata_check_fn *check; /* of the parameters, for a test; NULL: a test fails */
 };
 /* Carries out the task and prints its lines; returns the exit code. Blocks signals for itself. */
-int fence_tool_do(const struct fence_task *task);
+int fence_level_run_task(const struct fence_task *task);
 /* As fence_tool_main(), with `check_fn` in its task. */
-int fence_tool_run(int argc, char **argv, fence_metadata_check_fn *check_fn);
+int fence_level_run_argv(int argc, char **argv, fence_metadata_check_fn *check_fn);
 
 #endif

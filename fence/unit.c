@@ -9,71 +9,71 @@
 char *const fence_environment[4] = {(char[]){"PATH=/usr/sbin:/usr/bin:/sbin:/bin"},
 				    (char[]){"HOME=/root"}, (char[]){"LC_ALL=C.UTF-8"}};
 
-static const char *base_name(const char *agent)
+static const char *agent_base_name(const char *agent)
 {
 	const char *slash = strrchr(agent, '/');
 
 	return slash ? slash + 1 : agent;
 }
 
-static bool is_own(const char *agent)
+static bool is_holdfast_agent(const char *agent)
 {
 	static const char own[] = "fence_holdfast_";
 
-	return strncmp(base_name(agent), own, sizeof own - 1) == 0;
+	return strncmp(agent_base_name(agent), own, sizeof own - 1) == 0;
 }
 
-enum fence_unit_kind fence_unit_kind(const char *agent)
+enum fence_unit_kind fence_unit_classify_agent(const char *agent)
 {
-	const char *name = base_name(agent);
+	const char *name = agent_base_name(agent);
 
 	if (strcmp(name, "fence_holdfast_script") == 0)
 		return FENCE_UNIT_SCRIPT;
 	if (strcmp(name, "fence_holdfast_scsi") ==
 	    0) /* it switches no power, as its metadata say */
-		return FENCE_UNIT_FOREIGN;
-	return is_own(agent) ? FENCE_UNIT_OWN : FENCE_UNIT_FOREIGN;
+		return FENCE_UNIT_THIRD_PARTY;
+	return is_holdfast_agent(agent) ? FENCE_UNIT_OWN : FENCE_UNIT_THIRD_PARTY;
 }
 
-bool fence_unit_has_inband(const struct fence_unit *unit)
+bool fence_unit_supports_inband(const struct fence_unit *unit)
 {
-	return strcmp(base_name(unit->device->agent), "fence_holdfast_ipmi") == 0;
+	return strcmp(agent_base_name(unit->device->agent), "fence_holdfast_ipmi") == 0;
 }
 
-int fence_unit_find_agent(const char *agent, char ret_path[PATH_MAX], char *why, size_t size)
+int fence_unit_find_agent(const char *agent, char ret_path[PATH_MAX], char *errmsg, size_t size)
 {
-	static const char *const folders[] = {"/usr/libexec/holdfast", "/usr/sbin"};
-	char path[PATH_MAX], text[SECRET_WHY];
+	static const char *const directories[] = {"/usr/libexec/holdfast", "/usr/sbin"};
+	char path[PATH_MAX], text[SECRET_ERRMSG_SIZE];
 	int r = -ENOENT;
 
 	if (agent[0] == '/') {
-		r = secret_path_check(agent, false, ret_path, text);
-		(void)snprintf(why, size, "%s", text);
+		r = secret_check_path_perms(agent, false, ret_path, text);
+		(void)snprintf(errmsg, size, "%s", text);
 		return r;
 	}
-	for (size_t i = 0; i < sizeof folders / sizeof *folders; i++) {
-		(void)snprintf(path, sizeof path, "%s/%s", folders[i], agent);
+	for (size_t i = 0; i < sizeof directories / sizeof *directories; i++) {
+		(void)snprintf(path, sizeof path, "%s/%s", directories[i], agent);
 		if (access(path, F_OK) < 0)
 			continue;
-		r = secret_path_check(path, false, ret_path, text);
-		(void)snprintf(why, size, "%s", text);
+		r = secret_check_path_perms(path, false, ret_path, text);
+		(void)snprintf(errmsg, size, "%s", text);
 		return r;
 	}
-	(void)snprintf(why, size, "there is no fence agent %.60s in %s or %s", agent, folders[0],
-		       folders[1]);
+	(void)snprintf(errmsg, size, "there is no fence agent %.60s in %s or %s", agent, directories[0],
+		       directories[1]);
 	return r;
 }
 
 /* ---- parameters ---- */
 
 /* Lines for the agent, in the arena. */
-struct lines {
+struct input_builder {
 	struct secret_arena *arena;
 	size_t begin;
 	bool full;
 };
 
-static void add_bytes(struct lines *lines, const char *data, size_t n)
+static void append_input_bytes(struct input_builder *lines, const char *data, size_t n)
 {
 	struct secret_arena *arena = lines->arena;
 
@@ -85,13 +85,13 @@ static void add_bytes(struct lines *lines, const char *data, size_t n)
 	arena->used += n;
 }
 
-static void add_line(struct lines *lines, const char *pair)
+static void append_input_line(struct input_builder *lines, const char *pair)
 {
-	add_bytes(lines, pair, strlen(pair));
-	add_bytes(lines, "\n", 1);
+	append_input_bytes(lines, pair, strlen(pair));
+	append_input_bytes(lines, "\n", 1);
 }
 
-static bool is_named(const char *pair, const char *name)
+static bool pair_has_name(const char *pair, const char *name)
 {
 	size_t n = strlen(name);
 
@@ -99,54 +99,54 @@ static bool is_named(const char *pair, const char *name)
 }
 
 /* Parameters that are not passed on: action, a plug given otherwise, inband the BMC's address. */
-static bool left_out(const struct fence_unit *unit, const struct fence_unit_for *what,
+static bool is_parameter_omitted(const struct fence_unit *unit, const struct fence_unit_target *target,
 		     const char *pair)
 {
-	if (unit->plug && (is_named(pair, "plug") || is_named(pair, "port")))
+	if (unit->plug && (pair_has_name(pair, "plug") || pair_has_name(pair, "port")))
 		return true;
-	if (is_named(pair, "action") || is_named(pair, "option"))
+	if (pair_has_name(pair, "action") || pair_has_name(pair, "option"))
 		return true;
-	return what->inband && (is_named(pair, "ip") || is_named(pair, "ipaddr") ||
-				is_named(pair, "ipport") || is_named(pair, "inband"));
+	return target->inband && (pair_has_name(pair, "ip") || pair_has_name(pair, "ipaddr") ||
+				pair_has_name(pair, "ipport") || pair_has_name(pair, "inband"));
 }
 
-static void add_parameters(const struct fence_unit *unit, const struct fence_unit_for *what,
-			   struct lines *lines)
+static void append_agent_parameters(const struct fence_unit *unit, const struct fence_unit_target *target,
+			   struct input_builder *lines)
 {
 	/* To fence_pve, `nodename` is the Proxmox host and not the target. */
 	if (!config_fence_agent_is(unit->device, "fence_pve")) {
-		add_bytes(lines, "nodename=", 9);
-		add_line(lines, what->nodename);
+		append_input_bytes(lines, "nodename=", 9);
+		append_input_line(lines, target->nodename);
 	}
-	if (is_own(unit->device->agent)) {
-		add_bytes(lines, "server_local=", 13);
-		add_line(lines, what->self);
+	if (is_holdfast_agent(unit->device->agent)) {
+		append_input_bytes(lines, "server_local=", 13);
+		append_input_line(lines, target->self);
 	}
 	if (unit->plug) {
-		add_bytes(lines, "plug=", 5);
-		add_line(lines, unit->plug);
+		append_input_bytes(lines, "plug=", 5);
+		append_input_line(lines, unit->plug);
 	}
-	if (what->inband)
-		add_line(lines, "inband=1");
+	if (target->inband)
+		append_input_line(lines, "inband=1");
 	for (char *const *p = unit->device->parameters; p && *p; p++)
-		if (!left_out(unit, what, *p))
-			add_line(lines, *p);
+		if (!is_parameter_omitted(unit, target, *p))
+			append_input_line(lines, *p);
 }
 
 /* ---- secrets ---- */
 
-#define refuse(why, ...) say_why(why, SECRET_WHY, -EINVAL, __VA_ARGS__)
+#define fail_invalid(why, ...) set_errmsg(why, SECRET_ERRMSG_SIZE, -EINVAL, __VA_ARGS__)
 
 /* The first line of the file, straight into the arena. */
-static int read_secret(const char *path, struct secret_arena *arena, const char **ret,
-		       char why[SECRET_WHY])
+static int read_secret_file(const char *path, struct secret_arena *arena, const char **ret,
+		       char errmsg[SECRET_ERRMSG_SIZE])
 {
 	char *value = arena->data + arena->used;
 	int r;
 
 	if (arena->size - arena->used < SECRET_SIZE)
-		return refuse(why, "there are too many secrets");
-	r = secret_read(path, value, why);
+		return fail_invalid(errmsg, "there are too many secrets");
+	r = secret_read_file(path, value, errmsg);
 	if (r < 0)
 		return r;
 	arena->used += strlen(value) + 1;
@@ -156,7 +156,7 @@ static int read_secret(const char *path, struct secret_arena *arena, const char 
 
 /* "name=file": its value is kept, and its line added later, for the arena has both in a row. */
 static int load_secrets(const struct fence_unit *unit, struct secret_arena *arena,
-			struct fence_secrets *secrets, const char **values, char why[SECRET_WHY])
+			struct fence_secrets *secrets, const char **values, char errmsg[SECRET_ERRMSG_SIZE])
 {
 	char *const *pairs = unit->device->secrets;
 	int r;
@@ -165,8 +165,8 @@ static int load_secrets(const struct fence_unit *unit, struct secret_arena *aren
 		const char *file = strchr(pairs[i], '=');
 
 		if (!file || i == FENCE_PARAMETERS_MAX || secrets->n == FENCE_SECRETS_MAX)
-			return refuse(why, "there are too many secrets");
-		r = read_secret(file + 1, arena, &values[i], why);
+			return fail_invalid(errmsg, "there are too many secrets");
+		r = read_secret_file(file + 1, arena, &values[i], errmsg);
 		if (r < 0)
 			return r;
 		secrets->value[secrets->n++] = values[i];
@@ -174,30 +174,30 @@ static int load_secrets(const struct fence_unit *unit, struct secret_arena *aren
 	return 0;
 }
 
-int fence_unit_prepare(struct fence_unit *unit, const struct fence_unit_for *what,
+int fence_unit_prepare(struct fence_unit *unit, const struct fence_unit_target *target,
 		       struct secret_arena *arena, struct fence_secrets *secrets,
-		       char why[SECRET_WHY])
+		       char errmsg[SECRET_ERRMSG_SIZE])
 {
 	const char *values[FENCE_PARAMETERS_MAX] = {NULL};
 	char *const *pairs = unit->device->secrets;
-	struct lines lines = {.arena = arena};
-	int r = fence_unit_find_agent(unit->device->agent, unit->path, why, SECRET_WHY);
+	struct input_builder lines = {.arena = arena};
+	int r = fence_unit_find_agent(unit->device->agent, unit->path, errmsg, SECRET_ERRMSG_SIZE);
 
 	if (r < 0)
 		return r;
-	unit->kind = fence_unit_kind(unit->device->agent);
-	r = load_secrets(unit, arena, secrets, values, why);
+	unit->kind = fence_unit_classify_agent(unit->device->agent);
+	r = load_secrets(unit, arena, secrets, values, errmsg);
 	if (r < 0)
 		return r;
 	lines.begin = arena->used;
-	add_parameters(unit, what, &lines);
+	append_agent_parameters(unit, target, &lines);
 	for (size_t i = 0; pairs && pairs[i] && values[i]; i++) {
-		add_bytes(&lines, pairs[i], strcspn(pairs[i], "=") + 1);
-		add_line(&lines, values[i]);
+		append_input_bytes(&lines, pairs[i], strcspn(pairs[i], "=") + 1);
+		append_input_line(&lines, values[i]);
 	}
-	add_bytes(&lines, "", 1);
+	append_input_bytes(&lines, "", 1);
 	if (lines.full || arena->used - lines.begin > FENCE_INPUT_MAX - 64)
-		return refuse(why, "its parameters are too long");
+		return fail_invalid(errmsg, "its parameters are too long");
 	unit->body = arena->data + lines.begin;
 	return 0;
 }

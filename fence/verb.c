@@ -7,10 +7,10 @@
 
 #define METADATA_US (15 * USEC_PER_SEC)
 
-static const char *const verb_names[FENCE_VERB_COUNT_] = {
-	[FENCE_VERB_OFF] = "off",     [FENCE_VERB_ON] = "on",	    [FENCE_VERB_RESET] = "reset",
-	[FENCE_VERB_CYCLE] = "cycle", [FENCE_VERB_TEST] = "test",   [FENCE_VERB_STATUS] = "status",
-	[FENCE_VERB_DIAG] = "diag",   [FENCE_VERB_CHECK] = "check",
+static const char *const op_names[FENCE_OP_COUNT_] = {
+	[FENCE_OP_OFF] = "off",     [FENCE_OP_ON] = "on",	    [FENCE_OP_RESET] = "reset",
+	[FENCE_OP_CYCLE] = "cycle", [FENCE_OP_TEST] = "test",   [FENCE_OP_STATUS] = "status",
+	[FENCE_OP_DIAG] = "diag",   [FENCE_OP_CHECK] = "check",
 };
 
 static const char *const power_names[] = {
@@ -19,42 +19,42 @@ static const char *const power_names[] = {
 	[FENCE_READ_OFF] = "off",
 };
 
-const char *fence_verb_to_string(enum fence_verb verb)
+const char *fence_op_to_string(enum fence_op op)
 {
-	return verb < FENCE_VERB_COUNT_ ? verb_names[verb] : "unknown";
+	return op < FENCE_OP_COUNT_ ? op_names[op] : "unknown";
 }
 
-int fence_verb_from_string(const char *word)
+int fence_op_from_string(const char *name)
 {
-	for (int i = 0; i < FENCE_VERB_COUNT_; i++)
-		if (strcmp(word, verb_names[i]) == 0)
+	for (int i = 0; i < FENCE_OP_COUNT_; i++)
+		if (strcmp(name, op_names[i]) == 0)
 			return i;
 	return -EINVAL;
 }
 
-const char *fence_power_word_to_string(enum fence_power_word power)
+const char *fence_power_state_to_string(enum fence_power_reading power)
 {
 	return power <= FENCE_READ_OFF ? power_names[power] : "unknown";
 }
 
-uint64_t fence_verb_limit_us(const struct config *config, uint8_t target, uint8_t level,
-			     enum fence_verb verb)
+uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_t level,
+			     enum fence_op op)
 {
-	uint64_t us = config_fence_level_us(config, target, level);
+	uint64_t us = config_fence_level_timeout_us(config, target, level);
 
-	switch (verb) {
-	case FENCE_VERB_RESET: /* metadata are read first, and off and on may follow */
-	case FENCE_VERB_CYCLE:
-	case FENCE_VERB_DIAG:
+	switch (op) {
+	case FENCE_OP_RESET: /* metadata are read first, and off and on may follow */
+	case FENCE_OP_CYCLE:
+	case FENCE_OP_DIAG:
 		return METADATA_US + 2 * us;
-	case FENCE_VERB_TEST:
-		return METADATA_US + 3 * us * FENCE_TEST_PATIENCE;
-	case FENCE_VERB_CHECK: /* monitor, status and identify */
+	case FENCE_OP_TEST:
+		return METADATA_US + 3 * us * FENCE_TEST_TIMEOUT_FACTOR;
+	case FENCE_OP_CHECK: /* monitor, status and identify */
 		return 3 * us;
-	case FENCE_VERB_OFF:
-	case FENCE_VERB_ON:
-	case FENCE_VERB_STATUS:
-	case FENCE_VERB_COUNT_:
+	case FENCE_OP_OFF:
+	case FENCE_OP_ON:
+	case FENCE_OP_STATUS:
+	case FENCE_OP_COUNT_:
 	default:
 		return us;
 	}
@@ -63,7 +63,7 @@ uint64_t fence_verb_limit_us(const struct config *config, uint8_t target, uint8_
 /* ---- lines ---- */
 
 /* A string member, which must fit; absent or null is empty. */
-static bool take_string(const json_t *line, const char *key, char *to, size_t size)
+static bool read_string_member(const json_t *line, const char *key, char *to, size_t size)
 {
 	const json_t *value = json_object_get(line, key);
 	const char *s = json_string_value(value);
@@ -77,7 +77,7 @@ static bool take_string(const json_t *line, const char *key, char *to, size_t si
 	return true;
 }
 
-static bool take_time(const json_t *line, uint64_t *ret_us)
+static bool read_duration_member(const json_t *line, uint64_t *ret_us)
 {
 	const json_t *value = json_object_get(line, "took_us");
 
@@ -87,25 +87,25 @@ static bool take_time(const json_t *line, uint64_t *ret_us)
 	return true;
 }
 
-static int power_from_string(const char *word)
+static int power_from_string(const char *name)
 {
 	for (unsigned int i = 0; i < sizeof power_names / sizeof *power_names; i++)
-		if (strcmp(word, power_names[i]) == 0)
+		if (strcmp(name, power_names[i]) == 0)
 			return (int)i;
 	return -EINVAL;
 }
 
 /* The members that a step may omit. */
-static bool take_reading(const json_t *line, struct fence_step *step)
+static bool parse_optional_step_members(const json_t *line, struct fence_step *step)
 {
 	json_int_t outlet = json_integer_value(json_object_get(line, "outlet"));
 	char state[16], uuid[FENCE_TEXT], serial[FENCE_TEXT];
 	int power;
 
 	if (outlet < 0 || outlet >= FENCE_LEVEL_DEVICES_MAX ||
-	    !take_string(line, "state", state, sizeof state) ||
-	    !take_string(line, "uuid", uuid, sizeof uuid) ||
-	    !take_string(line, "serial", serial, sizeof serial))
+	    !read_string_member(line, "state", state, sizeof state) ||
+	    !read_string_member(line, "uuid", uuid, sizeof uuid) ||
+	    !read_string_member(line, "serial", serial, sizeof serial))
 		return false;
 	power = *state ? power_from_string(state) : FENCE_READ_UNKNOWN;
 	if (power < 0)
@@ -116,27 +116,27 @@ static bool take_reading(const json_t *line, struct fence_step *step)
 	return true;
 }
 
-static bool take_step(const json_t *line, struct fence_step *step)
+static bool parse_step_line(const json_t *line, struct fence_step *step)
 {
 	step->ok = json_is_true(json_object_get(line, "ok"));
-	return take_string(line, "device", step->device, sizeof step->device) &&
-	       take_string(line, "plug", step->plug, sizeof step->plug) &&
-	       take_string(line, "step", step->step, sizeof step->step) &&
-	       take_string(line, "text", step->text, sizeof step->text) &&
-	       take_time(line, &step->took_us) && step->device[0] && step->step[0] &&
-	       take_reading(line, step);
+	return read_string_member(line, "device", step->device, sizeof step->device) &&
+	       read_string_member(line, "plug", step->plug, sizeof step->plug) &&
+	       read_string_member(line, "step", step->step, sizeof step->step) &&
+	       read_string_member(line, "text", step->text, sizeof step->text) &&
+	       read_duration_member(line, &step->took_us) && step->device[0] && step->step[0] &&
+	       parse_optional_step_members(line, step);
 }
 
-static bool take_end(const json_t *line, struct fence_line *ret)
+static bool parse_final_line(const json_t *line, struct fence_line *ret)
 {
 	struct fence_end *end = &ret->end;
 	char result[16], state[16];
 	int power;
 
-	if (!take_string(line, "result", result, sizeof result) ||
-	    !take_string(line, "state", state, sizeof state) ||
-	    !take_string(line, "text", end->text, sizeof end->text) ||
-	    !take_time(line, &end->took_us))
+	if (!read_string_member(line, "result", result, sizeof result) ||
+	    !read_string_member(line, "state", state, sizeof state) ||
+	    !read_string_member(line, "text", end->text, sizeof end->text) ||
+	    !read_duration_member(line, &end->took_us))
 		return false;
 	ret->is_end = true;
 	ret->confirmed = strcmp(result, "confirmed") == 0;
@@ -150,15 +150,15 @@ static bool take_end(const json_t *line, struct fence_line *ret)
 	return !ret->confirmed || power == FENCE_READ_OFF;
 }
 
-int fence_line_parse(const char *text, size_t n, struct fence_line *ret)
+int fence_parse_result_line(const char *text, size_t n, struct fence_line *ret)
 {
 	json_t *line = json_loadb(text, n, JSON_REJECT_DUPLICATES, NULL);
 	bool ok = false;
 
 	*ret = (struct fence_line){0};
 	if (json_is_object(line))
-		ok = json_object_get(line, "result") ? take_end(line, ret)
-						     : take_step(line, &ret->step);
+		ok = json_object_get(line, "result") ? parse_final_line(line, ret)
+						     : parse_step_line(line, &ret->step);
 	json_decref(line);
 	return ok ? 0 : -EBADMSG;
 }

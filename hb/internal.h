@@ -13,9 +13,9 @@
 
 #define WIRE_MAGIC	  0x48466862U /* "HFhb" */
 #define WIRE_MAJOR	  5
-#define WIRE_BEFORE_SITES 4 /* the oldest major spoken; sent while nothing is said of sites */
+#define WIRE_MAJOR_NO_SITES 4 /* the oldest major spoken; sent while nothing is said of sites */
 #define WIRE_MINOR	  3
-#define WIRE_MINOR_LEAN	  2 /* since then a part may be lean */
+#define WIRE_MINOR_CONTINUATION	  2 /* since then a part may be lean */
 #define WIRE_HEADER_BYTES 25
 #define WIRE_ORIGIN_BYTES 19 /* start of each body: from, incarnation, sequence, part */
 #define WIRE_MAC_BYTES	  16
@@ -25,10 +25,10 @@ _Static_assert(HB_BODY_MAX == HB_DATAGRAM_MAX - WIRE_HEADER_BYTES - WIRE_MAC_BYT
 	       "include/hb.h knows the sizes of header and HMAC");
 
 enum wire_section {
-	SECTION_HEAD = 1,
+	SECTION_HEADER = 1,
 	SECTION_PEERS,
 	SECTION_REQUEST,
-	SECTION_ANSWERS,
+	SECTION_REPLIES,
 	SECTION_GROUPS, /* rows from here on */
 	SECTION_RESOURCES,
 	SECTION_NODES,
@@ -39,63 +39,63 @@ enum wire_section {
 	SECTION_MACS = SECTION_END_, /* in every part, behind its rows */
 };
 
-_Static_assert(SECTION_END_ - SECTION_GROUPS == HB_ROW_SECTIONS, "include/hb.h knows how many");
+_Static_assert(SECTION_END_ - SECTION_GROUPS == HB_RECORD_SECTIONS, "include/hb.h knows how many");
 
 /* For what must fit into one datagram. */
 #define SECTION_BYTES	  3 /* type, length */
 #define REQUEST_ID_BYTES  13
-#define INTENT_BYTES	  (12 + REQUEST_ID_BYTES) /* version, request */
-#define HEAD_BYTES	  (148 + INTENT_BYTES + 23)
-#define HEAD_OLD_BYTES	  (HEAD_BYTES - 6) /* WIRE_BEFORE_SITES */
+#define RECORD_HEADER_BYTES	  (12 + REQUEST_ID_BYTES) /* version, request */
+#define HB_HEADER_BYTES	  (148 + RECORD_HEADER_BYTES + 23)
+#define HB_HEADER_OLD_BYTES	  (HB_HEADER_BYTES - 6) /* WIRE_BEFORE_SITES */
 #define PEERS_FIXED_BYTES 9		   /* count, heard, grant */
 #define PEER_BYTES	  25
 #define REQUEST_BYTES	  (REQUEST_ID_BYTES + 16)
-#define ANSWER_BYTES	  (REQUEST_ID_BYTES + 1)
-#define ROWS_FIXED_BYTES  2					      /* index of the first row */
-#define GROUP_ROW_MAX	  (INTENT_BYTES + 7 + RESOURCES_MAX / 8 + 11) /* the largest of all rows */
+#define WIRE_REPLY_BYTES	  (REQUEST_ID_BYTES + 1)
+#define RECORDS_FIXED_BYTES  2					      /* index of the first row */
+#define GROUP_RECORD_MAX	  (RECORD_HEADER_BYTES + 7 + RESOURCES_MAX / 8 + 11) /* the largest of all rows */
 
 /* Incarnations, sequences, epochs, instants and durations on the wire are all below EPOCH_MAX,
  * so that the sum of two never overflows. */
-static inline bool wire_number_ok(uint64_t v)
+static inline bool wire_is_valid_number(uint64_t v)
 {
 	return v < EPOCH_MAX;
 }
 
-static inline void wire_number(struct codec *c, uint64_t *v)
+static inline void wire_codec_bounded_u64(struct codec *c, uint64_t *v)
 {
 	codec_u64(c, v);
-	codec_check(c, wire_number_ok(*v));
+	codec_validate(c, wire_is_valid_number(*v));
 }
 
-static inline bool wire_node_or_none(uint8_t node, const struct hb_limits *limits)
+static inline bool wire_is_node_or_none(uint8_t node, const struct hb_limits *limits)
 {
 	return node < limits->n_nodes || node == NODE_NONE;
 }
 
-static inline bool wire_members_ok(node_mask mask, const struct hb_limits *limits)
+static inline bool wire_is_valid_node_mask(node_mask mask, const struct hb_limits *limits)
 {
 	return limits->n_nodes >= NODES_MAX || mask >> limits->n_nodes == 0;
 }
 
 /* The node may be NODE_NONE where the number says that there is no request. */
-static inline bool wire_request_ok(const struct request_id *id, const struct hb_limits *limits)
+static inline bool wire_is_valid_request_id(const struct request_id *id, const struct hb_limits *limits)
 {
-	return wire_number_ok(id->incarnation) &&
+	return wire_is_valid_number(id->incarnation) &&
 	       (id->node < limits->n_nodes || (id->number == 0 && id->node == NODE_NONE));
 }
 
 /* The first fields of each row of intents. */
-static inline bool wire_intent_ok(const struct version *version, const struct request_id *request,
+static inline bool wire_is_valid_record_header(const struct record_version *version, const struct request_id *request,
 				  const struct hb_limits *limits)
 {
-	return wire_number_ok(version->epoch) && wire_request_ok(request, limits);
+	return wire_is_valid_number(version->epoch) && wire_is_valid_request_id(request, limits);
 }
 
 /* Writes the type; returns the place of the length, for wire_section_end(). */
 static inline uint8_t *wire_section_begin(struct codec *c, enum wire_section type)
 {
 	codec_put_u8(c, (uint8_t)type);
-	return codec_take(c, 2);
+	return codec_advance(c, 2);
 }
 
 static inline void wire_section_end(const struct codec *c, uint8_t *length)
@@ -111,14 +111,14 @@ static inline void wire_section_end(const struct codec *c, uint8_t *length)
 /* ---- hb/wire.c ---- */
 
 /* Decodes a datagram whose header and HMAC have been checked; sets all of *ret but `key`. */
-enum hb_refusal wire_parse(const uint8_t *data, size_t n, const struct hb_limits *limits,
-			   struct vector_rows *rows, struct hb_decoded *ret);
+enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n, const struct hb_limits *limits,
+			   struct heartbeat_records *records, struct hb_decoded *ret);
 
 /* ---- hb/wire_body.c ---- */
 
 /* Whether a body, which was decoded, leaves out the entries of head.peer: they are as in part 0. */
-bool wire_is_lean(const uint8_t *body, size_t n);
+bool wire_is_continuation(const uint8_t *body, size_t n);
 /* Whether the head says something that the oldest version that is spoken cannot say. */
-bool wire_says_site(const struct vector_head *head);
+bool wire_needs_site_format(const struct heartbeat_header *header);
 
 #endif

@@ -20,44 +20,44 @@
 
 /* ---- the agent's end of hb/bpf/alarm.h (rule K21) ---- */
 
-static int ignore(void *, void *, size_t)
+static int discard_wakeup_record(void *, void *, size_t)
 {
 	return 0;
 }
 
 /* Opens the alarms and the bell, of an object that was loaded with timers. */
-static int kernel_alarm_open(struct hb_kernel *kernel)
+static int open_wakeup_ring(struct hb_bpf *kernel)
 {
-	kernel->alarms_fd = bpf_object__find_map_fd_by_name(kernel->object, "hf_alarms");
-	kernel->bell_fd = bpf_object__find_map_fd_by_name(kernel->object, "hf_bell");
-	if (kernel->alarms_fd < 0 || kernel->bell_fd < 0)
+	kernel->timers_fd = bpf_object__find_map_fd_by_name(kernel->object, "hf_alarms");
+	kernel->wakeup_fd = bpf_object__find_map_fd_by_name(kernel->object, "hf_bell");
+	if (kernel->timers_fd < 0 || kernel->wakeup_fd < 0)
 		return -ENOENT;
-	kernel->bell = ring_buffer__new(kernel->bell_fd, ignore, NULL, NULL);
-	return kernel->bell ? 0 : -errno;
+	kernel->wakeup_ring = ring_buffer__new(kernel->wakeup_fd, discard_wakeup_record, NULL, NULL);
+	return kernel->wakeup_ring ? 0 : -errno;
 }
 
-int hb_kernel_bell_fd(const struct hb_kernel *kernel)
+int hb_bpf_wakeup_fd(const struct hb_bpf *kernel)
 {
-	return kernel->bell ? kernel->bell_fd : -1;
+	return kernel->wakeup_ring ? kernel->wakeup_fd : -1;
 }
 
-void hb_kernel_bell_heard(struct hb_kernel *kernel)
+void hb_bpf_ack_wakeup(struct hb_bpf *kernel)
 {
-	(void)ring_buffer__consume(kernel->bell); /* fails only if ignore() does */
+	(void)ring_buffer__consume(kernel->wakeup_ring); /* fails only if ignore() does */
 }
 
-ha_time hb_kernel_paced(const struct hb_kernel *kernel, uint8_t node)
+ha_time hb_bpf_timer_armed_at(const struct hb_bpf *kernel, uint8_t node)
 {
-	struct kernel_alarm alarm;
+	struct kernel_wakeup_timer alarm;
 
-	if (!kernel->bell || bpf_map_lookup_elem(kernel->alarms_fd, &(__u32){node}, &alarm) < 0)
+	if (!kernel->wakeup_ring || bpf_map_lookup_elem(kernel->timers_fd, &(__u32){node}, &alarm) < 0)
 		return HA_TIME_ZERO;
 	return (ha_time){alarm.set_at};
 }
 
 /* ---- the programs that the agent carries (hb/bpf/object.h) ---- */
 
-static const char *const NAMES[PROGRAM_COUNT_] = {
+static const char *const PROGRAM_NAMES[PROGRAM_COUNT_] = {
 	[PROGRAM_INGRESS] = "hf_ingress",
 	[PROGRAM_EGRESS] = "hf_egress",
 	[PROGRAM_INGRESS_L3] = "hf_ingress_l3",
@@ -66,13 +66,13 @@ static const char *const NAMES[PROGRAM_COUNT_] = {
 
 #define UNIT_NAME "hf_unit"
 
-static void note_program(struct hb_kernel *kernel, enum kernel_program p, uint64_t load_us)
+static void record_program_info(struct hb_bpf *kernel, enum kernel_program p, uint64_t load_us)
 {
-	struct hb_kernel_program *program = &kernel->program[p];
+	struct hb_bpf_program_info *program = &kernel->program[p];
 	struct bpf_prog_info info = {};
 	__u32 size = sizeof info;
 
-	(void)snprintf(program->name, sizeof program->name, "%s", NAMES[p]);
+	(void)snprintf(program->name, sizeof program->name, "%s", PROGRAM_NAMES[p]);
 	program->load_us = load_us;
 	if (bpf_obj_get_info_by_fd(kernel->program_fd[p], &info, &size) < 0)
 		return; /* for the display only; attach finds out by itself */
@@ -82,7 +82,7 @@ static void note_program(struct hb_kernel *kernel, enum kernel_program p, uint64
 	program->verified = info.verified_insns;
 }
 
-static int reuse(struct bpf_object *object, const char *name, int fd)
+static int reuse_map_fd(struct bpf_object *object, const char *name, int fd)
 {
 	struct bpf_map *map = bpf_object__find_map_by_name(object, name);
 
@@ -93,7 +93,7 @@ static int reuse(struct bpf_object *object, const char *name, int fd)
 
 /* Load the program for units alone, or all others: to check the former takes the kernel a sixth of
  * the time of all, which each start of an agent would wait for. */
-static void choose(struct bpf_object *object, bool unit)
+static void select_programs_to_load(struct bpf_object *object, bool unit)
 {
 	struct bpf_program *program = NULL;
 
@@ -103,17 +103,17 @@ static void choose(struct bpf_object *object, bool unit)
 }
 
 /* Loads the program for units, on the same maps. */
-static int kernel_load_unit(struct hb_kernel *kernel, char error[HB_ERROR_SIZE])
+static int load_unit_program(struct hb_bpf *kernel, char error[HB_ERROR_SIZE])
 {
 	struct bpf_object *object = bpf_object__open_mem(hb_bpf_object, hb_bpf_object_bytes, NULL);
 	int r;
 
 	if (!object)
-		return kernel_error(error, -errno, "cannot read our BPF object");
-	choose(object, true);
-	r = reuse(object, KERNEL_STATE_NAME, kernel->state_fd);
+		return loader_format_error(error, -errno, "cannot read our BPF object");
+	select_programs_to_load(object, true);
+	r = reuse_map_fd(object, KERNEL_STATE_NAME, kernel->state_fd);
 	if (r >= 0)
-		r = reuse(object, KERNEL_ADDRESS_NAME, kernel->addresses_fd);
+		r = reuse_map_fd(object, KERNEL_ADDRESS_NAME, kernel->addresses_fd);
 	if (r >= 0)
 		r = bpf_object__load(object);
 	if (r >= 0) {
@@ -123,10 +123,10 @@ static int kernel_load_unit(struct hb_kernel *kernel, char error[HB_ERROR_SIZE])
 		r = kernel->unit_fd < 0 ? -errno : 0;
 	}
 	bpf_object__close(object);
-	return r < 0 ? kernel_error(error, r, "the kernel refused our BPF program for units") : 0;
+	return r < 0 ? loader_format_error(error, r, "the kernel refused our BPF program for units") : 0;
 }
 
-static int find_parts(struct hb_kernel *kernel, uint64_t load_us)
+static int find_maps_and_programs(struct hb_bpf *kernel, uint64_t load_us)
 {
 	kernel->state_fd = bpf_object__find_map_fd_by_name(kernel->object, KERNEL_STATE_NAME);
 	kernel->addresses_fd = bpf_object__find_map_fd_by_name(kernel->object, KERNEL_ADDRESS_NAME);
@@ -134,48 +134,48 @@ static int find_parts(struct hb_kernel *kernel, uint64_t load_us)
 		return -ENOENT;
 	for (unsigned int p = 0; p < PROGRAM_COUNT_; p++) {
 		const struct bpf_program *program =
-			bpf_object__find_program_by_name(kernel->object, NAMES[p]);
+			bpf_object__find_program_by_name(kernel->object, PROGRAM_NAMES[p]);
 
 		if (!program)
 			return -ENOENT;
 		kernel->program_fd[p] = bpf_program__fd(program);
-		note_program(kernel, p, load_us);
+		record_program_info(kernel, p, load_us);
 	}
 	return 0;
 }
 
-static int allow_timers(struct bpf_object *object)
+static int enable_bpf_timers(struct bpf_object *object)
 {
 	struct bpf_map *map = bpf_object__find_map_by_name(object, ".rodata.timers");
 
 	return map ? bpf_map__set_initial_value(map, &(__u32){1}, sizeof(__u32)) : -ENOENT;
 }
 
-static int load(struct hb_kernel *kernel, int state_fd, int addresses_fd, bool timers,
+static int load_bpf_object(struct hb_bpf *kernel, int state_fd, int addresses_fd, bool timers,
 		char error[HB_ERROR_SIZE])
 {
-	ha_time start = clock_boot();
+	ha_time start = clock_boottime();
 	int r;
 
 	kernel->object = bpf_object__open_mem(hb_bpf_object, hb_bpf_object_bytes, NULL);
 	if (!kernel->object)
-		return kernel_error(error, -errno, "cannot read our BPF object");
-	r = reuse(kernel->object, KERNEL_STATE_NAME, state_fd);
+		return loader_format_error(error, -errno, "cannot read our BPF object");
+	r = reuse_map_fd(kernel->object, KERNEL_STATE_NAME, state_fd);
 	if (r >= 0)
-		r = reuse(kernel->object, KERNEL_ADDRESS_NAME, addresses_fd);
+		r = reuse_map_fd(kernel->object, KERNEL_ADDRESS_NAME, addresses_fd);
 	if (r < 0)
-		return kernel_error(error, r,
+		return loader_format_error(error, r,
 				    "cannot take over the BPF maps of the former holdfastd");
-	choose(kernel->object, false);
-	r = timers ? allow_timers(kernel->object) : 0;
+	select_programs_to_load(kernel->object, false);
+	r = timers ? enable_bpf_timers(kernel->object) : 0;
 	if (r >= 0)
 		r = bpf_object__load(kernel->object);
 	if (r < 0)
-		return kernel_error(error, r, "the kernel refused our BPF programs");
-	r = find_parts(kernel, ha_time_since(clock_boot(), start));
+		return loader_format_error(error, r, "the kernel refused our BPF programs");
+	r = find_maps_and_programs(kernel, ha_time_since(clock_boottime(), start));
 	if (r >= 0 && timers)
-		r = kernel_alarm_open(kernel);
-	return r < 0 ? kernel_error(error, r, "our BPF object is not complete") : 0;
+		r = open_wakeup_ring(kernel);
+	return r < 0 ? loader_format_error(error, r, "our BPF object is not complete") : 0;
 }
 
 /*
@@ -183,18 +183,18 @@ static int load(struct hb_kernel *kernel, int state_fd, int addresses_fd, bool t
  * that decides whether this node can sleep: without timers no probe is ever noted as paced, and the
  * core stays awake (rule K21).
  */
-static int kernel_load(struct hb_kernel *kernel, int state_fd, int addresses_fd,
+static int load_with_timer_fallback(struct hb_bpf *kernel, int state_fd, int addresses_fd,
 		       char error[HB_ERROR_SIZE])
 {
-	if (!getenv(KERNEL_NO_TIMERS) && load(kernel, state_fd, addresses_fd, true, error) >= 0)
+	if (!getenv(KERNEL_NO_TIMERS) && load_bpf_object(kernel, state_fd, addresses_fd, true, error) >= 0)
 		return 0;
 	bpf_object__close(kernel->object);
-	kernel_error_begin();
-	return load(kernel, state_fd, addresses_fd, false, error);
+	loader_reset_libbpf_log();
+	return load_bpf_object(kernel, state_fd, addresses_fd, false, error);
 }
 
-int hb_kernel_program(const struct hb_kernel *kernel, unsigned int index,
-		      struct hb_kernel_program *ret)
+int hb_bpf_get_program_info(const struct hb_bpf *kernel, unsigned int index,
+		      struct hb_bpf_program_info *ret)
 {
 	if (index >= PROGRAM_COUNT_)
 		return -ENOENT;
@@ -206,38 +206,38 @@ int hb_kernel_program(const struct hb_kernel *kernel, unsigned int index,
 
 #define ATTACHED_MAX 64 /* programs at one cgroup and above it; the kernel's limit for one */
 
-int hb_kernel_offer(struct hb_kernel *kernel, const char *path, char error[HB_ERROR_SIZE])
+int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path, char error[HB_ERROR_SIZE])
 {
-	kernel_error_begin();
+	loader_reset_libbpf_log();
 	if (kernel->unit_fd < 0) {
-		int r = kernel_load_unit(kernel, error);
+		int r = load_unit_program(kernel, error);
 
 		if (r < 0)
 			return r;
 	}
 	/* a unit that starts in between has none, which is seen when it has started */
 	if (unlink(path) < 0 && errno != ENOENT)
-		return kernel_error(error, -errno, "cannot replace its BPF program");
+		return loader_format_error(error, -errno, "cannot replace its BPF program");
 	if (bpf_obj_pin(kernel->unit_fd, path) < 0)
-		return kernel_error(error, -errno, "cannot write its BPF program");
+		return loader_format_error(error, -errno, "cannot write its BPF program");
 	return 0;
 }
 
 /* A unit that outlives an agent has the program of that one, on the maps that are still in use. */
-static int holds_way(int cgroup_fd, enum bpf_attach_type way, __u32 state)
+static int has_unit_filter_at(int cgroup_fd, enum bpf_attach_type direction, __u32 state)
 {
 	__u32 ids[ATTACHED_MAX], n = ATTACHED_MAX;
 
 	/* also what is in force from above: a part of the unit may have a cgroup of its own */
-	if (bpf_prog_query(cgroup_fd, way, BPF_F_QUERY_EFFECTIVE, NULL, ids, &n) < 0)
+	if (bpf_prog_query(cgroup_fd, direction, BPF_F_QUERY_EFFECTIVE, NULL, ids, &n) < 0)
 		return -errno;
 	for (__u32 i = 0; i < n; i++)
-		if (kernel_state_of(ids[i]) == state)
+		if (loader_get_state_map_id(ids[i]) == state)
 			return 1;
 	return 0;
 }
 
-int hb_kernel_holds(const struct hb_kernel *kernel, int cgroup_fd)
+int hb_bpf_is_cgroup_filtered(const struct hb_bpf *kernel, int cgroup_fd)
 {
 	struct bpf_map_info info = {};
 	__u32 size = sizeof info;
@@ -245,11 +245,11 @@ int hb_kernel_holds(const struct hb_kernel *kernel, int cgroup_fd)
 
 	if (bpf_obj_get_info_by_fd(kernel->state_fd, &info, &size) < 0)
 		return -errno;
-	r = holds_way(cgroup_fd, BPF_CGROUP_INET_INGRESS, info.id);
-	return r <= 0 ? r : holds_way(cgroup_fd, BPF_CGROUP_INET_EGRESS, info.id);
+	r = has_unit_filter_at(cgroup_fd, BPF_CGROUP_INET_INGRESS, info.id);
+	return r <= 0 ? r : has_unit_filter_at(cgroup_fd, BPF_CGROUP_INET_EGRESS, info.id);
 }
 
-void hb_kernel_release(struct hb_kernel *kernel)
+void hb_bpf_release_units(struct hb_bpf *kernel)
 {
 	LEASE_WRITE(kernel->state->released, 1);
 }
@@ -257,111 +257,111 @@ void hb_kernel_release(struct hb_kernel *kernel)
 /* ---- life ---- */
 
 /* Programs in flight have ended when this returns. */
-static void wait_for_programs(void)
+static void wait_for_running_programs(void)
 {
 	(void)syscall(SYS_membarrier, MEMBARRIER_CMD_GLOBAL, 0, 0);
 }
 
-int hb_kernel_detach(char error[HB_ERROR_SIZE])
+int hb_bpf_detach_all(char error[HB_ERROR_SIZE])
 {
 	int r;
 
-	kernel_error_begin();
-	r = kernel_hooks_each(kernel_hook_detach, NULL, error);
-	wait_for_programs();
+	loader_reset_libbpf_log();
+	r = loader_for_each_hook(loader_detach_hook, NULL, error);
+	wait_for_running_programs();
 	return r;
 }
 
 /* Replaces what uses other maps than ours; what cannot be replaced has to go (K10). */
-static int replace_hook(const struct kernel_hook *hook, void *arg, char error[HB_ERROR_SIZE])
+static int replace_or_detach_program(const struct iface_hook *hook, void *arg, char error[HB_ERROR_SIZE])
 {
-	int id = kernel_hook_query(hook);
+	int id = loader_get_hook_program_id(hook);
 
 	if (id == 0 || id == -EEXIST)
 		return 0;
-	if (kernel_attach_hook(arg, hook, true, error) >= 0)
+	if (loader_attach_program(arg, hook, true, error) >= 0)
 		return 0;
-	return kernel_hook_detach(hook, NULL, error);
+	return loader_detach_hook(hook, NULL, error);
 }
 
-static int replace_others(struct hb_kernel *kernel, char error[HB_ERROR_SIZE])
+static int replace_stale_programs(struct hb_bpf *kernel, char error[HB_ERROR_SIZE])
 {
-	int r = kernel_hooks_each(replace_hook, kernel, error);
+	int r = loader_for_each_hook(replace_or_detach_program, kernel, error);
 
-	wait_for_programs();
+	wait_for_running_programs();
 	return r < 0 ? r : 0;
 }
 
-static int open_kernel(struct hb_kernel *kernel, const struct hb_kernel_config *config,
+static int adopt_maps_and_load(struct hb_bpf *kernel, const struct hb_bpf_config *config,
 		       char error[HB_ERROR_SIZE])
 {
-	struct kernel_left left;
-	int r = kernel_take(config->resume_incarnation, &left, error);
+	struct inherited_maps inherited;
+	int r = loader_adopt_maps(config->resume_incarnation, &inherited, error);
 
-	if (r >= 0 && config->resume_incarnation && !left.kept)
+	if (r >= 0 && config->resume_incarnation && !inherited.kept)
 		r = -ESTALE;
 	if (r >= 0)
-		r = kernel_load(kernel, left.state_fd, left.addresses_fd, error);
+		r = load_with_timer_fallback(kernel, inherited.state_fd, inherited.addresses_fd, error);
 	if (r >= 0)
-		r = kernel_map_open(kernel, error);
-	if (r >= 0 && left.kept) /* the map says who we are already, and is in use */
-		kernel_map_resume(kernel, config);
+		r = loader_mmap_state(kernel, error);
+	if (r >= 0 && inherited.kept) /* the map says who we are already, and is in use */
+		loader_resume_state(kernel, config);
 	else if (r >= 0)
-		kernel_map_configure(kernel, config);
-	if (r >= 0 && left.others)
-		r = replace_others(kernel, error);
-	kernel_left_close(&left);
+		loader_configure_state(kernel, config);
+	if (r >= 0 && inherited.others)
+		r = replace_stale_programs(kernel, error);
+	loader_close_inherited_maps(&inherited);
 	return r;
 }
 
-int hb_kernel_new(const struct hb_kernel_config *config, struct hb_kernel **ret,
+int hb_bpf_new(const struct hb_bpf_config *config, struct hb_bpf **ret,
 		  char error[HB_ERROR_SIZE])
 {
-	struct hb_kernel *kernel;
+	struct hb_bpf *kernel;
 	char ignored[HB_ERROR_SIZE];
 	int r;
 
-	kernel_error_begin();
+	loader_reset_libbpf_log();
 	if (config->n_nodes < 1 || config->n_nodes > NODES_MAX || config->self >= config->n_nodes ||
 	    (config->n_links < 1 && config->n_nodes > 1) || config->n_links > LINKS_MAX)
-		return say_why(error, HB_ERROR_SIZE, -EINVAL,
+		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
 			       "a number of nodes or links is out of range");
 	kernel = calloc(1, sizeof *kernel);
 	if (!kernel)
-		return kernel_error(error, -ENOMEM, "kernel path");
+		return loader_format_error(error, -ENOMEM, "kernel path");
 	kernel->unit_fd = -1;
-	r = kernel->news_fd = kernel_news_open();
-	r = r < 0 ? kernel_error(error, r, "cannot listen to changes of interfaces")
-		  : open_kernel(kernel, config, error);
+	r = kernel->notify_fd = loader_open_notifications();
+	r = r < 0 ? loader_format_error(error, r, "cannot listen to changes of interfaces")
+		  : adopt_maps_and_load(kernel, config, error);
 	if (r >= 0) {
 		*ret = kernel;
 		return 0;
 	}
-	hb_kernel_free(kernel);
+	hb_bpf_free(kernel);
 	if (config->resume_incarnation)
 		return r; /* the programs hide the addresses until the next try */
 	/* Without an agent that renews a lease the programs would only stop what they protect. */
-	if (hb_kernel_detach(ignored) < 0)
-		kernel_error_begin();
+	if (hb_bpf_detach_all(ignored) < 0)
+		loader_reset_libbpf_log();
 	return r;
 }
 
-struct hb_kernel *hb_kernel_free(struct hb_kernel *kernel)
+struct hb_bpf *hb_bpf_free(struct hb_bpf *kernel)
 {
 	if (!kernel)
 		return NULL;
 	if (kernel->state)
 		(void)munmap(kernel->state, sizeof *kernel->state);
-	cleanup_closep(&kernel->news_fd);
+	cleanup_closep(&kernel->notify_fd);
 	cleanup_closep(&kernel->unit_fd);
 	free(kernel->interfaces.at);
-	ring_buffer__free(kernel->bell); /* both take NULL */
+	ring_buffer__free(kernel->wakeup_ring); /* both take NULL */
 	bpf_object__close(kernel->object);
 	free(kernel);
 	return NULL;
 }
 
-const char *hb_kernel_count_name(unsigned int count)
+const char *hb_bpf_counter_name(unsigned int count)
 {
 	static const char *const names[KERNEL_COUNT_COUNT_] = {
 		[KERNEL_COUNT_ANSWERED] = "answered",
@@ -385,7 +385,7 @@ const char *hb_kernel_count_name(unsigned int count)
 	return count < KERNEL_COUNT_COUNT_ ? names[count] : NULL;
 }
 
-uint64_t hb_kernel_count(const struct hb_kernel *kernel, unsigned int count)
+uint64_t hb_bpf_read_counter(const struct hb_bpf *kernel, unsigned int count)
 {
 	return count < KERNEL_COUNT_COUNT_ ? LEASE_READ(kernel->state->count[count]) : 0;
 }

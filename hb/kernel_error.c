@@ -12,16 +12,16 @@
 #include <sys/utsname.h>
 
 #define CAUSE_SIZE 160
-#define SAID_SIZE  160
+#define LIBBPF_MESSAGE_SIZE  160
 
 #define OLDEST_MAJOR 5
 #define OLDEST_MINOR 14
 
 /* libbpf prints through a function without an argument, so what it said is kept here. */
-static _Thread_local char said[SAID_SIZE];
+static _Thread_local char libbpf_message[LIBBPF_MESSAGE_SIZE];
 
 /* Lines that frame what counts. */
-static bool is_frame(const char *line)
+static bool is_boilerplate_line(const char *line)
 {
 	static const char *const frames[] = {
 		"processed ",	     "-- END PROG", "failed to load", "failed to perform",
@@ -37,19 +37,19 @@ static bool is_frame(const char *line)
 }
 
 /* Keeps the last line that says something. */
-static void keep(char *text)
+static void keep_last_useful_line(char *text)
 {
 	char *rest = text, *line;
 
 	while ((line = strsep(&rest, "\n"))) {
 		if (strncmp(line, "libbpf: ", 8) == 0)
 			line += 8;
-		if (!is_frame(line))
-			(void)snprintf(said, sizeof said, "%s", line);
+		if (!is_boilerplate_line(line))
+			(void)snprintf(libbpf_message, sizeof libbpf_message, "%s", line);
 	}
 }
 
-static int catch_line(enum libbpf_print_level level, const char *format, va_list args)
+static int capture_libbpf_message(enum libbpf_print_level level, const char *format, va_list args)
 {
 	char *text;
 	int n;
@@ -59,15 +59,15 @@ static int catch_line(enum libbpf_print_level level, const char *format, va_list
 	n = vasprintf(&text, format, args);
 	if (n < 0)
 		return 0;
-	keep(text);
+	keep_last_useful_line(text);
 	free(text);
 	return n;
 }
 
-void kernel_error_begin(void)
+void loader_reset_libbpf_log(void)
 {
-	said[0] = '\0';
-	(void)libbpf_set_print(catch_line);
+	libbpf_message[0] = '\0';
+	(void)libbpf_set_print(capture_libbpf_message);
 }
 
 static bool has_capability(unsigned int capability)
@@ -81,7 +81,7 @@ static bool has_capability(unsigned int capability)
 }
 
 /* What of the agent's capabilities is missing; NULL: nothing. */
-static const char *missing_capability(void)
+static const char *find_missing_capability(void)
 {
 	if (!has_capability(CAP_NET_ADMIN))
 		return "CAP_NET_ADMIN is missing";
@@ -94,23 +94,23 @@ static const char *missing_capability(void)
 	return "CAP_SYS_ADMIN is missing, which the maps of a former holdfastd need";
 }
 
-static void explain_permission(char ret[CAUSE_SIZE])
+static void explain_permission_error(char ret[CAUSE_SIZE])
 {
 	char lockdown[64] = "", setting[16] = "?";
 
-	if (file_line("/sys/kernel/security/lockdown", lockdown, sizeof lockdown) &&
+	if (file_read_line("/sys/kernel/security/lockdown", lockdown, sizeof lockdown) &&
 	    !strstr(lockdown, "[none]")) {
 		(void)snprintf(ret, CAUSE_SIZE, "the kernel is locked down: %s", lockdown);
 		return;
 	}
-	(void)file_line("/proc/sys/kernel/unprivileged_bpf_disabled", setting, sizeof setting);
+	(void)file_read_line("/proc/sys/kernel/unprivileged_bpf_disabled", setting, sizeof setting);
 	(void)snprintf(ret, CAUSE_SIZE,
 		       "in a container, or refused by a security module "
 		       "(kernel.unprivileged_bpf_disabled is %s)",
 		       setting);
 }
 
-static void explain_kernel(char ret[CAUSE_SIZE])
+static void explain_kernel_version(char ret[CAUSE_SIZE])
 {
 	unsigned long major, minor;
 	struct utsname name;
@@ -127,30 +127,30 @@ static void explain_kernel(char ret[CAUSE_SIZE])
 			       OLDEST_MAJOR, OLDEST_MINOR);
 }
 
-int kernel_error(char error[HB_ERROR_SIZE], int r, const char *what)
+int loader_format_error(char error[HB_ERROR_SIZE], int r, const char *step)
 {
-	const char *missing = r == -EPERM || r == -EACCES ? missing_capability() : NULL;
+	const char *missing = r == -EPERM || r == -EACCES ? find_missing_capability() : NULL;
 	char cause[CAUSE_SIZE] = "";
 
 	if (missing) { /* that says it all */
-		return say_why(error, HB_ERROR_SIZE, -EPERM, "%s: %s", what, missing);
+		return set_errmsg(error, HB_ERROR_SIZE, -EPERM, "%s: %s", step, missing);
 	}
 	if (r == -EACCES) /* of a program: the verifier's, not a matter of permission */
 		r = -EINVAL;
 	switch (-r) {
 	case EPERM:
-		explain_permission(cause);
+		explain_permission_error(cause);
 		break;
 	case ENOSYS:
 	case EOPNOTSUPP:
 	case EINVAL:
 	case E2BIG:
-		explain_kernel(cause);
+		explain_kernel_version(cause);
 		break;
 	default:
 		break;
 	}
-	(void)snprintf(error, HB_ERROR_SIZE, "%s: %s%s%.100s%s%.70s", what, strerror(-r),
-		       cause[0] ? "; " : "", cause, said[0] ? "; " : "", said);
+	(void)snprintf(error, HB_ERROR_SIZE, "%s: %s%s%.100s%s%.70s", step, strerror(-r),
+		       cause[0] ? "; " : "", cause, libbpf_message[0] ? "; " : "", libbpf_message);
 	return r;
 }

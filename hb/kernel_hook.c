@@ -16,14 +16,14 @@
 /* ---- tc: filters in clsact. Those of others are left alone ---- */
 
 /* libbpf reads `sz` bytes. */
-static struct bpf_tc_hook libbpf_hook(const struct kernel_hook *hook)
+static struct bpf_tc_hook make_tc_hook(const struct iface_hook *hook)
 {
 	return (struct bpf_tc_hook){.sz = sizeof(struct bpf_tc_hook),
 				    .ifindex = hook->index,
 				    .attach_point = hook->egress ? BPF_TC_EGRESS : BPF_TC_INGRESS};
 }
 
-static struct bpf_tc_opts our_filter(__u32 handle)
+static struct bpf_tc_opts make_tc_filter_opts(__u32 handle)
 {
 	return (struct bpf_tc_opts){
 		.sz = sizeof(struct bpf_tc_opts), .handle = handle, .priority = KERNEL_TC_PRIORITY};
@@ -32,16 +32,16 @@ static struct bpf_tc_opts our_filter(__u32 handle)
 /* ---- what is there ---- */
 
 struct search {
-	const struct kernel_hook *hook; /* NULL: any filter counts */
-	struct kernel_seat *seat;
+	const struct iface_hook *hook; /* NULL: any filter counts */
+	struct hook_state *state;
 	bool taken[KERNEL_TC_HANDLES]; /* by others */
 	bool found;		       /* any filter at all */
 };
 
 /* One of ours by handle, priority and name. */
-static bool note_ours(struct search *search, __u32 handle, __u32 id, const char *name)
+static bool record_our_filter(struct search *search, __u32 handle, __u32 id, const char *name)
 {
-	struct kernel_seat *seat = search->seat;
+	struct hook_state *state = search->state;
 
 	if (handle - KERNEL_TC_HANDLE >= KERNEL_TC_HANDLES)
 		return false;
@@ -49,17 +49,17 @@ static bool note_ours(struct search *search, __u32 handle, __u32 id, const char 
 		search->taken[handle - KERNEL_TC_HANDLE] = true;
 		return false;
 	}
-	if (seat->id) {
-		seat->spare = id;
-		seat->spare_handle = handle;
+	if (state->id) {
+		state->spare = id;
+		state->spare_handle = handle;
 	} else {
-		seat->id = id;
-		seat->handle = handle;
+		state->id = id;
+		state->handle = handle;
 	}
 	return true;
 }
 
-static void read_options(const struct rtattr *options, __u32 *ret_id, const char **ret_name)
+static void parse_filter_options(const struct rtattr *options, __u32 *ret_id, const char **ret_name)
 {
 	unsigned int left = (unsigned int)RTA_PAYLOAD(options);
 
@@ -72,7 +72,7 @@ static void read_options(const struct rtattr *options, __u32 *ret_id, const char
 }
 
 /* Filters come in the order in which they run. */
-static int note_filter(const struct nlmsghdr *m, void *arg)
+static int record_dumped_filter(const struct nlmsghdr *m, void *arg)
 {
 	const struct tcmsg *t = NLMSG_DATA(m);
 	unsigned int left = (unsigned int)TCA_PAYLOAD(m);
@@ -89,19 +89,19 @@ static int note_filter(const struct nlmsghdr *m, void *arg)
 		else if (a->rta_type == TCA_CHAIN)
 			memcpy(&chain, RTA_DATA(a), sizeof chain);
 		else if (a->rta_type == TCA_OPTIONS)
-			read_options(a, &id, &name);
+			parse_filter_options(a, &id, &name);
 	}
 	if (chain != 0)
 		return 0;
 	if (TC_H_MAJ(t->tcm_info) >> 16 == KERNEL_TC_PRIORITY && strcmp(kind, "bpf") == 0 &&
-	    note_ours(search, t->tcm_handle, id, name))
+	    record_our_filter(search, t->tcm_handle, id, name))
 		return 0;
-	if (!search->seat->id)
-		search->seat->before++;
+	if (!search->state->id)
+		search->state->n_ahead++;
 	return 0;
 }
 
-static int read_filters(const struct kernel_hook *hook, struct search *search)
+static int dump_tc_filters(const struct iface_hook *hook, struct search *search)
 {
 	struct {
 		struct nlmsghdr header;
@@ -116,18 +116,18 @@ static int read_filters(const struct kernel_hook *hook, struct search *search)
 					       hook->egress ? TC_H_MIN_EGRESS : TC_H_MIN_INGRESS)},
 	};
 
-	*search->seat = (struct kernel_seat){};
-	return kernel_dump(&request.header, note_filter, search);
+	*search->state = (struct hook_state){};
+	return loader_netlink_dump(&request.header, record_dumped_filter, search);
 }
 
-static int kernel_tc_look(const struct kernel_hook *hook, struct kernel_seat *ret)
+static int query_tc_hook(const struct iface_hook *hook, struct hook_state *ret)
 {
-	struct search search = {.seat = ret};
-	int r = read_filters(hook, &search);
+	struct search search = {.state = ret};
+	int r = dump_tc_filters(hook, &search);
 
 	if (r < 0 || ret->id)
 		return r;
-	ret->before = 0; /* nothing runs before a filter that is not there */
+	ret->n_ahead = 0; /* nothing runs before a filter that is not there */
 	while (ret->handle < KERNEL_TC_HANDLES && search.taken[ret->handle])
 		ret->handle++;
 	if (ret->handle == KERNEL_TC_HANDLES)
@@ -142,74 +142,74 @@ static int kernel_tc_look(const struct kernel_hook *hook, struct kernel_seat *re
  * An `ingress` qdisc of others is in the place of clsact and has one list of filters, whichever way
  * is asked for: what is put there for the way out would see what comes in.
  */
-static int check_two_ways(const struct kernel_hook *hook)
+static int check_separate_egress_hook(const struct iface_hook *hook)
 {
-	struct kernel_hook in = *hook;
-	struct kernel_seat seat_in, seat_out;
+	struct iface_hook in = *hook;
+	struct hook_state state_in, state_out;
 	int r;
 
 	if (!hook->egress)
 		return 0;
 	in.egress = false;
-	r = kernel_tc_look(&in, &seat_in);
+	r = query_tc_hook(&in, &state_in);
 	if (r >= 0)
-		r = kernel_tc_look(hook, &seat_out);
+		r = query_tc_hook(hook, &state_out);
 	if (r < 0)
 		return r;
-	return seat_in.id && seat_in.id == seat_out.id ? -ENOTUNIQ : 0;
+	return state_in.id && state_in.id == state_out.id ? -ENOTUNIQ : 0;
 }
 
 /* -ENOTUNIQ: there is no hook of its own for what goes out. */
-static int kernel_tc_attach(const struct kernel_hook *hook, const struct kernel_seat *seat,
+static int attach_tc_filter(const struct iface_hook *hook, const struct hook_state *state,
 			    int program_fd)
 {
-	struct bpf_tc_hook at = libbpf_hook(hook);
-	struct bpf_tc_opts filter = our_filter(seat->handle);
+	struct bpf_tc_hook at = make_tc_hook(hook);
+	struct bpf_tc_opts filter = make_tc_filter_opts(state->handle);
 	int r;
 
-	if (!seat->id) {
+	if (!state->id) {
 		r = bpf_tc_hook_create(&at);
 		if (r < 0 && r != -EEXIST)
 			return r;
 	}
-	r = check_two_ways(hook);
+	r = check_separate_egress_hook(hook);
 	if (r < 0)
 		return r;
-	kernel_error_begin(); /* that there is a clsact is no failure */
+	loader_reset_libbpf_log(); /* that there is a clsact is no failure */
 	filter.prog_fd = program_fd;
-	filter.flags = seat->id ? BPF_TC_F_REPLACE : 0;
+	filter.flags = state->id ? BPF_TC_F_REPLACE : 0;
 	return bpf_tc_attach(&at, &filter);
 }
 
-static int remove_filter(const struct kernel_hook *hook, __u32 handle)
+static int remove_tc_filter(const struct iface_hook *hook, __u32 handle)
 {
-	struct bpf_tc_hook at = libbpf_hook(hook);
-	struct bpf_tc_opts filter = our_filter(handle);
+	struct bpf_tc_hook at = make_tc_hook(hook);
+	struct bpf_tc_opts filter = make_tc_filter_opts(handle);
 	int r = bpf_tc_detach(&at, &filter);
 
 	return r == -ENOENT || r == -ENODEV ? 0 : r;
 }
 
 /* A new filter comes before all of its priority: it takes the other handle, the old one goes. */
-static int kernel_tc_raise(const struct kernel_hook *hook, const struct kernel_seat *seat,
+static int move_tc_filter_first(const struct iface_hook *hook, const struct hook_state *state,
 			   int program_fd)
 {
-	struct kernel_seat next = {.handle = 2 * KERNEL_TC_HANDLE + 1 - seat->handle};
-	int r = kernel_tc_attach(hook, &next, program_fd);
+	struct hook_state next = {.handle = 2 * KERNEL_TC_HANDLE + 1 - state->handle};
+	int r = attach_tc_filter(hook, &next, program_fd);
 
-	return r < 0 ? r : remove_filter(hook, seat->handle);
+	return r < 0 ? r : remove_tc_filter(hook, state->handle);
 }
 
-static int kernel_tc_detach(const struct kernel_hook *hook, __u32 handle)
+static int detach_tc_filter_and_qdisc(const struct iface_hook *hook, __u32 handle)
 {
-	struct kernel_hook other = *hook;
-	struct bpf_tc_hook at = libbpf_hook(hook);
-	struct kernel_seat ignored;
-	struct search search = {.seat = &ignored};
-	int r = remove_filter(hook, handle);
+	struct iface_hook other = *hook;
+	struct bpf_tc_hook at = make_tc_hook(hook);
+	struct hook_state ignored;
+	struct search search = {.state = &ignored};
+	int r = remove_tc_filter(hook, handle);
 
 	other.egress = !other.egress;
-	if (r < 0 || read_filters(hook, &search) < 0 || read_filters(&other, &search) < 0 ||
+	if (r < 0 || dump_tc_filters(hook, &search) < 0 || dump_tc_filters(&other, &search) < 0 ||
 	    search.found)
 		return r;
 	at.attach_point = BPF_TC_INGRESS | BPF_TC_EGRESS;
@@ -253,18 +253,18 @@ struct tcx_query {
 	__u64 program_flags, link_ids, link_flags, revision;
 };
 
-static __u32 type_of(const struct kernel_hook *hook)
+static __u32 tcx_attach_type(const struct iface_hook *hook)
 {
 	return hook->egress ? TCX_EGRESS : TCX_INGRESS;
 }
 
-static int call(int command, void *attr, size_t size)
+static int call_bpf_syscall(int command, void *attr, size_t size)
 {
 	return syscall(SYS_bpf, command, attr, size) < 0 ? -errno : 0;
 }
 
 /* 1: the program is ours; 0: it is not, or has just gone; -errno: we may not look at it. */
-static int is_ours(__u32 id)
+static int is_our_program(__u32 id)
 {
 	struct bpf_prog_info info = {};
 	__u32 size = sizeof info;
@@ -277,94 +277,94 @@ static int is_ours(__u32 id)
 	return strncmp(info.name, KERNEL_PROGRAM_NAME, strlen(KERNEL_PROGRAM_NAME)) == 0;
 }
 
-int kernel_tcx_look(const struct kernel_hook *hook, __u32 known, struct kernel_seat *ret)
+int loader_query_tcx_hook(const struct iface_hook *hook, __u32 known, struct hook_state *ret)
 {
 	__u32 ids[TCX_MAX];
 	struct tcx_query query = {.ifindex = (__u32)hook->index,
-				  .type = type_of(hook),
+				  .type = tcx_attach_type(hook),
 				  .ids = (uintptr_t)ids,
 				  .n = TCX_MAX};
-	int r = getenv(KERNEL_NO_TCX) ? -EINVAL : call(BPF_PROG_QUERY, &query, sizeof query);
+	int r = getenv(KERNEL_NO_TCX) ? -EINVAL : call_bpf_syscall(BPF_PROG_QUERY, &query, sizeof query);
 
-	*ret = (struct kernel_seat){.tcx = true};
+	*ret = (struct hook_state){.tcx = true};
 	if (r == -ENODEV || r == -ENOENT)
 		return 0;
 	if (r == -EPERM) /* as in a container: then none of ours can be there */
 		return -EINVAL;
 	for (__u32 i = 0; r >= 0 && i < query.n && i < TCX_MAX; i++) {
-		r = known && ids[i] == known ? 1 : is_ours(ids[i]);
+		r = known && ids[i] == known ? 1 : is_our_program(ids[i]);
 		if (r > 0 && !ret->id)
 			ret->id = ids[i];
 		else if (r > 0)
 			ret->spare = ids[i];
 		else if (!ret->id)
-			ret->before++;
+			ret->n_ahead++;
 	}
 	return r < 0 ? r : 0;
 }
 
-static int attach(const struct kernel_hook *hook, int program_fd, __u32 replaced)
+static int attach_tcx_program(const struct iface_hook *hook, int program_fd, __u32 replaced)
 {
 	_cleanup_close_ int fd = replaced ? bpf_prog_get_fd_by_id(replaced) : -1;
 	struct tcx_attach attr = {.ifindex = (__u32)hook->index,
 				  .program_fd = (__u32)program_fd,
-				  .type = type_of(hook),
+				  .type = tcx_attach_type(hook),
 				  .flags = replaced ? TCX_REPLACE : TCX_BEFORE,
 				  .replace_fd = replaced ? (__u32)fd : 0};
 
 	if (replaced && fd < 0)
 		return -errno;
-	return call(BPF_PROG_ATTACH, &attr, sizeof attr);
+	return call_bpf_syscall(BPF_PROG_ATTACH, &attr, sizeof attr);
 }
 
-static int kernel_tcx_detach(const struct kernel_hook *hook, __u32 id)
+static int detach_tcx_program(const struct iface_hook *hook, __u32 id)
 {
 	_cleanup_close_ int fd = bpf_prog_get_fd_by_id(id);
 	struct tcx_attach attr = {
-		.ifindex = (__u32)hook->index, .program_fd = (__u32)fd, .type = type_of(hook)};
-	int r = fd < 0 ? -errno : call(BPF_PROG_DETACH, &attr, sizeof attr);
+		.ifindex = (__u32)hook->index, .program_fd = (__u32)fd, .type = tcx_attach_type(hook)};
+	int r = fd < 0 ? -errno : call_bpf_syscall(BPF_PROG_DETACH, &attr, sizeof attr);
 
 	return r == -ENOENT || r == -ENODEV ? 0 : r;
 }
 
-int kernel_tcx_attach(const struct kernel_hook *hook, const struct kernel_seat *seat,
+int loader_attach_tcx(const struct iface_hook *hook, const struct hook_state *state,
 		      int program_fd)
 {
-	return attach(hook, program_fd, seat->id);
+	return attach_tcx_program(hook, program_fd, state->id);
 }
 
 /*
  * Moves our program before all others; at no time is none of ours there. A program is at a hook
  * only once: its twin for other devices keeps its place meanwhile.
  */
-static int kernel_tcx_raise(const struct kernel_hook *hook, const struct kernel_seat *seat,
-			    int program_fd, int twin_fd)
+static int move_tcx_program_first(const struct iface_hook *hook, const struct hook_state *state,
+			    int program_fd, int placeholder_fd)
 {
-	struct kernel_seat twin;
-	int r = attach(hook, twin_fd, 0);
+	struct hook_state placeholder;
+	int r = attach_tcx_program(hook, placeholder_fd, 0);
 
 	if (r >= 0)
-		r = kernel_tcx_detach(hook, seat->id);
+		r = detach_tcx_program(hook, state->id);
 	if (r >= 0)
-		r = attach(hook, program_fd, 0);
+		r = attach_tcx_program(hook, program_fd, 0);
 	if (r < 0)
 		return r;
-	r = kernel_tcx_look(hook, 0, &twin);
-	return r < 0 || !twin.spare ? r : kernel_tcx_detach(hook, twin.spare);
+	r = loader_query_tcx_hook(hook, 0, &placeholder);
+	return r < 0 || !placeholder.spare ? r : detach_tcx_program(hook, placeholder.spare);
 }
 
 /* ---- either of them ---- */
 
-static bool is_there(const struct kernel_hook *hook)
+static bool interface_exists(const struct iface_hook *hook)
 {
 	char name[IF_NAMESIZE];
 
 	return if_indextoname((unsigned int)hook->index, name) != NULL;
 }
 
-static struct kernel_hook kernel_hook_of(const struct kernel_link *link, bool egress)
+static struct iface_hook make_hook_for_link(const struct kernel_link *link, bool egress)
 {
-	struct kernel_hook hook = {.index = link->index,
+	struct iface_hook hook = {.index = link->index,
 				   .link_layer = link->link_layer,
 				   .veth = link->veth,
 				   .container_port = link->container_port,
@@ -374,29 +374,29 @@ static struct kernel_hook kernel_hook_of(const struct kernel_link *link, bool eg
 	return hook;
 }
 
-int kernel_hooks_both(const struct kernel_link *link, kernel_hook_f *f, void *arg,
+int loader_for_both_hooks(const struct kernel_link *link, kernel_hook_f *f, void *arg,
 		      char error[HB_ERROR_SIZE])
 {
 	for (int i = 0; i < 2; i++) {
-		struct kernel_hook hook = kernel_hook_of(link, i > 0);
+		struct iface_hook hook = make_hook_for_link(link, i > 0);
 		int r = f(&hook, arg, error);
 
 		if (r < 0)
-			return is_there(&hook) ? r : 0;
+			return interface_exists(&hook) ? r : 0;
 	}
 	return 1;
 }
 
-int kernel_hooks_each(kernel_hook_f *f, void *arg, char error[HB_ERROR_SIZE])
+int loader_for_each_hook(kernel_hook_f *f, void *arg, char error[HB_ERROR_SIZE])
 {
 	char detail[HB_ERROR_SIZE];
 	struct kernel_links links;
-	int n = 0, failure = kernel_links_read(&links);
+	int n = 0, failure = loader_list_links(&links);
 
 	if (failure < 0)
-		return kernel_error(error, failure, "cannot list the interfaces");
+		return loader_format_error(error, failure, "cannot list the interfaces");
 	for (unsigned int i = 0; i < links.n; i++) {
-		int r = kernel_hooks_both(&links.link[i], f, arg, detail);
+		int r = loader_for_both_hooks(&links.link[i], f, arg, detail);
 
 		n += r > 0 ? 1 : 0;
 		if (r >= 0 || failure < 0)
@@ -404,90 +404,90 @@ int kernel_hooks_each(kernel_hook_f *f, void *arg, char error[HB_ERROR_SIZE])
 		failure = r;
 		memcpy(error, detail, HB_ERROR_SIZE);
 	}
-	kernel_links_done(&links);
+	loader_free_links(&links);
 	return failure < 0 ? failure : n;
 }
 
 /* `known`: one of ours, which need not be looked at; 0: none. */
-static int look(const struct kernel_hook *hook, __u32 known, struct kernel_seat *ret)
+static int query_hook_state(const struct iface_hook *hook, __u32 known, struct hook_state *ret)
 {
-	int r = kernel_tcx_look(hook, known, ret);
+	int r = loader_query_tcx_hook(hook, known, ret);
 
-	return r == -EINVAL ? kernel_tc_look(hook, ret) : r;
+	return r == -EINVAL ? query_tc_hook(hook, ret) : r;
 }
 
 /* On a kernel with tcx, a veth may have our filter at tc instead (K13a). */
-static bool has_tc_filter(const struct kernel_hook *hook, struct kernel_seat *ret)
+static bool has_tc_filter(const struct iface_hook *hook, struct hook_state *ret)
 {
-	return kernel_tc_look(hook, ret) >= 0 && ret->id && check_two_ways(hook) != -ENOTUNIQ;
+	return query_tc_hook(hook, ret) >= 0 && ret->id && check_separate_egress_hook(hook) != -ENOTUNIQ;
 }
 
-int kernel_hook_query(const struct kernel_hook *hook)
+int loader_get_hook_program_id(const struct iface_hook *hook)
 {
-	struct kernel_seat seat, tc = {0};
-	int r = look(hook, 0, &seat);
+	struct hook_state state, tc = {0};
+	int r = query_hook_state(hook, 0, &state);
 
-	if (r >= 0 && seat.tcx && !seat.id && has_tc_filter(hook, &tc))
+	if (r >= 0 && state.tcx && !state.id && has_tc_filter(hook, &tc))
 		return (int)tc.id;
-	return r < 0 ? r : (int)seat.id;
+	return r < 0 ? r : (int)state.id;
 }
 
-static int fail(const struct kernel_hook *hook, int r, const char *what, char error[HB_ERROR_SIZE])
+static int format_hook_error(const struct iface_hook *hook, int r, const char *step, char error[HB_ERROR_SIZE])
 {
-	const char *way = hook->egress ? "out" : "in";
+	const char *direction = hook->egress ? "out" : "in";
 	const char *others = r == -EBUSY ? "another program keeps putting its packet filter first"
 			     : r == -ENOTUNIQ
 				     ? "only incoming packets are filtered, due to an ingress qdisc"
 				     : NULL;
-	char sentence[160];
+	char message[160];
 
 	if (others)
-		return say_why(error, HB_ERROR_SIZE, r, "%s: %s", hook->name, others);
-	(void)snprintf(sentence, sizeof sentence, "%s: %s on the way %s", hook->name, what, way);
-	return kernel_error(error, r, sentence);
+		return set_errmsg(error, HB_ERROR_SIZE, r, "%s: %s", hook->name, others);
+	(void)snprintf(message, sizeof message, "%s: %s on the way %s", hook->name, step, direction);
+	return loader_format_error(error, r, message);
 }
 
-static int remove_seat(const struct kernel_hook *hook, const struct kernel_seat *seat, bool spare)
+static int detach_hook_program(const struct iface_hook *hook, const struct hook_state *state, bool spare)
 {
-	if (seat->tcx)
-		return kernel_tcx_detach(hook, spare ? seat->spare : seat->id);
-	return kernel_tc_detach(hook, spare ? seat->spare_handle : seat->handle);
+	if (state->tcx)
+		return detach_tcx_program(hook, spare ? state->spare : state->id);
+	return detach_tc_filter_and_qdisc(hook, spare ? state->spare_handle : state->handle);
 }
 
-static int put(const struct kernel_hook *hook, const struct kernel_seat *seat,
-	       const struct kernel_programs *programs)
+static int attach_or_move_first(const struct iface_hook *hook, const struct hook_state *state,
+	       const struct hook_programs *programs)
 {
-	if (!seat->before)
-		return seat->tcx ? kernel_tcx_attach(hook, seat, programs->fd)
-				 : kernel_tc_attach(hook, seat, programs->fd);
-	return seat->tcx ? kernel_tcx_raise(hook, seat, programs->fd, programs->twin_fd)
-			 : kernel_tc_raise(hook, seat, programs->fd);
+	if (!state->n_ahead)
+		return state->tcx ? loader_attach_tcx(hook, state, programs->fd)
+				 : attach_tc_filter(hook, state, programs->fd);
+	return state->tcx ? move_tcx_program_first(hook, state, programs->fd, programs->placeholder_fd)
+			 : move_tc_filter_first(hook, state, programs->fd);
 }
 
-static int remove_ours(const struct kernel_hook *hook, const struct kernel_seat *seat)
+static int detach_our_programs(const struct iface_hook *hook, const struct hook_state *state)
 {
-	int r = seat->spare ? remove_seat(hook, seat, true) : 0;
+	int r = state->spare ? detach_hook_program(hook, state, true) : 0;
 
-	return r >= 0 && seat->id ? remove_seat(hook, seat, false) : r;
+	return r >= 0 && state->id ? detach_hook_program(hook, state, false) : r;
 }
 
 /* Returns KERNEL_HOOK_..., or -errno. */
-static int attach_at(const struct kernel_hook *hook, const struct kernel_seat *seat,
-		     const struct kernel_programs *programs)
+static int ensure_attached_first(const struct iface_hook *hook, const struct hook_state *state,
+		     const struct hook_programs *programs)
 {
 	int r = 0;
 
-	if (seat->spare) /* of an agent that was killed while it changed places */
-		r = remove_seat(hook, seat, true);
-	if (r >= 0 && seat->id == programs->id && seat->id && !seat->before)
+	if (state->spare) /* of an agent that was killed while it changed places */
+		r = detach_hook_program(hook, state, true);
+	if (r >= 0 && state->id == programs->id && state->id && !state->n_ahead)
 		return KERNEL_HOOK_KEPT;
-	if (r >= 0 && seat->id && seat->before && !programs->may_raise)
+	if (r >= 0 && state->id && state->n_ahead && !programs->may_move_first)
 		r = -EBUSY;
 	if (r >= 0)
-		r = put(hook, seat, programs);
+		r = attach_or_move_first(hook, state, programs);
 	if (r < 0)
 		return r;
-	return seat->id && seat->before ? KERNEL_HOOK_RAISED : KERNEL_HOOK_PUT;
+	return state->id && state->n_ahead ? KERNEL_HOOK_MOVED_FIRST : KERNEL_HOOK_ATTACHED;
 }
 
 /*
@@ -495,50 +495,50 @@ static int attach_at(const struct kernel_hook *hook, const struct kernel_seat *s
  * period under the rtnl lock. tc does neither, so a container port is filtered there, as long as no
  * other program runs earlier at tcx and tc has room (K13a).
  */
-static int attach_with_tcx(const struct kernel_hook *hook, const struct kernel_seat *tcx,
-			   const struct kernel_programs *programs)
+static int attach_on_tcx_kernel(const struct iface_hook *hook, const struct hook_state *tcx,
+			   const struct hook_programs *programs)
 {
-	struct kernel_seat tc = {0};
+	struct hook_state tc = {0};
 	int r = -EOPNOTSUPP, removed = 0;
 
-	if (hook->container_port && !tcx->id && !tcx->before && kernel_tc_look(hook, &tc) >= 0)
-		r = attach_at(hook, &tc, programs);
+	if (hook->container_port && !tcx->id && !tcx->n_ahead && query_tc_hook(hook, &tc) >= 0)
+		r = ensure_attached_first(hook, &tc, programs);
 	if (r >= 0)
 		return r;
-	kernel_error_begin();
-	r = attach_at(hook, tcx, programs);
+	loader_reset_libbpf_log();
+	r = ensure_attached_first(hook, tcx, programs);
 	if (r >= 0 && hook->veth && has_tc_filter(hook, &tc))
-		removed = remove_ours(hook, &tc);
+		removed = detach_our_programs(hook, &tc);
 	return removed < 0 ? removed : r;
 }
 
-int kernel_hook_attach(const struct kernel_hook *hook, const struct kernel_programs *programs,
+int loader_attach_hook(const struct iface_hook *hook, const struct hook_programs *programs,
 		       char error[HB_ERROR_SIZE])
 {
-	struct kernel_seat seat;
-	int r = look(hook, programs->id, &seat);
+	struct hook_state state;
+	int r = query_hook_state(hook, programs->id, &state);
 
-	kernel_error_begin(); /* what the query said is no failure */
+	loader_reset_libbpf_log(); /* what the query said is no failure */
 	if (r < 0)
-		return fail(hook, r,
+		return format_hook_error(hook, r,
 			    r == -EEXIST ? "another program has the place of our packet filter"
 					 : "cannot read the packet filters",
 			    error);
-	r = seat.tcx ? attach_with_tcx(hook, &seat, programs) : attach_at(hook, &seat, programs);
-	return r < 0 ? fail(hook, r, "cannot attach our program", error) : r;
+	r = state.tcx ? attach_on_tcx_kernel(hook, &state, programs) : ensure_attached_first(hook, &state, programs);
+	return r < 0 ? format_hook_error(hook, r, "cannot attach our program", error) : r;
 }
 
-int kernel_hook_detach(const struct kernel_hook *hook, void *, char error[HB_ERROR_SIZE])
+int loader_detach_hook(const struct iface_hook *hook, void *, char error[HB_ERROR_SIZE])
 {
-	struct kernel_seat seat;
-	int r = look(hook, 0, &seat);
+	struct hook_state state;
+	int r = query_hook_state(hook, 0, &state);
 
-	kernel_error_begin();
+	loader_reset_libbpf_log();
 	if (r == -EEXIST) /* both handles are of others */
 		return 0;
 	if (r >= 0)
-		r = remove_ours(hook, &seat);
-	if (r >= 0 && seat.tcx && has_tc_filter(hook, &seat))
-		r = remove_ours(hook, &seat);
-	return r < 0 ? fail(hook, r, "cannot detach our program", error) : 0;
+		r = detach_our_programs(hook, &state);
+	if (r >= 0 && state.tcx && has_tc_filter(hook, &state))
+		r = detach_our_programs(hook, &state);
+	return r < 0 ? format_hook_error(hook, r, "cannot detach our program", error) : 0;
 }

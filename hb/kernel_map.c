@@ -14,7 +14,7 @@
 static const struct sockaddr_storage NO_ADDRESS;
 
 /* All zeros: no address. */
-static void put_address(const struct sockaddr_storage *from, __u8 ret[16])
+static void sockaddr_to_map_address(const struct sockaddr_storage *from, __u8 ret[16])
 {
 	const struct sockaddr_in *v4 = (const struct sockaddr_in *)from;
 	const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)from;
@@ -28,7 +28,7 @@ static void put_address(const struct sockaddr_storage *from, __u8 ret[16])
 	}
 }
 
-static void configure_peer(struct kernel_state *s, const struct hb_kernel_config *c, uint8_t n)
+static void write_peer_config(struct kernel_state *s, const struct hb_bpf_config *c, uint8_t n)
 {
 	struct kernel_peer *peer = &s->peer[n];
 	/* who was removed has no address */
@@ -39,11 +39,11 @@ static void configure_peer(struct kernel_state *s, const struct hb_kernel_config
 	for (uint8_t k = 0; k < LINKS_MAX; k++) {
 		bool is_there = configured && k < c->n_links;
 
-		put_address(is_there ? &c->address[n][k] : &NO_ADDRESS, peer->address[k]);
+		sockaddr_to_map_address(is_there ? &c->address[n][k] : &NO_ADDRESS, peer->address[k]);
 	}
 }
 
-static uint32_t all_votes(const struct hb_kernel_config *config)
+static uint32_t sum_votes(const struct hb_bpf_config *config)
 {
 	uint32_t votes = 0;
 
@@ -53,9 +53,9 @@ static uint32_t all_votes(const struct hb_kernel_config *config)
 }
 
 /* The programs in the kernel may run: they must never see a majority that is none. */
-static void configure(struct kernel_state *s, const struct hb_kernel_config *config)
+static void write_cluster_config(struct kernel_state *s, const struct hb_bpf_config *config)
 {
-	uint32_t total = all_votes(config);
+	uint32_t total = sum_votes(config);
 
 	if (total > s->votes_total)
 		LEASE_WRITE(s->votes_total, total);
@@ -67,15 +67,15 @@ static void configure(struct kernel_state *s, const struct hb_kernel_config *con
 	s->port = config->port;
 	s->votes_self = config->votes[config->self];
 	for (uint8_t n = 0; n < NODES_MAX; n++)
-		configure_peer(s, config, n);
+		write_peer_config(s, config, n);
 	for (uint8_t k = 0; k < LINKS_MAX; k++)
-		put_address(k < config->n_links ? &config->address[config->self][k] : &NO_ADDRESS,
+		sockaddr_to_map_address(k < config->n_links ? &config->address[config->self][k] : &NO_ADDRESS,
 			    s->address[k]);
 	LEASE_BARRIER();
 	LEASE_WRITE(s->votes_total, total);
 }
 
-void kernel_map_configure(struct hb_kernel *kernel, const struct hb_kernel_config *config)
+void loader_configure_state(struct hb_bpf *kernel, const struct hb_bpf_config *config)
 {
 	struct kernel_state *s = kernel->state;
 
@@ -84,20 +84,20 @@ void kernel_map_configure(struct hb_kernel *kernel, const struct hb_kernel_confi
 		memset(s->peer, 0, sizeof s->peer);
 		memset(s->count, 0, sizeof s->count);
 	}
-	configure(s, config);
+	write_cluster_config(s, config);
 	LEASE_WRITE(s->released, 0);
-	hb_kernel_set_keys(kernel, config->keys);
+	hb_bpf_set_keys(kernel, config->keys);
 }
 
-void kernel_map_resume(struct hb_kernel *kernel, const struct hb_kernel_config *config)
+void loader_resume_state(struct hb_bpf *kernel, const struct hb_bpf_config *config)
 {
-	kernel->number = config->resume_number;
-	kernel->numbered = true;
-	configure(kernel->state, config); /* there may be other nodes, votes or links (rule J7) */
-	hb_kernel_set_keys(kernel, config->keys);
+	kernel->lease_number = config->resume_number;
+	kernel->has_lease_number = true;
+	write_cluster_config(kernel->state, config); /* there may be other nodes, votes or links (rule J7) */
+	hb_bpf_set_keys(kernel, config->keys);
 }
 
-static void set_key(struct kernel_key *slot, const struct hb_probe_keys *keys, uint8_t i)
+static void write_key_slot(struct kernel_key *slot, const struct hb_probe_keys *keys, uint8_t i)
 {
 	bool present = i < keys->n;
 
@@ -114,28 +114,28 @@ static void set_key(struct kernel_key *slot, const struct hb_probe_keys *keys, u
 	LEASE_WRITE(slot->present, present);
 }
 
-void hb_kernel_set_keys(struct hb_kernel *kernel, const struct hb_keys *keys)
+void hb_bpf_set_keys(struct hb_bpf *kernel, const struct hb_keys *keys)
 {
 	struct hb_probe_keys derived;
 
 	hb_probe_keys_derive(keys, &derived);
 	/* The second slot first: a key that becomes the second is never missing. */
 	for (uint8_t i = HB_KEYS_MAX; i-- > 0;)
-		set_key(&kernel->state->key[i], &derived, i);
+		write_key_slot(&kernel->state->key[i], &derived, i);
 	explicit_bzero(&derived, sizeof derived);
 }
 
-void hb_kernel_begin(struct hb_kernel *kernel, uint64_t incarnation)
+void hb_bpf_set_incarnation(struct hb_bpf *kernel, uint64_t incarnation)
 {
 	struct kernel_state *s = kernel->state;
 
 	LEASE_WRITE(s->progress, 0);
-	LEASE_WRITE(s->progress_at, clock_boot().us);
+	LEASE_WRITE(s->progress_at, clock_boottime().us);
 	LEASE_BARRIER();
 	LEASE_WRITE(s->incarnation, incarnation);
 }
 
-void hb_kernel_progress(struct hb_kernel *kernel, uint64_t sequence, ha_time now)
+void hb_bpf_record_heartbeat(struct hb_bpf *kernel, uint64_t sequence, ha_time now)
 {
 	LEASE_WRITE(kernel->state->progress, sequence);
 	LEASE_WRITE(kernel->state->progress_at, now.us);
@@ -143,21 +143,21 @@ void hb_kernel_progress(struct hb_kernel *kernel, uint64_t sequence, ha_time now
 
 /* ---- leases ---- */
 
-void hb_kernel_lease(struct hb_kernel *kernel, uint64_t number, ha_time until, uint64_t epoch,
+void hb_bpf_set_lease(struct hb_bpf *kernel, uint64_t number, ha_time until, uint64_t epoch,
 		     uint64_t installed)
 {
 	struct kernel_state *s = kernel->state;
-	__u64 generation = lease_generation(LEASE_READ(s->word));
+	__u64 generation = lease_unpack_generation(LEASE_READ(s->lease));
 
 	/* A lease that this process has not seen begin gets a new generation, without grants. */
-	if (!kernel->numbered || number != kernel->number)
+	if (!kernel->has_lease_number || number != kernel->lease_number)
 		generation++;
-	kernel->number = number;
-	kernel->numbered = true;
-	lease_set_word(s, generation, until.us, epoch, installed);
+	kernel->lease_number = number;
+	kernel->has_lease_number = true;
+	lease_publish(s, generation, until.us, epoch, installed);
 }
 
-void hb_kernel_delegate(struct hb_kernel *kernel, const struct delegation *delegation,
+void hb_bpf_delegate_grants(struct hb_bpf *kernel, const struct delegation *delegation,
 			ha_time ret_granted_at[NODES_MAX])
 {
 	__u64 incarnation[NODES_MAX], excluded[NODES_MAX], granted_at[NODES_MAX];
@@ -166,25 +166,25 @@ void hb_kernel_delegate(struct hb_kernel *kernel, const struct delegation *deleg
 		incarnation[n] = delegation->incarnation[n];
 		excluded[n] = delegation->excluded[n];
 	}
-	lease_delegate(kernel->state, incarnation, excluded, delegation->lease_us, granted_at);
+	lease_set_delegations(kernel->state, incarnation, excluded, delegation->lease_us, granted_at);
 	for (unsigned int n = 0; n < NODES_MAX; n++)
 		ret_granted_at[n] = (ha_time){granted_at[n]};
 }
 
-bool hb_kernel_refuses(const struct hb_kernel *kernel)
+bool hb_bpf_is_lease_refused(const struct hb_bpf *kernel)
 {
-	return lease_refused(kernel->state, lease_generation(LEASE_READ(kernel->state->word)));
+	return lease_is_refused(kernel->state, lease_unpack_generation(LEASE_READ(kernel->state->lease)));
 }
 
-void hb_kernel_read(const struct hb_kernel *kernel, ha_time now, struct hb_kernel_lease *ret)
+void hb_bpf_read_lease(const struct hb_bpf *kernel, ha_time now, struct hb_bpf_lease *ret)
 {
 	const struct kernel_state *s = kernel->state;
-	__u64 generation = lease_generation(LEASE_READ(s->word));
+	__u64 generation = lease_unpack_generation(LEASE_READ(s->lease));
 
-	*ret = (struct hb_kernel_lease){.number = kernel->number, .valid = lease_valid(s, now.us)};
+	*ret = (struct hb_bpf_lease){.number = kernel->lease_number, .valid = lease_is_valid_at(s, now.us)};
 	for (unsigned int n = 0; n < NODES_MAX; n++)
-		ret->until[n] = (ha_time){lease_granted_until(s, n)};
-	if (!lease_refused(s, generation))
+		ret->until[n] = (ha_time){lease_get_grant_expiry(s, n)};
+	if (!lease_is_refused(s, generation))
 		return;
 	LEASE_BARRIER(); /* the BPF program wrote the next two fields before the refusal */
 	ret->refused_epoch = LEASE_READ(s->refused_epoch);
@@ -196,7 +196,7 @@ void hb_kernel_read(const struct hb_kernel *kernel, ha_time now, struct hb_kerne
 
 /* ---- protected addresses ---- */
 
-static __u32 hint_class(const uint8_t key[16])
+static __u32 address_hint_class(const uint8_t key[16])
 {
 	__u32 tail;
 
@@ -205,13 +205,13 @@ static __u32 hint_class(const uint8_t key[16])
 }
 
 /* The hints of what is protected; exact, since only the agent changes the map. */
-static void write_hints(struct hb_kernel *kernel)
+static void write_hint_bitmap(struct hb_bpf *kernel)
 {
 	__u64 hint[KERNEL_HINT_WORDS] = {};
 	bool muted = false;
 
 	for (unsigned int i = 0; i < kernel->n_addresses; i++) {
-		__u32 class = hint_class(kernel->address[i].key);
+		__u32 class = address_hint_class(kernel->address[i].key);
 
 		hint[class / 64] |= 1ULL << class % 64;
 		muted |= kernel->address[i].muted;
@@ -222,7 +222,7 @@ static void write_hints(struct hb_kernel *kernel)
 	LEASE_BARRIER();
 }
 
-static struct kernel_address *find_address(struct hb_kernel *kernel, const uint8_t key[16])
+static struct kernel_address *find_protected_address(struct hb_bpf *kernel, const uint8_t key[16])
 {
 	for (unsigned int i = 0; i < kernel->n_addresses; i++) {
 		if (memcmp(kernel->address[i].key, key, 16) == 0)
@@ -231,13 +231,13 @@ static struct kernel_address *find_address(struct hb_kernel *kernel, const uint8
 	return NULL;
 }
 
-static void drop_address(struct hb_kernel *kernel, struct kernel_address *a)
+static void remove_cached_address(struct hb_bpf *kernel, struct kernel_address *a)
 {
 	*a = kernel->address[--kernel->n_addresses];
-	write_hints(kernel);
+	write_hint_bitmap(kernel);
 }
 
-static bool make_key(int family, const void *ip, uint8_t ret[16])
+static bool make_address_key(int family, const void *ip, uint8_t ret[16])
 {
 	memset(ret, 0, 10);
 	memset(ret + 10, 0xff, 2);
@@ -248,7 +248,7 @@ static bool make_key(int family, const void *ip, uint8_t ret[16])
 	return family == AF_INET || family == AF_INET6;
 }
 
-static int set_rule(struct hb_kernel *kernel, int family, const void *ip,
+static int set_address_rule(struct hb_bpf *kernel, int family, const void *ip,
 		    enum kernel_address_rule rule)
 {
 	const __u32 value = rule;
@@ -256,9 +256,9 @@ static int set_rule(struct hb_kernel *kernel, int family, const void *ip,
 	uint8_t key[16];
 	int r;
 
-	if (!make_key(family, ip, key))
+	if (!make_address_key(family, ip, key))
 		return -EAFNOSUPPORT;
-	a = find_address(kernel, key);
+	a = find_protected_address(kernel, key);
 	/* Those that are held are protected again and again, as their places may change. */
 	if (a && (a->ours || a->muted) && a->muted == (rule == KERNEL_ADDRESS_MUTED))
 		return 0;
@@ -268,7 +268,7 @@ static int set_rule(struct hb_kernel *kernel, int family, const void *ip,
 		a = &kernel->address[kernel->n_addresses++];
 		*a = (struct kernel_address){};
 		memcpy(a->key, key, sizeof key);
-		write_hints(kernel); /* before the address: what has no hint is not looked up */
+		write_hint_bitmap(kernel); /* before the address: what has no hint is not looked up */
 	}
 	a->ours = true;
 	r = bpf_map_update_elem(kernel->addresses_fd, key, &value, BPF_ANY);
@@ -276,66 +276,66 @@ static int set_rule(struct hb_kernel *kernel, int family, const void *ip,
 		return 0;
 	if (r >= 0) {
 		a->muted = rule == KERNEL_ADDRESS_MUTED;
-		write_hints(kernel);
+		write_hint_bitmap(kernel);
 		return 0;
 	}
-	drop_address(kernel, a);
+	remove_cached_address(kernel, a);
 	return r == -E2BIG ? -ENOSPC : r;
 }
 
-int hb_kernel_protect(struct hb_kernel *kernel, int family, const void *ip)
+int hb_bpf_protect_address(struct hb_bpf *kernel, int family, const void *ip)
 {
-	return set_rule(kernel, family, ip, KERNEL_ADDRESS_LEASED);
+	return set_address_rule(kernel, family, ip, KERNEL_ADDRESS_LEASED);
 }
 
-int hb_kernel_mute(struct hb_kernel *kernel, int family, const void *ip)
+int hb_bpf_mute_address(struct hb_bpf *kernel, int family, const void *ip)
 {
-	return set_rule(kernel, family, ip, KERNEL_ADDRESS_MUTED);
+	return set_address_rule(kernel, family, ip, KERNEL_ADDRESS_MUTED);
 }
 
-static void unprotect(struct hb_kernel *kernel, struct kernel_address *a)
+static void delete_address_entry(struct hb_bpf *kernel, struct kernel_address *a)
 {
 	int r = bpf_map_delete_elem(kernel->addresses_fd, a->key);
 
 	if (r >= 0 || r == -ENOENT) /* else it stays protected, and hinted */
-		drop_address(kernel, a);
+		remove_cached_address(kernel, a);
 }
 
-void hb_kernel_unprotect(struct hb_kernel *kernel, int family, const void *ip)
+void hb_bpf_unprotect_address(struct hb_bpf *kernel, int family, const void *ip)
 {
 	struct kernel_address *a = NULL;
 	uint8_t key[16];
 
-	if (make_key(family, ip, key))
-		a = find_address(kernel, key);
+	if (make_address_key(family, ip, key))
+		a = find_protected_address(kernel, key);
 	if (a && !a->muted)
-		unprotect(kernel, a);
+		delete_address_entry(kernel, a);
 }
 
-void hb_kernel_unmute(struct hb_kernel *kernel, int family, const void *ip)
+void hb_bpf_unmute_address(struct hb_bpf *kernel, int family, const void *ip)
 {
 	uint8_t key[16];
 
-	if (ip && !make_key(family, ip, key))
+	if (ip && !make_address_key(family, ip, key))
 		return;
 	for (unsigned int i = kernel->n_addresses; i-- > 0;) {
 		struct kernel_address *a = &kernel->address[i];
 
 		if (a->muted && (!ip || memcmp(a->key, key, sizeof key) == 0))
-			unprotect(kernel, a);
+			delete_address_entry(kernel, a);
 	}
 }
 
-void hb_kernel_retire(struct hb_kernel *kernel, int family, const void *ip)
+void hb_bpf_retire_address(struct hb_bpf *kernel, int family, const void *ip)
 {
 	uint8_t key[16];
-	struct kernel_address *a = make_key(family, ip, key) ? find_address(kernel, key) : NULL;
+	struct kernel_address *a = make_address_key(family, ip, key) ? find_protected_address(kernel, key) : NULL;
 
 	if (a && !a->muted)
 		a->ours = false;
 }
 
-unsigned int hb_kernel_prune_except(struct hb_kernel *kernel,
+unsigned int hb_bpf_prune_addresses_except(struct hb_bpf *kernel,
 				    bool (*keep)(int family, const void *ip, void *userdata),
 				    void *userdata)
 {
@@ -351,20 +351,20 @@ unsigned int hb_kernel_prune_except(struct hb_kernel *kernel,
 		if (keep && keep(v4 ? AF_INET : AF_INET6, v4 ? a->key + 12 : a->key, userdata))
 			kept++;
 		else
-			unprotect(kernel, a);
+			delete_address_entry(kernel, a);
 	}
 	return kept;
 }
 
-unsigned int hb_kernel_prune(struct hb_kernel *kernel)
+unsigned int hb_bpf_prune_addresses(struct hb_bpf *kernel)
 {
 	unsigned int before = kernel->n_addresses;
 
-	(void)hb_kernel_prune_except(kernel, NULL, NULL);
+	(void)hb_bpf_prune_addresses_except(kernel, NULL, NULL);
 	return before - kernel->n_addresses;
 }
 
-static void note_addresses(struct hb_kernel *kernel)
+static void load_protected_addresses(struct hb_bpf *kernel)
 {
 	uint8_t *last = NULL;
 
@@ -376,19 +376,19 @@ static void note_addresses(struct hb_kernel *kernel)
 		last = a->key;
 		kernel->n_addresses++;
 	}
-	write_hints(kernel);
+	write_hint_bitmap(kernel);
 }
 
-int kernel_map_open(struct hb_kernel *kernel, char error[HB_ERROR_SIZE])
+int loader_mmap_state(struct hb_bpf *kernel, char error[HB_ERROR_SIZE])
 {
 	struct kernel_state *s =
 		mmap(NULL, sizeof *s, PROT_READ | PROT_WRITE, MAP_SHARED, kernel->state_fd, 0);
 
 	if (s == MAP_FAILED)
-		return kernel_error(error, -errno, "cannot map the memory of our BPF programs");
+		return loader_format_error(error, -errno, "cannot map the memory of our BPF programs");
 	kernel->state = s;
 	s->bytes = sizeof *s;
 	s->abi = KERNEL_ABI;
-	note_addresses(kernel);
+	load_protected_addresses(kernel);
 	return 0;
 }

@@ -11,13 +11,13 @@
 #include <sys/socket.h>
 
 #define REPLY_BYTES 32768
-#define NEWS_MAX    64 /* messages read at once; the rest waits */
+#define NOTIFICATIONS_MAX    64 /* messages read at once; the rest waits */
 #define DUMP_TRIES  3  /* of a dump that was interrupted by changes */
 
 /* ---- dumps ---- */
 
 /* One datagram. 1: more follows; 0: that was all; -errno. */
-static int take_reply(const char *reply, size_t n, kernel_message_f *f, void *arg)
+static int process_dump_datagram(const char *reply, size_t n, kernel_message_f *f, void *arg)
 {
 	const struct nlmsghdr *m = (const struct nlmsghdr *)(const void *)reply;
 	int r = 0;
@@ -34,7 +34,7 @@ static int take_reply(const char *reply, size_t n, kernel_message_f *f, void *ar
 	return r < 0 ? r : 1;
 }
 
-int kernel_dump(const struct nlmsghdr *request, kernel_message_f *f, void *arg)
+int loader_netlink_dump(const struct nlmsghdr *request, kernel_message_f *f, void *arg)
 {
 	_cleanup_close_ int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
 	_cleanup_free_ char *reply = malloc(REPLY_BYTES);
@@ -49,7 +49,7 @@ int kernel_dump(const struct nlmsghdr *request, kernel_message_f *f, void *arg)
 	while (r > 0) {
 		ssize_t n = recv(fd, reply, REPLY_BYTES, 0);
 
-		r = n < 0 ? -errno : take_reply(reply, (size_t)n, f, arg);
+		r = n < 0 ? -errno : process_dump_datagram(reply, (size_t)n, f, arg);
 	}
 	return r;
 }
@@ -57,18 +57,18 @@ int kernel_dump(const struct nlmsghdr *request, kernel_message_f *f, void *arg)
 /* ---- interfaces ---- */
 
 /* A port; or an ifb, whose packets go back to the interface that they were taken from. */
-static bool is_passage(const struct rtattr *info)
+static bool is_port_or_ifb(const struct rtattr *info)
 {
 	unsigned int left = (unsigned int)RTA_PAYLOAD(info);
-	bool passage = false;
+	bool is_port = false;
 
 	for (const struct rtattr *a = RTA_DATA(info); RTA_OK(a, left); a = RTA_NEXT(a, left)) {
 		if (a->rta_type == IFLA_INFO_KIND)
-			passage |= strcmp(RTA_DATA(a), "ifb") == 0;
+			is_port |= strcmp(RTA_DATA(a), "ifb") == 0;
 		else if (a->rta_type == IFLA_INFO_SLAVE_KIND)
-			passage |= interface_is_port(RTA_DATA(a));
+			is_port |= interface_is_port(RTA_DATA(a));
 	}
-	return passage;
+	return is_port;
 }
 
 static bool is_veth(const struct rtattr *info)
@@ -81,7 +81,7 @@ static bool is_veth(const struct rtattr *info)
 	return false;
 }
 
-static int note_link(const struct nlmsghdr *m, void *arg)
+static int collect_dumped_link(const struct nlmsghdr *m, void *arg)
 {
 	const struct ifinfomsg *info = NLMSG_DATA(m);
 	unsigned int left = (unsigned int)IFLA_PAYLOAD(m);
@@ -105,13 +105,13 @@ static int note_link(const struct nlmsghdr *m, void *arg)
 			(void)snprintf(link->name, sizeof link->name, "%s", (char *)RTA_DATA(a));
 		if (a->rta_type != IFLA_LINKINFO)
 			continue;
-		link->passage = is_passage(a);
+		link->is_port = is_port_or_ifb(a);
 		link->veth = link->container_port = is_veth(a);
 	}
 	return 0;
 }
 
-static int note_address(const struct nlmsghdr *m, void *arg)
+static int clear_container_port_flag(const struct nlmsghdr *m, void *arg)
 {
 	const struct ifaddrmsg *address = NLMSG_DATA(m);
 	struct kernel_links *links = arg;
@@ -139,18 +139,18 @@ static void find_container_ports(struct kernel_links *links)
 	for (unsigned int i = 0; i < links->n; i++)
 		r = links->link[i].veth ? -EINTR : r;
 	for (int i = 0; i < DUMP_TRIES && r == -EINTR; i++)
-		r = kernel_dump(&request.header, note_address, links);
+		r = loader_netlink_dump(&request.header, clear_container_port_flag, links);
 	for (unsigned int i = 0; r < 0 && i < links->n; i++)
 		links->link[i].container_port = false;
 }
 
-void kernel_links_done(struct kernel_links *links)
+void loader_free_links(struct kernel_links *links)
 {
 	free(links->link);
 	*links = (struct kernel_links){};
 }
 
-int kernel_links_read(struct kernel_links *ret)
+int loader_list_links(struct kernel_links *ret)
 {
 	struct {
 		struct nlmsghdr header;
@@ -169,10 +169,10 @@ int kernel_links_read(struct kernel_links *ret)
 	*ret = (struct kernel_links){};
 	for (int i = 0; i < DUMP_TRIES && r == -EINTR; i++) {
 		ret->n = 0;
-		r = kernel_dump(&request.header, note_link, ret);
+		r = loader_netlink_dump(&request.header, collect_dumped_link, ret);
 	}
 	if (r < 0)
-		kernel_links_done(ret);
+		loader_free_links(ret);
 	else
 		find_container_ports(ret);
 	return r;
@@ -180,7 +180,7 @@ int kernel_links_read(struct kernel_links *ret)
 
 /* ---- news ---- */
 
-int kernel_news_open(void)
+int loader_open_notifications(void)
 {
 	struct sockaddr_nl us = {.nl_family = AF_NETLINK, .nl_groups = RTMGRP_LINK | RTMGRP_TC};
 	_cleanup_close_ int fd =
@@ -191,7 +191,7 @@ int kernel_news_open(void)
 	return TAKE_FD(fd);
 }
 
-void hb_kernel_touch(struct hb_kernel *kernel, int index)
+void hb_bpf_mark_iface_changed(struct hb_bpf *kernel, int index)
 {
 	for (unsigned int i = 0; i < kernel->n_touched; i++)
 		if (kernel->touched[i] == index)
@@ -202,26 +202,26 @@ void hb_kernel_touch(struct hb_kernel *kernel, int index)
 		kernel->touched_more = true;
 }
 
-static void take_news(struct hb_kernel *kernel, const char *news, size_t n)
+static void process_link_notifications(struct hb_bpf *kernel, const char *buffer, size_t n)
 {
-	const struct nlmsghdr *m = (const struct nlmsghdr *)(const void *)news;
+	const struct nlmsghdr *m = (const struct nlmsghdr *)(const void *)buffer;
 
 	for (; NLMSG_OK(m, n); m = NLMSG_NEXT(m, n)) {
 		if (m->nlmsg_type == RTM_NEWLINK || m->nlmsg_type == RTM_DELLINK)
-			hb_kernel_touch(kernel,
+			hb_bpf_mark_iface_changed(kernel,
 					((const struct ifinfomsg *)NLMSG_DATA(m))->ifi_index);
 		else if (m->nlmsg_len >= NLMSG_LENGTH(sizeof(struct tcmsg)))
-			hb_kernel_touch(kernel, ((const struct tcmsg *)NLMSG_DATA(m))->tcm_ifindex);
+			hb_bpf_mark_iface_changed(kernel, ((const struct tcmsg *)NLMSG_DATA(m))->tcm_ifindex);
 	}
 }
 
-bool hb_kernel_changed(struct hb_kernel *kernel)
+bool hb_bpf_read_iface_changes(struct hb_bpf *kernel)
 {
-	for (int i = 0; i < NEWS_MAX; i++) {
-		ssize_t n = recv(kernel->news_fd, kernel->news, sizeof kernel->news, 0);
+	for (int i = 0; i < NOTIFICATIONS_MAX; i++) {
+		ssize_t n = recv(kernel->notify_fd, kernel->notify_buffer, sizeof kernel->notify_buffer, 0);
 
 		if (n >= 0)
-			take_news(kernel, kernel->news, (size_t)n);
+			process_link_notifications(kernel, kernel->notify_buffer, (size_t)n);
 		else if (errno == ENOBUFS)
 			kernel->touched_more = true;
 		else
@@ -230,7 +230,7 @@ bool hb_kernel_changed(struct hb_kernel *kernel)
 	return kernel->n_touched > 0 || kernel->touched_more;
 }
 
-int hb_kernel_fd(const struct hb_kernel *kernel)
+int hb_bpf_notification_fd(const struct hb_bpf *kernel)
 {
-	return kernel->news_fd;
+	return kernel->notify_fd;
 }

@@ -21,12 +21,12 @@ struct maps {
 };
 
 struct search {
-	struct kernel_left *left;
-	__u32 taken_id; /* of the state map to go on with; 0: none yet */
+	struct inherited_maps *inherited;
+	__u32 adopted_id; /* of the state map to go on with; 0: none yet */
 	uint64_t keep;
 };
 
-uint64_t hb_kernel_form(void)
+uint64_t hb_bpf_map_abi(void)
 {
 	return (uint64_t)KERNEL_ABI << 32 | sizeof(struct kernel_state);
 }
@@ -37,14 +37,14 @@ static void close_maps(struct maps *maps)
 	cleanup_closep(&maps->addresses_fd);
 }
 
-void kernel_left_close(struct kernel_left *left)
+void loader_close_inherited_maps(struct inherited_maps *inherited)
 {
-	cleanup_closep(&left->state_fd);
-	cleanup_closep(&left->addresses_fd);
-	left->state_fd = left->addresses_fd = -1;
+	cleanup_closep(&inherited->state_fd);
+	cleanup_closep(&inherited->addresses_fd);
+	inherited->state_fd = inherited->addresses_fd = -1;
 }
 
-static int note_map(__u32 id, struct maps *maps)
+static int classify_program_map(__u32 id, struct maps *maps)
 {
 	_cleanup_close_ int fd = bpf_map_get_fd_by_id(id);
 	struct bpf_map_info info = {};
@@ -65,7 +65,7 @@ static int note_map(__u32 id, struct maps *maps)
 	return 0;
 }
 
-static int find_maps(__u32 program, struct maps *ret)
+static int open_program_maps(__u32 program, struct maps *ret)
 {
 	_cleanup_close_ int fd = bpf_prog_get_fd_by_id(program);
 	__u32 ids[PROGRAM_MAPS_MAX] = {};
@@ -76,7 +76,7 @@ static int find_maps(__u32 program, struct maps *ret)
 	if (fd < 0 || bpf_obj_get_info_by_fd(fd, &info, &size) < 0)
 		return -errno;
 	for (__u32 i = 0; i < info.nr_map_ids && i < PROGRAM_MAPS_MAX; i++) {
-		int r = note_map(ids[i], ret);
+		int r = classify_program_map(ids[i], ret);
 
 		if (r < 0)
 			return r;
@@ -84,24 +84,24 @@ static int find_maps(__u32 program, struct maps *ret)
 	return 0;
 }
 
-__u32 kernel_state_of(__u32 program)
+__u32 loader_get_state_map_id(__u32 program)
 {
 	struct maps maps;
-	int r = find_maps(program, &maps);
+	int r = open_program_maps(program, &maps);
 
 	close_maps(&maps);
 	return r < 0 || !maps.usable ? 0 : maps.state_id;
 }
 
 /* Rule K16: only in the first of several sets of maps, since the others are not gone on with. */
-static bool may_keep(const struct search *search, const struct kernel_state *s)
+static bool can_keep_lease(const struct search *search, const struct kernel_state *s)
 {
-	return search->keep && search->taken_id == 0 && s->incarnation == search->keep &&
-	       lease_valid(s, clock_boot().us);
+	return search->keep && search->adopted_id == 0 && s->incarnation == search->keep &&
+	       lease_is_valid_at(s, clock_boottime().us);
 }
 
 /* The memory of a former agent's map; NULL: it is of another form. */
-static struct kernel_state *map_state(int fd)
+static struct kernel_state *mmap_inherited_state(int fd)
 {
 	struct kernel_state *s = mmap(NULL, sizeof *s, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 
@@ -114,22 +114,22 @@ static struct kernel_state *map_state(int fd)
 }
 
 /* False: it is of another form. */
-static bool reset_state(const struct search *search, int fd)
+static bool reset_or_keep_state(const struct search *search, int fd)
 {
-	struct kernel_state *s = map_state(fd);
+	struct kernel_state *s = mmap_inherited_state(fd);
 
 	if (!s)
 		return false;
-	if (may_keep(search, s))
-		search->left->kept = true;
+	if (can_keep_lease(search, s))
+		search->inherited->kept = true;
 	else
-		lease_take_over(s);
+		lease_reset_state(s);
 	(void)munmap(s, sizeof *s);
 	return true;
 }
 
 /* Copies protected addresses from a map of former agents. */
-static void kernel_take_addresses(int from_fd, int to_fd)
+static void copy_protected_addresses(int from_fd, int to_fd)
 {
 	uint8_t key[16], *last = NULL;
 	const __u32 one = 1;
@@ -143,81 +143,81 @@ static void kernel_take_addresses(int from_fd, int to_fd)
 	}
 }
 
-static void take_maps(struct search *search, struct maps *maps)
+static void adopt_or_merge_maps(struct search *search, struct maps *maps)
 {
-	struct kernel_left *left = search->left;
-	bool reset = maps->usable && maps->addresses_fd >= 0 && reset_state(search, maps->state_fd);
+	struct inherited_maps *inherited = search->inherited;
+	bool reset = maps->usable && maps->addresses_fd >= 0 && reset_or_keep_state(search, maps->state_fd);
 
-	if (reset && search->taken_id == 0) {
-		search->taken_id = maps->state_id;
+	if (reset && search->adopted_id == 0) {
+		search->adopted_id = maps->state_id;
 		/* addresses of other forms that were found before */
-		if (left->addresses_fd >= 0)
-			kernel_take_addresses(left->addresses_fd, maps->addresses_fd);
-		cleanup_closep(&left->addresses_fd);
-		left->state_fd = TAKE_FD(maps->state_fd);
-		left->addresses_fd = TAKE_FD(maps->addresses_fd);
+		if (inherited->addresses_fd >= 0)
+			copy_protected_addresses(inherited->addresses_fd, maps->addresses_fd);
+		cleanup_closep(&inherited->addresses_fd);
+		inherited->state_fd = TAKE_FD(maps->state_fd);
+		inherited->addresses_fd = TAKE_FD(maps->addresses_fd);
 		return;
 	}
-	left->others = true;
-	if (left->addresses_fd >= 0 && maps->addresses_fd >= 0)
-		kernel_take_addresses(maps->addresses_fd, left->addresses_fd);
+	inherited->others = true;
+	if (inherited->addresses_fd >= 0 && maps->addresses_fd >= 0)
+		copy_protected_addresses(maps->addresses_fd, inherited->addresses_fd);
 	else if (maps->addresses_fd >= 0)
-		left->addresses_fd = TAKE_FD(maps->addresses_fd);
+		inherited->addresses_fd = TAKE_FD(maps->addresses_fd);
 }
 
-static int take_hook(const struct kernel_hook *hook, void *arg, char error[HB_ERROR_SIZE])
+static int adopt_maps_at_hook(const struct iface_hook *hook, void *arg, char error[HB_ERROR_SIZE])
 {
 	struct search *search = arg;
-	int id = kernel_hook_query(hook), r;
+	int id = loader_get_hook_program_id(hook), r;
 	struct maps maps;
 
 	if (id == 0 || id == -EEXIST)
 		return 0;
-	r = id < 0 ? id : find_maps((__u32)id, &maps);
-	if (r >= 0 && (search->taken_id == 0 || maps.state_id != search->taken_id))
-		take_maps(search, &maps);
+	r = id < 0 ? id : open_program_maps((__u32)id, &maps);
+	if (r >= 0 && (search->adopted_id == 0 || maps.state_id != search->adopted_id))
+		adopt_or_merge_maps(search, &maps);
 	if (id > 0)
 		close_maps(&maps);
-	return r < 0 ? kernel_error(error, r, "cannot look at the maps of a former holdfastd") : 0;
+	return r < 0 ? loader_format_error(error, r, "cannot look at the maps of a former holdfastd") : 0;
 }
 
-int kernel_take(uint64_t keep, struct kernel_left *ret, char error[HB_ERROR_SIZE])
+int loader_adopt_maps(uint64_t keep, struct inherited_maps *ret, char error[HB_ERROR_SIZE])
 {
-	struct search search = {.left = ret, .keep = keep};
+	struct search search = {.inherited = ret, .keep = keep};
 	int r;
 
-	*ret = (struct kernel_left){.state_fd = -1, .addresses_fd = -1};
-	r = kernel_hooks_each(take_hook, &search, error);
+	*ret = (struct inherited_maps){.state_fd = -1, .addresses_fd = -1};
+	r = loader_for_each_hook(adopt_maps_at_hook, &search, error);
 	return r < 0 ? r : 0;
 }
 
 /* Rule K16: whoever asks hears that nothing here is kept any more. */
-static void end_lease(int fd)
+static void end_lease_in_map(int fd)
 {
-	struct kernel_state *s = map_state(fd);
+	struct kernel_state *s = mmap_inherited_state(fd);
 
 	if (!s)
 		return;
-	if (lease_time(LEASE_READ(s->word)))
-		lease_set_word(s, lease_generation(LEASE_READ(s->word)) + 1, 0, 0, 0);
+	if (lease_unpack_time(LEASE_READ(s->lease)))
+		lease_publish(s, lease_unpack_generation(LEASE_READ(s->lease)) + 1, 0, 0, 0);
 	(void)munmap(s, sizeof *s);
 }
 
-static int forget_hook(const struct kernel_hook *hook, void *addresses_too,
+static int clear_maps_at_hook(const struct iface_hook *hook, void *addresses_too,
 		       char error[HB_ERROR_SIZE])
 {
-	int id = kernel_hook_query(hook), r;
-	unsigned int most = *(const bool *)addresses_too ? KERNEL_ADDRESSES_MAX : 0;
+	int id = loader_get_hook_program_id(hook), r;
+	unsigned int max_deletes = *(const bool *)addresses_too ? KERNEL_ADDRESSES_MAX : 0;
 	struct maps maps;
 	uint8_t key[16];
 
 	if (id == 0 || id == -EEXIST)
 		return 0;
-	r = id < 0 ? id : find_maps((__u32)id, &maps);
+	r = id < 0 ? id : open_program_maps((__u32)id, &maps);
 	if (r >= 0 && maps.usable)
-		end_lease(maps.state_fd);
+		end_lease_in_map(maps.state_fd);
 	/* The hints of the addresses may stay: they only cost a look. */
-	for (unsigned int i = 0; r >= 0 && i < most && maps.addresses_fd >= 0; i++) {
+	for (unsigned int i = 0; r >= 0 && i < max_deletes && maps.addresses_fd >= 0; i++) {
 		if (bpf_map_get_next_key(maps.addresses_fd, NULL, key) < 0)
 			break;
 		if (bpf_map_delete_elem(maps.addresses_fd, key) < 0)
@@ -225,24 +225,24 @@ static int forget_hook(const struct kernel_hook *hook, void *addresses_too,
 	}
 	if (id > 0)
 		close_maps(&maps);
-	return r < 0 ? kernel_error(error, r, "cannot change the maps of a former holdfastd") : 0;
+	return r < 0 ? loader_format_error(error, r, "cannot change the maps of a former holdfastd") : 0;
 }
 
-static int forget(bool addresses_too, char error[HB_ERROR_SIZE])
+static int clear_attached_maps(bool addresses_too, char error[HB_ERROR_SIZE])
 {
 	int r;
 
-	kernel_error_begin();
-	r = kernel_hooks_each(forget_hook, &addresses_too, error);
+	loader_reset_libbpf_log();
+	r = loader_for_each_hook(clear_maps_at_hook, &addresses_too, error);
 	return r < 0 ? r : 0;
 }
 
-int hb_kernel_forget(char error[HB_ERROR_SIZE])
+int hb_bpf_clear_lease_and_fips(char error[HB_ERROR_SIZE])
 {
-	return forget(true, error);
+	return clear_attached_maps(true, error);
 }
 
-int hb_kernel_end_lease(char error[HB_ERROR_SIZE])
+int hb_bpf_end_lease(char error[HB_ERROR_SIZE])
 {
-	return forget(false, error);
+	return clear_attached_maps(false, error);
 }

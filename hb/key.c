@@ -16,23 +16,23 @@
 #define KEY_DIGITS   (2 * HB_KEY_BYTES)
 
 /* What a function needs to say where it failed. */
-struct place {
+struct parse_position {
 	unsigned int line;
 	char *error;
 };
 
-static int fail_line(const struct place *place, const char *what)
+static int format_line_error(const struct parse_position *position, const char *problem)
 {
-	(void)snprintf(place->error, HB_ERROR_SIZE, "line %u: %s", place->line, what);
+	(void)snprintf(position->error, HB_ERROR_SIZE, "line %u: %s", position->line, problem);
 	return -EINVAL;
 }
 
-static int fail_path(char error[HB_ERROR_SIZE], const char *path, const char *what, int r)
+static int format_file_error(char error[HB_ERROR_SIZE], const char *path, const char *problem, int r)
 {
-	return say_why(error, HB_ERROR_SIZE, r, "%s: %s: %s", path, what, strerror(-r));
+	return set_errmsg(error, HB_ERROR_SIZE, r, "%s: %s: %s", path, problem, strerror(-r));
 }
 
-static uint32_t make_id(const uint8_t key[HB_KEY_BYTES])
+static uint32_t compute_key_id(const uint8_t key[HB_KEY_BYTES])
 {
 	uint8_t digest[DIGEST_BYTES];
 
@@ -41,25 +41,25 @@ static uint32_t make_id(const uint8_t key[HB_KEY_BYTES])
 	       digest[3];
 }
 
-static int add_key(struct hb_keys *keys, const uint8_t key[HB_KEY_BYTES], const struct place *place)
+static int validate_and_add_key(struct hb_keys *keys, const uint8_t key[HB_KEY_BYTES], const struct parse_position *position)
 {
 	static const uint8_t zeros[HB_KEY_BYTES];
 	uint32_t id;
 
 	if (keys->n >= HB_KEYS_MAX)
-		return fail_line(place, "a third key; at most two are accepted");
+		return format_line_error(position, "a third key; at most two are accepted");
 	if (memcmp(key, zeros, sizeof zeros) == 0)
-		return fail_line(place, "the key is all zeros; make one with 'holdfast keygen'");
-	id = make_id(key);
+		return format_line_error(position, "the key is all zeros; make one with 'holdfast keygen'");
+	id = compute_key_id(key);
 	if (keys->n > 0 && keys->id[0] == id)
-		return fail_line(place, "the same key twice");
+		return format_line_error(position, "the same key twice");
 	keys->id[keys->n] = id;
 	memcpy(keys->key[keys->n], key, HB_KEY_BYTES);
 	keys->n++;
 	return 0;
 }
 
-static int parse_line(const char *s, size_t n, struct hb_keys *keys, const struct place *place)
+static int parse_key_line(const char *s, size_t n, struct hb_keys *keys, const struct parse_position *position)
 {
 	struct base16_decode_ctx hex;
 	uint8_t key[BASE16_DECODE_LENGTH(KEY_DIGITS)];
@@ -71,28 +71,28 @@ static int parse_line(const char *s, size_t n, struct hb_keys *keys, const struc
 	if (n == 0 || s[0] == '#')
 		return 0;
 	if (n != KEY_DIGITS)
-		return fail_line(place, "not 64 hexadecimal digits");
+		return format_line_error(position, "not 64 hexadecimal digits");
 	base16_decode_init(&hex);
 	if (base16_decode_update(&hex, &bytes, key, n, s) && bytes == sizeof key)
-		r = add_key(keys, key, place);
+		r = validate_and_add_key(keys, key, position);
 	else
-		r = fail_line(place, "not 64 hexadecimal digits");
+		r = format_line_error(position, "not 64 hexadecimal digits");
 	explicit_bzero(&hex, sizeof hex);
 	explicit_bzero(key, sizeof key);
 	return r;
 }
 
-static int parse_all(const char *text, size_t n, struct hb_keys *keys, char error[HB_ERROR_SIZE])
+static int parse_key_lines(const char *text, size_t n, struct hb_keys *keys, char error[HB_ERROR_SIZE])
 {
-	struct place place = {.error = error};
+	struct parse_position position = {.error = error};
 
 	while (n > 0) {
 		const char *end = memchr(text, '\n', n);
 		size_t length = end ? (size_t)(end - text) : n;
 		int r;
 
-		place.line++;
-		r = parse_line(text, length, keys, &place);
+		position.line++;
+		r = parse_key_line(text, length, keys, &position);
 		if (r < 0)
 			return r;
 		length += end ? 1 : 0;
@@ -110,7 +110,7 @@ static int parse_all(const char *text, size_t n, struct hb_keys *keys, char erro
 int hb_keys_parse(const char *text, size_t n, struct hb_keys *ret, char error[HB_ERROR_SIZE])
 {
 	struct hb_keys keys = {};
-	int r = parse_all(text, n, &keys, error);
+	int r = parse_key_lines(text, n, &keys, error);
 
 	if (r >= 0)
 		*ret = keys;
@@ -123,20 +123,20 @@ void hb_keys_wipe(struct hb_keys *keys)
 	explicit_bzero(keys, sizeof *keys);
 }
 
-static int check_file(int fd, const char *path, char error[HB_ERROR_SIZE])
+static int check_key_file_perms(int fd, const char *path, char error[HB_ERROR_SIZE])
 {
 	struct stat st;
 
 	if (fstat(fd, &st) < 0)
-		return fail_path(error, path, "cannot look at the key file", -errno);
+		return format_file_error(error, path, "cannot look at the key file", -errno);
 	if (!S_ISREG(st.st_mode))
-		return say_why(error, HB_ERROR_SIZE, -EINVAL, "%s: not a regular file", path);
+		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL, "%s: not a regular file", path);
 	if (st.st_uid != geteuid())
-		return say_why(error, HB_ERROR_SIZE, -EPERM,
+		return set_errmsg(error, HB_ERROR_SIZE, -EPERM,
 			       "%s: the key file belongs to user %u, not to user %u who reads it",
 			       path, st.st_uid, geteuid());
 	if (st.st_mode & 077)
-		return say_why(error, HB_ERROR_SIZE, -EPERM,
+		return set_errmsg(error, HB_ERROR_SIZE, -EPERM,
 			       "%s: mode %04o lets other users read the key. Run chmod 600, and "
 			       "make a new key if they may have read it",
 			       path, st.st_mode & 07777);
@@ -153,16 +153,16 @@ int hb_keys_load(const char *path, struct hb_keys *ret, char error[HB_ERROR_SIZE
 
 	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* a FIFO must not block us */
 	if (fd < 0)
-		return fail_path(error, path, "cannot open the key file", -errno);
-	r = check_file(fd, path, error);
+		return format_file_error(error, path, "cannot open the key file", -errno);
+	r = check_key_file_perms(fd, path, error);
 	if (r < 0)
 		return r;
 	r = file_read_all(fd, KEY_FILE_MAX + 1, &text, &n);
 	if (r < 0)
-		return fail_path(error, path, "cannot read it", r);
+		return format_file_error(error, path, "cannot read it", r);
 	r = n > KEY_FILE_MAX ? -EINVAL : hb_keys_parse(text, n, ret, detail);
 	explicit_bzero(text, n);
 	if (n > KEY_FILE_MAX)
-		return fail_path(error, path, "over 4096 bytes", r);
-	return r < 0 ? say_why(error, HB_ERROR_SIZE, r, "%.100s: %.140s", path, detail) : 0;
+		return format_file_error(error, path, "over 4096 bytes", r);
+	return r < 0 ? set_errmsg(error, HB_ERROR_SIZE, r, "%.100s: %.140s", path, detail) : 0;
 }

@@ -17,21 +17,21 @@ static const char HEADER[] =
 	"# are accepted, and the first one is used once every node has it.\n";
 
 /* A new file gets its name when it is whole, and only if there is none yet. */
-static int put_first(const char *path, const char *text, size_t n)
+static int create_file_exclusive(const char *path, const char *text, size_t n)
 {
-	char fresh[PATH_MAX];
+	char temp_path[PATH_MAX];
 	int r;
 
-	if (snprintf(fresh, sizeof fresh, "%s.first", path) >= (int)sizeof fresh)
+	if (snprintf(temp_path, sizeof temp_path, "%s.first", path) >= (int)sizeof temp_path)
 		return -ENAMETOOLONG;
-	r = file_put(fresh, text, n, NULL);
-	if (r >= 0 && link(fresh, path) < 0)
+	r = file_write_atomic(temp_path, text, n, NULL);
+	if (r >= 0 && link(temp_path, path) < 0)
 		r = -errno;
-	(void)unlink(fresh); /* left over at worst; mode 0600 like the key itself */
-	return r < 0 ? r : file_sync_folder(path);
+	(void)unlink(temp_path); /* left over at worst; mode 0600 like the key itself */
+	return r < 0 ? r : file_sync_parent_dir(path);
 }
 
-static int write_keys(const char *path, const struct hb_keys *keys, bool replace)
+static int write_key_file(const char *path, const struct hb_keys *keys, bool replace)
 {
 	char text[sizeof HEADER + HB_KEYS_MAX * (KEY_DIGITS + 1)], *end = stpcpy(text, HEADER);
 	size_t n;
@@ -42,7 +42,7 @@ static int write_keys(const char *path, const struct hb_keys *keys, bool replace
 		end = stpcpy(end + KEY_DIGITS, "\n");
 	}
 	n = (size_t)(end - text);
-	r = replace ? file_put(path, text, n, NULL) : put_first(path, text, n);
+	r = replace ? file_write_atomic(path, text, n, NULL) : create_file_exclusive(path, text, n);
 	explicit_bzero(text, sizeof text);
 	return r;
 }
@@ -60,7 +60,7 @@ int hb_keys_generate(const char *path, bool rotate, char error[HB_ERROR_SIZE])
 		memcpy(keys.key[1], old.key[0], HB_KEY_BYTES);
 		hb_keys_wipe(&old);
 	}
-	r = getentropy(keys.key[0], HB_KEY_BYTES) < 0 ? -errno : write_keys(path, &keys, rotate);
+	r = getentropy(keys.key[0], HB_KEY_BYTES) < 0 ? -errno : write_key_file(path, &keys, rotate);
 	hb_keys_wipe(&keys);
 	if (r == -EEXIST)
 		(void)snprintf(error, HB_ERROR_SIZE,

@@ -26,10 +26,10 @@
 #define PRIORITY     6	  /* TC_PRIO_INTERACTIVE: the highest that needs no privilege */
 
 /* With the port; returns the length, 0 for AF_UNSPEC and unknown families. */
-static socklen_t lan_address_set(union lan_address *a, const struct sockaddr_storage *from,
+static socklen_t set_udp_address(union udp_address *a, const struct sockaddr_storage *from,
 				 uint16_t port)
 {
-	const union lan_address *f = (const union lan_address *)from;
+	const union udp_address *f = (const union udp_address *)from;
 
 	memset(a, 0, sizeof *a);
 	if (from->ss_family == AF_INET) {
@@ -47,7 +47,7 @@ static socklen_t lan_address_set(union lan_address *a, const struct sockaddr_sto
 	return 0;
 }
 
-static bool is_loopback(const union lan_address *a)
+static bool is_loopback_address(const union udp_address *a)
 {
 	if (a->any.sa_family == AF_INET)
 		return ntohl(a->v4.sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
@@ -55,7 +55,7 @@ static bool is_loopback(const union lan_address *a)
 }
 
 /* Not one host's address: to bind to it would mean to listen everywhere. */
-static bool is_unusable(const union lan_address *a)
+static bool is_not_host_address(const union udp_address *a)
 {
 	const struct in6_addr *v6 = &a->v6.sin6_addr;
 	uint32_t v4 = ntohl(a->v4.sin_addr.s_addr);
@@ -65,38 +65,38 @@ static bool is_unusable(const union lan_address *a)
 	return IN6_IS_ADDR_UNSPECIFIED(v6) || IN6_IS_ADDR_MULTICAST(v6) || IN6_IS_ADDR_V4MAPPED(v6);
 }
 
-static int check_address(const struct hb_lan_config *config, uint8_t node, uint8_t link,
+static int check_link_address(const struct hb_udp_config *config, uint8_t node, uint8_t link,
 			 char error[HB_ERROR_SIZE])
 {
 	char text[INET6_ADDRSTRLEN], own_text[INET6_ADDRSTRLEN];
-	union lan_address a, own;
+	union udp_address a, own;
 
 	if (config->address[node][link].ss_family == AF_UNSPEC)
 		return 0;
-	if (lan_address_set(&a, &config->address[node][link], 0) == 0)
-		return say_why(error, HB_ERROR_SIZE, -EINVAL,
+	if (set_udp_address(&a, &config->address[node][link], 0) == 0)
+		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
 			       "link %u of node %u: neither IPv4 nor IPv6", link, node);
-	if (is_unusable(&a))
-		return say_why(error, HB_ERROR_SIZE, -EINVAL,
+	if (is_not_host_address(&a))
+		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
 			       "link %u of node %u: %s is not the address of one host", link, node,
-			       address_text(&a, text));
-	if (lan_address_set(&own, &config->address[config->self][link], 0) == 0)
+			       address_format(&a, text));
+	if (set_udp_address(&own, &config->address[config->self][link], 0) == 0)
 		return 0;
-	if (a.any.sa_family != own.any.sa_family || is_loopback(&a) != is_loopback(&own))
-		return say_why(error, HB_ERROR_SIZE, -EINVAL,
+	if (a.any.sa_family != own.any.sa_family || is_loopback_address(&a) != is_loopback_address(&own))
+		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
 			       "link %u: our address %s and that of node %u, %s, cannot reach "
 			       "each other",
-			       link, address_text(&own, own_text), node, address_text(&a, text));
+			       link, address_format(&own, own_text), node, address_format(&a, text));
 	return 0;
 }
 
 /* Two nodes with one address could not be told apart; one node with it twice cannot bind it. */
-static int check_unique(const struct hb_lan_config *config, uint8_t node, uint8_t link,
+static int check_address_unique(const struct hb_udp_config *config, uint8_t node, uint8_t link,
 			char error[HB_ERROR_SIZE])
 {
-	union lan_address a, b;
+	union udp_address a, b;
 
-	if (lan_address_set(&a, &config->address[node][link], 0) == 0)
+	if (set_udp_address(&a, &config->address[node][link], 0) == 0)
 		return 0;
 	for (uint8_t n = 0; n <= node; n++) {
 		uint8_t links = n == node ? link : config->n_links;
@@ -104,20 +104,20 @@ static int check_unique(const struct hb_lan_config *config, uint8_t node, uint8_
 		for (uint8_t k = 0; k < links; k++) {
 			char text[INET6_ADDRSTRLEN];
 
-			if (lan_address_set(&b, &config->address[n][k], 0) == 0 ||
+			if (set_udp_address(&b, &config->address[n][k], 0) == 0 ||
 			    !address_equal(&a, &b))
 				continue;
-			return say_why(error, HB_ERROR_SIZE, -EINVAL,
+			return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
 				       "%s is the address of node %u, link %u, and of node %u, "
 				       "link %u",
-				       address_text(&a, text), n, k, node, link);
+				       address_format(&a, text), n, k, node, link);
 		}
 	}
 	return 0;
 }
 
 /* Refuses what would make a socket hear or speak to others than the configured nodes. */
-static int lan_check_config(const struct hb_lan_config *config, char error[HB_ERROR_SIZE])
+static int check_udp_config(const struct hb_udp_config *config, char error[HB_ERROR_SIZE])
 {
 	if (config->limits.n_nodes < 1 || config->limits.n_nodes > NODES_MAX ||
 	    config->limits.n_groups > GROUPS_MAX || config->limits.n_resources > RESOURCES_MAX ||
@@ -125,15 +125,15 @@ static int lan_check_config(const struct hb_lan_config *config, char error[HB_ER
 	    (config->n_links < 1 && config->limits.n_nodes > 1) || config->n_links > LINKS_MAX ||
 	    config->timeout_us == 0 || config->port == 0 || config->keys.n < 1 ||
 	    config->keys.n > HB_KEYS_MAX)
-		return say_why(error, HB_ERROR_SIZE, -EINVAL,
+		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
 			       "heartbeat: a number of nodes, links, groups, resources or keys, "
 			       "the port or the timeout is out of range");
 	for (uint8_t node = 0; node < config->limits.n_nodes; node++) {
 		for (uint8_t link = 0; link < config->n_links; link++) {
-			int r = check_address(config, node, link, error);
+			int r = check_link_address(config, node, link, error);
 
 			if (r >= 0)
-				r = check_unique(config, node, link, error);
+				r = check_address_unique(config, node, link, error);
 			if (r < 0)
 				return r;
 		}
@@ -148,7 +148,7 @@ struct option {
 
 /* All of these only help; a system that does not let us is no reason to do without heartbeats.
  * The order counts: a DSCP sets a priority of its own. */
-static const struct option OPTIONS[] = {
+static const struct option SOCKET_OPTIONS[] = {
 	{AF_INET, IPPROTO_IP, IP_TOS, DSCP_CS6},
 	{AF_INET6, IPPROTO_IPV6, IPV6_TCLASS, DSCP_CS6},
 	{AF_UNSPEC, SOL_SOCKET, SO_PRIORITY, PRIORITY},
@@ -164,10 +164,10 @@ static const struct option OPTIONS[] = {
 	{AF_UNSPEC, SOL_SOCKET, SO_TIMESTAMPNS, 1},
 };
 
-static void set_options(int fd, int family)
+static void set_socket_options(int fd, int family)
 {
-	for (size_t i = 0; i < sizeof OPTIONS / sizeof *OPTIONS; i++) {
-		const struct option *o = &OPTIONS[i];
+	for (size_t i = 0; i < sizeof SOCKET_OPTIONS / sizeof *SOCKET_OPTIONS; i++) {
+		const struct option *o = &SOCKET_OPTIONS[i];
 
 		if (o->family == AF_UNSPEC || o->family == family)
 			(void)setsockopt(fd, o->level, o->name, &o->value, sizeof o->value);
@@ -175,7 +175,7 @@ static void set_options(int fd, int family)
 }
 
 /* Returns a bound descriptor. */
-static int open_socket(const struct lan_link *link)
+static int open_bound_socket(const struct udp_link *link)
 {
 	_cleanup_close_ int fd = -1;
 	int family = link->address.any.sa_family;
@@ -184,7 +184,7 @@ static int open_socket(const struct lan_link *link)
 	fd = socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return -errno;
-	set_options(fd, family);
+	set_socket_options(fd, family);
 	if (family == AF_INET6 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on) < 0)
 		return -errno;
 	/* no SO_REUSEADDR: a second agent on this node is to notice it here */
@@ -194,23 +194,23 @@ static int open_socket(const struct lan_link *link)
 }
 
 /* -errno with a sentence if the caller must give up; else 0, and link->fd or link->error is set. */
-static int lan_link_open(struct hb_lan *lan, uint8_t link, char error[HB_ERROR_SIZE])
+static int try_open_link(struct hb_udp *udp, uint8_t link, char error[HB_ERROR_SIZE])
 {
-	struct lan_link *l = &lan->link[link];
+	struct udp_link *l = &udp->link[link];
 	char text[INET6_ADDRSTRLEN];
-	int r = open_socket(l);
+	int r = open_bound_socket(l);
 
 	l->error = r < 0 ? r : 0;
 	l->fd = r < 0 ? -1 : r;
 	if (r >= 0)
 		return 0;
-	(void)address_text(&l->address, text);
+	(void)address_format(&l->address, text);
 	switch (-r) {
 	case EMFILE:
 	case ENFILE:
 	case ENOMEM:
 	case ENOBUFS:
-		return say_why(error, HB_ERROR_SIZE,
+		return set_errmsg(error, HB_ERROR_SIZE,
 			       r == -ENFILE   ? -EMFILE
 			       : r == -EMFILE ? r
 					      : -ENOMEM,
@@ -232,25 +232,25 @@ static int lan_link_open(struct hb_lan *lan, uint8_t link, char error[HB_ERROR_S
 
 /* ---- messages ---- */
 
-struct ip_head {
+struct ip_header_fields {
 	uint8_t protocol;
 	const uint8_t *source, *destination;
 };
 
-static void get_ip(struct codec *c, bool v6, struct ip_head *ret)
+static void parse_ip_header(struct codec *c, bool v6, struct ip_header_fields *ret)
 {
 	size_t address = v6 ? 16 : 4, words = codec_get_u8(c) & 15U;
 
-	(void)codec_take(c, v6 ? 5 : 8);
+	(void)codec_advance(c, v6 ? 5 : 8);
 	ret->protocol = codec_get_u8(c);
-	(void)codec_take(c, v6 ? 1 : 2);
-	ret->source = codec_take(c, address);
-	ret->destination = codec_take(c, address);
+	(void)codec_advance(c, v6 ? 1 : 2);
+	ret->source = codec_advance(c, address);
+	ret->destination = codec_advance(c, address);
 	if (!v6 && words > 5)
-		(void)codec_take(c, (words - 5) * 4);
+		(void)codec_advance(c, (words - 5) * 4);
 }
 
-static bool is_prohibited(bool v6, uint8_t code)
+static bool is_icmp_prohibited(bool v6, uint8_t code)
 {
 	if (v6)
 		return code == ICMP6_DST_UNREACH_ADMIN;
@@ -258,32 +258,32 @@ static bool is_prohibited(bool v6, uint8_t code)
 }
 
 /* Routers say such things too: only the host itself knows that it runs. */
-bool lan_parse_closed(const uint8_t *data, size_t n, const union lan_address *from,
-		      struct lan_closed *ret)
+bool udp_parse_icmp_rejection(const uint8_t *data, size_t n, const union udp_address *from,
+		      struct udp_port_rejection *ret)
 {
 	struct codec c = codec_reader(data, n);
 	bool v6 = from->any.sa_family == AF_INET6;
 	const void *source = v6 ? (const void *)&from->v6.sin6_addr : &from->v4.sin_addr;
 	uint8_t type, code;
-	struct ip_head ip;
+	struct ip_header_fields ip;
 
 	if (!v6)
-		get_ip(&c, v6, &ip); /* a raw socket of IPv4 hands over the IP header */
+		parse_ip_header(&c, v6, &ip); /* a raw socket of IPv4 hands over the IP header */
 	type = codec_get_u8(&c);
 	code = codec_get_u8(&c);
-	(void)codec_take(&c, 6);
-	get_ip(&c, v6, &ip); /* of what we sent */
-	(void)codec_take(&c, 2);
+	(void)codec_advance(&c, 6);
+	parse_ip_header(&c, v6, &ip); /* of what we sent */
+	(void)codec_advance(&c, 2);
 	ret->port = codec_get_u16(&c);
-	ret->firewall = is_prohibited(v6, code);
-	return !c.bad && type == (v6 ? ICMP6_DST_UNREACH : ICMP_DEST_UNREACH) &&
+	ret->firewall = is_icmp_prohibited(v6, code);
+	return !c.failed && type == (v6 ? ICMP6_DST_UNREACH : ICMP_DEST_UNREACH) &&
 	       (ret->firewall || code == (v6 ? ICMP6_DST_UNREACH_NOPORT : ICMP_PORT_UNREACH)) &&
 	       ip.protocol == IPPROTO_UDP && memcmp(ip.destination, source, v6 ? 16 : 4) == 0;
 }
 
 /* ---- sockets ---- */
 
-static int open_icmp(bool v6)
+static int open_icmp_socket(bool v6)
 {
 	struct icmp_filter only = {.data = ~(1U << ICMP_DEST_UNREACH)};
 	struct icmp6_filter only6;
@@ -303,12 +303,12 @@ static int open_icmp(bool v6)
 	return -1;
 }
 
-static void note_closed(struct hb_lan *lan, const union lan_address *host,
-			const struct lan_closed *closed, ha_time now)
+static void record_icmp_rejection(struct hb_udp *udp, const union udp_address *host,
+			const struct udp_port_rejection *closed, ha_time now)
 {
-	for (uint8_t n = 0; n < lan->limits.n_nodes; n++)
-		for (uint8_t k = 0; k < lan->n_links; k++) {
-			struct lan_path *path = &lan->peer[n].path[k];
+	for (uint8_t n = 0; n < udp->limits.n_nodes; n++)
+		for (uint8_t k = 0; k < udp->n_links; k++) {
+			struct udp_path *path = &udp->peer[n].path[k];
 
 			/* the port is at the same place for both families */
 			if (path->address_bytes == 0 || !address_equal(&path->address, host) ||
@@ -320,214 +320,214 @@ static void note_closed(struct hb_lan *lan, const union lan_address *host,
 }
 
 /* Takes in what kernels of peers say by ICMP. */
-static void lan_look_closed(struct hb_lan *lan, ha_time now)
+static void read_icmp_rejections(struct hb_udp *udp, ha_time now)
 {
 	for (int v6 = 0; v6 < 2; v6++) {
-		int *fd = &lan->icmp_fd[v6];
+		int *fd = &udp->icmp_fd[v6];
 
 		if (*fd < 0)
-			*fd = open_icmp(v6);
+			*fd = open_icmp_socket(v6);
 		for (int i = 0; *fd >= 0 && i < MESSAGES_MAX; i++) {
-			union lan_address from = {0};
+			union udp_address from = {0};
 			socklen_t size = sizeof from;
-			struct lan_closed closed;
+			struct udp_port_rejection closed;
 			uint8_t data[256];
 			ssize_t n =
 				recvfrom(*fd, data, sizeof data, MSG_DONTWAIT, &from.any, &size);
 
 			if (n < 0)
 				break;
-			if (lan_parse_closed(data, (size_t)n, &from, &closed))
-				note_closed(lan, &from, &closed, now);
+			if (udp_parse_icmp_rejection(data, (size_t)n, &from, &closed))
+				record_icmp_rejection(udp, &from, &closed, now);
 		}
 	}
 }
 
 /* A peer that was silent for so many timeouts has no say in which key we sign with. */
-#define KEY_TOLD_TIMEOUTS 4
-#define KEY_TOLD_LULL_US  USEC_PER_SEC /* so much longer if the peer has offered a lull */
+#define KEY_INFO_TIMEOUTS 4
+#define KEY_INFO_OFFLOAD_US  USEC_PER_SEC /* so much longer if the peer has offered a lull */
 
 /* Datagrams that can wait to be handed out, beside one `last` and one `unverified` a peer. */
-static size_t slot_count(const struct hb_limits *limits)
+static size_t rx_slot_count(const struct hb_limits *limits)
 {
 	return 64 + (size_t)limits->n_nodes * (4 + 2);
 }
 
-static void set_paths(struct hb_lan *lan, const struct hb_lan_config *config)
+static void init_link_addresses(struct hb_udp *udp, const struct hb_udp_config *config)
 {
-	for (uint8_t k = 0; k < lan->n_links; k++) {
-		struct lan_link *l = &lan->link[k];
+	for (uint8_t k = 0; k < udp->n_links; k++) {
+		struct udp_link *l = &udp->link[k];
 
 		l->address_bytes =
-			lan_address_set(&l->address, &config->address[lan->self][k], config->port);
-		for (uint8_t n = 0; n < lan->limits.n_nodes; n++) {
-			struct lan_path *path = &lan->peer[n].path[k];
+			set_udp_address(&l->address, &config->address[udp->self][k], config->port);
+		for (uint8_t n = 0; n < udp->limits.n_nodes; n++) {
+			struct udp_path *path = &udp->peer[n].path[k];
 
-			if (n != lan->self)
-				path->address_bytes = lan_address_set(
+			if (n != udp->self)
+				path->address_bytes = set_udp_address(
 					&path->address, &config->address[n][k], config->port);
 		}
 	}
 }
 
-static int make_slots(struct hb_lan *lan)
+static int allocate_rx_slots(struct hb_udp *udp)
 {
-	size_t n = slot_count(&lan->limits);
+	size_t n = rx_slot_count(&udp->limits);
 
-	lan->slots = calloc(n, sizeof *lan->slots);
-	if (!lan->slots)
+	udp->slots = calloc(n, sizeof *udp->slots);
+	if (!udp->slots)
 		return -ENOMEM;
 	for (size_t i = 0; i < n; i++) {
-		lan->slots[i].next = lan->free;
-		lan->free = &lan->slots[i];
+		udp->slots[i].next = udp->free;
+		udp->free = &udp->slots[i];
 	}
-	lan->n_free = (unsigned int)n;
+	udp->n_free = (unsigned int)n;
 	return 0;
 }
 
-static int open_links(struct hb_lan *lan, char error[HB_ERROR_SIZE])
+static int open_all_links(struct hb_udp *udp, char error[HB_ERROR_SIZE])
 {
-	for (uint8_t k = 0; k < lan->n_links; k++) {
+	for (uint8_t k = 0; k < udp->n_links; k++) {
 		int r = 0;
 
-		if (lan->link[k].address_bytes > 0)
-			r = lan_link_open(lan, k, error);
+		if (udp->link[k].address_bytes > 0)
+			r = try_open_link(udp, k, error);
 		if (r < 0)
 			return r;
 	}
 	return 0;
 }
 
-static void cleanup_lan(struct hb_lan **lan)
+static void hb_udp_freep(struct hb_udp **udp)
 {
-	hb_lan_free(*lan);
+	hb_udp_free(*udp);
 }
 
-int hb_lan_new(const struct hb_lan_config *config, struct hb_lan **ret, char error[HB_ERROR_SIZE])
+int hb_udp_new(const struct hb_udp_config *config, struct hb_udp **ret, char error[HB_ERROR_SIZE])
 {
-	_cleanup_(cleanup_lan) struct hb_lan *lan = NULL;
-	int r = lan_check_config(config, error);
+	_cleanup_(hb_udp_freep) struct hb_udp *udp = NULL;
+	int r = check_udp_config(config, error);
 
 	if (r < 0)
 		return r;
 	(void)snprintf(error, HB_ERROR_SIZE, "out of memory");
-	lan = calloc(1, sizeof *lan + config->limits.n_nodes * sizeof *lan->peer);
-	if (!lan)
+	udp = calloc(1, sizeof *udp + config->limits.n_nodes * sizeof *udp->peer);
+	if (!udp)
 		return -ENOMEM;
-	lan->limits = config->limits;
-	lan->self = config->self;
-	lan->n_links = config->n_links;
-	lan->timeout_us = config->timeout_us;
-	lan->late_us = config->timeout_us / 100 * config->late_percent;
-	lan->keys = config->keys;
-	hb_probe_keys_derive(&lan->keys, &lan->probe_keys);
+	udp->limits = config->limits;
+	udp->self = config->self;
+	udp->n_links = config->n_links;
+	udp->timeout_us = config->timeout_us;
+	udp->late_us = config->timeout_us / 100 * config->late_percent;
+	udp->keys = config->keys;
+	hb_probe_keys_derive(&udp->keys, &udp->probe_keys);
 	/* a former process of the same incarnation has used lower ones (docs/kernel.md, K16) */
-	lan->blob_sequence = clock_boot().us;
+	udp->event_sequence = clock_boottime().us;
 	for (uint8_t k = 0; k < LINKS_MAX; k++)
-		lan->link[k].fd = -1;
-	lan->icmp_fd[0] = lan->icmp_fd[1] = -1;
-	for (unsigned int i = 0; i < BATCH; i++)
-		lan_inbox_clear(&lan->in, i);
-	set_paths(lan, config);
-	r = make_slots(lan);
+		udp->link[k].fd = -1;
+	udp->icmp_fd[0] = udp->icmp_fd[1] = -1;
+	for (unsigned int i = 0; i < RX_BATCH; i++)
+		udp_reset_rx_buffer(&udp->in, i);
+	init_link_addresses(udp, config);
+	r = allocate_rx_slots(udp);
 	if (r >= 0)
-		r = open_links(lan, error);
+		r = open_all_links(udp, error);
 	if (r < 0)
 		return r;
-	*ret = TAKE_PTR(lan);
+	*ret = TAKE_PTR(udp);
 	return 0;
 }
 
-struct hb_lan *hb_lan_free(struct hb_lan *lan)
+struct hb_udp *hb_udp_free(struct hb_udp *udp)
 {
-	if (!lan)
+	if (!udp)
 		return NULL;
 	for (uint8_t k = 0; k < LINKS_MAX; k++)
-		cleanup_closep(&lan->link[k].fd);
-	cleanup_closep(&lan->icmp_fd[0]);
-	cleanup_closep(&lan->icmp_fd[1]);
-	hb_keys_wipe(&lan->keys);
-	explicit_bzero(&lan->probe_keys, sizeof lan->probe_keys);
-	free(lan->slots);
-	free(lan);
+		cleanup_closep(&udp->link[k].fd);
+	cleanup_closep(&udp->icmp_fd[0]);
+	cleanup_closep(&udp->icmp_fd[1]);
+	hb_keys_wipe(&udp->keys);
+	explicit_bzero(&udp->probe_keys, sizeof udp->probe_keys);
+	free(udp->slots);
+	free(udp);
 	return NULL;
 }
 
-unsigned int hb_lan_poll(const struct hb_lan *lan, struct pollfd ret[LINKS_MAX])
+unsigned int hb_udp_get_pollfds(const struct hb_udp *udp, struct pollfd ret[LINKS_MAX])
 {
-	for (uint8_t k = 0; k < lan->n_links; k++)
-		ret[k] = (struct pollfd){.fd = lan->link[k].fd, .events = POLLIN};
-	return lan->n_links;
+	for (uint8_t k = 0; k < udp->n_links; k++)
+		ret[k] = (struct pollfd){.fd = udp->link[k].fd, .events = POLLIN};
+	return udp->n_links;
 }
 
-int hb_lan_retry(struct hb_lan *lan)
+int hb_udp_reopen_links(struct hb_udp *udp)
 {
 	char error[HB_ERROR_SIZE];
 	int opened = 0;
 
-	lan_look_closed(lan, clock_boot());
-	for (uint8_t k = 0; k < lan->n_links; k++) {
-		if (lan->link[k].fd >= 0 || lan->link[k].address_bytes == 0)
+	read_icmp_rejections(udp, clock_boottime());
+	for (uint8_t k = 0; k < udp->n_links; k++) {
+		if (udp->link[k].fd >= 0 || udp->link[k].address_bytes == 0)
 			continue;
 		/* if it stays closed, the statistics say why */
-		if (lan_link_open(lan, k, error) >= 0 && lan->link[k].fd >= 0)
+		if (try_open_link(udp, k, error) >= 0 && udp->link[k].fd >= 0)
 			opened++;
 	}
 	return opened;
 }
 
-void hb_lan_set_objects(struct hb_lan *lan, const struct hb_limits *limits)
+void hb_udp_set_object_limits(struct hb_udp *udp, const struct hb_limits *limits)
 {
-	lan->limits.n_groups = limits->n_groups;
-	lan->limits.n_resources = limits->n_resources;
-	lan->limits.n_monitors = limits->n_monitors;
-	lan->limits.n_volumes = limits->n_volumes;
-	lan->limits.objects_hash = limits->objects_hash;
-	lan->teller = (struct hb_teller){}; /* it knows rows by the former indexes */
+	udp->limits.n_groups = limits->n_groups;
+	udp->limits.n_resources = limits->n_resources;
+	udp->limits.n_monitors = limits->n_monitors;
+	udp->limits.n_volumes = limits->n_volumes;
+	udp->limits.objects_hash = limits->objects_hash;
+	udp->tx = (struct hb_tx_state){}; /* it knows rows by the former indexes */
 }
 
-void hb_lan_set_timing(struct hb_lan *lan, uint64_t timeout_us, uint32_t late_percent)
+void hb_udp_set_timing(struct hb_udp *udp, uint64_t timeout_us, uint32_t late_percent)
 {
-	lan->timeout_us = timeout_us;
-	lan->late_us = timeout_us / 100 * late_percent;
+	udp->timeout_us = timeout_us;
+	udp->late_us = timeout_us / 100 * late_percent;
 }
 
-void hb_lan_set_keys(struct hb_lan *lan, const struct hb_keys *keys)
+void hb_udp_set_keys(struct hb_udp *udp, const struct hb_keys *keys)
 {
-	lan->keys = *keys;
-	hb_probe_keys_derive(keys, &lan->probe_keys);
-	for (uint8_t n = 0; n < lan->limits.n_nodes; n++)
-		lan->peer[n].knows_newest_key = false; /* until it says so */
+	udp->keys = *keys;
+	hb_probe_keys_derive(keys, &udp->probe_keys);
+	for (uint8_t n = 0; n < udp->limits.n_nodes; n++)
+		udp->peer[n].knows_newest_key = false; /* until it says so */
 }
 
 /*
  * Rotation without a gap: a file with two keys reaches the nodes one after the other. Until every
  * peer that is heard has shown that it accepts the first key, we sign with the second.
  */
-void lan_choose_key(struct hb_lan *lan, ha_time now)
+void udp_choose_signing_key(struct hb_udp *udp, ha_time now)
 {
-	lan->keys.sign = 0;
-	if (lan->keys.n < 2)
+	udp->keys.sign = 0;
+	if (udp->keys.n < 2)
 		return;
-	for (uint8_t n = 0; n < lan->limits.n_nodes; n++) {
-		const struct lan_peer *peer = &lan->peer[n];
+	for (uint8_t n = 0; n < udp->limits.n_nodes; n++) {
+		const struct udp_peer *peer = &udp->peer[n];
 		uint64_t us =
-			KEY_TOLD_TIMEOUTS * lan->timeout_us + (peer->lull ? KEY_TOLD_LULL_US : 0);
+			KEY_INFO_TIMEOUTS * udp->timeout_us + (peer->offload ? KEY_INFO_OFFLOAD_US : 0);
 
-		if (peer->key_told.us > 0 && !peer->knows_newest_key &&
-		    ha_time_since(now, peer->key_told) < us)
-			lan->keys.sign = 1;
+		if (peer->key_seen_at.us > 0 && !peer->knows_newest_key &&
+		    ha_time_since(now, peer->key_seen_at) < us)
+			udp->keys.sign = 1;
 	}
 }
 
 /* What one system call sends, and where each datagram is counted. */
 struct outgoing {
 	struct mmsghdr messages[2 * NODES_MAX];
-	struct lan_path *path[2 * NODES_MAX];
+	struct udp_path *path[2 * NODES_MAX];
 	unsigned int n;
 };
 
-static void add(struct outgoing *all, struct lan_path *path, struct iovec *data)
+static void add_to_send_batch(struct outgoing *all, struct udp_path *path, struct iovec *data)
 {
 	if (path->address_bytes == 0)
 		return;
@@ -539,7 +539,7 @@ static void add(struct outgoing *all, struct lan_path *path, struct iovec *data)
 }
 
 /* Sends all; those from `probes` on are probes. */
-static void send_out(int fd, struct outgoing *all, unsigned int probes)
+static void send_batch(int fd, struct outgoing *all, unsigned int probes)
 {
 	unsigned int at = 0;
 	bool full = false;
@@ -561,111 +561,111 @@ static void send_out(int fd, struct outgoing *all, unsigned int probes)
 }
 
 /* Sends lan->out to the nodes of `to` by one link, and the probes that wait. */
-static void send_link(struct hb_lan *lan, uint8_t link, size_t n, node_mask to)
+static void send_on_link(struct hb_udp *udp, uint8_t link, size_t n, node_mask to)
 {
-	struct iovec out = {.iov_base = lan->out, .iov_len = n}, probe[NODES_MAX];
-	struct lan_link *l = &lan->link[link];
+	struct iovec out = {.iov_base = udp->out, .iov_len = n}, probe[NODES_MAX];
+	struct udp_link *l = &udp->link[link];
 	struct outgoing all;
-	unsigned int node, vectors;
+	unsigned int node, n_heartbeats;
 
 	all.n = 0;
 	node_mask_for_each (node, to)
-		add(&all, &lan->peer[node].path[link], &out);
-	vectors = all.n;
+		add_to_send_batch(&all, &udp->peer[node].path[link], &out);
+	n_heartbeats = all.n;
 	node_mask_for_each (node, l->probing) {
 		probe[node] = (struct iovec){l->probe[node], HB_PROBE_BYTES};
-		add(&all, &lan->peer[node].path[link], &probe[node]);
+		add_to_send_batch(&all, &udp->peer[node].path[link], &probe[node]);
 	}
 	l->probing = 0;
-	send_out(l->fd, &all, vectors);
+	send_batch(l->fd, &all, n_heartbeats);
 }
 
-static void send_all(struct hb_lan *lan, size_t n, node_mask to)
+static void send_on_all_links(struct hb_udp *udp, size_t n, node_mask to)
 {
-	for (uint8_t k = 0; k < lan->n_links; k++) {
-		if (lan->link[k].fd >= 0)
-			send_link(lan, k, n, to);
+	for (uint8_t k = 0; k < udp->n_links; k++) {
+		if (udp->link[k].fd >= 0)
+			send_on_link(udp, k, n, to);
 	}
 }
 
 /* A part that is lean means nothing to an older version. */
-static bool all_take_lean(const struct hb_lan *lan)
+static bool peers_accept_continuation(const struct hb_udp *udp)
 {
-	for (uint8_t n = 0; n < lan->limits.n_nodes; n++)
-		if (lan->peer[n].minor && lan->peer[n].minor < WIRE_MINOR_LEAN)
+	for (uint8_t n = 0; n < udp->limits.n_nodes; n++)
+		if (udp->peer[n].minor && udp->peer[n].minor < WIRE_MINOR_CONTINUATION)
 			return false;
 	return true;
 }
 
-void hb_lan_send_probes(struct hb_lan *lan)
+void hb_udp_flush_probes(struct hb_udp *udp)
 {
-	send_all(lan, 0, 0);
+	send_on_all_links(udp, 0, 0);
 }
 
-void hb_lan_send(struct hb_lan *lan, const struct vector *v, node_mask whole, bool beat,
+void hb_udp_send_heartbeat(struct hb_udp *udp, const struct heartbeat *v, node_mask full, bool periodic,
 		 ha_time now)
 {
-	node_mask all = (node_mask)(((uint64_t)1 << lan->limits.n_nodes) - 1);
+	node_mask all = (node_mask)(((uint64_t)1 << udp->limits.n_nodes) - 1);
 	struct hb_cursor *cursor;
 	node_mask to;
 
-	lan->incarnation = v->head.incarnation;
-	lan->safety_hash = v->head.safety_hash;
-	lan_choose_key(lan, now);
-	hb_tell_begin(
-		&lan->teller, v, &lan->limits,
-		&(struct hb_telling){all & ~node_bit(lan->self), whole, beat, all_take_lean(lan)});
-	while ((cursor = hb_tell_next(&lan->teller, &to))) {
-		size_t n = hb_wire_encode_vector(v, &lan->limits, &lan->keys, cursor, lan->out);
+	udp->incarnation = v->header.incarnation;
+	udp->safety_hash = v->header.safety_hash;
+	udp_choose_signing_key(udp, now);
+	hb_tx_plan_heartbeat(
+		&udp->tx, v, &udp->limits,
+		&(struct hb_tx_targets){all & ~node_bit(udp->self), full, periodic, peers_accept_continuation(udp)});
+	while ((cursor = hb_tx_next_part(&udp->tx, &to))) {
+		size_t n = hb_wire_encode_heartbeat(v, &udp->limits, &udp->keys, cursor, udp->out);
 
-		send_all(lan, n, to);
+		send_on_all_links(udp, n, to);
 	}
 }
 
-void hb_lan_send_blob(struct hb_lan *lan, uint8_t peer, const void *data, size_t n, ha_time now)
+void hb_udp_send_event_msg(struct hb_udp *udp, uint8_t peer, const void *data, size_t n, ha_time now)
 {
-	struct hb_blob blob = {.from = lan->self,
+	struct hb_event_msg msg = {.from = udp->self,
 			       .to = peer,
-			       .incarnation = lan->incarnation,
-			       .sequence = lan->blob_sequence + 1,
+			       .incarnation = udp->incarnation,
+			       .sequence = udp->event_sequence + 1,
 			       .data = data,
 			       .n = n};
 	int r;
 
-	if (peer >= lan->limits.n_nodes || peer == lan->self || lan->incarnation == 0)
+	if (peer >= udp->limits.n_nodes || peer == udp->self || udp->incarnation == 0)
 		return;
 	/* A peer that has not echoed our incarnation yet would refuse it anyway. */
-	blob.to_incarnation = lan->peer[peer].newest.incarnation;
-	if (blob.to_incarnation == 0)
+	msg.to_incarnation = udp->peer[peer].newest.incarnation;
+	if (msg.to_incarnation == 0)
 		return;
-	lan_choose_key(lan, now);
-	r = hb_wire_encode_blob(&blob, &lan->limits, &lan->keys, lan->out);
+	udp_choose_signing_key(udp, now);
+	r = hb_wire_encode_event_msg(&msg, &udp->limits, &udp->keys, udp->out);
 	if (r < 0)
 		return;
-	lan->blob_sequence++;
-	send_all(lan, (size_t)r, node_bit(peer));
+	udp->event_sequence++;
+	send_on_all_links(udp, (size_t)r, node_bit(peer));
 }
 
 /* An old result does not count: a sleeper (K21) sends no probes that could correct it. */
-static bool is_lossy(const struct hb_lan *lan, const struct lan_path *path)
+static bool is_path_lossy(const struct hb_udp *udp, const struct udp_path *path)
 {
-	return path->loss.lossy && ha_time_since(clock_boot(), path->probed) < lan->timeout_us;
+	return path->loss.lossy && ha_time_since(clock_boottime(), path->probed) < udp->timeout_us;
 }
 
-void hb_lan_link_stats(const struct hb_lan *lan, uint8_t peer, uint8_t link,
+void hb_udp_get_link_stats(const struct hb_udp *udp, uint8_t peer, uint8_t link,
 		       struct hb_link_stats *ret)
 {
 	*ret = (struct hb_link_stats){};
-	if (peer >= lan->limits.n_nodes || link >= lan->n_links)
+	if (peer >= udp->limits.n_nodes || link >= udp->n_links)
 		return;
-	*ret = lan->peer[peer].path[link].stats;
-	rtt_percentiles(&lan->peer[peer].path[link].rtt, ret);
-	ret->lossy = is_lossy(lan, &lan->peer[peer].path[link]);
-	ret->open = lan->link[link].fd >= 0;
-	ret->error = lan->link[link].error;
+	*ret = udp->peer[peer].path[link].stats;
+	rtt_compute_percentiles(&udp->peer[peer].path[link].rtt, ret);
+	ret->lossy = is_path_lossy(udp, &udp->peer[peer].path[link]);
+	ret->open = udp->link[link].fd >= 0;
+	ret->error = udp->link[link].error;
 }
 
-uint64_t hb_lan_refused(const struct hb_lan *lan, enum hb_refusal refusal)
+uint64_t hb_udp_get_drop_count(const struct hb_udp *udp, enum hb_drop_reason reason)
 {
-	return refusal < HB_REFUSAL_COUNT_ ? lan->refused[refusal] : 0;
+	return reason < HB_DROP_REASON_COUNT_ ? udp->dropped[reason] : 0;
 }

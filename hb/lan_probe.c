@@ -6,75 +6,75 @@
  */
 #include "hb/lan.h"
 
-void hb_lan_add_probe(struct hb_lan *lan, uint8_t peer, const struct probe *probe, ha_time now)
+void hb_udp_queue_probe(struct hb_udp *udp, uint8_t peer, const struct bpf_probe_request *probe, ha_time now)
 {
 	struct hb_probe_route route = {
-		.cluster_id = lan->limits.cluster_id, .from = lan->self, .to = peer};
+		.cluster_id = udp->limits.cluster_id, .from = udp->self, .to = peer};
 
-	if (peer >= lan->limits.n_nodes || peer == lan->self || probe->incarnation == 0)
+	if (peer >= udp->limits.n_nodes || peer == udp->self || probe->incarnation == 0)
 		return;
-	lan_choose_key(lan, now);
-	lan->probe_keys.sign = lan->keys.sign;
-	for (; route.link < lan->n_links; route.link++) {
-		struct lan_path *path = &lan->peer[peer].path[route.link];
-		struct lan_link *link = &lan->link[route.link];
+	udp_choose_signing_key(udp, now);
+	udp->probe_keys.sign = udp->keys.sign;
+	for (; route.link < udp->n_links; route.link++) {
+		struct udp_path *path = &udp->peer[peer].path[route.link];
+		struct udp_link *link = &udp->link[route.link];
 
 		if (link->fd < 0 || path->address_bytes == 0 ||
 		    !ha_time_before(path->probed, probe->stamp))
 			continue;
 		path->probed = probe->stamp;
-		probe_loss_sent(&path->loss);
-		hb_probe_encode(&route, probe, &lan->probe_keys, link->probe[peer]);
+		probe_loss_record_send(&path->loss);
+		hb_probe_encode(&route, probe, &udp->probe_keys, link->probe[peer]);
 		link->probing |= node_bit(peer);
 	}
 }
 
-enum hb_refusal lan_take_answer(struct hb_lan *lan, uint8_t node, const struct lan_arrival *a)
+enum hb_drop_reason udp_receive_probe_reply(struct hb_udp *udp, uint8_t node, const struct udp_arrival *a)
 {
-	struct lan_path *path = &lan->peer[node].path[a->link];
-	const struct hb_probe_route route = {.cluster_id = lan->limits.cluster_id,
-					     .from = lan->self,
+	struct udp_path *path = &udp->peer[node].path[a->link];
+	const struct hb_probe_route route = {.cluster_id = udp->limits.cluster_id,
+					     .from = udp->self,
 					     .to = node,
 					     .link = a->link};
-	struct probe_answer answer;
-	enum hb_refusal refusal;
+	struct bpf_probe_reply reply;
+	enum hb_drop_reason reason;
 
-	refusal = hb_probe_decode(&(struct hb_datagram){a->data, a->n}, &route, &lan->probe_keys,
-				  &answer);
-	if (refusal != HB_OK)
-		return refusal;
+	reason = hb_probe_decode_reply(&(struct hb_datagram){a->data, a->n}, &route, &udp->probe_keys,
+				  &reply);
+	if (reason != HB_OK)
+		return reason;
 	/* Only what this life of ours asked, by this link, and each but once. */
-	if (answer.incarnation != lan->incarnation || ha_time_before(path->probed, answer.stamp) ||
-	    !ha_time_before(path->answered, answer.stamp))
-		return HB_REFUSED_REPLAY;
-	path->answered = answer.stamp;
+	if (reply.incarnation != udp->incarnation || ha_time_before(path->probed, reply.stamp) ||
+	    !ha_time_before(path->replied, reply.stamp))
+		return HB_DROP_REPLAY;
+	path->replied = reply.stamp;
 	/* On the road or in our socket: what it tells is as old as that. */
-	if (ha_time_since(a->at, answer.stamp) > lan->timeout_us ||
-	    ha_time_since(a->now, a->at) > lan->timeout_us)
-		return HB_REFUSED_STALE;
-	path->stats.answers++;
+	if (ha_time_since(a->at, reply.stamp) > udp->timeout_us ||
+	    ha_time_since(a->now, a->at) > udp->timeout_us)
+		return HB_DROP_STALE;
+	path->stats.probe_replies++;
 	/* The probes that were sent before the peer's programs were attached say nothing. */
-	if (answer.from_incarnation != path->answer.from_incarnation)
+	if (reply.from_incarnation != path->reply.from_incarnation)
 		path->loss = (struct probe_loss){0};
 	path->loss.pending = false;
-	path->answer = answer;
-	lan->peer[node].answers |= (uint8_t)(1U << a->link);
+	path->reply = reply;
+	udp->peer[node].reply_links |= (uint8_t)(1U << a->link);
 	return HB_OK;
 }
 
-bool lan_next_answer(struct hb_lan *lan, struct hb_lan_message *ret)
+bool udp_next_probe_reply(struct hb_udp *udp, struct hb_udp_message *ret)
 {
-	for (uint8_t n = 0; n < lan->limits.n_nodes; n++) {
-		struct lan_peer *peer = &lan->peer[n];
+	for (uint8_t n = 0; n < udp->limits.n_nodes; n++) {
+		struct udp_peer *peer = &udp->peer[n];
 
-		if (!peer->answers)
+		if (!peer->reply_links)
 			continue;
-		ret->link = (uint8_t)__builtin_ctz(peer->answers);
+		ret->link = (uint8_t)__builtin_ctz(peer->reply_links);
 		ret->repeated = false;
-		ret->decoded.type = HB_MESSAGE_ANSWER;
+		ret->decoded.type = HB_MESSAGE_PROBE_REPLY;
 		ret->decoded.from = n;
-		ret->decoded.answer = peer->path[ret->link].answer;
-		peer->answers &= (uint8_t)(peer->answers - 1);
+		ret->decoded.probe_reply = peer->path[ret->link].reply;
+		peer->reply_links &= (uint8_t)(peer->reply_links - 1);
 		return true;
 	}
 	return false;

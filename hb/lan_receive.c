@@ -21,12 +21,12 @@
 #include "util/clock.h"
 
 #define DRAIN_MAX	  1024 /* datagrams that one drain looks at */
-#define STRANGER_EVERY_US USEC_PER_SEC
-#define BLOBS_MAX	  32 /* that wait to be handed out */
+#define UNKNOWN_PEER_INTERVAL_US USEC_PER_SEC
+#define EVENT_MSGS_MAX	  32 /* that wait to be handed out */
 /* Vectors that do not echo our incarnation: so many a timeout and peer. */
 #define UNVERIFIED_PER_TIMEOUT 32
 
-static void queue_put(struct lan_queue *q, struct lan_slot *slot)
+static void enqueue_slot(struct udp_queue *q, struct udp_slot *slot)
 {
 	slot->next = NULL;
 	if (q->tail)
@@ -36,9 +36,9 @@ static void queue_put(struct lan_queue *q, struct lan_slot *slot)
 	q->tail = slot;
 }
 
-static struct lan_slot *queue_take(struct lan_queue *q)
+static struct udp_slot *dequeue_slot(struct udp_queue *q)
 {
-	struct lan_slot *slot = q->head;
+	struct udp_slot *slot = q->head;
 
 	if (slot)
 		q->head = slot->next;
@@ -47,53 +47,53 @@ static struct lan_slot *queue_take(struct lan_queue *q)
 	return slot;
 }
 
-static void slot_free(struct hb_lan *lan, struct lan_slot *slot)
+static void release_slot(struct hb_udp *udp, struct udp_slot *slot)
 {
 	if (!slot)
 		return;
-	slot->next = lan->free;
-	lan->free = slot;
-	lan->n_free++;
+	slot->next = udp->free;
+	udp->free = slot;
+	udp->n_free++;
 }
 
 /* The caller has seen to it that there is a free one. */
-static struct lan_slot *slot_fill(struct hb_lan *lan, const struct lan_arrival *a)
+static struct udp_slot *copy_to_new_slot(struct hb_udp *udp, const struct udp_arrival *a)
 {
-	struct lan_slot *slot = lan->free;
+	struct udp_slot *slot = udp->free;
 
-	lan->free = slot->next;
-	lan->n_free--;
+	udp->free = slot->next;
+	udp->n_free--;
 	slot->n = (uint16_t)a->n;
 	slot->link = a->link;
-	slot->key = lan->decoded.key;
+	slot->key = udp->decoded.key;
 	memcpy(slot->data, a->data, a->n);
 	return slot;
 }
 
-static bool waited_too_long(const struct hb_lan *lan, const struct lan_arrival *a)
+static bool is_arrival_stale(const struct hb_udp *udp, const struct udp_arrival *a)
 {
-	return ha_time_since(a->now, a->at) > lan->timeout_us;
+	return ha_time_since(a->now, a->at) > udp->timeout_us;
 }
 
 /* The vector has all rows, so nothing is missed without those that came before. */
-static bool is_complete(const struct hb_lan *lan, const struct vector *v)
+static bool has_all_records(const struct hb_udp *udp, const struct heartbeat *v)
 {
-	const struct hb_limits *limits = &lan->limits;
+	const struct hb_limits *limits = &udp->limits;
 
 	return v->n_groups == limits->n_groups && v->n_resources == limits->n_resources &&
 	       v->n_monitors == limits->n_monitors && v->n_volumes == limits->n_volumes &&
 	       v->n_nodes == limits->n_nodes;
 }
 
-static void drop_fresh(struct hb_lan *lan, struct lan_peer *peer)
+static void drop_pending_parts(struct hb_udp *udp, struct udp_peer *peer)
 {
-	struct lan_slot *slot;
+	struct udp_slot *slot;
 
-	while ((slot = queue_take(&peer->fresh)))
-		slot_free(lan, slot);
+	while ((slot = dequeue_slot(&peer->pending)))
+		release_slot(udp, slot);
 }
 
-static bool id_after(const struct datagram_id *a, const struct datagram_id *b)
+static bool is_datagram_newer(const struct datagram_id *a, const struct datagram_id *b)
 {
 	if (a->incarnation != b->incarnation)
 		return a->incarnation > b->incarnation;
@@ -101,116 +101,116 @@ static bool id_after(const struct datagram_id *a, const struct datagram_id *b)
 }
 
 /* What does not echo us is of no use once something newer does. */
-static void drop_unverified(struct hb_lan *lan, struct lan_peer *peer,
+static void drop_superseded_unverified(struct hb_udp *udp, struct udp_peer *peer,
 			    const struct datagram_id *newest)
 {
-	if (!peer->unverified || id_after(&peer->unverified_id, newest))
+	if (!peer->unverified || is_datagram_newer(&peer->unverified_id, newest))
 		return;
-	slot_free(lan, peer->unverified);
+	release_slot(udp, peer->unverified);
 	peer->unverified = NULL;
 }
 
-static void keep_fresh(struct hb_lan *lan, struct lan_peer *peer, const struct lan_arrival *a)
+static void queue_heartbeat_part(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a)
 {
-	queue_put(&peer->fresh, slot_fill(lan, a));
-	if (lan->decoded.lean) /* by itself it says nothing */
+	enqueue_slot(&peer->pending, copy_to_new_slot(udp, a));
+	if (udp->decoded.continuation) /* by itself it says nothing */
 		return;
 	if (!peer->last) {
-		peer->last = slot_fill(lan, a);
+		peer->last = copy_to_new_slot(udp, a);
 		return;
 	}
 	peer->last->n = (uint16_t)a->n;
-	peer->last->key = lan->decoded.key;
+	peer->last->key = udp->decoded.key;
 	memcpy(peer->last->data, a->data, a->n);
 }
 
-static void note_key(struct hb_lan *lan, struct lan_peer *peer, ha_time now)
+static void record_peer_key_and_version(struct hb_udp *udp, struct udp_peer *peer, ha_time now)
 {
-	const struct hb_decoded *d = &lan->decoded;
+	const struct hb_decoded *d = &udp->decoded;
 
 	peer->minor = d->minor;
-	peer->knows_newest_key = d->newest_key == lan->keys.id[0] || d->key == 0;
-	peer->key_told = now;
-	if (!d->lean)
-		peer->lull = vector_pacers(&d->vector.head) != 0;
+	peer->knows_newest_key = d->newest_key == udp->keys.id[0] || d->key == 0;
+	peer->key_seen_at = now;
+	if (!d->continuation)
+		peer->offload = heartbeat_offload_probers(&d->heartbeat.header) != 0;
 }
 
-static void count_arrival(struct hb_lan *lan, struct lan_path *path, const struct lan_arrival *a)
+static void update_arrival_stats(struct hb_udp *udp, struct udp_path *path, const struct udp_arrival *a)
 {
 	uint64_t gap = ha_time_since(a->at, path->arrived);
 
-	if (path->arrived.us > 0 && lan->late_us > 0 && gap > lan->late_us && !path->lull)
+	if (path->arrived.us > 0 && udp->late_us > 0 && gap > udp->late_us && !path->offload)
 		path->stats.late++;
-	if (!lan->decoded.lean)
-		path->lull = vector_pacers(&lan->decoded.vector.head) != 0;
-	if (path->arrived.us == 0 || gap >= lan->timeout_us) { /* a loss: it begins anew */
-		path->stats.heard_since = a->at;
+	if (!udp->decoded.continuation)
+		path->offload = heartbeat_offload_probers(&udp->decoded.heartbeat.header) != 0;
+	if (path->arrived.us == 0 || gap >= udp->timeout_us) { /* a loss: it begins anew */
+		path->stats.reachable_since = a->at;
 		path->stats.gap_us_max = 0;
 	} else if (gap > path->stats.gap_us_max) {
 		path->stats.gap_us_max = gap;
 	}
-	path->arrived = path->stats.last_heard = ha_time_max(a->at, path->arrived);
-	rtt_take(&path->rtt, &lan->decoded.vector.head.peer[lan->self], a->at);
+	path->arrived = path->stats.last_received = ha_time_max(a->at, path->arrived);
+	rtt_add_sample(&path->rtt, &udp->decoded.heartbeat.header.peer[udp->self], a->at);
 }
 
 /* The vector came by another link before. A link that lags by more than a timeout does not
  * count. */
-static void note_repeated(struct hb_lan *lan, struct lan_peer *peer, const struct lan_arrival *a)
+static void record_duplicate_heartbeat(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a)
 {
-	const struct hb_decoded *d = &lan->decoded;
+	const struct hb_decoded *d = &udp->decoded;
 
 	peer->path[a->link].stats.duplicate++;
-	if (!peer->last || waited_too_long(lan, a) || d->incarnation != peer->newest.incarnation ||
-	    ha_time_since(peer->newest_stamp, d->vector.head.stamp) > lan->timeout_us)
+	if (!peer->last || is_arrival_stale(udp, a) || d->incarnation != peer->newest.incarnation ||
+	    ha_time_since(peer->newest_stamp, d->heartbeat.header.stamp) > udp->timeout_us)
 		return;
 	peer->repeated |= (uint8_t)(1U << a->link);
 }
 
-static struct lan_full full_of(const struct vector_head *head)
+static struct heartbeat_id get_heartbeat_id(const struct heartbeat_header *header)
 {
-	return (struct lan_full){head->incarnation, head->sequence, head->stamp};
+	return (struct heartbeat_id){header->incarnation, header->sequence, header->stamp};
 }
 
-static bool is_of(const struct vector_head *head, const struct lan_full *full)
+static bool matches_heartbeat_id(const struct heartbeat_header *header, const struct heartbeat_id *id)
 {
-	return head->incarnation == full->incarnation && head->sequence == full->sequence &&
-	       head->stamp.us == full->stamp.us;
+	return header->incarnation == id->incarnation && header->sequence == id->sequence &&
+	       header->stamp.us == id->stamp.us;
 }
 
-static void take_news(struct hb_lan *lan, struct lan_peer *peer, const struct lan_arrival *a,
+static void accept_heartbeat_part(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a,
 		      const struct datagram_id *id)
 {
-	enum sending_order order = sending_order(&peer->newest, id);
+	enum rx_order order = rx_classify_datagram(&peer->newest, id);
 
-	count_arrival(lan, &peer->path[a->link], a);
-	note_key(lan, peer, a->now);
-	if (order != SENDING_NEW && order != SENDING_PART) {
-		note_repeated(lan, peer, a);
+	update_arrival_stats(udp, &peer->path[a->link], a);
+	record_peer_key_and_version(udp, peer, a->now);
+	if (order != RX_NEWER && order != RX_NEW_PART) {
+		record_duplicate_heartbeat(udp, peer, a);
 		return;
 	}
-	sending_take(&peer->newest, id);
-	if (!lan->decoded.lean) {
-		peer->full = full_of(&lan->decoded.vector.head);
-		peer->echo = lan->decoded.vector.head.peer[lan->self];
+	rx_record_datagram(&peer->newest, id);
+	if (!udp->decoded.continuation) {
+		peer->received_part0 = get_heartbeat_id(&udp->decoded.heartbeat.header);
+		peer->echo = udp->decoded.heartbeat.header.peer[udp->self];
 	}
-	if (order == SENDING_NEW) {
-		if (is_complete(lan, &lan->decoded.vector))
-			drop_fresh(lan, peer);
-		drop_unverified(lan, peer, id);
-		peer->newest_stamp = lan->decoded.vector.head.stamp;
+	if (order == RX_NEWER) {
+		if (has_all_records(udp, &udp->decoded.heartbeat))
+			drop_pending_parts(udp, peer);
+		drop_superseded_unverified(udp, peer, id);
+		peer->newest_stamp = udp->decoded.heartbeat.header.stamp;
 	}
-	if (waited_too_long(lan, a))
-		lan->refused[HB_REFUSED_STALE]++;
+	if (is_arrival_stale(udp, a))
+		udp->dropped[HB_DROP_STALE]++;
 	else
-		keep_fresh(lan, peer, a);
+		queue_heartbeat_part(udp, peer, a);
 }
 
 /* A recording; or the peer has an old state, and hears nobody who could tell it so (P6). */
-static void refuse_old(struct hb_lan *lan, struct lan_peer *peer, const struct lan_arrival *a)
+static void count_replay_drop(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a)
 {
-	lan->refused[HB_REFUSED_REPLAY]++;
-	peer->path[a->link].stats.refusal = HB_REFUSED_REPLAY;
-	peer->path[a->link].stats.refused_at = a->at;
+	udp->dropped[HB_DROP_REPLAY]++;
+	peer->path[a->link].stats.drop_reason = HB_DROP_REPLAY;
+	peer->path[a->link].stats.dropped_at = a->at;
 }
 
 /*
@@ -218,7 +218,7 @@ static void refuse_old(struct hb_lan *lan, struct lan_peer *peer, const struct l
  * its state is an old copy. It must not be heard, since it learns that from our word of its former
  * life (P6).
  */
-static bool is_twin(const struct lan_peer *peer, const struct datagram_id *id, ha_time stamp)
+static bool is_duplicate_incarnation(const struct udp_peer *peer, const struct datagram_id *id, ha_time stamp)
 {
 	if (id->incarnation != peer->newest.incarnation || id->sequence == peer->newest.sequence)
 		return false;
@@ -226,120 +226,120 @@ static bool is_twin(const struct lan_peer *peer, const struct datagram_id *id, h
 						    : ha_time_before(stamp, peer->newest_stamp);
 }
 
-static void take_verified(struct hb_lan *lan, struct lan_peer *peer, const struct lan_arrival *a,
+static void receive_verified_heartbeat(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a,
 			  const struct datagram_id *id)
 {
-	struct lan_path *path = &peer->path[a->link];
+	struct udp_path *path = &peer->path[a->link];
 
-	if (is_twin(peer, id, lan->decoded.vector.head.stamp))
-		peer->twin = id->incarnation;
-	if (id->incarnation < peer->newest.incarnation || id->incarnation == peer->twin) {
-		refuse_old(lan, peer, a);
+	if (is_duplicate_incarnation(peer, id, udp->decoded.heartbeat.header.stamp))
+		peer->duplicate_incarnation = id->incarnation;
+	if (id->incarnation < peer->newest.incarnation || id->incarnation == peer->duplicate_incarnation) {
+		count_replay_drop(udp, peer, a);
 		return;
 	}
-	switch (link_window_take(&path->window, id, &path->stats.lost)) {
+	switch (link_window_record_datagram(&path->window, id, &path->stats.lost)) {
 	case LINK_REPLAY:
-		lan->refused[HB_REFUSED_REPLAY]++;
+		udp->dropped[HB_DROP_REPLAY]++;
 		return;
-	case LINK_TWICE:
+	case LINK_DUPLICATE:
 		path->stats.received++;
 		path->stats.duplicate++;
 		return;
 	case LINK_REORDERED:
 		path->stats.received++;
 		return;
-	case LINK_NEWS:
+	case LINK_NEW:
 	default:
 		path->stats.received++;
-		take_news(lan, peer, a, id);
+		accept_heartbeat_part(udp, peer, a, id);
 	}
 }
 
 /* The peer does not know of this agent: it does not hear it, or takes it for another node. */
-static void note_unheard(const struct hb_lan *lan, struct hb_link_stats *stats, ha_time at)
+static void record_missing_echo(const struct hb_udp *udp, struct hb_link_stats *stats, ha_time at)
 {
-	stats->unheard_at = at;
-	if (lan->incarnation == 0 || lan->decoded.vector.head.safety_hash == lan->safety_hash)
+	stats->no_echo_at = at;
+	if (udp->incarnation == 0 || udp->decoded.heartbeat.header.safety_hash == udp->safety_hash)
 		return;
-	stats->refusal = HB_REFUSED_SENDER;
-	stats->refused_at = at;
+	stats->drop_reason = HB_DROP_SENDER;
+	stats->dropped_at = at;
 }
 
 /* Recorded datagrams are never newer than the peer's own: the newest one is the one to keep. */
-static void take_unverified(struct hb_lan *lan, struct lan_peer *peer, const struct lan_arrival *a,
+static void receive_unverified_heartbeat(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a,
 			    const struct datagram_id *id)
 {
-	enum sending_order order = sending_order(&peer->newest, id);
+	enum rx_order order = rx_classify_datagram(&peer->newest, id);
 
-	if (order == SENDING_OLD || order == SENDING_SEEN) {
-		refuse_old(lan, peer, a);
+	if (order == RX_OLDER || order == RX_DUPLICATE) {
+		count_replay_drop(udp, peer, a);
 		return;
 	}
 	peer->path[a->link].stats.received++;
-	note_unheard(lan, &peer->path[a->link].stats, a->at);
-	if (waited_too_long(lan, a)) {
-		lan->refused[HB_REFUSED_STALE]++;
+	record_missing_echo(udp, &peer->path[a->link].stats, a->at);
+	if (is_arrival_stale(udp, a)) {
+		udp->dropped[HB_DROP_STALE]++;
 		return;
 	}
-	note_key(lan, peer, a->now);
-	if (peer->unverified && !id_after(id, &peer->unverified_id))
+	record_peer_key_and_version(udp, peer, a->now);
+	if (peer->unverified && !is_datagram_newer(id, &peer->unverified_id))
 		return;
-	slot_free(lan, peer->unverified);
-	peer->unverified = slot_fill(lan, a);
+	release_slot(udp, peer->unverified);
+	peer->unverified = copy_to_new_slot(udp, a);
 	peer->unverified_id = *id;
 	peer->unverified_arrived = a->at;
 }
 
-static void take_vector(struct hb_lan *lan, struct lan_peer *peer, const struct lan_arrival *a)
+static void receive_heartbeat(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a)
 {
-	struct hb_decoded *d = &lan->decoded;
+	struct hb_decoded *d = &udp->decoded;
 	const struct datagram_id id = {d->incarnation, d->sequence, d->part};
-	struct peer_entry *own = &d->vector.head.peer[lan->self];
+	struct peer_entry *own = &d->heartbeat.header.peer[udp->self];
 	uint64_t echo;
 
-	if (d->lean && !is_of(&d->vector.head, &peer->full))
+	if (d->continuation && !matches_heartbeat_id(&d->heartbeat.header, &peer->received_part0))
 		return; /* its part 0 was lost: the rows come again */
-	if (d->lean)
+	if (d->continuation)
 		*own = peer->echo;
 	echo = own->incarnation;
-	if (lan->incarnation > 0 && echo == lan->incarnation)
-		take_verified(lan, peer, a, &id);
+	if (udp->incarnation > 0 && echo == udp->incarnation)
+		receive_verified_heartbeat(udp, peer, a, &id);
 	else
-		take_unverified(lan, peer, a, &id);
+		receive_unverified_heartbeat(udp, peer, a, &id);
 }
 
-static void take_blob(struct hb_lan *lan, struct lan_peer *peer, const struct lan_arrival *a)
+static void receive_event_msg(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a)
 {
-	const struct hb_decoded *d = &lan->decoded;
+	const struct hb_decoded *d = &udp->decoded;
 	const struct datagram_id id = {.incarnation = d->incarnation, .sequence = d->sequence};
-	struct lan_path *path = &peer->path[a->link];
+	struct udp_path *path = &peer->path[a->link];
 
-	if (d->blob.to != lan->self || d->blob.to_incarnation != lan->incarnation ||
+	if (d->event_msg.to != udp->self || d->event_msg.to_incarnation != udp->incarnation ||
 	    d->incarnation != peer->newest.incarnation) {
-		lan->refused[HB_REFUSED_REPLAY]++;
+		udp->dropped[HB_DROP_REPLAY]++;
 		return;
 	}
-	switch (blob_window_take(&peer->blobs, &id)) {
-	case SENDING_OLD:
-		lan->refused[HB_REFUSED_REPLAY]++;
+	switch (event_window_record_message(&peer->event_window, &id)) {
+	case RX_OLDER:
+		udp->dropped[HB_DROP_REPLAY]++;
 		return;
-	case SENDING_SEEN:
+	case RX_DUPLICATE:
 		path->stats.received++;
 		path->stats.duplicate++;
 		return;
-	case SENDING_PART:
-	case SENDING_NEW:
+	case RX_NEW_PART:
+	case RX_NEWER:
 	default:
 		path->stats.received++;
-		queue_put(&lan->blobs, slot_fill(lan, a));
+		enqueue_slot(&udp->event_queue, copy_to_new_slot(udp, a));
 	}
 }
 
 /* The node whose address on this link is the source; NODE_NONE. */
-static uint8_t find_source(const struct hb_lan *lan, uint8_t link, const union lan_address *source)
+static uint8_t find_node_by_source(const struct hb_udp *udp, uint8_t link, const union udp_address *source)
 {
-	for (uint8_t n = 0; n < lan->limits.n_nodes; n++) {
-		const struct lan_path *path = &lan->peer[n].path[link];
+	for (uint8_t n = 0; n < udp->limits.n_nodes; n++) {
+		const struct udp_path *path = &udp->peer[n].path[link];
 
 		if (path->address_bytes > 0 && address_equal(&path->address, source))
 			return n;
@@ -348,58 +348,58 @@ static uint8_t find_source(const struct hb_lan *lan, uint8_t link, const union l
 }
 
 /* From the address of `node`. */
-static enum hb_refusal take_message(struct hb_lan *lan, uint8_t node, const struct lan_arrival *a)
+static enum hb_drop_reason receive_peer_message(struct hb_udp *udp, uint8_t node, const struct udp_arrival *a)
 {
-	struct hb_decoded *d = &lan->decoded;
-	struct lan_peer *peer = &lan->peer[node];
-	enum hb_refusal refusal = hb_wire_decode(&(struct hb_datagram){a->data, a->n}, &lan->limits,
-						 &lan->keys, &lan->rows, d);
+	struct hb_decoded *d = &udp->decoded;
+	struct udp_peer *peer = &udp->peer[node];
+	enum hb_drop_reason reason = hb_wire_decode(&(struct hb_datagram){a->data, a->n}, &udp->limits,
+						 &udp->keys, &udp->records, d);
 
-	if (refusal == HB_OK && d->from != node) /* another node's, or our own, sent back to us */
-		refusal = HB_REFUSED_SENDER;
-	if (refusal != HB_OK) {
-		peer->path[a->link].stats.refusal = refusal;
-		peer->path[a->link].stats.refused_at = a->at;
-		return refusal;
+	if (reason == HB_OK && d->from != node) /* another node's, or our own, sent back to us */
+		reason = HB_DROP_SENDER;
+	if (reason != HB_OK) {
+		peer->path[a->link].stats.drop_reason = reason;
+		peer->path[a->link].stats.dropped_at = a->at;
+		return reason;
 	}
-	if (d->type == HB_MESSAGE_BLOB)
-		take_blob(lan, peer, a);
+	if (d->type == HB_MESSAGE_EVENTS)
+		receive_event_msg(udp, peer, a);
 	else
-		take_vector(lan, peer, a);
+		receive_heartbeat(udp, peer, a);
 	return HB_OK;
 }
 
 /* A node that is not where our configuration has it: told, for at most one HMAC a second. */
-static enum hb_refusal take_stranger(struct hb_lan *lan, const struct lan_arrival *a,
-				     const union lan_address *source)
+static enum hb_drop_reason receive_from_unknown_address(struct hb_udp *udp, const struct udp_arrival *a,
+				     const union udp_address *source)
 {
 	struct hb_link_stats *stats;
-	enum hb_refusal refusal;
+	enum hb_drop_reason reason;
 
-	if (!ha_time_reached(lan->stranger_from, a->now))
-		return HB_REFUSED_SENDER;
-	refusal = hb_wire_decode(&(struct hb_datagram){a->data, a->n}, &lan->limits, &lan->keys,
-				 &lan->rows, &lan->decoded);
-	if (refusal == HB_OK || refusal == HB_REFUSED_HMAC)
-		lan->stranger_from = ha_time_add(a->now, STRANGER_EVERY_US);
-	if (refusal != HB_OK || lan->decoded.from == lan->self)
-		return HB_REFUSED_SENDER;
-	stats = &lan->peer[lan->decoded.from].path[a->link].stats;
-	stats->refusal = HB_REFUSED_ADDRESS;
-	stats->refused_at = a->at;
-	stats->strange_address = source->storage;
-	return HB_REFUSED_ADDRESS;
+	if (!ha_time_reached(udp->unknown_peer_at, a->now))
+		return HB_DROP_SENDER;
+	reason = hb_wire_decode(&(struct hb_datagram){a->data, a->n}, &udp->limits, &udp->keys,
+				 &udp->records, &udp->decoded);
+	if (reason == HB_OK || reason == HB_DROP_HMAC)
+		udp->unknown_peer_at = ha_time_add(a->now, UNKNOWN_PEER_INTERVAL_US);
+	if (reason != HB_OK || udp->decoded.from == udp->self)
+		return HB_DROP_SENDER;
+	stats = &udp->peer[udp->decoded.from].path[a->link].stats;
+	stats->drop_reason = HB_DROP_ADDRESS;
+	stats->dropped_at = a->at;
+	stats->unexpected_address = source->storage;
+	return HB_DROP_ADDRESS;
 }
 
-static enum hb_refusal take_datagram(struct hb_lan *lan, const struct lan_arrival *a,
-				     const union lan_address *source)
+static enum hb_drop_reason dispatch_datagram(struct hb_udp *udp, const struct udp_arrival *a,
+				     const union udp_address *source)
 {
-	uint8_t node = find_source(lan, a->link, source);
+	uint8_t node = find_node_by_source(udp, a->link, source);
 
 	if (node == NODE_NONE)
-		return take_stranger(lan, a, source);
-	return hb_probe_is(a->data, a->n) ? lan_take_answer(lan, node, a)
-					  : take_message(lan, node, a);
+		return receive_from_unknown_address(udp, a, source);
+	return hb_is_probe_datagram(a->data, a->n) ? udp_receive_probe_reply(udp, node, a)
+					  : receive_peer_message(udp, node, a);
 }
 
 /*
@@ -407,7 +407,7 @@ static enum hb_refusal take_datagram(struct hb_lan *lan, const struct lan_arriva
  * kernel stamps by the wall clock, which may have been stepped since: without that bound, one
  * step would make everything that waits look as old as the step is wide.
  */
-static ha_time arrival_time(struct msghdr *message, uint64_t wall_us, ha_time earliest, ha_time now)
+static ha_time compute_arrival_time(struct msghdr *message, uint64_t wall_us, ha_time earliest, ha_time now)
 {
 	struct cmsghdr *c;
 	struct timespec t;
@@ -424,7 +424,7 @@ static ha_time arrival_time(struct msghdr *message, uint64_t wall_us, ha_time ea
 	return now;
 }
 
-void lan_inbox_clear(struct lan_inbox *in, unsigned int i)
+void udp_reset_rx_buffer(struct udp_rx_batch *in, unsigned int i)
 {
 	in->iov[i] = (struct iovec){in->data[i], sizeof in->data[i]};
 	in->message[i].msg_hdr = (struct msghdr){.msg_name = &in->source[i],
@@ -436,10 +436,10 @@ void lan_inbox_clear(struct lan_inbox *in, unsigned int i)
 }
 
 /* Reads up to `max` datagrams of one link. Returns their number. */
-static unsigned int drain_link(struct hb_lan *lan, uint8_t link, unsigned int max, ha_time now)
+static unsigned int drain_link_socket(struct hb_udp *udp, uint8_t link, unsigned int max, ha_time now)
 {
-	struct lan_inbox *in = &lan->in;
-	int count = recvmmsg(lan->link[link].fd, in->message, max, MSG_DONTWAIT, NULL);
+	struct udp_rx_batch *in = &udp->in;
+	int count = recvmmsg(udp->link[link].fd, in->message, max, MSG_DONTWAIT, NULL);
 	uint64_t wall_us;
 
 	if (count <= 0)
@@ -447,85 +447,85 @@ static unsigned int drain_link(struct hb_lan *lan, uint8_t link, unsigned int ma
 	wall_us = clock_wall_us();
 	for (int i = 0; i < count; i++) {
 		struct msghdr *m = &in->message[i].msg_hdr;
-		struct lan_arrival a = {
+		struct udp_arrival a = {
 			.data = in->data[i],
 			.n = in->message[i].msg_len,
 			.link = link,
-			.at = arrival_time(m, wall_us, lan->link[link].emptied, now),
+			.at = compute_arrival_time(m, wall_us, udp->link[link].drained_at, now),
 			.now = now};
-		enum hb_refusal refusal = HB_REFUSED_SIZE;
+		enum hb_drop_reason reason = HB_DROP_SIZE;
 
 		if (!(m->msg_flags & MSG_TRUNC))
-			refusal = take_datagram(lan, &a, &in->source[i]);
-		if (refusal != HB_OK)
-			lan->refused[refusal]++;
-		lan_inbox_clear(in, (unsigned int)i);
+			reason = dispatch_datagram(udp, &a, &in->source[i]);
+		if (reason != HB_OK)
+			udp->dropped[reason]++;
+		udp_reset_rx_buffer(in, (unsigned int)i);
 	}
 	return (unsigned int)count;
 }
 
-static unsigned int blobs_waiting(const struct hb_lan *lan)
+static unsigned int count_queued_event_msgs(const struct hb_udp *udp)
 {
 	unsigned int n = 0;
 
-	for (const struct lan_slot *s = lan->blobs.head; s; s = s->next)
+	for (const struct udp_slot *s = udp->event_queue.head; s; s = s->next)
 		n++;
 	return n;
 }
 
 /* The links take turns, so that a flood on one of them leaves the others their share. */
-static void drain(struct hb_lan *lan, ha_time now)
+static void drain_all_sockets(struct hb_udp *udp, ha_time now)
 {
 	unsigned int left = DRAIN_MAX;
 	uint8_t more = 0;
 
-	for (uint8_t k = 0; k < lan->n_links; k++)
-		more |= (uint8_t)(lan->link[k].fd >= 0 ? 1U << k : 0);
+	for (uint8_t k = 0; k < udp->n_links; k++)
+		more |= (uint8_t)(udp->link[k].fd >= 0 ? 1U << k : 0);
 	while (more && left > 0) {
-		uint8_t k = lan->first_link;
-		unsigned int max = lan->n_free / 2, n; /* one may need two slots */
+		uint8_t k = udp->first_link;
+		unsigned int max = udp->n_free / 2, n; /* one may need two slots */
 
-		max = max < BATCH ? max : BATCH;
+		max = max < RX_BATCH ? max : RX_BATCH;
 		max = max < left ? max : left;
-		if (max == 0 || blobs_waiting(lan) >= BLOBS_MAX)
+		if (max == 0 || count_queued_event_msgs(udp) >= EVENT_MSGS_MAX)
 			return; /* the rest waits in the socket until these are handed out */
-		lan->first_link = (uint8_t)((k + 1) % lan->n_links);
+		udp->first_link = (uint8_t)((k + 1) % udp->n_links);
 		if (!(more & 1U << k))
 			continue;
-		n = drain_link(lan, k, max, now);
+		n = drain_link_socket(udp, k, max, now);
 		left -= n;
 		if (n < max) {
 			more &= (uint8_t) ~(1U << k);
-			lan->link[k].emptied = now;
+			udp->link[k].drained_at = now;
 		}
 	}
 }
 
 /* Lets an unverified vector out, if it is time. */
-static struct lan_slot *take_out_unverified(struct hb_lan *lan, struct lan_peer *peer, ha_time now)
+static struct udp_slot *dequeue_unverified(struct hb_udp *udp, struct udp_peer *peer, ha_time now)
 {
-	struct lan_slot *slot = peer->unverified;
+	struct udp_slot *slot = peer->unverified;
 
 	if (!slot || !ha_time_reached(peer->unverified_from, now))
 		return NULL;
 	peer->unverified = NULL;
-	if (ha_time_since(now, peer->unverified_arrived) > lan->timeout_us) {
-		slot_free(lan, slot);
+	if (ha_time_since(now, peer->unverified_arrived) > udp->timeout_us) {
+		release_slot(udp, slot);
 		return NULL;
 	}
-	peer->unverified_from = ha_time_add(now, lan->timeout_us / UNVERIFIED_PER_TIMEOUT);
+	peer->unverified_from = ha_time_add(now, udp->timeout_us / UNVERIFIED_PER_TIMEOUT);
 	return slot;
 }
 
 /* The next message in *ret but for its decoded contents; the bytes to decode, or NULL. */
-static const struct lan_slot *next_slot(struct hb_lan *lan, ha_time now, struct hb_lan_message *ret)
+static const struct udp_slot *next_slot_to_deliver(struct hb_udp *udp, ha_time now, struct hb_udp_message *ret)
 {
 	ret->repeated = false;
-	for (uint8_t n = 0; n < lan->limits.n_nodes; n++) {
-		struct lan_peer *peer = &lan->peer[n];
+	for (uint8_t n = 0; n < udp->limits.n_nodes; n++) {
+		struct udp_peer *peer = &udp->peer[n];
 
-		lan->handed = take_out_unverified(lan, peer, now) ?: queue_take(&peer->fresh);
-		if (lan->handed)
+		udp->delivered = dequeue_unverified(udp, peer, now) ?: dequeue_slot(&peer->pending);
+		if (udp->delivered)
 			break;
 		if (peer->repeated) {
 			ret->link = (uint8_t)__builtin_ctz(peer->repeated);
@@ -534,59 +534,59 @@ static const struct lan_slot *next_slot(struct hb_lan *lan, ha_time now, struct 
 			return peer->last;
 		}
 	}
-	if (!lan->handed)
-		lan->handed = queue_take(&lan->blobs);
-	if (lan->handed)
-		ret->link = lan->handed->link;
-	return lan->handed;
+	if (!udp->delivered)
+		udp->delivered = dequeue_slot(&udp->event_queue);
+	if (udp->delivered)
+		ret->link = udp->delivered->link;
+	return udp->delivered;
 }
 
 /* What a lean part left out is that of part 0, which went before. False: the part 0 that went
  * before is of another vector. */
-static bool fill_in(const struct hb_lan *lan, struct lan_peer *peer, struct hb_decoded *d)
+static bool restore_peer_entries(const struct hb_udp *udp, struct udp_peer *peer, struct hb_decoded *d)
 {
-	struct vector *v = &d->vector;
+	struct heartbeat *v = &d->heartbeat;
 
-	if (d->lean && !is_of(&v->head, &peer->given))
+	if (d->continuation && !matches_heartbeat_id(&v->header, &peer->delivered_part0))
 		return false;
-	if (d->lean) {
-		memcpy(v->head.peer, peer->entries, sizeof peer->entries);
-		d->lean = false;
-	} else if (v->head.peer[lan->self].incarnation == lan->incarnation) {
-		memcpy(peer->entries, v->head.peer, sizeof peer->entries);
-		peer->given = full_of(&v->head);
+	if (d->continuation) {
+		memcpy(v->header.peer, peer->entries, sizeof peer->entries);
+		d->continuation = false;
+	} else if (v->header.peer[udp->self].incarnation == udp->incarnation) {
+		memcpy(peer->entries, v->header.peer, sizeof peer->entries);
+		peer->delivered_part0 = get_heartbeat_id(&v->header);
 	}
 	return true;
 }
 
-static bool decode_slot(struct hb_lan *lan, const struct lan_slot *slot, struct hb_decoded *ret)
+static bool decode_slot(struct hb_udp *udp, const struct udp_slot *slot, struct hb_decoded *ret)
 {
 	/* It was decoded when it came in, but perhaps by an older list of objects. */
-	if (wire_parse(slot->data, slot->n, &lan->limits, &lan->rows, ret) != HB_OK)
+	if (wire_decode_authenticated(slot->data, slot->n, &udp->limits, &udp->records, ret) != HB_OK)
 		return false;
 	ret->key = slot->key;
-	return ret->type != HB_MESSAGE_VECTOR || fill_in(lan, &lan->peer[ret->from], ret);
+	return ret->type != HB_MESSAGE_HEARTBEAT || restore_peer_entries(udp, &udp->peer[ret->from], ret);
 }
 
-int hb_lan_receive(struct hb_lan *lan, ha_time now, struct hb_lan_message *ret)
+int hb_udp_receive(struct hb_udp *udp, ha_time now, struct hb_udp_message *ret)
 {
-	const struct lan_slot *slot;
+	const struct udp_slot *slot;
 
-	slot_free(lan, lan->handed);
-	lan->handed = NULL;
-	if (!lan->handing_out) {
-		drain(lan, now);
-		lan->handing_out = true;
+	release_slot(udp, udp->delivered);
+	udp->delivered = NULL;
+	if (!udp->delivering) {
+		drain_all_sockets(udp, now);
+		udp->delivering = true;
 	}
-	while ((slot = next_slot(lan, now, ret))) {
-		if (decode_slot(lan, slot, &ret->decoded))
+	while ((slot = next_slot_to_deliver(udp, now, ret))) {
+		if (decode_slot(udp, slot, &ret->decoded))
 			return 1;
-		slot_free(lan, lan->handed);
-		lan->handed = NULL;
+		release_slot(udp, udp->delivered);
+		udp->delivered = NULL;
 	}
 	/* Behind the vectors: an answer says whether the agent of the newest one goes on (K11). */
-	if (lan_next_answer(lan, ret))
+	if (udp_next_probe_reply(udp, ret))
 		return 1;
-	lan->handing_out = false;
+	udp->delivering = false;
 	return 0;
 }

@@ -11,7 +11,7 @@
 #include "hb/bpf/siphash.h"
 
 #define DERIVE_TEXT "holdfast kernel path 1"
-#define WORDS	    (KERNEL_SIGNED_BYTES / 8)
+#define SIGNED_WORDS	    (KERNEL_SIGNED_BYTES / 8)
 
 _Static_assert(HB_PROBE_BYTES == KERNEL_PROBE_BYTES, "the codec and BPF agree");
 _Static_assert(HB_KEYS_MAX == KERNEL_KEYS_MAX, "the codec and BPF agree");
@@ -33,13 +33,13 @@ void hb_probe_keys_derive(const struct hb_keys *keys, struct hb_probe_keys *ret)
 	explicit_bzero(digest, sizeof digest);
 }
 
-static void make_mac(const uint8_t *data, const uint64_t key[2], __u64 ret[2])
+static void compute_probe_mac(const uint8_t *data, const uint64_t key[2], __u64 ret[2])
 {
 	const __u64 k[2] = {key[0], key[1]};
-	__u64 words[WORDS];
+	__u64 words[SIGNED_WORDS];
 
 	memcpy(words, data, sizeof words); /* `data` may lie anywhere */
-	siphash_128(words, WORDS, k, ret);
+	siphash_128(words, SIGNED_WORDS, k, ret);
 }
 
 /* All but the MAC. */
@@ -51,7 +51,7 @@ struct datagram {
 	struct kernel_probe body;
 };
 
-static void code_datagram(struct codec *c, struct datagram *d)
+static void codec_probe_datagram(struct codec *c, struct datagram *d)
 {
 	__u64 *const numbers[] = {
 		&d->body.incarnation, &d->body.stamp,	       &d->body.lease_epoch,
@@ -78,7 +78,7 @@ static void code_datagram(struct codec *c, struct datagram *d)
 	}
 }
 
-void hb_probe_encode(const struct hb_probe_route *route, const struct probe *probe,
+void hb_probe_encode(const struct hb_probe_route *route, const struct bpf_probe_request *probe,
 		     const struct hb_probe_keys *keys, uint8_t out[HB_PROBE_BYTES])
 {
 	uint8_t sign = keys->sign < keys->n ? keys->sign : 0;
@@ -94,7 +94,7 @@ void hb_probe_encode(const struct hb_probe_route *route, const struct probe *pro
 			 .to = route->to,
 			 .link = route->link,
 			 .flags = (uint8_t)((probe->grant ? KERNEL_FLAG_GRANT : 0) |
-					    (probe->outside ? KERNEL_FLAG_OUTSIDE : 0)),
+					    (probe->excluded ? KERNEL_FLAG_OUTSIDE : 0)),
 			 .incarnation = probe->incarnation,
 			 .stamp = probe->stamp.us,
 			 .lease_epoch = probe->lease_epoch,
@@ -102,86 +102,86 @@ void hb_probe_encode(const struct hb_probe_route *route, const struct probe *pro
 			 .to_incarnation = probe->to_incarnation,
 			 .token = probe->grant ? probe->token : 0,
 			 .lease_us = probe->grant ? probe->lease_us : 0,
-			 .progress = probe->alarm_us,
+			 .progress = probe->wakeup_us,
 			 .age_us = probe->grant ? probe->token_age_us : 0},
 	};
 	__u64 mac[2] = {};
 
-	code_datagram(&w, &d);
+	codec_probe_datagram(&w, &d);
 	/* Without a key the MAC is zero, which nobody accepts. */
 	if (keys->n > 0)
-		make_mac(out, keys->key[sign], mac);
+		compute_probe_mac(out, keys->key[sign], mac);
 	memcpy(out + KERNEL_SIGNED_BYTES, mac, sizeof mac);
 }
 
-bool hb_probe_is(const uint8_t *data, size_t n)
+bool hb_is_probe_datagram(const uint8_t *data, size_t n)
 {
 	struct codec r = codec_reader(data, n);
 
 	return codec_get_u32(&r) == KERNEL_MAGIC;
 }
 
-static bool mac_ok(const uint8_t *data, const uint64_t key[2])
+static bool is_probe_mac_valid(const uint8_t *data, const uint64_t key[2])
 {
 	__u64 mac[2], theirs[2];
 
-	make_mac(data, key, mac);
+	compute_probe_mac(data, key, mac);
 	memcpy(theirs, data + KERNEL_SIGNED_BYTES, sizeof theirs);
 	return ((mac[0] ^ theirs[0]) | (mac[1] ^ theirs[1])) == 0; /* in constant time */
 }
 
-static enum hb_refusal check_key(const uint8_t *data, uint32_t id, const struct hb_probe_keys *keys)
+static enum hb_drop_reason authenticate_probe(const uint8_t *data, uint32_t id, const struct hb_probe_keys *keys)
 {
 	for (uint8_t i = 0; i < keys->n; i++) {
 		if (keys->id[i] == id)
-			return mac_ok(data, keys->key[i]) ? HB_OK : HB_REFUSED_HMAC;
+			return is_probe_mac_valid(data, keys->key[i]) ? HB_OK : HB_DROP_HMAC;
 	}
-	return HB_REFUSED_KEY;
+	return HB_DROP_KEY;
 }
 
-static bool answer_ok(const struct kernel_probe *p)
+static bool is_probe_reply_valid(const struct kernel_probe *p)
 {
 	const unsigned int flags =
-		KERNEL_FLAG_GRANT | KERNEL_FLAG_GONE | KERNEL_FLAG_LEASED | KERNEL_FLAG_DARK;
+		KERNEL_FLAG_GRANT | KERNEL_FLAG_GONE | KERNEL_FLAG_LEASED | KERNEL_FLAG_FIPS_BLOCKED;
 
-	return p->type == KERNEL_ANSWER && !(p->flags & ~flags) && p->incarnation > 0 &&
-	       wire_number_ok(p->incarnation) && wire_number_ok(p->stamp) &&
-	       wire_number_ok(p->lease_epoch) && wire_number_ok(p->installed) &&
-	       p->to_incarnation > 0 && wire_number_ok(p->to_incarnation) &&
-	       wire_number_ok(p->lease_us) && wire_number_ok(p->to_lease_epoch) &&
-	       wire_number_ok(p->progress) && wire_number_ok(p->age_us) &&
+	return p->type == KERNEL_REPLY && !(p->flags & ~flags) && p->incarnation > 0 &&
+	       wire_is_valid_number(p->incarnation) && wire_is_valid_number(p->stamp) &&
+	       wire_is_valid_number(p->lease_epoch) && wire_is_valid_number(p->installed) &&
+	       p->to_incarnation > 0 && wire_is_valid_number(p->to_incarnation) &&
+	       wire_is_valid_number(p->lease_us) && wire_is_valid_number(p->to_lease_epoch) &&
+	       wire_is_valid_number(p->progress) && wire_is_valid_number(p->age_us) &&
 	       (p->flags & KERNEL_FLAG_GRANT || p->lease_us == 0) &&
-	       (!(p->flags & KERNEL_FLAG_DARK) || p->installed > 0);
+	       (!(p->flags & KERNEL_FLAG_FIPS_BLOCKED) || p->installed > 0);
 }
 
-enum hb_refusal hb_probe_decode(const struct hb_datagram *datagram,
+enum hb_drop_reason hb_probe_decode_reply(const struct hb_datagram *datagram,
 				const struct hb_probe_route *route,
-				const struct hb_probe_keys *keys, struct probe_answer *ret)
+				const struct hb_probe_keys *keys, struct bpf_probe_reply *ret)
 {
 	struct codec r = codec_reader(datagram->data, datagram->n);
 	struct datagram d = {};
 	const struct kernel_probe *p = &d.body;
-	enum hb_refusal refusal;
+	enum hb_drop_reason reason;
 
-	code_datagram(&r, &d);
+	codec_probe_datagram(&r, &d);
 	if (d.magic != KERNEL_MAGIC)
-		return HB_REFUSED_MAGIC;
+		return HB_DROP_MAGIC;
 	if (datagram->n != HB_PROBE_BYTES)
-		return HB_REFUSED_SIZE;
+		return HB_DROP_SIZE;
 	if (d.version != KERNEL_VERSION)
-		return HB_REFUSED_VERSION;
+		return HB_DROP_VERSION;
 	if (d.cluster_id != route->cluster_id)
-		return HB_REFUSED_CLUSTER;
-	refusal = check_key(datagram->data, d.key, keys);
-	if (refusal != HB_OK)
-		return refusal;
+		return HB_DROP_CLUSTER;
+	reason = authenticate_probe(datagram->data, d.key, keys);
+	if (reason != HB_OK)
+		return reason;
 	if (p->from != route->to || p->to != route->from || p->link != route->link)
-		return HB_REFUSED_SENDER;
+		return HB_DROP_SENDER;
 	if (p->type == KERNEL_PROBE)
-		return HB_REFUSED_PROBE;
-	if (r.bad || !answer_ok(p))
-		return HB_REFUSED_FORMAT;
-	*ret = (struct probe_answer){.incarnation = p->incarnation,
+		return HB_DROP_PROBE;
+	if (r.failed || !is_probe_reply_valid(p))
+		return HB_DROP_FORMAT;
+	*ret = (struct bpf_probe_reply){.incarnation = p->incarnation,
 				     .stamp = {p->stamp},
 				     .from_incarnation = p->to_incarnation,
 				     .token = p->token,
@@ -189,10 +189,10 @@ enum hb_refusal hb_probe_decode(const struct hb_datagram *datagram,
 				     .lease_epoch = p->to_lease_epoch,
 				     .progress = p->progress,
 				     .age_us = p->age_us,
-				     .dark = p->flags & KERNEL_FLAG_DARK ? p->installed : 0,
+				     .fips_blocked_epoch = p->flags & KERNEL_FLAG_FIPS_BLOCKED ? p->installed : 0,
 				     .from = p->from,
 				     .grant = p->flags & KERNEL_FLAG_GRANT,
-				     .gone = p->flags & KERNEL_FLAG_GONE,
-				     .leased = p->flags & KERNEL_FLAG_LEASED};
+				     .daemon_gone = p->flags & KERNEL_FLAG_GONE,
+				     .lease_valid = p->flags & KERNEL_FLAG_LEASED};
 	return HB_OK;
 }

@@ -4,31 +4,31 @@
 #include <string.h>
 
 #define MISSES_OF_EIGHT	   5
-#define ANSWERS_TO_RECOVER 4
+#define REPLIES_TO_RECOVER 4
 
-static bool part_seen(const struct sending *s, uint16_t part)
+static bool is_part_received(const struct rx_position *s, uint16_t part)
 {
 	return s->parts[part / 64] >> part % 64 & 1;
 }
 
-enum sending_order sending_order(const struct sending *s, const struct datagram_id *id)
+enum rx_order rx_classify_datagram(const struct rx_position *s, const struct datagram_id *id)
 {
 	if (id->incarnation != s->incarnation)
-		return id->incarnation > s->incarnation ? SENDING_NEW : SENDING_OLD;
+		return id->incarnation > s->incarnation ? RX_NEWER : RX_OLDER;
 	if (id->sequence != s->sequence)
-		return id->sequence > s->sequence ? SENDING_NEW : SENDING_OLD;
-	return part_seen(s, id->part) ? SENDING_SEEN : SENDING_PART;
+		return id->sequence > s->sequence ? RX_NEWER : RX_OLDER;
+	return is_part_received(s, id->part) ? RX_DUPLICATE : RX_NEW_PART;
 }
 
-void sending_take(struct sending *s, const struct datagram_id *id)
+void rx_record_datagram(struct rx_position *s, const struct datagram_id *id)
 {
 	if (id->incarnation != s->incarnation || id->sequence != s->sequence)
-		*s = (struct sending){.incarnation = id->incarnation, .sequence = id->sequence};
+		*s = (struct rx_position){.incarnation = id->incarnation, .sequence = id->sequence};
 	s->parts[id->part / 64] |= (uint64_t)1 << id->part % 64;
 }
 
 /* Moves the window by `step` numbers. Returns how many of those that leave it never came. */
-static uint64_t shift(struct link_window *w, uint64_t step)
+static uint64_t advance_link_window(struct link_window *w, uint64_t step)
 {
 	uint32_t all = (1U << LINK_WINDOW) - 1;
 	uint64_t missing;
@@ -47,26 +47,26 @@ static uint64_t shift(struct link_window *w, uint64_t step)
 	return missing;
 }
 
-enum link_order link_window_take(struct link_window *w, const struct datagram_id *id,
+enum link_order link_window_record_datagram(struct link_window *w, const struct datagram_id *id,
 				 uint64_t *lost)
 {
-	enum sending_order order = sending_order(&w->newest, id);
+	enum rx_order order = rx_classify_datagram(&w->newest, id);
 	uint64_t age;
 
 	switch (order) {
-	case SENDING_NEW:
+	case RX_NEWER:
 		if (id->incarnation != w->newest.incarnation)
 			w->seen = (1U << LINK_WINDOW) - 1;
 		else
-			*lost += shift(w, id->sequence - w->newest.sequence);
-		sending_take(&w->newest, id);
-		return LINK_NEWS;
-	case SENDING_PART:
-		sending_take(&w->newest, id);
-		return LINK_NEWS;
-	case SENDING_SEEN:
-		return LINK_TWICE;
-	case SENDING_OLD:
+			*lost += advance_link_window(w, id->sequence - w->newest.sequence);
+		rx_record_datagram(&w->newest, id);
+		return LINK_NEW;
+	case RX_NEW_PART:
+		rx_record_datagram(&w->newest, id);
+		return LINK_NEW;
+	case RX_DUPLICATE:
+		return LINK_DUPLICATE;
+	case RX_OLDER:
 	default:
 		break;
 	}
@@ -77,43 +77,43 @@ enum link_order link_window_take(struct link_window *w, const struct datagram_id
 	return LINK_REORDERED;
 }
 
-enum sending_order blob_window_take(struct blob_window *w, const struct datagram_id *id)
+enum rx_order event_window_record_message(struct event_msg_window *w, const struct datagram_id *id)
 {
 	uint64_t age;
 
 	if (id->incarnation < w->incarnation)
-		return SENDING_OLD;
+		return RX_OLDER;
 	if (id->incarnation > w->incarnation) {
-		*w = (struct blob_window){id->incarnation, id->sequence, 1};
-		return SENDING_NEW;
+		*w = (struct event_msg_window){id->incarnation, id->sequence, 1};
+		return RX_NEWER;
 	}
 	if (id->sequence > w->newest) {
 		age = id->sequence - w->newest;
 		w->seen = age < 64 ? w->seen << age | 1 : 1;
 		w->newest = id->sequence;
-		return SENDING_NEW;
+		return RX_NEWER;
 	}
 	age = w->newest - id->sequence;
 	if (age >= 64)
-		return SENDING_OLD;
+		return RX_OLDER;
 	if (w->seen >> age & 1)
-		return SENDING_SEEN;
+		return RX_DUPLICATE;
 	w->seen |= (uint64_t)1 << age;
-	return SENDING_NEW;
+	return RX_NEWER;
 }
 
 /* Only consecutive answers end the state: a link that loses 90 % still delivers single ones. */
-void probe_loss_sent(struct probe_loss *loss)
+void probe_loss_record_send(struct probe_loss *loss)
 {
 	loss->missed = (uint8_t)(loss->missed << 1 | loss->pending);
 	loss->pending = true;
-	if (!(loss->missed & ((1U << ANSWERS_TO_RECOVER) - 1)))
+	if (!(loss->missed & ((1U << REPLIES_TO_RECOVER) - 1)))
 		loss->lossy = false;
 	else if (__builtin_popcount(loss->missed) >= MISSES_OF_EIGHT)
 		loss->lossy = true;
 }
 
-void rtt_take(struct rtt *rtt, const struct peer_entry *entry, ha_time arrival)
+void rtt_add_sample(struct rtt *rtt, const struct peer_entry *entry, ha_time arrival)
 {
 	uint64_t us = ha_time_since(arrival, entry->stamp);
 
@@ -136,7 +136,7 @@ static int compare_u32(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
-void rtt_percentiles(const struct rtt *rtt, struct hb_link_stats *ret)
+void rtt_compute_percentiles(const struct rtt *rtt, struct hb_link_stats *ret)
 {
 	uint32_t sorted[RTT_SAMPLES];
 

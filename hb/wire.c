@@ -5,29 +5,29 @@
 
 #include <errno.h>
 
-const char *hb_refusal_to_string(enum hb_refusal refusal)
+const char *hb_drop_reason_to_string(enum hb_drop_reason reason)
 {
-	static const char *const names[HB_REFUSAL_COUNT_] = {
+	static const char *const names[HB_DROP_REASON_COUNT_] = {
 		[HB_OK] = "ok",
-		[HB_REFUSED_SIZE] = "size",
-		[HB_REFUSED_MAGIC] = "magic",
-		[HB_REFUSED_CLUSTER] = "cluster",
-		[HB_REFUSED_VERSION] = "version",
-		[HB_REFUSED_OLD] = "old_version",
-		[HB_REFUSED_KEY] = "key",
-		[HB_REFUSED_HMAC] = "hmac",
-		[HB_REFUSED_SENDER] = "sender",
-		[HB_REFUSED_ADDRESS] = "address",
-		[HB_REFUSED_REPLAY] = "replay",
-		[HB_REFUSED_FORMAT] = "format",
-		[HB_REFUSED_STALE] = "stale",
-		[HB_REFUSED_PROBE] = "probe",
+		[HB_DROP_SIZE] = "size",
+		[HB_DROP_MAGIC] = "magic",
+		[HB_DROP_CLUSTER] = "cluster",
+		[HB_DROP_VERSION] = "version",
+		[HB_DROP_OLD_VERSION] = "old_version",
+		[HB_DROP_KEY] = "key",
+		[HB_DROP_HMAC] = "hmac",
+		[HB_DROP_SENDER] = "sender",
+		[HB_DROP_ADDRESS] = "address",
+		[HB_DROP_REPLAY] = "replay",
+		[HB_DROP_FORMAT] = "format",
+		[HB_DROP_STALE] = "stale",
+		[HB_DROP_PROBE] = "probe",
 	};
 
-	return refusal < HB_REFUSAL_COUNT_ ? names[refusal] : "unknown";
+	return reason < HB_DROP_REASON_COUNT_ ? names[reason] : "unknown";
 }
 
-static void make_mac(const uint8_t key[HB_KEY_BYTES], const uint8_t *data, size_t n,
+static void compute_datagram_hmac(const uint8_t key[HB_KEY_BYTES], const uint8_t *data, size_t n,
 		     uint8_t ret[WIRE_MAC_BYTES])
 {
 	uint8_t digest[DIGEST_BYTES];
@@ -46,7 +46,7 @@ struct header {
 	uint8_t type;
 };
 
-static void code_header(struct codec *c, struct header *h)
+static void codec_datagram_header(struct codec *c, struct header *h)
 {
 	codec_u32(c, &h->magic);
 	codec_u8(c, &h->major);
@@ -59,112 +59,112 @@ static void code_header(struct codec *c, struct header *h)
 }
 
 /* Writes header and HMAC around `body_bytes` of body. Returns the datagram's length. */
-static size_t seal(const struct header *what, size_t body_bytes, const struct hb_limits *limits,
+static size_t add_header_and_hmac(const struct header *fields, size_t body_bytes, const struct hb_limits *limits,
 		   const struct hb_keys *keys, uint8_t out[HB_DATAGRAM_MAX])
 {
 	size_t signed_bytes = WIRE_HEADER_BYTES + body_bytes;
 	size_t total = signed_bytes + WIRE_MAC_BYTES;
 	struct codec w = codec_writer(out, WIRE_HEADER_BYTES);
 	struct header header = {.magic = WIRE_MAGIC,
-				.major = what->major,
+				.major = fields->major,
 				.minor = WIRE_MINOR,
 				.size = (uint16_t)total,
 				.cluster_id = limits->cluster_id,
 				.key = keys->id[keys->sign],
 				.newest_key = keys->id[0],
-				.type = what->type};
+				.type = fields->type};
 
-	code_header(&w, &header);
-	make_mac(keys->key[keys->sign], out, signed_bytes, out + signed_bytes);
+	codec_datagram_header(&w, &header);
+	compute_datagram_hmac(keys->key[keys->sign], out, signed_bytes, out + signed_bytes);
 	return total;
 }
 
-size_t hb_wire_encode_vector(const struct vector *v, const struct hb_limits *limits,
+size_t hb_wire_encode_heartbeat(const struct heartbeat *v, const struct hb_limits *limits,
 			     const struct hb_keys *keys, struct hb_cursor *cursor,
 			     uint8_t out[HB_DATAGRAM_MAX])
 {
 	size_t n = hb_wire_body_encode(v, limits, cursor, out + WIRE_HEADER_BYTES, HB_BODY_MAX);
-	uint8_t major = wire_says_site(&v->head) ? WIRE_MAJOR : WIRE_BEFORE_SITES;
+	uint8_t major = wire_needs_site_format(&v->header) ? WIRE_MAJOR : WIRE_MAJOR_NO_SITES;
 
-	return seal(&(struct header){.major = major, .type = HB_MESSAGE_VECTOR}, n, limits, keys,
+	return add_header_and_hmac(&(struct header){.major = major, .type = HB_MESSAGE_HEARTBEAT}, n, limits, keys,
 		    out);
 }
 
 /* All but its data, which ends the body. */
-static void code_blob(struct codec *c, const struct hb_limits *limits, struct hb_blob *blob)
+static void codec_event_msg_header(struct codec *c, const struct hb_limits *limits, struct hb_event_msg *msg)
 {
-	codec_u8(c, &blob->from);
-	wire_number(c, &blob->incarnation);
-	wire_number(c, &blob->sequence);
+	codec_u8(c, &msg->from);
+	wire_codec_bounded_u64(c, &msg->incarnation);
+	wire_codec_bounded_u64(c, &msg->sequence);
 	codec_zeros(c, 2); /* where a vector has its part */
-	codec_u8(c, &blob->to);
-	wire_number(c, &blob->to_incarnation);
-	codec_check(c, blob->from < limits->n_nodes && blob->to < limits->n_nodes &&
-			       blob->incarnation > 0 && blob->to_incarnation > 0);
+	codec_u8(c, &msg->to);
+	wire_codec_bounded_u64(c, &msg->to_incarnation);
+	codec_validate(c, msg->from < limits->n_nodes && msg->to < limits->n_nodes &&
+			       msg->incarnation > 0 && msg->to_incarnation > 0);
 }
 
-int hb_wire_encode_blob(const struct hb_blob *blob, const struct hb_limits *limits,
+int hb_wire_encode_event_msg(const struct hb_event_msg *msg, const struct hb_limits *limits,
 			const struct hb_keys *keys, uint8_t out[HB_DATAGRAM_MAX])
 {
 	struct codec w = codec_writer(out + WIRE_HEADER_BYTES, HB_BODY_MAX);
 
-	if (blob->n > HB_BLOB_MAX)
+	if (msg->n > HB_EVENT_MSG_MAX)
 		return -EMSGSIZE;
-	code_blob(&w, limits, codec_source(blob));
-	codec_put_bytes(&w, blob->data, blob->n);
-	return (int)seal(&(struct header){.major = WIRE_BEFORE_SITES, .type = HB_MESSAGE_BLOB},
-			 HB_BODY_MAX - codec_left(&w), limits, keys, out);
+	codec_event_msg_header(&w, limits, codec_unconst(msg));
+	codec_put_bytes(&w, msg->data, msg->n);
+	return (int)add_header_and_hmac(&(struct header){.major = WIRE_MAJOR_NO_SITES, .type = HB_MESSAGE_EVENTS},
+			 HB_BODY_MAX - codec_bytes_left(&w), limits, keys, out);
 }
 
-static bool get_blob(const uint8_t *data, size_t n, const struct hb_limits *limits,
-		     struct hb_blob *ret)
+static bool decode_event_msg(const uint8_t *data, size_t n, const struct hb_limits *limits,
+		     struct hb_event_msg *ret)
 {
 	struct codec r = codec_reader(data, n);
 
-	code_blob(&r, limits, ret);
+	codec_event_msg_header(&r, limits, ret);
 	ret->data = r.at;
-	ret->n = codec_left(&r);
-	return !r.bad && ret->n <= HB_BLOB_MAX;
+	ret->n = codec_bytes_left(&r);
+	return !r.failed && ret->n <= HB_EVENT_MSG_MAX;
 }
 
-enum hb_refusal wire_parse(const uint8_t *data, size_t n, const struct hb_limits *limits,
-			   struct vector_rows *rows, struct hb_decoded *ret)
+enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n, const struct hb_limits *limits,
+			   struct heartbeat_records *records, struct hb_decoded *ret)
 {
 	struct codec r = codec_reader(data, WIRE_HEADER_BYTES);
 	const uint8_t *body = data + WIRE_HEADER_BYTES;
 	size_t body_bytes = n - WIRE_HEADER_BYTES - WIRE_MAC_BYTES;
 	struct header header;
 
-	code_header(&r, &header);
+	codec_datagram_header(&r, &header);
 	ret->newest_key = header.newest_key;
 	ret->minor = header.minor;
 	ret->type = header.type;
 	ret->from = body[0];
 	ret->part = (uint16_t)(body[WIRE_ORIGIN_BYTES - 2] << 8 | body[WIRE_ORIGIN_BYTES - 1]);
 	if (ret->from >= limits->n_nodes)
-		return HB_REFUSED_SENDER;
+		return HB_DROP_SENDER;
 	switch (ret->type) {
-	case HB_MESSAGE_VECTOR:
-		if (!hb_wire_body_decode(body, body_bytes, limits, rows, &ret->vector))
-			return HB_REFUSED_FORMAT;
-		ret->lean = wire_is_lean(body, body_bytes);
-		ret->incarnation = ret->vector.head.incarnation;
-		ret->sequence = ret->vector.head.sequence;
+	case HB_MESSAGE_HEARTBEAT:
+		if (!hb_wire_body_decode(body, body_bytes, limits, records, &ret->heartbeat))
+			return HB_DROP_FORMAT;
+		ret->continuation = wire_is_continuation(body, body_bytes);
+		ret->incarnation = ret->heartbeat.header.incarnation;
+		ret->sequence = ret->heartbeat.header.sequence;
 		return HB_OK;
-	case HB_MESSAGE_BLOB:
-		if (!get_blob(body, body_bytes, limits, &ret->blob))
-			return HB_REFUSED_FORMAT;
-		ret->incarnation = ret->blob.incarnation;
-		ret->sequence = ret->blob.sequence;
+	case HB_MESSAGE_EVENTS:
+		if (!decode_event_msg(body, body_bytes, limits, &ret->event_msg))
+			return HB_DROP_FORMAT;
+		ret->incarnation = ret->event_msg.incarnation;
+		ret->sequence = ret->event_msg.sequence;
 		return HB_OK;
-	case HB_MESSAGE_ANSWER: /* has a format of its own */
+	case HB_MESSAGE_PROBE_REPLY: /* has a format of its own */
 	default:
-		return HB_REFUSED_FORMAT;
+		return HB_DROP_FORMAT;
 	}
 }
 
 /* Returns the index, keys->n if there is no such key. */
-static uint8_t find_key(const struct hb_keys *keys, uint32_t id)
+static uint8_t find_key_index(const struct hb_keys *keys, uint32_t id)
 {
 	uint8_t i = 0;
 
@@ -173,43 +173,43 @@ static uint8_t find_key(const struct hb_keys *keys, uint32_t id)
 	return i;
 }
 
-static enum hb_refusal check_header(const struct hb_datagram *d, const struct hb_limits *limits,
+static enum hb_drop_reason check_datagram_header(const struct hb_datagram *d, const struct hb_limits *limits,
 				    struct header *ret)
 {
 	struct codec r = codec_reader(d->data, d->n);
 
 	if (d->n < WIRE_HEADER_BYTES + WIRE_ORIGIN_BYTES + WIRE_MAC_BYTES || d->n > HB_DATAGRAM_MAX)
-		return HB_REFUSED_SIZE;
-	code_header(&r, ret);
+		return HB_DROP_SIZE;
+	codec_datagram_header(&r, ret);
 	if (ret->magic != WIRE_MAGIC)
-		return HB_REFUSED_MAGIC;
+		return HB_DROP_MAGIC;
 	if (ret->major > WIRE_MAJOR) /* any minor version: what it adds is skipped */
-		return HB_REFUSED_VERSION;
-	if (ret->major < WIRE_BEFORE_SITES)
-		return HB_REFUSED_OLD;
+		return HB_DROP_VERSION;
+	if (ret->major < WIRE_MAJOR_NO_SITES)
+		return HB_DROP_OLD_VERSION;
 	if (ret->size != d->n)
-		return HB_REFUSED_SIZE;
-	return ret->cluster_id == limits->cluster_id ? HB_OK : HB_REFUSED_CLUSTER;
+		return HB_DROP_SIZE;
+	return ret->cluster_id == limits->cluster_id ? HB_OK : HB_DROP_CLUSTER;
 }
 
-enum hb_refusal hb_wire_decode(const struct hb_datagram *datagram, const struct hb_limits *limits,
-			       const struct hb_keys *keys, struct vector_rows *rows,
+enum hb_drop_reason hb_wire_decode(const struct hb_datagram *datagram, const struct hb_limits *limits,
+			       const struct hb_keys *keys, struct heartbeat_records *records,
 			       struct hb_decoded *ret)
 {
 	struct header header;
-	enum hb_refusal refusal = check_header(datagram, limits, &header);
+	enum hb_drop_reason reason = check_datagram_header(datagram, limits, &header);
 	size_t signed_bytes = datagram->n - WIRE_MAC_BYTES;
 	uint8_t mac[WIRE_MAC_BYTES];
 	uint8_t key;
 
-	if (refusal != HB_OK)
-		return refusal;
-	key = find_key(keys, header.key);
+	if (reason != HB_OK)
+		return reason;
+	key = find_key_index(keys, header.key);
 	if (key >= keys->n)
-		return HB_REFUSED_KEY;
-	make_mac(keys->key[key], datagram->data, signed_bytes, mac);
+		return HB_DROP_KEY;
+	compute_datagram_hmac(keys->key[key], datagram->data, signed_bytes, mac);
 	if (!digest_equal(mac, datagram->data + signed_bytes, WIRE_MAC_BYTES))
-		return HB_REFUSED_HMAC;
+		return HB_DROP_HMAC;
 	ret->key = key;
-	return wire_parse(datagram->data, datagram->n, limits, rows, ret);
+	return wire_decode_authenticated(datagram->data, datagram->n, limits, records, ret);
 }

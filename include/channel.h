@@ -14,22 +14,22 @@
 
 #include <sys/socket.h>
 
-#define CHANNEL_PROGRAM	     "holdfast-channel"
-#define CHANNEL_SECRET_BYTES 32
-#define CHANNEL_SECRETS_MAX  2
-#define CHANNEL_PATH_SIZE    108 /* of a Unix socket */
-#define CHANNEL_GROUP_SIZE   64
+#define PROXY_PROGRAM	     "holdfast-channel"
+#define PROXY_SECRET_BYTES 32
+#define PROXY_SECRETS_MAX  2
+#define PROXY_PATH_SIZE    108 /* of a Unix socket */
+#define PROXY_GROUP_SIZE   64
 
 /* All that the channel knows of a cluster key: the key itself cannot be had from it. */
-struct channel_secret {
+struct proxy_secret {
 	uint32_t id; /* of the key */
-	uint8_t bytes[CHANNEL_SECRET_BYTES];
+	uint8_t bytes[PROXY_SECRET_BYTES];
 };
 
-void channel_secret_derive(const uint8_t key[CHANNEL_SECRET_BYTES], uint32_t id,
-			   const char *cluster, struct channel_secret *ret);
+void proxy_derive_secret(const uint8_t key[PROXY_SECRET_BYTES], uint32_t id,
+			   const char *cluster, struct proxy_secret *ret);
 
-struct channel_node {
+struct proxy_node {
 	char name[NAME_SIZE];
 	struct sockaddr_storage link[LINKS_MAX];
 };
@@ -38,20 +38,20 @@ struct channel_node {
  * What the agent sends, whole, as one message on the socket that is the channel's standard input:
  * at the start, and again when keys, groups or paths change. Both are of one build.
  */
-struct channel_settings {
+struct proxy_settings {
 	uint32_t size; /* of this struct: another build is refused */
 	char cluster[NAME_SIZE];
 	uint8_t self, n_nodes, n_links;
 	uint8_t n_secrets; /* the first one is ours, all are accepted */
 	uint16_t port;
-	char agent_socket[CHANNEL_PATH_SIZE]; /* the channel's own is CTL_PEER_SOCKET beside it */
-	char group[CTL_ACCESS_COUNT_][CHANNEL_GROUP_SIZE]; /* by right, as on the agent's socket */
-	struct channel_secret secret[CHANNEL_SECRETS_MAX];
-	struct channel_node node[NODES_MAX];
+	char agent_socket[PROXY_PATH_SIZE]; /* the channel's own is CTL_PEER_SOCKET beside it */
+	char group[VARLINK_ACCESS_COUNT_][PROXY_GROUP_SIZE]; /* by right, as on the agent's socket */
+	struct proxy_secret secret[PROXY_SECRETS_MAX];
+	struct proxy_node node[NODES_MAX];
 };
 
 /* The whole process but for its privileges: until the other end of `settings_fd` is closed. Returns
  * the exit code. */
-int channel_run(int settings_fd);
+int node_proxy_run(int settings_fd);
 
 #endif

@@ -47,7 +47,7 @@ struct view {
 };
 
 /* Versions are ordered by epoch, then counter. Only the coordinator of `epoch` makes them. */
-struct version {
+struct record_version {
 	uint64_t epoch;
 	uint32_t counter;
 };
@@ -59,10 +59,10 @@ struct request_id {
 	uint8_t node;
 };
 
-enum wanted { WANTED_OFFLINE, WANTED_ONLINE, WANTED_COUNT_ };
+enum target_state { TARGET_OFFLINE, TARGET_ONLINE, TARGET_STATE_COUNT_ };
 
 /* Why the coordinator last changed the owner of a group. Ends up in CLP_EVENT and in events. */
-enum intent_cause {
+enum placement_cause {
 	CAUSE_NONE,
 	CAUSE_START,	/* cluster start, or the group's automatic start */
 	CAUSE_ADMIN,	/* group start, stop or move by command */
@@ -74,10 +74,10 @@ enum intent_cause {
 	CAUSE_FAILBACK, /* a better node of its list is fit again */
 	CAUSE_RESTART,	/* stopped and started in place, by the recovery of a monitor */
 	CAUSE_GATE,	/* a monitor forbids the group on that node (rule M8) */
-	CAUSE_TOGETHER, /* groups that share their node go or stop with each other (rule G21) */
+	CAUSE_COLOCATION, /* groups that share their node go or stop with each other (rule G21) */
 	CAUSE_LINK,	/* clients do not reach it there (G16), or it has lost its disk (E23) */
 	CAUSE_SITE,	/* another site is active (docs/sites.md) */
-	CAUSE_CHANGE,	/* what it consists of has changed (rule C7) */
+	CAUSE_CONFIG_CHANGE,	/* what it consists of has changed (rule C7) */
 	CAUSE_COUNT_
 };
 
@@ -85,10 +85,10 @@ enum intent_cause {
  * What should be, one row a group. A node may start the group only on a row of the epoch that
  * it has installed, with itself as owner, and with a valid lease (rule G1).
  */
-struct group_intent {
-	struct version version;
+struct group_desired {
+	struct record_version version;
 	struct request_id request; /* the admin command that last changed it, if any */
-	uint8_t wanted;		   /* enum wanted */
+	uint8_t target_state;		   /* enum wanted */
 	bool paused;	   /* wanted, but down until a change of the configuration is over (C7) */
 	uint8_t owner;	   /* may start and hold it; NODE_NONE: nobody may */
 	uint8_t target;	   /* where the next owner should be; NODE_NONE: by policy */
@@ -108,30 +108,30 @@ enum cluster_mode {
 /* What this cluster is beside another one, its site (docs/sites.md). */
 enum site_role {
 	SITE_PASSIVE,
-	SITE_TAKES,  /* is to become active, without a handover by the other site */
+	SITE_TAKING,  /* is to become active, without a handover by the other site */
 	SITE_ACTIVE, /* runs the groups that only one of the sites is to run */
-	SITE_LEAVES, /* stops them, and then the other site is active */
+	SITE_LEAVING, /* stops them, and then the other site is active */
 	SITE_ROLE_COUNT_
 };
-#define SITE_LEFT_US 10000
+#define SITE_LEASE_UNIT_US 10000
 
 /* What holds for the whole cluster: one row. */
-struct cluster_intent {
-	struct version version;
+struct cluster_desired {
+	struct record_version version;
 	struct request_id request;
 	uint8_t mode;		    /* enum cluster_mode */
 	uint16_t ratio;		    /* of timeouts; 0 and 1: as configured (rules R1 to R5) */
 	uint64_t config_generation; /* of the newest applied configuration; 0: never (rule C1) */
 	uint64_t config_hash;	    /* of it */
-	bool regroups; /* its nodes or votes are others, and not all voters have it yet (rule J4) */
-	bool fences; /* `takeover` changes too: until all have it, who is absent must be off (J9) */
+	bool changes_members; /* its nodes or votes are others, and not all voters have it yet (rule J4) */
+	bool changes_takeover; /* `takeover` changes too: until all have it, who is absent must be off (J9) */
 	uint8_t site;	    /* enum site_role, */
 	uint32_t site_term; /* and which switch between the sites made it so; 0: none */
 };
 
 /* What should be, one row a monitor. */
-struct monitor_intent {
-	struct version version;
+struct monitor_desired {
+	struct record_version version;
 	struct request_id request;
 	node_mask suspended; /* nodes on which it does not check */
 	node_mask failing;   /* nodes on which every check counts as failed: a dummy failure */
@@ -148,7 +148,7 @@ enum monitor_status {
 };
 
 /* What is, one row a monitor; written only by the node itself. */
-struct monitor_actual {
+struct monitor_observed {
 	uint8_t status;	   /* enum monitor_status */
 	uint8_t restarts;  /* recoveries since it was last well for long enough (rule M4) */
 	uint8_t failovers; /* likewise */
@@ -156,56 +156,56 @@ struct monitor_actual {
 };
 
 /* What is known of the data of a volume, one row a volume (docs/volumes.md, rule U3). */
-struct volume_intent {
-	struct version version;
+struct volume_desired {
+	struct record_version version;
 	struct request_id request; /* of the VOLUME_PROMOTE that wrote it, if one did (U12) */
-	node_mask current; /* whose copies, if they are whole, have every acknowledged write */
-	uint8_t by;	   /* whom the volume was given last: only its word counts; NODE_NONE */
-	uint64_t word;	   /* the newest word of `by` that is in here; 0: none yet */
+	node_mask up_to_date; /* whose copies, if they are whole, have every acknowledged write */
+	uint8_t last_owner;	   /* whom the volume was given last: only its word counts; NODE_NONE */
+	uint64_t report_seq;	   /* the newest word of `by` that is in here; 0: none yet */
 	uint64_t lost_s;   /* calendar, for people: when a copy was last taken out; 0: never */
 	bool force;	   /* by command, that copy may be used though it is not whole (U12) */
 };
 
 /* What the metadata of a copy say of it. */
-enum copy_state {
-	COPY_UNKNOWN, /* nobody has looked yet */
-	COPY_NONE,    /* this node has none, or not yet */
-	COPY_WHOLE,
-	COPY_OLD,     /* it was told that another one went on without it */
-	COPY_PARTIAL, /* half written, by a resync that is not over */
-	COPY_FAILED,  /* its disk has failed */
-	COPY_SPLIT,   /* written without the others, as they were without it (U13) */
-	COPY_STATE_COUNT_
+enum replica_state {
+	REPLICA_UNKNOWN, /* nobody has looked yet */
+	REPLICA_NONE,    /* this node has none, or not yet */
+	REPLICA_CONSISTENT,
+	REPLICA_OUTDATED,     /* it was told that another one went on without it */
+	REPLICA_PARTIAL, /* half written, by a resync that is not over */
+	REPLICA_FAILED,  /* its disk has failed */
+	REPLICA_SPLIT_BRAIN,   /* written without the others, as they were without it (U13) */
+	REPLICA_STATE_COUNT_
 };
 
 /* Whether a node may lack the newest row of a volume (docs/volumes.md, rule U11). */
-enum volume_doubt {
-	DOUBT_NONE,
-	DOUBT_HERE, /* it may have forgotten the row: its state was lost, or it never had one */
-	DOUBT_VIEW, /* it is the coordinator, and no member is known to have that row */
-	DOUBT_COUNT_
+enum record_staleness {
+	MAYBE_STALE_NO,
+	MAYBE_STALE_LOCAL, /* it may have forgotten the row: its state was lost, or it never had one */
+	MAYBE_STALE_VIEW, /* it is the coordinator, and no member is known to have that row */
+	MAYBE_STALE_COUNT_
 };
 
 /* What is, one row a volume; written only by the node itself. */
-struct volume_actual {
-	uint64_t word;	 /* grows with each change of `with`, also over restarts */
+struct volume_observed {
+	uint64_t report_seq;	 /* grows with each change of `with`, also over restarts */
 	uint64_t lost_s; /* calendar: when one was last missing in `with`; 0: never */
 	/* the copies that have every write, said by the node that has the volume; 0: not said */
-	node_mask with;
-	uint8_t copy;	 /* enum copy_state: its own */
+	node_mask in_sync;
+	uint8_t replica_state;	 /* enum copy_state: its own */
 	uint8_t percent; /* done of a resync of its own copy */
-	uint8_t doubt;	 /* enum volume_doubt */
+	uint8_t maybe_stale;	 /* enum volume_doubt */
 };
 
 /* What happens to the machine after its agent has stopped in good order. */
 enum power_action { POWER_NONE, POWER_SHUTDOWN, POWER_REBOOT, POWER_ACTION_COUNT_ };
 
 /* What should be, one row a node. Applies to `incarnation` only: a restarted agent starts anew. */
-struct node_intent {
-	struct version version;
+struct node_desired {
+	struct record_version version;
 	struct request_id request;
 	uint64_t incarnation;
-	uint8_t wanted; /* WANTED_OFFLINE: leave in good order */
+	uint8_t target_state; /* WANTED_OFFLINE: leave in good order */
 	uint8_t power;	/* enum power_action, after it has left */
 };
 
@@ -232,40 +232,40 @@ enum group_state {
 };
 
 /* What stands in the way of a group on a node, by that node's word (rule G16). */
-enum group_obstacle {
-	OBSTACLE_NONE,
-	OBSTACLE_LEASE, /* it can run there, but only the agent would end its lease in time */
-	OBSTACLE_ROUTE, /* a route or rule of a floating IP that is there cannot be added (G25) */
-	OBSTACLE_FULL,	/* it runs there, and its file system has no room */
-	OBSTACLE_CONFLICT, /* somebody else has its floating IP, on this node or its network */
-	OBSTACLE_LINK,	   /* no link leads to its floating IP */
-	OBSTACLE_MISSING,  /* an interface, program or unit that it needs */
-	OBSTACLE_IN_USE,   /* somebody uses its disk there: it starts on no node (rule G30) */
-	OBSTACLE_COUNT_
+enum unmet_prereq {
+	PREREQ_OK,
+	PREREQ_LEASE_UNENFORCED, /* it can run there, but only the agent would end its lease in time */
+	PREREQ_NO_ROUTE, /* a route or rule of a floating IP that is there cannot be added (G25) */
+	PREREQ_DISK_FULL,	/* it runs there, and its file system has no room */
+	PREREQ_ADDRESS_CONFLICT, /* somebody else has its floating IP, on this node or its network */
+	PREREQ_NO_LINK,	   /* no link leads to its floating IP */
+	PREREQ_MISSING,  /* an interface, program or unit that it needs */
+	PREREQ_DISK_IN_USE,   /* somebody uses its disk there: it starts on no node (rule G30) */
+	PREREQ_COUNT_
 };
 
 /* Whether something of a group that is OFFLINE on a node runs there all the same (rule G22). */
-enum found_state {
-	FOUND_NOTHING,
-	FOUND_LOOKING,
-	FOUND_RUNNING,
-	FOUND_IN_USE, /* used by others, not as the group would: only a person can end it (G30) */
-	FOUND_COUNT_,
-	FOUND_STANDBY = FOUND_COUNT_ /* only told to the core: the instance is up (rule G47) */
+enum unmanaged_state {
+	UNMANAGED_NONE,
+	UNMANAGED_PROBING,
+	UNMANAGED_RUNNING,
+	UNMANAGED_DISK_IN_USE, /* used by others, not as the group would: only a person can end it (G30) */
+	UNMANAGED_COUNT_,
+	UNMANAGED_STANDBY = UNMANAGED_COUNT_ /* only told to the core: the instance is up (rule G47) */
 };
 
 /* What is, one row a group; written only by the node itself. */
-struct group_actual {
+struct group_observed {
 	ha_time since;		/* on the sender's clock: when `state` was reached */
 	uint8_t state;		/* enum group_state */
 	uint8_t failed_attempt; /* intent.attempt of the last failure here; 0: none */
 	bool by_monitor;	/* that failure was found by a monitor (cause MONITOR) */
 	bool halted;		/* a final action stopped it here: nobody is to have it (G14) */
-	uint8_t obstacle;	/* enum group_obstacle */
-	uint8_t found;		/* enum found_state */
+	uint8_t unmet_prereq;	/* enum group_obstacle */
+	uint8_t unmanaged;		/* enum found_state */
 };
 
-struct resource_actual {
+struct resource_observed {
 	uint8_t state;	  /* enum resource_state */
 	uint8_t failures; /* since the group's attempt number changed; saturates */
 };
@@ -291,10 +291,10 @@ enum fence_check {
 };
 
 /* One row a target; written only by the node itself. All zeros but by NODE_NONE: nothing. */
-struct fence_row {
-	uint64_t by_epoch; /* of the view in which `by` holds; 0: no order */
-	uint64_t off;	   /* newest incarnation of the target that is known to be off; 0: none */
-	uint8_t by;	   /* the coordinator's word: who is to fence it (rule X5); NODE_NONE */
+struct fence_target_record {
+	uint64_t executor_epoch; /* of the view in which `by` holds; 0: no order */
+	uint64_t off_incarnation;	   /* newest incarnation of the target that is known to be off; 0: none */
+	uint8_t executor;	   /* the coordinator's word: who is to fence it (rule X5); NODE_NONE */
 	uint8_t state;	   /* enum fence_state, here; CONFIRMED without `by`: by a person */
 	uint8_t check;	   /* enum fence_check, here */
 };
@@ -304,9 +304,9 @@ struct peer_entry {
 	uint64_t incarnation; /* newest heard; 0: never */
 	ha_time stamp;	      /* newest send time heard, on the peer's own clock: the echo */
 	uint32_t age_us;      /* since the beat with that stamp was received; saturates */
-	uint32_t clear_us;    /* until every grant to it has surely run out (rule L4) */
+	uint32_t grant_expiry_us;    /* until every grant to it has surely run out (rule L4) */
 	uint8_t paths;	      /* bit k: link k delivered within `timeout`; own: vector_pacers() */
-	bool heard;
+	bool reachable;
 	bool grant; /* grants a lease for `stamp`, of vector.lease_us (rule L1) */
 };
 
@@ -358,42 +358,42 @@ struct request {
 	 * VALUE_PERMIT (rule O6) */
 	uint64_t value;
 };
-#define VALUE_PERMIT UINT64_MAX /* never an order's number: older agents answer BUSY */
+#define VALUE_REBOOT_LOCK UINT64_MAX /* never an order's number: older agents answer BUSY */
 
-enum answer_code {
-	ANSWER_NONE,
-	ANSWER_ACCEPTED,      /* every member of the view has it on disk: never forgotten (I5) */
-	ANSWER_NOTHING_TO_DO, /* already so */
-	ANSWER_NO_QUORUM,     /* no view is installed here */
-	ANSWER_BUSY,	      /* another order about the same object came first */
-	ANSWER_BAD_TARGET,    /* that node is not in the group's list or does not host */
-	ANSWER_TARGET_DOWN,   /* that node is not a member, or leaving */
-	ANSWER_NO_TARGET,     /* no other node can take it */
-	ANSWER_OFFLINE,	      /* the group is stopped: start it rather than move it */
-	ANSWER_STORE_FAILED,  /* a member cannot write its state file */
-	ANSWER_TIMEOUT,	      /* no agreement within the limit: the command may still take effect */
-	ANSWER_SUSPENDED,     /* the cluster is suspended: resume it first */
-	ANSWER_EXCLUDED,      /* an exclusion rule forbids the group there */
-	ANSWER_UNFIT,	      /* a critical monitor fails on that node */
-	ANSWER_BAD_VALUE,     /* ratio or time out of range */
-	ANSWER_NOT_READY,     /* a member does not have that configuration ready */
-	ANSWER_TARGET_UP,     /* that node is heard, or a member: it is not off */
-	ANSWER_UNPROVEN,      /* the group would have to wait for an absent node to be fenced */
-	ANSWER_OBSTACLE,      /* it cannot run on that node (OBSTACLE_LINK, OBSTACLE_MISSING) */
-	ANSWER_TOGETHER,      /* a group that shares its node is elsewhere, or cannot be there */
-	ANSWER_ELSEWHERE,     /* it runs on another node: move it rather than start it */
-	ANSWER_NEEDED,	      /* without that node the others would lose their quorum, and groups */
-	ANSWER_OLD_COPY,      /* the copy of a volume there is not complete (rule U5) */
-	ANSWER_CODE_COUNT_
+enum reply_code {
+	REPLY_NONE,
+	REPLY_ACCEPTED,      /* every member of the view has it on disk: never forgotten (I5) */
+	REPLY_NOTHING_TO_DO, /* already so */
+	REPLY_NO_QUORUM,     /* no view is installed here */
+	REPLY_BUSY,	      /* another order about the same object came first */
+	REPLY_BAD_TARGET,    /* that node is not in the group's list or does not host */
+	REPLY_TARGET_DOWN,   /* that node is not a member, or leaving */
+	REPLY_NO_TARGET,     /* no other node can take it */
+	REPLY_OFFLINE,	      /* the group is stopped: start it rather than move it */
+	REPLY_STORE_FAILED,  /* a member cannot write its state file */
+	REPLY_TIMEOUT,	      /* no agreement within the limit: the command may still take effect */
+	REPLY_SUSPENDED,     /* the cluster is suspended: resume it first */
+	REPLY_EXCLUDED,      /* an exclusion rule forbids the group there */
+	REPLY_MONITOR_ERROR,	      /* a critical monitor fails on that node */
+	REPLY_BAD_VALUE,     /* ratio or time out of range */
+	REPLY_NOT_READY,     /* a member does not have that configuration ready */
+	REPLY_TARGET_UP,     /* that node is heard, or a member: it is not off */
+	REPLY_NOT_CONFIRMED_DOWN,      /* the group would have to wait for an absent node to be fenced */
+	REPLY_UNMET_PREREQ,      /* it cannot run on that node (OBSTACLE_LINK, OBSTACLE_MISSING) */
+	REPLY_COLOCATION,      /* a group that shares its node is elsewhere, or cannot be there */
+	REPLY_RUNS_ELSEWHERE,     /* it runs on another node: move it rather than start it */
+	REPLY_NEEDED_FOR_QUORUM,	      /* without that node the others would lose their quorum, and groups */
+	REPLY_STALE_REPLICA,      /* the copy of a volume there is not complete (rule U5) */
+	REPLY_CODE_COUNT_
 };
 
 /* The coordinator's answer to a node's newest request. */
-struct answer {
+struct request_reply {
 	struct request_id id;
 	uint8_t code; /* enum answer_code */
 };
 
-struct vector_head {
+struct heartbeat_header {
 	uint64_t incarnation;
 	uint64_t sequence;
 	ha_time stamp;	       /* send time on the sender's clock */
@@ -404,47 +404,47 @@ struct vector_head {
 	uint64_t promised;     /* no lower epoch will be accepted */
 	struct view accepted;
 	struct view installed;
-	node_mask wanted;      /* the clique it would like as a view (rule V1) */
+	node_mask proposed;      /* the clique it would like as a view (rule V1) */
 	node_mask quarantined; /* peers it keeps out of views */
 	node_mask released;    /* peers that told it that they hold nothing (rule Q5) */
 	/* how many epochs before `accepted` it last accepted a view with a node that `accepted`
 	 * leaves out; when it saturates: that many or more (rule Q5) */
-	uint16_t left_out;
+	uint16_t left_out_epochs;
 	uint64_t lease_us;	/* of the grants in `peer` */
 	uint64_t lease_epoch;	/* its own valid lease dates from this view; 0: holds nothing */
 	uint64_t timeout_us;	/* by which it judges its peers (rule R4) */
 	uint64_t ratio_left_us; /* how long the ratio in `cluster` still runs (rule R2) */
 	/* so long no other site can be active, by its own renewal (docs/sites.md, Z3) */
-	uint16_t site_left; /* in units of SITE_LEFT_US; at the passive site by rule Z12 */
-	struct cluster_intent cluster;
-	uint64_t intent_digest;	 /* of all intent rows it knows */
+	uint16_t site_lease_left; /* in units of SITE_LEFT_US; at the passive site by rule Z12 */
+	struct cluster_desired cluster;
+	uint64_t desired_digest;	 /* of all intent rows it knows */
 	uint64_t durable_digest; /* of those it has on disk */
-	uint64_t actual_digest;	 /* of all its actual rows */
+	uint64_t observed_digest;	 /* of all its actual rows */
 	uint8_t node;
 	uint8_t mode; /* enum node_mode */
 	bool agreed;  /* all of `wanted` have told it that they want exactly that (rule V2) */
-	bool empty;   /* it has no lease, and every resource here is OFFLINE (rule Q5) */
-	bool warm;    /* the cluster has completed its start-up (rule S2) */
+	bool holds_nothing;   /* it has no lease, and every resource here is OFFLINE (rule Q5) */
+	bool startup_done;    /* the cluster has completed its start-up (rule S2) */
 	bool store_failed;
-	bool forgetful; /* rule P7 */
-	bool on_disk;	/* its quorum disk answers it */
-	bool on_record; /* it knows what etcd says of the sites */
-	bool blank;	/* never in a view, nor heard of anybody before its start (P6) */
+	bool lost_state; /* rule P7 */
+	bool qdisk_ok;	/* its quorum disk answers it */
+	bool etcd_ok; /* it knows what etcd says of the sites */
+	bool never_joined;	/* never in a view, nor heard of anybody before its start (P6) */
 	/* with which it answers for floating IPs; only two nodes with an arbiter tell (rule A8) */
 	struct mac_list macs;
 	uint8_t n_peers; /* entries in `peer`: the configured nodes, self included */
 	struct peer_entry peer[NODES_MAX];
 	struct request request; /* the admin command it forwards */
-	uint8_t n_answers;
-	struct answer answers[NODES_MAX];
+	uint8_t n_replies;
+	struct request_reply replies[NODES_MAX];
 };
 
-#define LULL_NODES_MAX 8 /* more have no lull */
+#define OFFLOAD_NODES_MAX 8 /* more have no lull */
 
 /* With whom as pacers its sender offers a lull (docs/kernel.md, K19); 0: it does not. */
-static inline node_mask vector_pacers(const struct vector_head *head)
+static inline node_mask heartbeat_offload_probers(const struct heartbeat_header *header)
 {
-	return head->node < head->n_peers ? head->peer[head->node].paths : 0;
+	return header->node < header->n_peers ? header->peer[header->node].paths : 0;
 }
 
 /* How well the arbiter answers a node (rule A22). The values are part of the wire format. */
@@ -472,9 +472,9 @@ static inline uint32_t connectivity_pack(struct connectivity report)
 	       (uint32_t)report.checks_paths << 3 | (uint32_t)report.starved << 2 | report.arbiter;
 }
 
-static inline struct connectivity vector_connectivity(const struct vector_head *head)
+static inline struct connectivity heartbeat_connectivity(const struct heartbeat_header *header)
 {
-	uint32_t bits = head->node < head->n_peers ? head->peer[head->node].age_us : 0;
+	uint32_t bits = header->node < header->n_peers ? header->peer[header->node].age_us : 0;
 
 	return (struct connectivity){.arbiter = bits & 3,
 				     .starved = bits >> 2 & 1,
@@ -488,40 +488,40 @@ static inline struct connectivity vector_connectivity(const struct vector_head *
  * may cover some rows only. The row pointers belong to whoever made the vector: core_vector()
  * points into the core, a decoder points into the scratch space that its caller gave it.
  */
-struct vector {
-	struct vector_head head;
+struct heartbeat {
+	struct heartbeat_header header;
 	uint16_t first_group, n_groups;
 	uint16_t first_resource, n_resources;
 	uint16_t first_node, n_nodes;
 	uint16_t first_monitor, n_monitors;
 	uint16_t first_fence, n_fences; /* by target node */
 	uint16_t first_volume, n_volumes;
-	const struct group_intent *group_intents; /* n_groups rows from first_group */
-	const struct group_actual *group_actuals; /* likewise */
-	const struct resource_actual *resource_actuals;
-	const struct node_intent *node_intents;
-	const struct monitor_intent *monitor_intents; /* n_monitors rows from first_monitor */
-	const struct monitor_actual *monitor_actuals;
-	const struct fence_row *fences;		    /* n_fences rows from first_fence */
-	const struct volume_intent *volume_intents; /* n_volumes rows from first_volume */
-	const struct volume_actual *volume_actuals;
+	const struct group_desired *desired_groups; /* n_groups rows from first_group */
+	const struct group_observed *observed_groups; /* likewise */
+	const struct resource_observed *observed_resources;
+	const struct node_desired *desired_nodes;
+	const struct monitor_desired *desired_monitors; /* n_monitors rows from first_monitor */
+	const struct monitor_observed *observed_monitors;
+	const struct fence_target_record *fences;		    /* n_fences rows from first_fence */
+	const struct volume_desired *desired_volumes; /* n_volumes rows from first_volume */
+	const struct volume_observed *observed_volumes;
 };
 
 /* Room for the rows of one vector. */
-struct vector_rows {
-	struct group_intent group_intents[GROUPS_MAX];
-	struct group_actual group_actuals[GROUPS_MAX];
-	struct resource_actual resource_actuals[RESOURCES_MAX];
-	struct node_intent node_intents[NODES_MAX];
-	struct monitor_intent monitor_intents[MONITORS_MAX];
-	struct monitor_actual monitor_actuals[MONITORS_MAX];
-	struct fence_row fences[NODES_MAX];
-	struct volume_intent volume_intents[VOLUMES_MAX];
-	struct volume_actual volume_actuals[VOLUMES_MAX];
+struct heartbeat_records {
+	struct group_desired desired_groups[GROUPS_MAX];
+	struct group_observed observed_groups[GROUPS_MAX];
+	struct resource_observed observed_resources[RESOURCES_MAX];
+	struct node_desired desired_nodes[NODES_MAX];
+	struct monitor_desired desired_monitors[MONITORS_MAX];
+	struct monitor_observed observed_monitors[MONITORS_MAX];
+	struct fence_target_record fences[NODES_MAX];
+	struct volume_desired desired_volumes[VOLUMES_MAX];
+	struct volume_observed observed_volumes[VOLUMES_MAX];
 };
 
 /* What an agent asks a peer's kernel, on each link (docs/kernel.md). */
-struct probe {
+struct bpf_probe_request {
 	uint64_t incarnation;	 /* of the prober */
 	ha_time stamp;		 /* the prober's clock; it comes back in the answer */
 	uint64_t lease_epoch;	 /* of the prober, as in vector_head */
@@ -530,13 +530,13 @@ struct probe {
 	uint64_t token;		 /* of the peer's kernel, that is granted for lease_us */
 	uint64_t lease_us;
 	uint64_t token_age_us; /* the grant begins so much after the token was made (rule K22) */
-	uint64_t alarm_us;     /* wake the agent if no other one comes within this (K21); 0: no */
+	uint64_t wakeup_us;     /* wake the agent if no other one comes within this (K21); 0: no */
 	bool grant;
-	bool outside; /* the installed view is without the peer: a refusal (rule K5) */
+	bool excluded; /* the installed view is without the peer: a refusal (rule K5) */
 };
 
 /* What a peer's kernel answers. */
-struct probe_answer {
+struct bpf_probe_reply {
 	uint64_t incarnation;	   /* of the prober, as in the probe */
 	ha_time stamp;		   /* as in the probe */
 	uint64_t from_incarnation; /* of the peer's agent */
@@ -545,11 +545,11 @@ struct probe_answer {
 	uint64_t lease_epoch;	   /* of the peer's agent, as it last wrote */
 	uint64_t progress;	   /* sequence of its agent's last vector */
 	uint64_t age_us;	   /* of that vector, when the answer was made */
-	uint64_t dark; /* no lease of a view up to this one will be valid there; 0: not said (K5) */
+	uint64_t fips_blocked_epoch; /* no lease of a view up to this one will be valid there; 0: not said (K5) */
 	uint8_t from;
 	bool grant;  /* it grants `stamp` in its agent's name (rule K8) */
-	bool gone;   /* there is no agent */
-	bool leased; /* its lease is valid in its kernel: for the status */
+	bool daemon_gone;   /* there is no agent */
+	bool lease_valid; /* its lease is valid in its kernel: for the status */
 };
 
 /* What this node's kernel may grant in its agent's name (rule K8). */
@@ -561,10 +561,10 @@ struct delegation {
 };
 
 /* What is known of a volume, and which one that is: another one may get its name, not its id. */
-struct volume_row {
+struct stored_volume_record {
 	char name[NAME_SIZE];
 	uint32_t id;
-	struct volume_intent intent;
+	struct volume_desired desired;
 };
 
 /*
@@ -589,20 +589,20 @@ struct durable_state {
 	uint16_t resource_groups[RESOURCES_MAX];
 	uint16_t n_resources;
 	uint64_t ratio_left_us; /* of cluster.ratio, when this was written */
-	struct cluster_intent cluster;
-	struct group_intent group_intents[GROUPS_MAX];
-	struct node_intent node_intents[NODES_MAX];
-	struct monitor_intent monitor_intents[MONITORS_MAX];
+	struct cluster_desired cluster;
+	struct group_desired desired_groups[GROUPS_MAX];
+	struct node_desired desired_nodes[NODES_MAX];
+	struct monitor_desired desired_monitors[MONITORS_MAX];
 	/* also of some that are not configured; none of one that is in doubt (rule U11) */
 	uint16_t n_volumes;
-	struct volume_row volumes[VOLUMES_MAX];
+	struct stored_volume_record volumes[VOLUMES_MAX];
 	/* rules P6, P7 */
-	uint64_t known[NODES_MAX]; /* newest incarnation of each node that was heard; 0: none */
-	ha_time known_stamp[NODES_MAX]; /* of its first vector that was heard */
+	uint64_t last_seen[NODES_MAX]; /* newest incarnation of each node that was heard; 0: none */
+	ha_time last_seen_stamp[NODES_MAX]; /* of its first vector that was heard */
 	/* It had never been in a view. The node's own entry, which older versions ignore and
 	 * preserve, is the stop mark of rule A12. */
-	bool known_blank[NODES_MAX];
-	bool forgetful;
+	bool last_seen_never_joined[NODES_MAX];
+	bool lost_state;
 };
 
 #endif

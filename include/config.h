@@ -35,7 +35,7 @@ enum config_section {
 	CONFIG_EXCLUSION,
 	CONFIG_MONITOR,
 	CONFIG_STORAGE,
-	CONFIG_OWN_SITE,
+	CONFIG_LOCAL_SITE,
 	/* what follows is written by agents, not by people (config/managed.c) */
 	CONFIG_MANAGED,
 	CONFIG_VOLUME,
@@ -54,7 +54,7 @@ struct resource_config {
 	char comment[128];
 	const struct resource_type *type;
 	uint8_t volume;	  /* index of the volume that the resource is; UINT8_MAX: it is none */
-	void *own;	  /* what only its type knows, by that type's keys */
+	void *priv;	  /* what only its type knows, by that type's keys */
 	bool verify_stop; /* a stop counts only if the kernel confirms it (rule G33) */
 	/* Within `own`: it is a floating IP; NULL: it is none. */
 	const struct net_fip_config *fip;
@@ -147,7 +147,7 @@ struct fence_device_config {
 };
 
 /* One device of a level, as "device:plug". */
-struct fence_use_config {
+struct fence_device_ref {
 	uint8_t device; /* index in fencing.devices */
 	char *plug;	/* parameter `plug`, before that of the device; NULL: none */
 };
@@ -156,7 +156,7 @@ struct fence_level_config {
 	char name[NAME_SIZE]; /* its number: "1" is tried first */
 	unsigned int line;
 	uint8_t n_devices;
-	struct fence_use_config devices[FENCE_LEVEL_DEVICES_MAX];
+	struct fence_device_ref devices[FENCE_LEVEL_DEVICES_MAX];
 };
 
 /* What one call of a fence agent acts on: a device and at most one plug. */
@@ -193,7 +193,7 @@ struct quorum_disk_config {
 
 /* ---- replicated volumes (docs/volumes.md) ---- */
 
-#define VOLUME_COPIES	  2
+#define VOLUME_REPLICAS	  2
 #define VOLUME_BYTES_UNIT (4U << 20) /* sizes are whole numbers of it */
 #define VOLUME_BYTES_MAX  (1ULL << 50)
 #define NOTES_MAX	  1024 /* bytes that clients keep with an object */
@@ -212,7 +212,7 @@ struct volume_config {
 	unsigned int line;
 	uint32_t id;
 	uint64_t bytes;
-	uint8_t n_nodes, nodes[VOLUME_COPIES];
+	uint8_t n_nodes, nodes[VOLUME_REPLICAS];
 	bool thin;
 	bool target; /* it takes the data of another site's, and cannot be used here */
 	uint64_t created_s, deleted_s, purged_s, moved_s; /* wall clock; 0: it was not */
@@ -230,7 +230,7 @@ struct database_config {
 #define ETCD_URL_SIZE	 128
 
 /* This cluster, as other sites reach it; no address: it has none. */
-struct own_site_config {
+struct local_site_config {
 	char *address;
 	uint16_t port;
 	uint32_t buffer_mib;
@@ -344,7 +344,7 @@ struct config {
 	struct watchdog_config watchdog;
 	struct quorum_disk_config quorum_disk;
 	struct storage_config storage;
-	struct own_site_config site;
+	struct local_site_config site;
 	struct managed_config managed;
 	uint8_t n_volumes, n_databases, n_sites, n_pairs, n_accounts;
 	struct volume_config volumes[VOLUMES_MAX];
@@ -356,7 +356,7 @@ struct config {
 	char *script_directory; /* of `holdfast script run` */
 	char *power_command;	/* stand-in for power off and reboot (tests); NULL: logind */
 	char *key_file, *state_directory, *socket_path, *run_directory;
-	char *access_group[CTL_ACCESS_COUNT_]; /* by right: the system group that has it */
+	char *access_group[VARLINK_ACCESS_COUNT_]; /* by right: the system group that has it */
 	bool realtime;			       /* ask for it */
 	uint32_t event_records;
 	/* Filled by config_load(): of everything; of nodes and votes; of the lists of objects. */
@@ -366,13 +366,13 @@ struct config {
 };
 
 /* The core counts databases behind the volumes. */
-static inline uint8_t config_database_volume(const struct config *config,
+static inline uint8_t config_database_volume_index(const struct config *config,
 					     const struct database_config *database)
 {
 	return (uint8_t)(config->n_volumes + (database - config->databases));
 }
 
-static inline uint8_t config_core_volumes(const struct config *config)
+static inline uint8_t config_count_core_volumes(const struct config *config)
 {
 	return (uint8_t)(config->n_volumes + config->n_databases);
 }
@@ -397,11 +397,11 @@ void config_report_add(struct config_report *report, bool warning, unsigned int 
 #define config_report_warning(report, line, ...) config_report_add(report, true, line, __VA_ARGS__)
 /* ... about an object, one of the structs above: with its name, and the line where it begins. */
 #define config_error(report, section, object, format, ...)                              \
-	config_report_error(report, config_line(section, object), "%s \"%s\": " format, \
+	config_report_error(report, config_get_line(section, object), "%s \"%s\": " format, \
 			    config_section_to_string(section), (const char *)(object),  \
 			    ##__VA_ARGS__)
 #define config_warning(report, section, object, format, ...)                              \
-	config_report_warning(report, config_line(section, object), "%s \"%s\": " format, \
+	config_report_warning(report, config_get_line(section, object), "%s \"%s\": " format, \
 			      config_section_to_string(section), (const char *)(object),  \
 			      ##__VA_ARGS__)
 /* By line; problems of one line stay in the order in which they were found. */
@@ -420,7 +420,7 @@ void config_report_write(const struct config_report *report, const char *name, F
 _must_check_ int config_load(const char *path, struct config **ret, struct config_report *report);
 /* As config_load(), for a file named on a command line: it waits for the writer of a pipe or FIFO.
  * *ret_text is the text of the file, allocated (on success only). */
-_must_check_ int config_load_keep(const char *path, struct config **ret,
+_must_check_ int config_load_with_text(const char *path, struct config **ret,
 				  struct config_report *report, char **ret_text);
 /* As config_load(), from memory. `name` stands in messages. */
 _must_check_ int config_load_text(const char *name, const char *text, struct config **ret,
@@ -428,38 +428,38 @@ _must_check_ int config_load_text(const char *name, const char *text, struct con
 struct config *config_free(struct config *config);
 
 /* Pure: everything that one value alone does not show (protocol.md: enforcement, quorum, sums). */
-void config_check(const struct config *config, struct config_report *report);
+void config_validate(const struct config *config, struct config_report *report);
 /* Things that may be right on another node, or may be put right before they are needed. `mode`: of
  * the file. Looks at files, so it may wait. */
-void config_check_surroundings(const struct config *config, mode_t mode,
+void config_check_local_machine(const struct config *config, mode_t mode,
 			       struct config_report *report);
 /* Whether the quorum disk is there. Not for an agent, which always tells whether it answers. */
 void config_check_quorum_device(const struct config *config, struct config_report *report);
 /* Rule W3 with the watchdog of `own`, which a server keeps when it is given `config`. */
-void config_check_own_watchdog(const struct config *config, const struct config *own,
+void config_check_local_watchdog(const struct config *config, const struct config *local,
 			       struct config_report *report);
 
 /* ---- questions; all pure ---- */
 
 /* The takeover of this group relies on leases that only the agent enforces: the risk that
  * accept_split_brain_risk accepts, to be shown for as long as it stands. */
-bool config_group_unenforced(const struct config *config, uint16_t group);
+bool config_is_group_unenforced(const struct config *config, uint16_t group);
 /* The lease of this group is enforced by the watchdog of this node (rule W3), which must not be
  * missing then. */
 bool config_group_needs_watchdog(const struct config *config, uint16_t group);
 /* This group has addresses whose lease the kernel enforces; where the kernel cannot, only the agent
  * does. */
-bool config_group_needs_kernel(const struct config *config, uint16_t group);
+bool config_group_needs_bpf(const struct config *config, uint16_t group);
 /* The group of what a monitor follows, else of what it recovers; UINT16_MAX: none. */
-uint16_t config_monitor_group(const struct config *config, const struct monitor_config *monitor);
+uint16_t config_get_monitor_group(const struct config *config, const struct monitor_config *monitor);
 /* Rule X13. Bit by level of a node: it cuts off storage alone, so that its leases count as well. */
-uint8_t config_storage_levels(const struct config *config, uint8_t node);
+uint8_t config_storage_fence_levels(const struct config *config, uint8_t node);
 /* Whether a takeover may rely on the end of a lease; whether it then also leaves time for a
  * watchdog (W3, K18). */
 bool config_relies_on_leases(const struct config *config);
 bool config_waits_for_watchdogs(const struct config *config);
 /* Rule X8: exactly half of the votes goes on when the other half is fenced. */
-bool config_fence_tie(const struct config *config);
+bool config_fencing_breaks_tie(const struct config *config);
 /* Rule A1: a node that is alone goes on while an arbiter answers. */
 bool config_has_arbiter(const struct config *config);
 /* Rule A23: nodes ping the arbiter and compare the results, whether or not it has a vote. */
@@ -473,16 +473,16 @@ bool config_watchdog_enforces(const struct config *config);
 bool config_relies_on_watchdogs(const struct config *config);
 /* The time of one try of a level: its devices are ordered side by side, several plugs of one device
  * one after the other. 0: there is no such level. */
-uint64_t config_fence_level_us(const struct config *config, uint8_t node, uint8_t level);
+uint64_t config_fence_level_timeout_us(const struct config *config, uint8_t node, uint8_t level);
 /*
  * The outlets of a level. A list of plugs ("pdu:1,2", or the same in the parameter `plug`) gives
  * one outlet for each, because many agents act on only one entry of a list. Returns their number,
  * or 0 if they do not fit, which the check of a configuration refuses. `ret` points into `config`.
  */
-uint8_t config_fence_outlets(const struct config *config, const struct fence_level_config *level,
+uint8_t config_list_fence_outlets(const struct config *config, const struct fence_level_config *level,
 			     struct fence_outlet ret[FENCE_LEVEL_DEVICES_MAX]);
 /* The value of a parameter that is not a secret, owned by `device`; NULL: it is not set. */
-const char *config_fence_parameter(const struct fence_device_config *device, const char *name);
+const char *config_get_fence_parameter(const struct fence_device_config *device, const char *name);
 /* Whether the file name of the device's agent is `agent`. */
 bool config_fence_agent_is(const struct fence_device_config *device, const char *agent);
 
@@ -497,49 +497,49 @@ struct config_span {
 	uint64_t best_us, typical_us, worst_us;
 };
 
-struct config_times {
+struct config_failover_times {
 	struct config_span detection; /* its silence counts as failure */
 	struct config_span view;      /* from there to the view without it */
 	struct config_span lease;     /* its lease has surely run out */
 	struct config_span fenced;   /* with takeover = "fence": confirmed off by its first level */
-	struct config_span last;     /* ... or by its last one */
+	struct config_span last_level;     /* ... or by its last one */
 	struct config_span takeover; /* its groups are started elsewhere */
 	/* with an arbiter or a quorum disk: from the start of one node alone to its groups */
-	uint64_t alone_us;
-	uint64_t held_us; /* so much longer if the node that is lost had the vote of the disk */
+	uint64_t solo_start_us;
+	uint64_t disk_lock_wait_us; /* so much longer if the node that is lost had the vote of the disk */
 };
-void config_times(const struct config *config, struct config_times *ret);
+void config_compute_failover_times(const struct config *config, struct config_failover_times *ret);
 /* The longest time that the start of a group may take: limits and retries along its longest chain
  * of dependencies. *ret_programs: whether programs are part of it. */
-uint64_t config_group_start_limit(const struct config *config, uint16_t group, bool *ret_programs);
+uint64_t config_group_max_start_us(const struct config *config, uint16_t group, bool *ret_programs);
 /* The whole time budget for people. Allocated, NULL on -ENOMEM. */
-char *config_budget(const struct config *config);
+char *config_format_failover_times(const struct config *config);
 
 /* ---- two sites, one active (docs/sites.md) ---- */
 
 /* The other site of the two; NULL: none is paired. */
-const struct site_config *config_partner(const struct config *config);
+const struct site_config *config_get_paired_site(const struct config *config);
 /* At the end of the site's lease something must end the group. */
-bool config_group_by_site(const struct config *config, uint16_t group);
+bool config_group_needs_site_lease(const struct config *config, uint16_t group);
 /* How long after etcd has last answered one site another one can become active. */
-uint64_t config_site_wait_us(const struct config *config);
+uint64_t config_site_takeover_wait_us(const struct config *config);
 
 /* ---- volumes ---- */
 
 /* The volume that a resource is, or whose file system it mounts; NULL: neither. */
-const struct volume_config *config_volume_of(const struct config *config, uint16_t resource);
+const struct volume_config *config_get_resource_volume(const struct config *config, uint16_t resource);
 /* The resource that a volume is; UINT16_MAX: none, since it is deleted. */
-uint16_t config_volume_resource(const struct config *config, uint8_t volume);
-_must_check_ int config_volume_by_id(const struct config *config, uint32_t id); /* -ENOENT */
+uint16_t config_get_volume_resource(const struct config *config, uint8_t volume);
+_must_check_ int config_find_volume_by_id(const struct config *config, uint32_t id); /* -ENOENT */
 /* What a volume is paired with at another site; NULL: nothing, or nobody has used the key yet. */
-const struct pair_config *config_volume_pair(const struct config *config, uint8_t volume);
+const struct pair_config *config_get_volume_pair(const struct config *config, uint8_t volume);
 /* Links (from 0) that the copies of a volume can use, the best first; how many. */
-uint8_t config_copy_links(const struct config *config, const struct volume_config *volume,
+uint8_t config_rank_replica_links(const struct config *config, const struct volume_config *volume,
 			  uint8_t ret[static LINKS_MAX]);
 /* A volume by its name or id; -ENOENT. */
 _must_check_ int config_find_volume(const struct config *config, const char *name);
 /* Only volumes need this group, so it is nowhere in the file. */
-bool config_group_is_own(const struct group_config *group);
+bool config_group_is_implicit(const struct group_config *group);
 
 /*
  * ---- the last part of the file, which agents write: from CONFIG_MANAGED on ----
@@ -551,7 +551,7 @@ bool config_group_is_own(const struct group_config *group);
 /* The agents' part as it stands in the file. Allocated, NULL on -ENOMEM. */
 char *config_print_managed(const struct config *config);
 /* `text` with the agents' part of `from`, if any, in the place of its own. Allocated too. */
-char *config_join(const char *text, const char *from);
+char *config_replace_managed_part(const char *text, const char *from);
 /* All that people write: as config_print(), without what follows from volumes. Likewise. */
 char *config_print_file(const struct config *config);
 
@@ -560,54 +560,54 @@ char *config_print_file(const struct config *config);
 /* What a section is called: "node". */
 const char *config_section_to_string(enum config_section section);
 /* Where an object begins in the file; 0: that is not known. */
-unsigned int config_line(enum config_section section, const void *object);
+unsigned int config_get_line(enum config_section section, const void *object);
 /* Object `i` of a section, one of the structs above; NULL: there are fewer. Of sections that are
  * there once, 0 is `config` itself. `within`: the node whose levels are meant, else `config`. */
-void *config_object(const void *within, enum config_section section, size_t i);
+void *config_get_object(const void *parent, enum config_section section, size_t i);
 /* Index of the object with this name, or -ENOENT. */
-_must_check_ int config_find(const struct config *config, enum config_section section,
+_must_check_ int config_find_object(const struct config *config, enum config_section section,
 			     const char *name);
 /* These four find no node that was removed. */
-#define config_find_node(config, name)	   config_find(config, CONFIG_NODE, name)
-#define config_find_group(config, name)	   config_find(config, CONFIG_GROUP, name)
-#define config_find_resource(config, name) config_find(config, CONFIG_RESOURCE, name)
-#define config_find_monitor(config, name)  config_find(config, CONFIG_MONITOR, name)
+#define config_find_node(config, name)	   config_find_object(config, CONFIG_NODE, name)
+#define config_find_group(config, name)	   config_find_object(config, CONFIG_GROUP, name)
+#define config_find_resource(config, name) config_find_object(config, CONFIG_RESOURCE, name)
+#define config_find_monitor(config, name)  config_find_object(config, CONFIG_MONITOR, name)
 /* The index of a node, whether it is there or was removed, or -ENOENT. */
-_must_check_ int config_find_place(const struct config *config, const char *name);
+_must_check_ int config_find_node_slot(const struct config *config, const char *name);
 /* Node `i` of those that were not removed; NULL: there are fewer. */
-const struct node_config *config_node(const struct config *config, size_t i);
+const struct node_config *config_get_present_node(const struct config *config, size_t i);
 uint8_t config_count_nodes(const struct config *config); /* that were not removed */
 /* The name of a node; NULL: there is no such node. */
-const char *names_node(const struct config *config, uint8_t node);
+const char *config_node_name(const struct config *config, uint8_t node);
 /* For event_format(); valid as long as `config`. */
-struct event_names names_of(const struct config *config);
+struct event_names config_event_names(const struct config *config);
 
 /* ---- nodes in the text of a file; all else stays as it is ---- */
 
 /* `text` with `entry` behind all nodes, or in the place of the entry that `name` has. Allocated;
  * NULL: the text has no nodes, or no memory. */
-char *config_add_node(const char *text, const char *name, const char *entry);
+char *config_text_add_node(const char *text, const char *name, const char *entry);
 /* With the entry of that node cut down to its name and `removed`, so that it keeps its number.
  * Allocated; NULL: it is not found, or no memory. */
-char *config_remove_node(const char *text, const char *name);
+char *config_text_remove_node(const char *text, const char *name);
 /* `text` with `entry` behind its other groups. The caller's; NULL: no memory. */
-char *config_add_group(const char *text, const char *entry);
+char *config_text_add_group(const char *text, const char *entry);
 
 /* ---- printing, in the file's own syntax ---- */
 
 #define CONFIG_HIDDEN "(hidden)"
 struct config_printer {
 	const struct config *config;
-	bool hide;    /* values that may hold a secret: CONFIG_HIDDEN stands there */
-	bool shared;  /* without what is each node's own business */
-	bool file;    /* without groups that are nowhere in the file */
-	bool managed; /* only the part that agents write */
-	bool brief;   /* without keys that have their default */
+	bool hide_secrets;    /* values that may hold a secret: CONFIG_HIDDEN stands there */
+	bool shared_only;  /* without what is each node's own business */
+	bool omit_implicit;    /* without groups that are nowhere in the file */
+	bool managed_only; /* only the part that agents write */
+	bool omit_defaults;   /* without keys that have their default */
 	FILE *out;    /* of config_print_by() itself, which writes to `text` */
 	char *text;
 };
 /* The keys of one object, a line each; of CONFIG_FILE: everything. Allocated, NULL on -ENOMEM. */
-char *config_print_by(struct config_printer *printer, enum config_section section,
+char *config_print_with_options(struct config_printer *printer, enum config_section section,
 		      const void *object);
 /* The resolved configuration, which parses back to the same. Allocated, NULL on -ENOMEM. */
 char *config_print(const struct config *config);
@@ -620,23 +620,23 @@ char *config_print(const struct config *config);
  * A line each: "group web: failback: manual -> auto", "resource db added: ...". Paths that are
  * each node's own business are left out. Allocated, "" if there are none; NULL on -ENOMEM.
  */
-char *config_differences(const struct config *from, const struct config *to);
+char *config_format_differences(const struct config *from, const struct config *to);
 /* What `to` makes of a resource of `from`. */
-enum config_fate { CONFIG_CHANGES, CONFIG_REMOVES, CONFIG_KEEPS };
-enum config_fate config_fate(const struct config *from, const struct config *to, uint16_t resource);
+enum config_resource_change { CONFIG_RESOURCE_CHANGED, CONFIG_RESOURCE_REMOVED, CONFIG_RESOURCE_UNCHANGED };
+enum config_resource_change config_classify_change(const struct config *from, const struct config *to, uint16_t resource);
 /* Bit g: group g of `from` has a resource that `to` does not have, or has otherwise: it must be
  * offline when `to` is taken (docs/operations.md, C4). */
-void config_affected(const struct config *from, const struct config *to,
+void config_find_affected_groups(const struct config *from, const struct config *to,
 		     uint8_t ret[GROUPS_MAX / 8]);
 /* Why `to` cannot take the place of `from` in a process that runs, a line each. "" if it can.
  * `regroups`: in a process that goes on where the former one was, and so can take other nodes,
  * votes and links, too (docs/protocol.md, J1). NULL on -ENOMEM. */
-char *config_restart_reasons(const struct config *from, const struct config *to, bool regroups);
+char *config_list_restart_reasons(const struct config *from, const struct config *to, bool hot_restart);
 /* Each node's own business (the hash leaves it out) becomes that of `own`. 1: some of it was
  * otherwise, 0: none, -ENOMEM. */
-_must_check_ int config_keep_own(struct config *config, const struct config *own);
+_must_check_ int config_keep_local_settings(struct config *config, const struct config *local);
 
 /* The address of a node on a link; "" if it has none there. Returns `out`. */
-const char *config_link_text(const struct sockaddr_storage *link, char out[INET6_ADDRSTRLEN]);
+const char *config_format_link(const struct sockaddr_storage *link, char out[INET6_ADDRSTRLEN]);
 
 #endif

@@ -31,17 +31,17 @@ struct config_slot {
 	void *field;
 	FILE *out;  /* the rest is of printing only */
 	int depth;  /* tabs before the key; -1: the value alone */
-	bool hide;  /* what may be a secret is not shown */
-	bool begun; /* there is something to print */
+	bool hide_secrets;  /* what may be a secret is not shown */
+	bool started; /* there is something to print */
 	size_t n;   /* elements so far */
 };
 
 /* What is wrong with a value, as the end of "key = value: ...". */
-struct config_why {
+struct config_errmsg {
 	char text[256];
 };
 /* Returns -EINVAL. */
-_must_check_ int config_why_set(struct config_why *why, const char *format, ...)
+_must_check_ int config_set_errmsg(struct config_errmsg *errmsg, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 
 struct config_type {
@@ -52,15 +52,15 @@ struct config_type {
 	bool any_text;	    /* line breaks and tabs are fine */
 	bool hidden;	    /* what stands in the file may be a secret: errors do not show it */
 	enum config_section section; /* of a name: where the object is */
-	const char *const *words;    /* the field holds the index of one; NULL-terminated */
+	const char *const *choices;    /* the field holds the index of one; NULL-terminated */
 	/* Reads one string, number or list element. 0, -EINVAL with `why`, -ENOMEM. */
-	int (*parse)(const struct config_slot *slot, const char *text, struct config_why *why);
+	int (*parse)(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg);
 	/* By config_put_*(); nothing if the field is empty. */
 	void (*print)(struct config_slot *slot);
 	/* What else is to be said of a value: by the file alone, and (may wait for disks) on this
 	 * machine. NULL: nothing. */
 	void (*check)(const struct config_slot *slot, struct config_report *report);
-	void (*check_here)(const struct config_slot *slot, struct config_report *report);
+	void (*check_local)(const struct config_slot *slot, struct config_report *report);
 	void (*free)(void *field); /* NULL: nothing is allocated */
 };
 
@@ -71,14 +71,14 @@ struct config_key {
 	size_t offset; /* of the field in its struct */
 	/* ... and of what belongs to it there: the number of a list's elements, the parameters of
 	 * secrets, the account that runs a program (0: root). */
-	size_t beside;
-	bool own;   /* the field is in resource_config.own */
+	size_t aux_offset;
+	bool in_priv;   /* the field is in resource_config.own */
 	bool local; /* each node's own business: may differ, and is kept by each */
 	bool live; /* how a resource is looked after, not what it is: it may change while it runs */
-	bool fixed; /* a process that runs cannot take another value */
+	bool needs_restart; /* a process that runs cannot take another value */
 	bool required;
 	uint64_t min, max;    /* numbers; durations in microseconds; lists: number of elements */
-	const char *fallback; /* as it would stand in the file, without quotes; NULL: none */
+	const char *default_value; /* as it would stand in the file, without quotes; NULL: none */
 	/* What it is, for the error that a required key is missing. Other keys are explained in
 	 * holdfast.conf(5), but for those that agents write. */
 	const char *help;
@@ -87,8 +87,8 @@ struct config_key {
 /* For tables. */
 #define KEY(n, t)    .name = (n), .type = &config_type_##t
 #define AT(s, f)     .offset = offsetof(struct s, f)
-#define BESIDE(s, f) .beside = offsetof(struct s, f)
-#define OWN(s, f)    .own = true, .offset = offsetof(struct s, f)
+#define AUX_AT(s, f) .aux_offset = offsetof(struct s, f)
+#define PRIV_AT(s, f)    .in_priv = true, .offset = offsetof(struct s, f)
 #define MS(n)	     ((n)*USEC_PER_MSEC)
 #define SECONDS(n)   ((n)*USEC_PER_SEC)
 #define HOURS(n)     SECONDS((n)*3600)
@@ -113,22 +113,22 @@ extern const struct config_type config_type_interface_name;
 /* ---- for types of values ---- */
 
 /* What stands beside the field (config_key.beside). */
-void *config_beside(const struct config_slot *slot);
+void *config_get_aux_field(const struct config_slot *slot);
 
 /* Fields that are a char *, or a vector. -ENOMEM. */
 _must_check_ int config_set_text(const struct config_slot *slot, const char *text);
-_must_check_ int config_add_word(const struct config_slot *slot, const char *text);
+_must_check_ int config_append_string(const struct config_slot *slot, const char *text);
 void config_free_text(void *field);
-void config_free_words(void *field);
+void config_free_string_list(void *field);
 
 /* A text, nothing if it is NULL or empty; anything without quotes; one more element of a list. */
 void config_put_text(struct config_slot *slot, const char *text);
-void config_put_plain(struct config_slot *slot, const char *format, ...)
+void config_put_unquoted(struct config_slot *slot, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
-void config_put_element(struct config_slot *slot, const char *text);
+void config_put_list_element(struct config_slot *slot, const char *text);
 /* Fields that are a char *, or a vector. */
 void config_print_text(struct config_slot *slot);
-void config_print_words(struct config_slot *slot);
+void config_print_string_list(struct config_slot *slot);
 
 /* An address without prefix or zone. Returns its family or -EINVAL; *ret_useless: why no host can
  * have it for itself, or NULL. */
@@ -137,12 +137,12 @@ union config_address {
 	struct in6_addr v6;
 };
 _must_check_ int config_address_parse(const char *text, union config_address *ret,
-				      const char **ret_useless);
+				      const char **ret_problem);
 
 /* For types that have `words`: the field holds the index of the word. */
-_must_check_ int config_parse_word(const struct config_slot *slot, const char *text,
-				   struct config_why *why);
-void config_print_word(struct config_slot *slot);
+_must_check_ int config_parse_keyword(const struct config_slot *slot, const char *text,
+				   struct config_errmsg *errmsg);
+void config_print_keyword(struct config_slot *slot);
 
 /* ---- files that have keys only ---- */
 
@@ -174,13 +174,13 @@ void config_report_log(const struct config_report *report, const char *name);
 json_t *config_report_to_json(const struct config_report *report);
 
 /* UTF-8 without control characters; `any_text`: with line breaks and tabs. */
-bool config_text_valid(const char *text, bool any_text);
-bool config_interface_valid(const char *text);
+bool config_is_valid_text(const char *text, bool any_text);
+bool config_is_valid_interface(const char *text);
 /* In quotes. */
-void config_print_string(const char *text, FILE *out);
+void config_print_quoted(const char *text, FILE *out);
 #define CONFIG_ADDRESSES_MAX 16 /* of one ping monitor */
 
 /* Where a resource mounts a file system, as far as its keys say; NULL. */
-const char *config_mount_point(const struct resource_config *resource);
+const char *config_get_mount_point(const struct resource_config *resource);
 
 #endif

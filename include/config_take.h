@@ -8,7 +8,7 @@
 #include "include/config.h"
 
 /* As config_load_text(), for a text which that has accepted: only single values are checked. */
-_must_check_ int config_take_text(const char *text, struct config **ret,
+_must_check_ int config_load_validated_text(const char *text, struct config **ret,
 				  struct config_report *report);
 
 /* "w LINE TEXT" for each warning and "e LINE TEXT" for each error, a line each: how the process
@@ -18,6 +18,6 @@ char *config_report_to_lines(const struct config_report *report);
 void config_report_add_lines(struct config_report *report, const char *lines);
 /* "line 7: ...", of the first error, for where there is no room for a list. Returns `ret`. */
 #define CONFIG_BRIEF_SIZE 200
-const char *config_report_brief(const struct config_report *report, char ret[CONFIG_BRIEF_SIZE]);
+const char *config_report_first_error(const struct config_report *report, char ret[CONFIG_BRIEF_SIZE]);
 
 #endif

@@ -9,22 +9,22 @@
 
 #include "include/config.h"
 
-enum config_copy {
-	CONFIG_COPY_NONE,
-	CONFIG_COPY_USED,
-	CONFIG_COPY_COMES, /* it is being made, and takes no part yet */
-	CONFIG_COPY_GOES,  /* it takes no part any more: kept until the new one is complete */
+enum config_replica_role {
+	CONFIG_REPLICA_NONE,
+	CONFIG_REPLICA_ACTIVE,
+	CONFIG_REPLICA_INCOMING, /* it is being made, and takes no part yet */
+	CONFIG_REPLICA_OUTGOING,  /* it takes no part any more: kept until the new one is complete */
 };
-enum config_copy config_copy_of(const struct config *config, const struct volume_config *volume,
+enum config_replica_role config_get_replica_role(const struct config *config, const struct volume_config *volume,
 				uint8_t node);
 
 /* How far the move of a copy is. */
-enum config_move {
+enum config_move_phase {
 	CONFIG_MOVE_NONE,
-	CONFIG_MOVE_MAKES,   /* the new copy */
-	CONFIG_MOVE_COPIES,  /* the data to it */
-	CONFIG_MOVE_REMOVES, /* the former copy */
+	CONFIG_MOVE_CREATING,   /* the new copy */
+	CONFIG_MOVE_SYNCING,  /* the data to it */
+	CONFIG_MOVE_REMOVING, /* the former copy */
 };
-enum config_move config_move_of(const struct config *config, const struct volume_config *volume);
+enum config_move_phase config_get_move_phase(const struct config *config, const struct volume_config *volume);
 
 #endif

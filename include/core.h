@@ -16,7 +16,7 @@ struct core;
 
 enum core_event_type {
 	CORE_EVENT_TICK,	  /* core_deadline() was reached */
-	CORE_EVENT_VECTOR,	  /* an authentic vector of a peer */
+	CORE_EVENT_HEARTBEAT,	  /* an authentic vector of a peer */
 	CORE_EVENT_PERSISTED,	  /* answer to CORE_ACTION_PERSIST */
 	CORE_EVENT_RESOURCE_DONE, /* answer to RESOURCE_START or RESOURCE_STOP */
 	CORE_EVENT_RESOURCE_LOST, /* a started resource is gone and was not repaired */
@@ -26,22 +26,22 @@ enum core_event_type {
 	CORE_EVENT_MONITOR,	  /* a monitor's verdict; ERROR again after each round of retries */
 	CORE_EVENT_SCRIPT_DONE,	  /* answer to CORE_ACTION_SCRIPT */
 	CORE_EVENT_CONFIG_READY,  /* this node has a configuration ready to apply */
-	CORE_EVENT_PROBE_ANSWER,  /* an authentic answer of a peer's kernel */
-	CORE_EVENT_KERNEL,	 /* what this node's kernel was granted: before it is missed (K7) */
-	CORE_EVENT_TAKEN_BACK,	 /* answer to CORE_ACTION_DELEGATE */
+	CORE_EVENT_PROBE_REPLY,  /* an authentic answer of a peer's kernel */
+	CORE_EVENT_BPF_STATE,	 /* what this node's kernel was granted: before it is missed (K7) */
+	CORE_EVENT_DELEGATION_REVOKED,	 /* answer to CORE_ACTION_DELEGATE */
 	CORE_EVENT_FENCE_DONE,	 /* answer to CORE_ACTION_FENCE, also after a FENCE_CANCEL */
 	CORE_EVENT_FENCE_CHECK,	 /* a target's devices were checked */
-	CORE_EVENT_OBSTACLE,	 /* whether a group could run on this node has changed */
-	CORE_EVENT_FOUND,	 /* whether a resource that is OFFLINE here runs (G22) */
+	CORE_EVENT_PREREQ,	 /* whether a group could run on this node has changed */
+	CORE_EVENT_UNMANAGED,	 /* whether a resource that is OFFLINE here runs (G22) */
 	CORE_EVENT_ARBITER,	 /* an arbiter has answered */
-	CORE_EVENT_ASKED,	 /* answer to CORE_ACTION_ASK */
-	CORE_EVENT_DISK_ROWS,	 /* what another node's state on the quorum disk says */
+	CORE_EVENT_ADDRESS_PROBED,	 /* answer to CORE_ACTION_ASK */
+	CORE_EVENT_DISK_RECORDS,	 /* what another node's state on the quorum disk says */
 	CORE_EVENT_DISK,	 /* answer to CORE_ACTION_DISK, after its DISK_ROWS */
 	CORE_EVENT_VOLUME,	 /* what this node's DRBD says of a volume has changed */
-	CORE_EVENT_SITE_WORD,	 /* what the other site says of itself */
+	CORE_EVENT_SITE_REPORT,	 /* what the other site says of itself */
 	CORE_EVENT_SITE_RECORD,	 /* answer to CORE_ACTION_SITE */
 	CORE_EVENT_STAY_STOPPED, /* first of all: stay stopped, as the killed agent was (O4) */
-	CORE_EVENT_WAS_ALONE,	 /* at a cold start: the last daemon ran without its peer (K16a) */
+	CORE_EVENT_PEER_WAS_ABSENT,	 /* at a cold start: the last daemon ran without its peer (K16a) */
 	CORE_EVENT_MACS,	 /* with which this node answers for floating IPs (rule A8) */
 	CORE_EVENT_STORAGE,	 /* whether the disks that a group uses here have a path (E21) */
 	CORE_EVENT_TYPE_COUNT_
@@ -62,28 +62,28 @@ enum resource_result {
 };
 
 /* Who answers for the floating IPs of a group. Only NOBODY says that they are free. */
-enum asked_result {
-	ASKED_UNCONFIRMED, /* the probe could not be sent, or replies may have been missed */
-	ASKED_NOBODY,
-	ASKED_ANSWERED,
-	ASKED_CLAIMED, /* nobody, but somebody else claims one at the same time */
-	ASKED_FOREIGN, /* answered, but by none of the hardware addresses in `ask.peer` */
-	ASKED_RESULT_COUNT_
+enum address_probe_result {
+	ADDRESS_PROBE_UNCONFIRMED, /* the probe could not be sent, or replies may have been missed */
+	ADDRESS_PROBE_NO_REPLY,
+	ADDRESS_PROBE_REPLIED,
+	ADDRESS_PROBE_CLAIMED, /* nobody, but somebody else claims one at the same time */
+	ADDRESS_PROBE_FOREIGN, /* answered, but by none of the hardware addresses in `ask.peer` */
+	ADDRESS_PROBE_RESULT_COUNT_
 };
 
 /*
  * What this node's DRBD says of a volume: all of it, each time that something has changed. Masks
  * are of nodes. The first report comes when the state is known.
  */
-struct copy_report {
+struct replica_report {
 	uint8_t volume;
-	uint8_t copy;	    /* enum copy_state */
+	uint8_t state;	    /* enum copy_state */
 	uint8_t percent;    /* done of a resync */
 	bool frozen;	    /* writes wait */
 	bool ahead;	    /* by its numbers it was written without another copy (rule U8) */
-	bool serves;	    /* of one that is paired: programs of this site may use it (rule Y5) */
-	uint32_t change;    /* a new number with each report, unless only `clearance` has changed */
-	uint32_t clearance; /* newest copy_clearance that has been carried out; 0: none */
+	bool site_may_use;	    /* of one that is paired: programs of this site may use it (rule Y5) */
+	uint32_t seq;    /* a new number with each report, unless only `clearance` has changed */
+	uint32_t applied_directive; /* newest copy_clearance that has been carried out; 0: none */
 	node_mask connected;
 	node_mask in_sync;  /* those of `connected` that have everything that this copy has */
 	node_mask promoted; /* where it is promoted: here, and as far as DRBD hears of others */
@@ -95,24 +95,24 @@ struct copy_report {
  * clearance comes after the first report: until then DRBD connects to nobody. Each is carried out
  * even if nothing is to be done for it, and reported, unless a newer one has come.
  */
-struct copy_clearance {
+struct replica_directive {
 	uint8_t volume;
 	/* writes need not wait for others; void if there is a newer report than `change` */
-	bool go_on;
-	bool leaves; /* others are cut off in good order, since this node leaves; else by force */
-	bool fresh;  /* nobody remembers that it was ever used: two copies without data are good */
+	bool resume_io;
+	bool leaving; /* others are cut off in good order, since this node leaves; else by force */
+	bool never_used;  /* nobody remembers that it was ever used: two copies without data are good */
 	uint32_t number;
-	uint32_t change; /* of the report that it is about */
-	node_mask link;	 /* may be connected to these; others are cut off */
+	uint32_t report_seq; /* of the report that it is about */
+	node_mask may_connect;	 /* may be connected to these; others are cut off */
 };
 
 struct core_event {
 	enum core_event_type type;
 	union {
 		struct {
-			const struct vector *vector; /* read during the call only */
+			const struct heartbeat *heartbeat; /* read during the call only */
 			uint8_t link;
-		} vector;
+		} heartbeat;
 		struct {
 			uint64_t generation; /* of the durable_state that was written */
 			int result;	     /* 0 or -errno */
@@ -147,14 +147,14 @@ struct core_event {
 		} script_done;
 		struct {
 			uint64_t hash;			 /* 0: it has none any more */
-			bool given_up, regroups, fences; /* C7; core_regroups(); J9 */
+			bool abandoned, changes_members, changes_takeover; /* C7; core_regroups(); J9 */
 			node_mask removes;		 /* nodes that it removes (rule J8) */
 		} config_ready;
 		struct {
 			uint8_t node;
 			uint64_t incarnation; /* newest one known to be dead; 0: none is known */
 			ha_time since;	/* it was off at some time since then; ZERO: unknown */
-			bool by_person; /* on a person's order: it is to stay off (rule X12) */
+			bool by_admin; /* on a person's order: it is to stay off (rule X12) */
 			uint8_t level;	/* of the devices that read "off", from 0 (rule X16) */
 		} fenced;
 		struct {
@@ -169,10 +169,10 @@ struct core_event {
 		} fence_check;
 		struct {
 			uint16_t group;
-			uint8_t obstacle;      /* enum group_obstacle */
-			uint64_t unreached_us; /* how long clients could not reach it here, or 0 */
+			uint8_t prereq;      /* enum group_obstacle */
+			uint64_t unreachable_us; /* how long clients could not reach it here, or 0 */
 			const char *text;      /* what it is, or NULL */
-		} obstacle;
+		} prereq;
 		struct {
 			uint16_t group;
 			uint8_t access;	    /* enum storage_access */
@@ -191,25 +191,25 @@ struct core_event {
 		} asked;
 		struct {
 			const struct durable_state *state; /* read during the call only */
-		} disk_rows;
+		} disk_records;
 		struct {
 			uint32_t round;
 			int result; /* 0: all that was ordered is done; or -errno */
 			/* slots of all nodes, as they were after the write; read during the call */
-			const struct disk_beat *beats;
-			struct disk_order order; /* to this node */
+			const struct qdisk_heartbeat *slots;
+			struct qdisk_poison_pill poison_pill; /* to this node */
 			const char *text;	 /* detail of a failure, or NULL */
 		} disk;
-		struct copy_report volume;
-		struct site_word site_word;
-		struct site_answer site_record;
+		struct replica_report volume;
+		struct peer_site_report site_report;
+		struct site_record_reply site_record;
 		struct {
 			uint16_t resource;
-			uint8_t found;	  /* enum found_state; LOOKING is followed by another one */
+			uint8_t unmanaged;	  /* enum found_state; LOOKING is followed by another one */
 			const char *text; /* what helps against it, or NULL */
-		} found;
+		} unmanaged;
 		struct {
-			struct probe_answer answer;
+			struct bpf_probe_reply reply;
 			uint8_t link;
 		} probe;
 		struct {
@@ -218,13 +218,13 @@ struct core_event {
 			uint64_t refused_epoch;	  /* rule K5; 0: it was not */
 			uint8_t refused_by;
 			/* by pacer: its newest probe that has set the alarm (K21); ZERO: none */
-			ha_time paced[LULL_NODES_MAX];
+			ha_time probed_at[OFFLOAD_NODES_MAX];
 		} kernel;
 		struct {
 			uint64_t number; /* of the delegation that is in force now */
 			/* by node: the newest grant in our name, of those that it leaves out */
 			ha_time granted_at[NODES_MAX];
-		} taken_back;
+		} revoked;
 	};
 };
 
@@ -232,7 +232,7 @@ struct core_event {
 #define OPERATION_MAX 0x0fffffffu
 
 /* LOOK: what reads off is switched on, and answered with FENCED; the rest with nothing (X15) */
-enum fence_order { FENCE_ORDER_OFF, FENCE_ORDER_ON, FENCE_ORDER_LOOK };
+enum core_fence_command { FENCE_COMMAND_OFF, FENCE_COMMAND_ON, FENCE_COMMAND_ON_IF_OFF };
 
 enum core_action_type {
 	CORE_ACTION_SEND,	    /* send core_vector() to every peer */
@@ -244,7 +244,7 @@ enum core_action_type {
 	CORE_ACTION_DELEGATE,	   /* hand core_delegation() to the kernel; answer with TAKEN_BACK
 				    * before anything that comes after it is carried out */
 	CORE_ACTION_EVENT,
-	CORE_ACTION_ANSWER,
+	CORE_ACTION_REPLY,
 	CORE_ACTION_LEFT,	  /* a LEAVE is complete: the agent may exit */
 	CORE_ACTION_MONITOR,	  /* how a monitor is to work from now on */
 	CORE_ACTION_SCRIPT,	  /* run a program of a recovery; answer with SCRIPT_DONE */
@@ -253,7 +253,7 @@ enum core_action_type {
 	CORE_ACTION_CONFIG,	  /* the cluster has agreed on this configuration: apply it */
 	CORE_ACTION_FENCE,	  /* run one level of a node's devices; answer with FENCE_DONE */
 	CORE_ACTION_FENCE_CANCEL, /* end operation `fence.operation` now; it still answers */
-	CORE_ACTION_ASK,	  /* who answers for a group's floating IPs; answer with ASKED */
+	CORE_ACTION_PROBE_ADDRESS,	  /* who answers for a group's floating IPs; answer with ASKED */
 	CORE_ACTION_DISK,	  /* one round on the quorum disk; answer with DISK, however late */
 	CORE_ACTION_VOLUME,	  /* what DRBD may do with a volume, until the next one about it */
 	CORE_ACTION_SITE,	  /* read etcd's record, or write it; answer with SITE_RECORD */
@@ -267,19 +267,19 @@ struct core_action {
 	enum core_action_type type;
 	union {
 		struct {
-			node_mask whole; /* lack rows: they get all of them */
+			node_mask full_sync; /* lack rows: they get all of them */
 			bool beat;	 /* a regular beat, not a sending in between for a change */
 		} send;
 		struct {
 			uint32_t operation;
 			uint16_t resource;
 			uint8_t cause; /* enum intent_cause */
-			bool proven;   /* start: a takeover proof shows that nobody else has it, so
+			bool exclusive;   /* start: a takeover proof shows that nobody else has it, so
 					  a duplicate check need not delay it */
 			bool urgent;   /* stop: the lease is lost, others may start it soon */
 			/* start of a volume. `alone`: without the other copies, as the row says;
 			 * `force`: though the copy is not whole, by command (rules U6, U12) */
-			bool alone, force;
+			bool standalone, force;
 		} resource;
 		struct {
 			ha_time until;	    /* HA_TIME_ZERO: not valid */
@@ -296,7 +296,7 @@ struct core_action {
 		struct {
 			uint32_t operation;
 			uint16_t monitor;
-			uint8_t stage; /* enum recovery_stage */
+			uint8_t step; /* enum recovery_stage */
 		} script;
 		struct {
 			uint8_t action; /* enum final_action: SHUTDOWN, REBOOT, PANIC and later */
@@ -311,7 +311,7 @@ struct core_action {
 		struct {
 			uint32_t operation;
 			uint8_t target, level;
-			uint8_t order; /* enum fence_order */
+			uint8_t command; /* enum fence_order */
 		} fence;
 		struct {
 			uint32_t operation;
@@ -323,9 +323,9 @@ struct core_action {
 			 * for all of them. With `all`, every address is probed. */
 			bool listen, all;
 			bool unicast; /* the other addresses are probed too, but only at `peer` */
-			uint16_t turn;
+			uint16_t address_index;
 			struct mac_list peer; /* as in struct net_question */
-		} ask;
+		} address_probe;
 		struct {
 			uint32_t operation;
 		} ping;
@@ -336,13 +336,13 @@ struct core_action {
 		 */
 		struct {
 			uint32_t round;
-			bool state, write, rows;
-			uint8_t order_to; /* NODE_NONE: no order */
-			struct disk_order order;
-			struct disk_beat beat;
+			bool state, write, read_records;
+			uint8_t command_to; /* NODE_NONE: no order */
+			struct qdisk_poison_pill command;
+			struct qdisk_heartbeat beat;
 			uint64_t timeout_us; /* of the disk at present */
 		} disk;
-		struct copy_clearance volume;
+		struct replica_directive volume;
 		/* `record` is written if `write`, if what stands there has its revision. */
 		struct {
 			uint32_t round;
@@ -353,7 +353,7 @@ struct core_action {
 			uint64_t token;
 			uint8_t code; /* enum answer_code */
 			struct request_id id;
-		} answer;
+		} reply;
 	};
 };
 
@@ -373,7 +373,7 @@ struct core_actions {
  * below timeout, no votes).
  */
 _must_check_ int core_new(const struct core_config *config, const struct durable_state *durable,
-			  const bool *leftovers, ha_time now, struct core **ret);
+			  const bool *orphans, ha_time now, struct core **ret);
 struct core *core_free(struct core *core);
 
 /*
@@ -382,13 +382,13 @@ struct core *core_free(struct core *core);
  * called for it any more. Another process of the same build goes on with what is there by
  * core_resume(), if no function of the core but queries was running when the first one died, and
  * if the kernel has a valid lease. `durable` is what is on disk. The next step is as after a
- * stall, with CORE_EVENT_KERNEL first. On failure nothing is changed, and a new core has to be
+ * stall, with CORE_EVENT_BPF_STATE first. On failure nothing is changed, and a new core has to be
  * made: -EINVAL: another configuration, or no kernel path; -ESTALE: another life wrote to the
  * disk; -ESHUTDOWN: this node was about to leave, or did not take part yet.
  */
-size_t core_size(void);
-struct core *core_place(struct core *core, void *memory);
-_must_check_ int core_resume(struct core *core, const struct core_config *config,
+size_t core_state_size(void);
+struct core *core_move_to_memory(struct core *core, void *memory);
+_must_check_ int core_resume_after_restart(struct core *core, const struct core_config *config,
 			     const struct durable_state *durable);
 /* Whether this node of a pair runs resources under a lease that only its daemon can renew, by
  * asking the arbiter. A hot restart may then interrupt them (K16a). Refers to the last step. */
@@ -398,51 +398,51 @@ bool core_lease_needs_daemon(const struct core *core);
 void core_step(struct core *core, const struct core_event *event, ha_time now,
 	       struct core_actions *actions);
 /* When to step with CORE_EVENT_TICK, if nothing else happens before. */
-ha_time core_deadline(const struct core *core);
+ha_time core_next_deadline(const struct core *core);
 
 /* What to send now; owned by the core, valid until its next step. Each call is one sending. */
-const struct vector *core_vector(struct core *core, ha_time now);
+const struct heartbeat *core_build_heartbeat(struct core *core, ha_time now);
 
 /* What to ask the kernel of `node` now, on every link; with each CORE_ACTION_SEND and PROBE, if it
  * is due. Each call is one sending: what it grants counts as granted. */
 bool core_probe_is_due(const struct core *core, uint8_t node);
-void core_probe(struct core *core, uint8_t node, ha_time now, struct probe *ret);
+void core_build_probe(struct core *core, uint8_t node, ha_time now, struct bpf_probe_request *ret);
 
 /*
- * The lull (K21). While core_paced_by() names nodes, CORE_EVENT_KERNEL tells of them before each
+ * The lull (K21). While core_paced_by() names nodes, CORE_EVENT_BPF_STATE tells of them before each
  * other event. While core_sleeps(), it is to be stepped when the kernel rings, and before it is
  * asked anything.
  */
-node_mask core_paced_by(const struct core *core);
-bool core_sleeps(const struct core *core);
+node_mask core_offload_probers(const struct core *core);
+bool core_is_offload_idle(const struct core *core);
 
 /* There are many nodes, and nothing happens: what they say may wait for a look at `*ret_look`. */
-bool core_is_calm(const struct core *core, ha_time now, ha_time *ret_look);
+bool core_is_quiescent(const struct core *core, ha_time now, ha_time *ret_read_at);
 /* What CORE_ACTION_DELEGATE is about. */
-void core_delegation(const struct core *core, struct delegation *ret);
+void core_get_delegation(const struct core *core, struct delegation *ret);
 
 /* A state of the whole cluster, as a status tells it: for asking what would happen alone. */
-struct core_seed {
+struct core_sim_state {
 	struct view view;	/* installed by `up` */
 	node_mask up;		/* nodes whose agents run */
 	node_mask offline;	/* of them: said STOPPED */
 	node_mask arbiter_lost; /* of them: get no reply from the arbiter; for the caller */
-	struct cluster_intent cluster;
+	struct cluster_desired cluster;
 	uint64_t ratio_left_us;
-	struct group_intent group_intents[GROUPS_MAX];
-	struct group_actual group_actuals[NODES_MAX][GROUPS_MAX];
+	struct group_desired desired_groups[GROUPS_MAX];
+	struct group_observed observed_groups[NODES_MAX][GROUPS_MAX];
 	uint8_t resource_states[NODES_MAX][RESOURCES_MAX]; /* enum resource_state */
-	struct monitor_intent monitor_intents[MONITORS_MAX];
-	struct monitor_actual monitor_actuals[NODES_MAX][MONITORS_MAX];
+	struct monitor_desired desired_monitors[MONITORS_MAX];
+	struct monitor_observed observed_monitors[NODES_MAX][MONITORS_MAX];
 };
 /* A core in the middle of that state, with a fresh lease. Errors as core_new(). */
-_must_check_ int core_new_seeded(const struct core_config *config, const struct core_seed *seed,
+_must_check_ int core_new_from_sim_state(const struct core_config *config, const struct core_sim_state *snapshot,
 				 ha_time now, struct core **ret);
 
 /* Whether `config` has other nodes or votes: 1, and the core is told so when it is ready. -EINVAL:
  * not while the cluster runs (J1, J2); -EBUSY: not now, members would be no majority; -EADDRINUSE:
  * a node that it removes may still hold something (J8). */
-_must_check_ int core_regroups(const struct core *core, const struct core_config *config);
+_must_check_ int core_check_member_change(const struct core *core, const struct core_config *config);
 
 /*
  * A new core that goes on where `old` is, with another configuration (rules C4, J). Between two
@@ -453,7 +453,7 @@ _must_check_ int core_reconfigure(const struct core *old, const struct core_conf
 				  struct core **ret);
 
 /* What to write for CORE_ACTION_PERSIST. */
-void core_durable(const struct core *core, struct durable_state *ret);
+void core_get_durable_state(const struct core *core, struct durable_state *ret);
 
 /* Queries, for status displays and tests. */
 struct core_self_info {
@@ -461,42 +461,42 @@ struct core_self_info {
 	uint8_t mode;
 	struct view view; /* installed; epoch 0: none */
 	ha_time lease_until;
-	ha_time held_until; /* all that runs here may run so long; ZERO: no more */
-	bool lease_valid, quorate, warm, store_failed;
-	bool told_off; /* an order or final action stops or stopped its service, not its power */
-	node_mask wanted;
+	ha_time may_run_until; /* all that runs here may run so long; ZERO: no more */
+	bool lease_valid, quorate, startup_done, store_failed;
+	bool service_stopped; /* an order or final action stops or stopped its service, not its power */
+	node_mask proposed;
 	uint32_t votes_total, votes_view; /* all configured; of the installed members */
 	bool holds_nothing;		  /* every group here is OFFLINE */
-	bool lease_by_half;		  /* the lease goes on by rule L9 only */
-	bool tie; /* members of the view that are heard are half of the votes: others are fenced */
-	node_mask forgetful;	  /* rule P7: here, and of those who are heard */
-	bool alone;		  /* its view is of itself, by the word of the arbiter */
+	bool lease_by_even_split;		  /* the lease goes on by rule L9 only */
+	bool even_split; /* members of the view that are heard are half of the votes: others are fenced */
+	node_mask lost_state;	  /* rule P7: here, and of those who are heard */
+	bool arbiter_quorum;		  /* its view is of itself, by the word of the arbiter */
 	bool awaits_peer;	  /* after a clean stop it has not heard the other node (A12) */
-	ha_time arbiter_asked;	  /* newest question that the arbiter has answered; ZERO: none */
+	ha_time arbiter_reached_at;	  /* newest question that the arbiter has answered; ZERO: none */
 	uint64_t startup_left_us; /* at most, until groups start without who is away; 0: they do */
 };
-void core_self_info(const struct core *core, ha_time now, struct core_self_info *ret);
+void core_get_self_info(const struct core *core, ha_time now, struct core_self_info *ret);
 
 struct core_disk_info {
 	uint8_t state;	       /* enum disk_state */
-	bool held;	       /* this node has the hold (rule B5), */
+	bool locked;	       /* this node has the hold (rule B5), */
 	node_mask against;     /* the nodes against which it holds */
-	uint64_t hold_left_us; /* so long, if it is not renewed */
-	uint64_t answered_us;  /* since the last round that succeeded; UINT64_MAX: none */
+	uint64_t lock_left_us; /* so long, if it is not renewed */
+	uint64_t since_success_us;  /* since the last round that succeeded; UINT64_MAX: none */
 	uint64_t round_us;     /* how long the last one took */
-	node_mask fresh;       /* others whose slots are written (rule B4) */
+	node_mask writers;       /* others whose slots are written (rule B4) */
 	node_mask cut_off;     /* those of them that are silent on every link */
 	node_mask holders;     /* others who have written down a hold that may last */
-	struct disk_beat beats[NODES_MAX]; /* as last read */
+	struct qdisk_heartbeat slots[NODES_MAX]; /* as last read */
 };
-void core_disk_info(const struct core *core, ha_time now, struct core_disk_info *ret);
+void core_get_disk_info(const struct core *core, ha_time now, struct core_disk_info *ret);
 
 enum peer_state {
 	PEER_UNKNOWN, /* never heard since this agent started */
-	PEER_HEARD,   /* heard, not (yet) in the view */
+	PEER_REACHABLE,   /* heard, not (yet) in the view */
 	PEER_MEMBER,
-	PEER_STALLED,	  /* a member whose kernel answers and whose agent does not run (K11) */
-	PEER_SILENT,	  /* was heard, is not any more */
+	PEER_UNRESPONSIVE,	  /* a member whose kernel answers and whose agent does not run (K11) */
+	PEER_UNREACHABLE,	  /* was heard, is not any more */
 	PEER_LEFT,	  /* left in good order */
 	PEER_ISOLATED,	  /* heard, but does not hear enough of us to be in the clique */
 	PEER_QUARANTINED, /* flapped; kept out for a while */
@@ -507,7 +507,7 @@ const char *peer_state_to_string(enum peer_state state);
 const char *node_mode_to_string(enum node_mode mode);
 const char *group_state_to_string(enum group_state state);
 const char *resource_state_to_string(enum resource_state state);
-const char *answer_code_to_string(enum answer_code code);
+const char *reply_code_to_string(enum reply_code code);
 
 struct core_peer_info {
 	uint8_t state;		/* enum peer_state */
@@ -515,21 +515,21 @@ struct core_peer_info {
 	uint8_t paths;		/* bit k: link k heard within the timeout */
 	uint8_t kernel_paths;	/* likewise, answers of its kernel */
 	bool kernel_known;	/* its kernel has answered in this incarnation of its agent */
-	bool agent_gone;	/* its kernel answers, and says that it has no agent */
-	uint64_t stalled_us;	/* for how long its agent has not run; 0: it does */
+	bool daemon_gone;	/* its kernel answers, and says that it has no agent */
+	uint64_t unresponsive_us;	/* for how long its agent has not run; 0: it does */
 	uint64_t kernel_rtt_us; /* of the newest answer */
-	uint8_t heard_by_peer;	/* bit 0: the peer says it hears us */
+	uint8_t reaches_us;	/* bit 0: the peer says it hears us */
 	uint64_t incarnation;
 	ha_time alive_at;	/* it sent a heartbeat after this time, on our clock */
 	uint64_t silence_us;	/* since the newest beat on any link */
 	uint64_t quarantine_us; /* left of its quarantine */
-	bool keeps_us_out;	/* it has quarantined this node */
+	bool quarantines_us;	/* it has quarantined this node */
 	bool config_differs;
-	bool grants_us, we_grant, permit; /* rule O6 */
-	uint8_t proof;			  /* enum proof, for a node outside the view */
+	bool grants_us, we_grant, has_reboot_lock; /* rule O6 */
+	uint8_t down_confirmation;			  /* enum proof, for a node outside the view */
 	struct view installed;
-	struct request_id order; /* the newest command about it, if any */
-	node_mask hears;	 /* whom it hears, by its newest vector */
+	struct request_id last_request; /* the newest command about it, if any */
+	node_mask reachable_peers;	 /* whom it hears, by its newest vector */
 	/* `mode` for who waits for the end of an order: STARTING or STOPPING as soon as that is
 	 * agreed upon, and STARTING until a view has it */
 	uint8_t phase;
@@ -538,8 +538,8 @@ struct core_peer_info {
 	uint64_t delay_us; /* round trip from here, if too long for a lease (rule L20); else 0 */
 };
 /* Links on which `from` hears `to`, by the newest word of `from` (or our own): bit k is link k. */
-uint8_t core_paths(const struct core *core, uint8_t from, uint8_t to);
-void core_peer_info(const struct core *core, uint8_t node, ha_time now, struct core_peer_info *ret);
+uint8_t core_get_working_links(const struct core *core, uint8_t from, uint8_t to);
+void core_get_peer_info(const struct core *core, uint8_t node, ha_time now, struct core_peer_info *ret);
 
 enum group_block {
 	GROUP_BLOCK_NONE,
@@ -547,30 +547,30 @@ enum group_block {
 	GROUP_BLOCK_MANUAL,	 /* failover is manual (rule G8) */
 	GROUP_BLOCK_LIMIT,	 /* too many failovers (rule G10) */
 	GROUP_BLOCK_EXCLUDED,	 /* no node that an exclusion rule leaves (rule G11) */
-	GROUP_BLOCK_UNFIT,	 /* a critical monitor or a gate fails wherever it could go */
+	GROUP_BLOCK_MONITOR_ERROR,	 /* a critical monitor or a gate fails wherever it could go */
 	GROUP_BLOCK_WAIT,	 /* for another group */
 	GROUP_BLOCK_WAIT_FAILED, /* the other group did not come in time */
-	GROUP_BLOCK_STALLED,	 /* for a member whose agent does not run (K11) */
+	GROUP_BLOCK_UNRESPONSIVE,	 /* for a member whose agent does not run (K11) */
 	GROUP_BLOCK_MISSING,	 /* something that it needs, on every node that is left (G16) */
-	GROUP_BLOCK_ANSWERED,	 /* somebody answers for a floating IP of it (A5) */
+	GROUP_BLOCK_ADDRESS_IN_USE,	 /* somebody answers for a floating IP of it (A5) */
 	GROUP_BLOCK_UNCHECKED, /* its gates, or a copy of its data, have yet to be looked at (M8) */
 	GROUP_BLOCK_HALTED,    /* a final action has stopped it (rule G14) */
 	GROUP_BLOCK_DATA,      /* no node that is left has all data of its volumes (rule U5) */
 	GROUP_BLOCK_SITE,      /* this site is not the active one (docs/sites.md) */
 	GROUP_BLOCK_IN_USE,    /* somebody uses its disk on another node (rule G30) */
-	GROUP_BLOCK_CHANGE,    /* it has stopped for a change of the configuration (rule C7) */
+	GROUP_BLOCK_CONFIG_CHANGE,    /* it has stopped for a change of the configuration (rule C7) */
 	GROUP_BLOCK_COUNT_
 };
 const char *group_block_to_string(enum group_block block);
 /* For people, as the end of "group web is not started: "; "" for GROUP_BLOCK_NONE. */
-const char *group_block_reason(enum group_block block);
+const char *group_block_description(enum group_block block);
 /* Nothing but a start or move command ends this block. */
 bool group_block_needs_start(enum group_block block);
 /* The group is down for failures: its status is Error. */
 bool group_block_is_error(enum group_block block);
 
 struct core_group_info {
-	struct group_intent intent;
+	struct group_desired desired;
 	uint8_t state;	    /* enum group_state, over all members */
 	uint8_t current;    /* the node where it runs or is being started; NODE_NONE */
 	uint8_t may_run_on; /* an absent node whose proof is missing; NODE_NONE */
@@ -578,74 +578,74 @@ struct core_group_info {
 	uint16_t waits_for; /* a group that it waits for (rule G13); UINT16_MAX */
 	uint8_t waits_node; /* STALLED: the member it waits for; ANSWERED: whose MAC; NODE_NONE */
 	uint8_t blocked;    /* enum group_block: why it is wanted and not placed */
-	const char *answered_by; /* GROUP_BLOCK_ANSWERED: who, until the next step; else "" */
+	const char *address_holder; /* GROUP_BLOCK_ANSWERED: who, until the next step; else "" */
 	uint64_t online_us;	 /* for how long it is online */
 	uint64_t retry_us; /* until it is tried again after it has failed; 0: not, or not known */
 	node_mask failed_on;
-	node_mask shut_out;	     /* by its gates (rule M8) */
-	uint8_t obstacle[NODES_MAX]; /* enum group_obstacle, of members and self */
-	uint8_t local_obstacle;	     /* as of the last CORE_EVENT_OBSTACLE */
+	node_mask banned_on;	     /* by its gates (rule M8) */
+	uint8_t unmet_prereq[NODES_MAX]; /* enum group_obstacle, of members and self */
+	uint8_t local_unmet_prereq;	     /* as of the last CORE_EVENT_PREREQ */
 	uint8_t storage_access;	     /* as of the last CORE_EVENT_STORAGE */
 };
-const char *group_obstacle_to_string(enum group_obstacle obstacle);
+const char *unmet_prereq_to_string(enum unmet_prereq obstacle);
 /* For people, between "group web " and " on n2". */
-const char *group_obstacle_reason(enum group_obstacle obstacle);
-void core_group_info(const struct core *core, uint16_t group, ha_time now,
+const char *unmet_prereq_description(enum unmet_prereq obstacle);
+void core_get_group_info(const struct core *core, uint16_t group, ha_time now,
 		     struct core_group_info *ret);
 struct core_cluster_info {
-	struct cluster_intent intent;
+	struct cluster_desired desired;
 	uint64_t ratio_left_us;
 	uint64_t timeout_us, lease_us; /* in force at this node */
 };
-void core_cluster_info(const struct core *core, ha_time now, struct core_cluster_info *ret);
+void core_get_cluster_info(const struct core *core, ha_time now, struct core_cluster_info *ret);
 
 /*
  * A number for the newest order that is known here about what `r` is about: a group, resource
  * or node, or all nodes. The next order changes it. A request with it as `value` is refused as busy
  * if another one came first. 0: orders of this kind have none.
  */
-uint64_t core_newest(const struct core *core, const struct request *r);
+uint64_t core_get_request_revision(const struct core *core, const struct request *r);
 
 struct core_fence_info {
-	struct fence_row here;	     /* as this node tells it */
+	struct fence_target_record local;	     /* as this node tells it */
 	uint8_t executor;	     /* who fences it, as far as is known here; NODE_NONE */
 	uint8_t state;		     /* enum fence_state, of the executor */
 	uint8_t level, try_number;   /* here, while RUNNING; both from 0 */
 	uint32_t rounds;	     /* through all levels, that failed here */
 	uint64_t wait_us;	     /* until it begins, or is tried again */
-	uint64_t off;		     /* newest incarnation known to be off */
-	bool confirmed_by_person;    /* the newest one, here (rule X11) */
-	bool waived, with;	     /* rule X9 */
+	uint64_t off_incarnation;		     /* newest incarnation known to be off */
+	bool confirmed_by_admin;    /* the newest one, here (rule X11) */
+	bool votes_discounted, was_synced_member;	     /* rule X9 */
 	uint8_t check_by[NODES_MAX]; /* enum fence_check, by each node's word */
 };
-void core_fence_info(const struct core *core, uint8_t target, ha_time now,
+void core_get_fence_info(const struct core *core, uint8_t target, ha_time now,
 		     struct core_fence_info *ret);
 const char *fence_state_to_string(enum fence_state state);
 const char *fence_check_to_string(enum fence_check check);
 
 struct core_monitor_info {
-	struct monitor_intent intent;
+	struct monitor_desired desired;
 	uint8_t status;			     /* over all nodes: enum monitor_status */
-	struct monitor_actual on[NODES_MAX]; /* UNUSED for nodes outside its list or the view */
+	struct monitor_observed on[NODES_MAX]; /* UNUSED for nodes outside its list or the view */
 };
-void core_monitor_info(const struct core *core, uint16_t monitor, struct core_monitor_info *ret);
+void core_get_monitor_info(const struct core *core, uint16_t monitor, struct core_monitor_info *ret);
 const char *monitor_status_to_string(enum monitor_status status);
 
 struct core_volume_info {
-	struct volume_intent intent;
-	node_mask complete; /* members that the volume could be given (rule U5) */
-	bool doubt;	    /* an absent node may have newer data than the row says (rule U11) */
-	bool fresh;	    /* it has never been given to anybody: there are no data to lose */
+	struct volume_desired desired;
+	node_mask up_to_date; /* members that the volume could be given (rule U5) */
+	bool maybe_stale;	    /* an absent node may have newer data than the row says (rule U11) */
+	bool never_used;	    /* it has never been given to anybody: there are no data to lose */
 	bool frozen;	    /* on this node: writes wait */
-	bool away;	    /* another site has it in use, or may (rule Y5) */
-	bool quiet;	    /* `away`, and of its group only volumes still run on this node */
-	struct volume_actual on[NODES_MAX]; /* of members and self; else zeros */
+	bool at_other_site;	    /* another site has it in use, or may (rule Y5) */
+	bool quiesced;	    /* `away`, and of its group only volumes still run on this node */
+	struct volume_observed on[NODES_MAX]; /* of members and self; else zeros */
 };
-void core_volume_info(const struct core *core, uint8_t volume, struct core_volume_info *ret);
-const char *copy_state_to_string(enum copy_state state);
+void core_get_volume_info(const struct core *core, uint8_t volume, struct core_volume_info *ret);
+const char *replica_state_to_string(enum replica_state state);
 
 /* State of a resource on `node` by its newest vector (or our own): enum resource_state. */
-enum resource_state core_resource_state(const struct core *core, uint16_t resource, uint8_t node);
+enum resource_state core_get_resource_state(const struct core *core, uint16_t resource, uint8_t node);
 /* Whether the resource is being stopped on this node, or waits for its dependents to stop. */
 bool core_resource_must_stop(const struct core *core, uint16_t resource);
 /*
@@ -653,9 +653,9 @@ bool core_resource_must_stop(const struct core *core, uint16_t resource);
  * it offline or run an older version, and absent nodes of its group that are not known to be off
  * (rule E8).
  */
-node_mask core_resource_unconfirmed(const struct core *core, uint16_t resource);
+node_mask core_nodes_not_confirmed_stopped(const struct core *core, uint16_t resource);
 
 /* Asserts the internal invariants. The simulator and debug builds call it after each step. */
-void core_check(const struct core *core);
+void core_assert_invariants(const struct core *core);
 
 #endif

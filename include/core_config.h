@@ -98,10 +98,10 @@ struct core_resource_config {
 enum recovery_target { RECOVER_NOTHING, RECOVER_RESOURCE, RECOVER_GROUP, RECOVER_NODE };
 
 /* Programs that are run before a step of a recovery, as bits of `scripts` (rule M5). */
-enum recovery_stage { STAGE_RESTART, STAGE_FAILOVER, STAGE_FINAL, STAGE_COUNT_ };
+enum recovery_step { RECOVERY_RESTART, RECOVERY_FAILOVER, RECOVERY_FINAL, RECOVERY_STEP_COUNT_ };
 
 /* The group of a monitor is not to run where that fails (rule M8), or best elsewhere (rule M9). */
-enum gate { GATE_NONE, GATE_REQUIRED, GATE_PREFER };
+enum location_constraint { LOCATION_NONE, LOCATION_REQUIRED, LOCATION_PREFERRED };
 
 struct core_monitor_config {
 	char name[NAME_SIZE];
@@ -116,7 +116,7 @@ struct core_monitor_config {
 	bool final_alone;
 	bool critical;	 /* a node on which it fails is given no group (rule G5) */
 	uint8_t gate;	 /* enum gate: what it means for `gated` where it fails */
-	uint16_t gated;	 /* group; UINT16_MAX: every group */
+	uint16_t gated_group;	 /* group; UINT16_MAX: every group */
 	uint64_t lag_us; /* so much later another node may say the same of the same cause */
 	uint8_t scripts; /* bit of an enum recovery_stage: run one before */
 	uint64_t script_timeout_us;
@@ -125,7 +125,7 @@ struct core_monitor_config {
 /* A replicated volume (docs/volumes.md). */
 struct core_volume_config {
 	char name[NAME_SIZE];
-	node_mask copies;  /* nodes that have one */
+	node_mask replica_nodes;  /* nodes that have one */
 	uint16_t resource; /* that promotes it; UINT16_MAX: none does */
 	bool paired;	   /* with one of another site, which may have it in use instead (Y5) */
 	bool database;	   /* its copies connect only when one is promoted (rule U23) */
@@ -179,7 +179,7 @@ struct core_config {
 	uint64_t safety_hash;
 	uint64_t objects_hash;
 	uint64_t config_generation; /* of this configuration; 0: none was ever applied */
-	uint64_t lull_us;	    /* between vectors while nothing happens (K19); 0: no lull */
+	uint64_t offload_interval_us;	    /* between vectors while nothing happens (K19); 0: no lull */
 	bool kernel;		    /* this node has the kernel path (rules K1 to K12) */
 	bool probes;		    /* the caller asks core_probe() with each SEND: for replays */
 	/* docs/fencing.md */

@@ -8,7 +8,7 @@
 /* Marks what the program has to say to people, on standard error. */
 #define DISK_REASON "reason: "
 /* The note of a mount, from the run directory and the name of the resource. */
-#define DISK_NOTE_FORMAT "%s/mounted-%s"
+#define DISK_MOUNT_RECORD_FORMAT "%s/mounted-%s"
 /* After the note's path: the list of multipath maps whose queueing is turned off (rule E15). */
 #define DISK_QUEUEING_SUFFIX ":queueing"
 /* Exit statuses. */

@@ -54,26 +54,26 @@ struct etcd_reply {
 /* ---- the record as etcd keeps it; pure ---- */
 
 /* Where etcd has an entry now: it counts on by each write, whoever it is. */
-struct etcd_stand {
+struct etcd_key_version {
 	uint64_t revision, version, created; /* 0: there is none */
 };
 
 struct etcd_state {
 	struct site_record record;
-	struct etcd_stand stand, off_stand; /* of the record, and of `off` */
+	struct etcd_key_version version, off_version; /* of the record, and of `off` */
 	uint64_t since_s;
 	uint64_t automatic; /* switches in a row that nobody ordered */
 	bool off;
-	char why[ETCD_TEXT_SIZE]; /* it cannot be read, or its request failed: why; "" */
+	char errmsg[ETCD_TEXT_SIZE]; /* it cannot be read, or its request failed: why; "" */
 };
 
 /* The transaction: what `round` orders, and what stands there if it is not done. `known`: what was
  * read last. `now_s`: of the calendar. Allocated; NULL: no memory. */
-char *etcd_print_round(const struct etcd_settings *settings, const struct etcd_round *round,
+char *etcd_format_txn(const struct etcd_settings *settings, const struct etcd_round *round,
 		       const struct etcd_state *known, uint64_t now_s);
 /* 1: the round was written, and *ret is what stands there now; 0: nothing was written, and *ret is
  * what stands there; -EBADMSG: `text` is no answer to a transaction. */
-_must_check_ int etcd_parse_reply(const struct etcd_settings *settings, const char *text,
+_must_check_ int etcd_parse_txn_reply(const struct etcd_settings *settings, const char *text,
 				  struct etcd_state *ret);
 /* Whether a lost site may be replaced now without an order (rule Z8). */
 bool etcd_may_fail_over(const struct etcd_settings *settings, const struct etcd_state *state,
@@ -88,13 +88,13 @@ struct etcd_history {
 	ha_time since;
 };
 /* `revision` was just written. Up to which all may be forgotten now; 0: not now. */
-uint64_t etcd_old_revision(struct etcd_history *history, uint64_t revision, ha_time now);
+uint64_t etcd_next_compact_revision(struct etcd_history *history, uint64_t revision, ha_time now);
 
 /* A warning if etcd's data are near their limit, by the `status` of a member; else "". */
-void etcd_print_size(const char *status, char ret[static ETCD_TEXT_SIZE]);
+void etcd_format_quota_warning(const char *status, char ret[static ETCD_TEXT_SIZE]);
 
 /* ---- the process ---- */
 
-int etcd_run(int settings_fd);
+int etcd_helper_run(int settings_fd);
 
 #endif

@@ -273,12 +273,12 @@ enum network_problem {
 };
 
 /* First argument of EVENT_FENCE_ON. */
-enum switched {
-	SWITCHING_ON,
-	SWITCHED_ON,
-	NOT_SWITCHED_ON,
-	STORAGE_BACK,
-	STORAGE_NOT_BACK, /* rule X14 */
+enum fence_on_outcome {
+	FENCE_ON_STARTED,
+	FENCE_ON_SUCCEEDED,
+	FENCE_ON_FAILED,
+	FENCE_ON_STORAGE_RESTORED,
+	FENCE_ON_STORAGE_FAILED, /* rule X14 */
 };
 
 /* Why a switch between sites does not take place (EVENT_SITE_UNDONE). */
@@ -295,24 +295,24 @@ enum site_undo {
 enum event_severity { EVENT_INFO, EVENT_NOTICE, EVENT_WARNING, EVENT_ERROR, EVENT_SEVERITY_COUNT_ };
 
 /* Why an absent node may be taken over (docs/protocol.md, Takeover proofs). */
-enum proof {
-	PROOF_NOT_CONFIRMED, /* the zero value never means safe */
-	PROOF_LEASE,
-	PROOF_FENCED,
-	PROOF_LEFT,
-	PROOF_RELEASED,	  /* it is heard, and says itself that it holds nothing */
-	PROOF_NEVER_HELD, /* cannot host groups */
-	PROOF_SILENT,	  /* for longer than its lease, and this node reaches an arbiter (A5) */
-	PROOF_CUT_OFF,	  /* fenced, perhaps from its storage alone, and its lease is over (X13) */
-	PROOF_DARK, /* its kernel has cut off its floating IPs; of other things no proof (Q6) */
-	PROOF_COUNT_
+enum down_confirmation {
+	DOWN_UNCONFIRMED, /* the zero value never means safe */
+	DOWN_LEASE_EXPIRED,
+	DOWN_FENCED,
+	DOWN_LEFT,
+	DOWN_RELEASED,	  /* it is heard, and says itself that it holds nothing */
+	DOWN_NEVER_HOSTS, /* cannot host groups */
+	DOWN_BY_ARBITER,	  /* for longer than its lease, and this node reaches an arbiter (A5) */
+	DOWN_STORAGE_FENCED,	  /* fenced, perhaps from its storage alone, and its lease is over (X13) */
+	DOWN_FIPS_BLOCKED, /* its kernel has cut off its floating IPs; of other things no proof (Q6) */
+	DOWN_COUNT_
 };
 
 /* The proof says more than that a lease is over: the node runs nothing at all (rules Q4, J9). */
-static inline bool proof_is_off(enum proof proof)
+static inline bool down_implies_stopped(enum down_confirmation confirmation)
 {
-	return proof == PROOF_FENCED || proof == PROOF_LEFT || proof == PROOF_RELEASED ||
-	       proof == PROOF_NEVER_HELD || proof == PROOF_CUT_OFF;
+	return confirmation == DOWN_FENCED || confirmation == DOWN_LEFT || confirmation == DOWN_RELEASED ||
+	       confirmation == DOWN_NEVER_HOSTS || confirmation == DOWN_STORAGE_FENCED;
 }
 
 /* Why the error of a monitor has no consequence (EVENT_MONITOR_SKIPPED). */
@@ -372,28 +372,28 @@ struct event_info {
 };
 
 /* The catalogue row of an id; NULL if there is none. The rows are static. */
-const struct event_info *event_info(uint16_t id);
+const struct event_info *event_lookup_info(uint16_t id);
 /* Row `i` of the catalogue in order of ids; NULL past its end. */
-const struct event_info *event_info_at(size_t i);
+const struct event_info *event_info_by_index(size_t i);
 
 /* Which argument is the index of a monitor; -1: none. */
-int event_monitor_arg(const struct event *event);
+int event_monitor_arg_position(const struct event *event);
 /* The index of the monitor that it is about; UINT16_MAX: none. */
-uint16_t event_monitor(const struct event *event);
+uint16_t event_monitor_index(const struct event *event);
 
 /* Is the first argument the index of a volume? */
-bool event_is_of_volume(const struct event *event);
+bool event_is_about_volume(const struct event *event);
 
 /* What an index in an event stands for. On disk, too. */
-enum names_kind { NAMED_NODE = 1, NAMED_GROUP, NAMED_RESOURCE, NAMED_MONITOR, NAMED_VOLUME };
+enum event_name_kind { NAMED_NODE = 1, NAMED_GROUP, NAMED_RESOURCE, NAMED_MONITOR, NAMED_VOLUME };
 
 /* Names for these indexes; the strings belong to the caller and may be NULL. */
 struct event_names {
-	const char *(*name)(void *userdata, enum names_kind kind, uint16_t index); /* may be NULL */
+	const char *(*name)(void *userdata, enum event_name_kind kind, uint16_t index); /* may be NULL */
 	void *userdata;
 };
 /* NULL: it has no name, or `names` is NULL. */
-const char *event_name(const struct event_names *names, enum names_kind kind, uint64_t index);
+const char *event_resolve_object_name(const struct event_names *names, enum event_name_kind kind, uint64_t index);
 
 /*
  * Fills the template: {node} {origin} {group} {resource}; {text} ": "  and the text, or nothing
@@ -409,15 +409,15 @@ const char *event_name(const struct event_names *names, enum names_kind kind, ui
  * `buf`, never within a character. An id without a row becomes "event 999" and its text.
  * Returns `buf`.
  */
-char *event_format(const struct event *event, const struct event_names *names, char *buf,
+char *event_format_message(const struct event *event, const struct event_names *names, char *buf,
 		   size_t size);
 
 /* Of this event: that of its row, unless an argument makes it less or more (docs: its meaning). */
-enum event_severity event_severity(const struct event *event);
+enum event_severity event_get_severity(const struct event *event);
 /* A kind of request as it is typed: "group move". */
-const char *event_command(uint64_t kind);
+const char *event_request_command_name(uint64_t kind);
 const char *event_severity_to_string(enum event_severity severity);
-const char *proof_to_string(enum proof proof);
-const char *intent_cause_to_string(enum intent_cause cause);
+const char *down_confirmation_to_string(enum down_confirmation proof);
+const char *placement_cause_to_string(enum placement_cause cause);
 
 #endif

@@ -14,25 +14,25 @@
 
 #define FENCE_TEXT 256 /* of one device or result; longer ones are cut */
 
-enum fence_verb {
-	FENCE_VERB_OFF, /* in the order of EVENT_FENCE_COMMAND */
-	FENCE_VERB_ON,
-	FENCE_VERB_RESET,
-	FENCE_VERB_CYCLE,
-	FENCE_VERB_TEST,   /* parameters, credentials and reachability; switches nothing */
-	FENCE_VERB_STATUS, /* reads on or off; no event */
-	FENCE_VERB_DIAG,   /* used by final actions only */
-	FENCE_VERB_CHECK,  /* the periodic check */
-	FENCE_VERB_COUNT_
+enum fence_op {
+	FENCE_OP_OFF, /* in the order of EVENT_FENCE_COMMAND */
+	FENCE_OP_ON,
+	FENCE_OP_RESET,
+	FENCE_OP_CYCLE,
+	FENCE_OP_TEST,   /* parameters, credentials and reachability; switches nothing */
+	FENCE_OP_STATUS, /* reads on or off; no event */
+	FENCE_OP_DIAG,   /* used by final actions only */
+	FENCE_OP_CHECK,  /* the periodic check */
+	FENCE_OP_COUNT_
 };
-const char *fence_verb_to_string(enum fence_verb verb); /* as the tool is told */
+const char *fence_op_to_string(enum fence_op op); /* as the tool is told */
 /* -EINVAL */
-_must_check_ int fence_verb_from_string(const char *word);
+_must_check_ int fence_op_from_string(const char *name);
 /* A test waits this multiple of a device's timeout, in order to measure a device that is slow. */
-#define FENCE_TEST_PATIENCE 3
+#define FENCE_TEST_TIMEOUT_FACTOR 3
 /* How long the process may take for one level. */
-uint64_t fence_verb_limit_us(const struct config *config, uint8_t target, uint8_t level,
-			     enum fence_verb verb);
+uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_t level,
+			     enum fence_op op);
 
 /* ---- identities (rule X18) ---- */
 
@@ -48,7 +48,7 @@ struct fence_identity {
 struct fence_identity fence_identity_parse(const char *uuid, const char *serial,
 					   const char *board_serial);
 /* The identity of this machine, from a directory such as /sys/class/dmi/id. */
-struct fence_identity fence_identity_read(const char *directory);
+struct fence_identity fence_identity_read_dmi(const char *directory);
 bool fence_identity_is_known(const struct fence_identity *identity);
 /*
  * Whether a device that reports `device` controls node `target`. With FENCE_MATCH_NO, *ret_node is
@@ -72,7 +72,7 @@ struct fence_step {
 	struct fence_identity identity; /* step "identify" */
 };
 
-const char *fence_power_word_to_string(enum fence_power_word power);
+const char *fence_power_state_to_string(enum fence_power_reading power);
 
 struct fence_end {
 	bool ok;       /* OFF: confirmed; others: done */
@@ -93,18 +93,18 @@ struct fence_line {
 	};
 };
 /* -EBADMSG: `line` is neither a step nor an end. */
-_must_check_ int fence_line_parse(const char *line, size_t n, struct fence_line *ret);
+_must_check_ int fence_parse_result_line(const char *line, size_t n, struct fence_line *ret);
 
 /*
  * The process: `holdfastd --fence [--config FILE] --node SELF TARGET LEVEL ORDER` runs the fence
  * agents of one level side by side, and may wait for them. argv[0] is "--fence". The exit code.
  */
-int fence_tool_main(int argc, char **argv);
+int fence_level_main(int argc, char **argv);
 /* The same for the order "test", which switches nothing, and is left to holdfast-once. */
 int fence_test_main(int argc, char **argv);
 
 /* Whether the fence agents of this machine take the parameters of the devices: runs them, and waits
  * for them. */
-void fence_inspect(const struct config *config, struct config_report *report);
+void fence_check_device_parameters(const struct config *config, struct config_report *report);
 
 #endif

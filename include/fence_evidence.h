@@ -10,7 +10,7 @@
 
 #include "include/core_config.h"
 
-enum fence_power_word { FENCE_READ_UNKNOWN, FENCE_READ_ON, FENCE_READ_OFF };
+enum fence_power_reading { FENCE_READ_UNKNOWN, FENCE_READ_ON, FENCE_READ_OFF };
 
 /* How far a device or a level is verified. The numbers are stored on disk and sent to peers. */
 enum fence_verification {
@@ -29,15 +29,15 @@ enum fence_verification {
 /* "unverified", "reads-off", and so on; a static string. */
 const char *fence_verification_to_string(enum fence_verification verification);
 
-static inline bool fence_is_trusted(enum fence_verification verification)
+static inline bool fence_verification_is_trusted(enum fence_verification verification)
 {
 	return verification >= FENCE_SCRIPT_ANSWERED;
 }
 
 /* The device or level was seen to be wrong, as opposed to not yet seen to be right. */
-static inline bool fence_is_faulty(enum fence_verification verification)
+static inline bool fence_verification_is_faulty(enum fence_verification verification)
 {
-	return verification != FENCE_UNVERIFIED && !fence_is_trusted(verification);
+	return verification != FENCE_UNVERIFIED && !fence_verification_is_trusted(verification);
 }
 
 enum fence_match {
@@ -67,7 +67,7 @@ struct fence_evidence {
  * Adds one check of the level; `readings` has `n_devices` entries. `alive`: one incarnation of the
  * node was heard before the check began, and has sent a heartbeat since it ended.
  */
-void fence_evidence_add(struct fence_evidence *evidence, const struct fence_reading *readings,
+void fence_evidence_add_check(struct fence_evidence *evidence, const struct fence_reading *readings,
 			bool alive);
 /* Takes the result of a power-cycle test if it is newer than the known one. True if it was. */
 bool fence_evidence_add_test(struct fence_evidence *evidence, uint32_t number,

@@ -15,7 +15,7 @@
 
 /* For `--config` of a program of LVM: it hides these, our devices on top of them, and all that the
  * administrator has hidden. Runs `lvmconfig`, which reads no disk. */
-void lvm_filter(const char *minors, char ret[static LVM_FILTER_SIZE]);
+void lvm_build_filter_config(const char *minors, char ret[static LVM_FILTER_SIZE]);
 
 #define LVM_NAME_SIZE 128
 /* Splits "/dev/GROUP/NAME", or "/dev/mapper/GROUP-NAME" with "--" for each "-" of a name. */

@@ -17,31 +17,31 @@
 #define MANAGER_PROGRAM "holdfast-manager"
 
 /* What the manager says there, a byte each. */
-enum manager_byte {
+enum manager_notification {
 	MANAGER_READY = 'r',
-	MANAGER_WANTS_BOARD = 'b', /* for its shortcut; board_signs.refreshes tells the answer */
+	MANAGER_WANTS_REFRESH = 'b', /* for its shortcut; board_signs.refreshes tells the answer */
 };
 
 enum manager_memory {
-	MANAGER_BOARD,	/* struct board */
-	MANAGER_CORE,	/* the core begins at MANAGER_CORE_AT */
-	MANAGER_EVENTS, /* for event_ring_open() */
-	MANAGER_MEMORIES
+	MANAGER_SHM_STATUS,	/* struct board */
+	MANAGER_SHM_CORE,	/* the core begins at MANAGER_CORE_AT */
+	MANAGER_SHM_EVENTS, /* for event_ring_open() */
+	MANAGER_SHM_COUNT
 };
-#define MANAGER_CORE_AT 4096
+#define MANAGER_CORE_OFFSET 4096
 
 /* Questions wait for their turn in a lane, so that those of one kind hold up no others. */
-enum lane {
-	LANE_ADMIN,  /* short answers for administrators: `config apply` needs them */
-	LANE_SHORT,  /* the same for others */
-	LANE_LONG,   /* events, stories, settings */
-	LANE_ORDER,  /* until an order knows what it has to do */
-	LANE_CHANGE, /* of the configuration, one at a time */
-	LANE_STEPS,  /* at the copies of a volume, likewise */
-	LANE_ROUND,  /* of what the cluster does by itself */
-	LANE_REACH,  /* the ways of commands to the other nodes are tried */
-	LANE_ASIDE,  /* waits for the cluster or for its client, without a limit */
-	LANE_COUNT_
+enum request_queue {
+	QUEUE_ADMIN,  /* short answers for administrators: `config apply` needs them */
+	QUEUE_SHORT,  /* the same for others */
+	QUEUE_LONG,   /* events, stories, settings */
+	QUEUE_JOB,  /* until an order knows what it has to do */
+	QUEUE_CONFIG_CHANGE, /* of the configuration, one at a time */
+	QUEUE_VOLUME_STEPS,  /* at the copies of a volume, likewise */
+	QUEUE_CYCLE,  /* of what the cluster does by itself */
+	QUEUE_PEER_CHECK,  /* the ways of commands to the other nodes are tried */
+	QUEUE_WAITING,  /* waits for the cluster or for its client, without a limit */
+	QUEUE_COUNT_
 };
 
 /* A command for the core, and what came of it. */
@@ -50,13 +50,13 @@ struct command {
 	uint8_t code; /* enum answer_code */
 	uint8_t from; /* where its group was */
 	bool wait;    /* its client wants to know how it ends */
-	bool entered; /* the core has seen it; else holdfastd has refused it at once */
+	bool submitted; /* the core has seen it; else holdfastd has refused it at once */
 };
 
-struct asking {
+struct manager_request {
 	char method[32]; /* "GetStatus"; in lower case: no client calls that */
-	uint8_t lane;
-	bool own;     /* holdfastd asks, and no client */
+	uint8_t queue;
+	bool internal;     /* holdfastd asks, and no client */
 	bool more;    /* the client takes many replies */
 	bool oneway;  /* he takes none */
 	bool admin;   /* he may change the configuration, and so see all of it */
@@ -69,22 +69,22 @@ struct asking {
 
 /* What the process of a question says on its line. The end of the line is the end of the process,
  * and the other way round. */
-enum word_kind {
-	WORD_TAKEN,   /* it works on the question */
-	WORD_BEGINS,  /* bytes of the reply may be with the client from now on */
-	WORD_ENDS,    /* that was all of the reply */
-	WORD_VERDICT, /* `text` is for `systemctl status`; `number`: not 0 unless all is well */
-	WORD_GROWN,   /* the volume `id` has `number` bytes now */
-	WORD_REACH,   /* `text`: why commands do not reach the node `id`, or "" */
-	WORD_CHECKED, /* the last one: holdfastd is to go on with the call, by `number` or `key` */
+enum manager_msg_kind {
+	MANAGER_MSG_ACCEPTED,   /* it works on the question */
+	MANAGER_MSG_REPLY_BEGINS,  /* bytes of the reply may be with the client from now on */
+	MANAGER_MSG_REPLY_ENDS,    /* that was all of the reply */
+	MANAGER_MSG_HEALTH, /* `text` is for `systemctl status`; `number`: not 0 unless all is well */
+	MANAGER_MSG_VOLUME_GROWN,   /* the volume `id` has `number` bytes now */
+	MANAGER_MSG_PEER_CHECK,   /* `text`: why commands do not reach the node `id`, or "" */
+	MANAGER_MSG_VALIDATED, /* the last one: holdfastd is to go on with the call, by `number` or `key` */
 	/* holdfastd answers these with a uint64_t, when the board is up to date */
-	WORD_LOOK,
-	WORD_TURN,	 /* answered when it is its turn in the lane `number` */
-	WORD_JOB_BEGINS, /* of kind `job`, about `text` and `id`, to reach `number`; its number */
-	WORD_JOB_ENDS,	 /* job `number`; `text`: why it has failed, or "" */
+	MANAGER_MSG_REFRESH,
+	MANAGER_MSG_ENTER_QUEUE,	 /* answered when it is its turn in the lane `number` */
+	MANAGER_MSG_JOB_BEGINS, /* of kind `job`, about `text` and `id`, to reach `number`; its number */
+	MANAGER_MSG_JOB_ENDS,	 /* job `number`; `text`: why it has failed, or "" */
 };
 
-struct word {
+struct manager_msg {
 	uint8_t kind; /* enum word_kind */
 	uint8_t job;  /* enum job_kind */
 	int32_t pid;

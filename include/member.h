@@ -9,9 +9,9 @@
  * of it was stopped. 1: the node `name`, since this agent is outside. -EHOSTUNREACH: this agent is
  * outside, and no member was found in 2 s. Else -errno of asking this agent.
  */
-struct ctl_member {
+struct varlink_member {
 	char self[32], name[32]; /* "": not known */
 };
-_must_check_ int ctl_find_member(const char *path, struct ctl_member *ret);
+_must_check_ int varlink_find_member(const char *path, struct varlink_member *ret);
 
 #endif

@@ -20,11 +20,11 @@
  * is the own check of a type that has one (resource_type.asked).
  */
 #define MONITOR_CHECKS_MAX (MONITORS_MAX + RESOURCES_MAX)
-static inline uint16_t monitor_count(const struct config *config)
+static inline uint16_t monitor_count_checks(const struct config *config)
 {
 	return (uint16_t)(config->n_monitors + config->n_resources);
 }
-static inline uint16_t monitor_of_resource(const struct config *config, uint16_t resource)
+static inline uint16_t monitor_index_of_resource(const struct config *config, uint16_t resource)
 {
 	return (uint16_t)(config->n_monitors + resource);
 }
@@ -37,7 +37,7 @@ struct monitor_stats {
 	uint64_t late_max_us;
 	uint64_t last_us, min_us, mean_us, max_us;
 	uint64_t p99_us; /* of the last few thousand; at most an eighth too large */
-	ha_time good;	 /* when one was last good; ZERO: none was */
+	ha_time last_good_at;	 /* when one was last good; ZERO: none was */
 };
 
 struct monitors;
@@ -51,15 +51,15 @@ struct monitors_config {
 	const char *text;
 	/* `status` is NORMAL, CAUTION or ERROR of enum monitor_status; ERROR again after each
 	 * further round of retries. At most MONITOR_VERDICTS_MAX before settled() is called. */
-	void (*verdict)(uint16_t monitor, uint8_t status, const char *text, void *userdata);
-	void (*settled)(void *userdata);
+	void (*on_result)(uint16_t monitor, uint8_t status, const char *text, void *userdata);
+	void (*on_batch_end)(void *userdata);
 	/* The process has died or hung, which is to be said; `again_us`: until another one is
 	 * started. No monitor checks meanwhile. */
-	void (*died)(const char *text, uint64_t again_us, void *userdata);
+	void (*on_process_died)(const char *text, uint64_t again_us, void *userdata);
 	void *userdata;
 };
 
-#define MONITOR_VERDICTS_MAX 64
+#define MONITOR_RESULTS_MAX 64
 
 /* Starts the process; died() says if that fails. -ENOMEM. */
 _must_check_ int monitor_new(const struct monitors_config *config, struct monitors **ret);
@@ -72,22 +72,22 @@ _must_check_ int monitor_reconfigure(struct monitors *monitors, const struct con
 				     const char *text);
 
 /* What CORE_ACTION_MONITOR and CORE_ACTION_RATIO say. */
-void monitor_order(struct monitors *monitors, uint16_t monitor, bool run, bool failing);
-void monitor_ratio(struct monitors *monitors, uint16_t ratio);
+void monitor_set_running(struct monitors *monitors, uint16_t monitor, bool run, bool failing);
+void monitor_set_timeout_ratio(struct monitors *monitors, uint16_t ratio);
 
 /* Figures of the checks of one monitor, a few seconds old at most. */
-void monitor_stats(const struct monitors *monitors, uint16_t monitor, struct monitor_stats *ret);
+void monitor_get_stats(const struct monitors *monitors, uint16_t monitor, struct monitor_stats *ret);
 /* Asks for fresh figures, which come in a moment. */
 void monitor_stats_refresh(struct monitors *monitors);
 
 ha_time monitor_deadline(const struct monitors *monitors);
-void monitor_dispatch(struct monitors *monitors, ha_time now);
+void monitor_run_timers(struct monitors *monitors, ha_time now);
 
 /* ---- in the other process ---- */
 
 /* Reads the configuration from standard input, and goes on with monitor_work(). */
-int monitor_main(int argc, char **argv);
+int monitor_process_main(int argc, char **argv);
 /* Checks as it is ordered through standard output, a SOCK_SEQPACKET. Returns if it cannot. */
-int monitor_work(const struct config *config);
+int monitor_run_event_loop(const struct config *config);
 
 #endif

@@ -82,28 +82,28 @@ enum net_event_type {
 	NET_EVENT_ANNOUNCED, /* first announcement sent (also after a repair) */
 	NET_EVENT_REPAIRED,  /* somebody removed it, or its interface was away: it is back */
 	NET_EVENT_CONFLICT,  /* another host has it while we hold it; `text` says its MAC. Once */
-	NET_EVENT_ASKED,     /* answer to net_fip_ask(): see `asked`; `text` says who has it, by
+	NET_EVENT_QUERY_DONE,     /* answer to net_fip_ask(): see `asked`; `text` says who has it, by
 			      * MAC, or why it could not be asked */
 	/* A route or rule of the floating IP was gone and is back; or it cannot be put back yet. */
-	NET_EVENT_ROUTE_BACK,
+	NET_EVENT_ROUTE_RESTORED,
 	NET_EVENT_ROUTE_MISSING,
 	NET_EVENT_ADDRESSES_CHANGED, /* any local address came or went: retry closed links */
 	NET_EVENT_LINKS_CHANGED,     /* an interface came or went, or its link did */
 };
 
 /* Whether another host has an address. Only NOBODY says that it is free. */
-enum net_asked {
-	NET_ASKED_UNCONFIRMED, /* not every question could be sent */
-	NET_ASKED_NOBODY,
-	NET_ASKED_ANSWERED,
-	NET_ASKED_CLAIMED, /* somebody else is about to take it (a probe) */
-	NET_ASKED_FOREIGN, /* answered, but not by the host that net_question.peer names */
+enum net_query_result {
+	NET_QUERY_UNCONFIRMED, /* not every question could be sent */
+	NET_QUERY_FREE,
+	NET_QUERY_IN_USE,
+	NET_QUERY_CLAIMED, /* somebody else is about to take it (a probe) */
+	NET_QUERY_FOREIGN, /* answered, but not by the host that net_question.peer names */
 };
 
 struct net_event {
 	enum net_event_type type;
 	uint16_t fip;
-	uint8_t asked;		  /* enum net_asked */
+	uint8_t query_result;		  /* enum net_asked */
 	int error;		  /* FAILED: -EADDRINUSE duplicate, -errno */
 	char text[NET_TEXT_SIZE]; /* one sentence that names address and interface; "" if none */
 };
@@ -114,7 +114,7 @@ _must_check_ int net_new(struct net **ret);
 struct net *net_free(struct net *net);
 
 /* A floating IP that is about to be added to `link`. */
-struct net_guarded {
+struct net_guard_request {
 	const struct net_fip_config *config;
 	int link;
 	/* 1: the kernel ends it in time if the agent does not; 0: it needs a lifetime; -errno: it
@@ -122,7 +122,7 @@ struct net_guarded {
 	int result;
 };
 /* Called before each time that floating IPs are added, with all of them. */
-typedef void net_guard_fn(struct net_guarded *list, size_t n, void *userdata);
+typedef void net_guard_fn(struct net_guard_request *list, size_t n, void *userdata);
 void net_set_guard(struct net *net, net_guard_fn *guard, void *userdata);
 /* Called before announcements are sent; they are dropped unless it returns true. Without this
  * callback they are always sent. */
@@ -150,16 +150,16 @@ _must_check_ int net_next_event(struct net *net, struct net_event *ret);
  * to be taken.
  */
 _must_check_ int net_fip_start(struct net *net, uint16_t fip, const struct net_fip_config *config,
-			       bool proven, ha_time now);
+			       bool known_free, ha_time now);
 /* Adds the floating IPs that were started and have nothing in their way: many together, as hundreds
  * would take thousands of system calls. True: there are more. */
-_must_check_ bool net_add(struct net *net, ha_time now);
+_must_check_ bool net_add_pending_fips(struct net *net, ha_time now);
 /*
  * Asks whether another host has this address, be it here or not. Followed by one ASKED event, at
  * once if somebody has it. A start or stop of the same number ends it: UNCONFIRMED. Errors as of
  * net_fip_start(), -EALREADY also while it is asked: then no event follows.
  */
-struct net_question {
+struct net_query {
 	/* By three probes (RFC 5227, duplicate address detection), which tell others that we are
 	 * about to take it; else by one question that disturbs nobody. */
 	bool claim;
@@ -170,31 +170,31 @@ struct net_question {
 	 * `turn` (modulo their count), which passes a limit on broadcasts. Another host's reply
 	 * does not end the question early, and gives FOREIGN. */
 	struct mac_list peer;
-	uint16_t turn;
+	uint16_t peer_index;
 };
 /* Whether the interface of this floating IP has a carrier, and uses ARP or ND. */
-bool net_fip_can_ask(const struct net *net, const struct net_fip_config *config);
+bool net_fip_can_probe(const struct net *net, const struct net_fip_config *config);
 /* Adds the hardware address of its interface, if there is one. False: `list` is full. */
-bool net_fip_add_mac(const struct net *net, const struct net_fip_config *config,
+bool net_fip_collect_mac(const struct net *net, const struct net_fip_config *config,
 		     struct mac_list *list);
-_must_check_ int net_fip_ask(struct net *net, uint16_t fip, const struct net_fip_config *config,
-			     const struct net_question *question, ha_time now);
+_must_check_ int net_fip_start_query(struct net *net, uint16_t fip, const struct net_fip_config *config,
+			     const struct net_query *query, ha_time now);
 /* Where a floating IP is, or would go to now. */
-struct net_place {
+struct net_fip_location {
 	int link;
 	char interface[NET_IFNAME_MAX];
 	char text[NET_TEXT_SIZE]; /* why it is nowhere, or could go nowhere */
 };
 /* Changes nothing. After an error only `ret->text` is written: -ENODEV, -ENETDOWN, -EINVAL: it has
  * no place; -EADDRNOTAVAIL: it is held, and others remove it; -errno: it is held, and refused. */
-_must_check_ int net_fip_place(const struct net *net, const struct net_fip_config *config,
-			       struct net_place *ret);
+_must_check_ int net_fip_locate(const struct net *net, const struct net_fip_config *config,
+			       struct net_fip_location *ret);
 /* There is an interface of that name, its own or an alternative one. */
 bool net_has_interface(const struct net *net, const char *interface);
 /* There is such an interface, and it has a link. */
-bool net_has_link(const struct net *net, const char *interface);
+bool net_interface_has_carrier(const struct net *net, const char *interface);
 /* What is wrong with an interface, for the middle of a sentence; NULL: nothing. */
-const char *net_link_fault(const struct net *net, const char *interface);
+const char *net_describe_link_fault(const struct net *net, const char *interface);
 
 /* Interfaces by their index; 0 means that there is none. */
 int net_interface_by_name(const struct net *net, const char *name);
@@ -213,58 +213,58 @@ struct net_bond {
 };
 bool net_has_bonds(const struct net *net);
 /* Finds a bond at or below `interface` that has a failed port, or else fewer than two ports. */
-bool net_find_weak_bond(const struct net *net, int interface, struct net_bond *ret);
+bool net_find_degraded_bond(const struct net *net, int interface, struct net_bond *ret);
 
 /* An address is on this node, on whatever interface. Only the address counts. */
-bool net_is_local(const struct net *net, const struct net_fip_config *config);
+bool net_is_local_address(const struct net *net, const struct net_fip_config *config);
 /*
  * Whether a floating IP is on this node where others reach it: *ret_interface is where. Of the
  * configuration only address and interface ("": any, but none that answers nobody, such as
  * loopback) count. `ret_foreign`: another host had it first (DAD), so it is useless.
  */
-bool net_has_address(const struct net *net, const struct net_fip_config *config,
+bool net_is_fip_assigned(const struct net *net, const struct net_fip_config *config,
 		     char ret_interface[NET_IFNAME_MAX], bool *ret_foreign);
 /*
  * Where a floating IP is on this node although net_fip_start() has not put it there; of several
  * places the worst (rule G24).
  */
-enum net_stray {
-	NET_STRAY_NONE,
-	NET_STRAY_QUIET,  /* on an interface that answers nobody, such as loopback: it may stay */
-	NET_STRAY_LONE,	  /* the only address of its interface: it may be the node's own */
-	NET_STRAY_FOUND,  /* to be removed */
-	NET_STRAY_FOUGHT, /* the same, but it was removed too often: it comes back each time */
+enum net_local_dup {
+	NET_LOCAL_DUP_NONE,
+	NET_LOCAL_DUP_NOARP,  /* on an interface that answers nobody, such as loopback: it may stay */
+	NET_LOCAL_DUP_SOLE_ADDRESS,	  /* the only address of its interface: it may be the node's own */
+	NET_LOCAL_DUP_REMOVABLE,  /* to be removed */
+	NET_LOCAL_DUP_RECURRING, /* the same, but it was removed too often: it comes back each time */
 };
-enum net_stray net_find_stray(const struct net *net, const struct net_fip_config *config,
+enum net_local_dup net_find_local_dup(const struct net *net, const struct net_fip_config *config,
 			      ha_time now, char ret_interface[NET_IFNAME_MAX]);
 /* Removes an address that is FOUND or FOUGHT. -errno if it may remain. */
-_must_check_ int net_remove_stray(struct net *net, const struct net_fip_config *config,
+_must_check_ int net_remove_local_dup(struct net *net, const struct net_fip_config *config,
 				  ha_time now);
 
 /* A stray address was removed lately, so another program of this node may put it back at any
  * moment; false if the address is also on an interface that answers nobody, where it may stay. */
-bool net_is_contended(const struct net *net, const struct net_fip_config *config, ha_time now);
+bool net_is_address_contended(const struct net *net, const struct net_fip_config *config, ha_time now);
 
 /* Another host that answered for a floating IP while it was held here, in the last seconds. Those
  * that only answer are found within a second, as long as few are held. */
-struct net_rival {
+struct net_remote_dup {
 	char mac[18]; /* its hardware address */
 };
-bool net_find_rival(const struct net *net, const struct net_fip_config *config, ha_time now,
-		    struct net_rival *ret);
+bool net_find_remote_dup(const struct net *net, const struct net_fip_config *config, ha_time now,
+		    struct net_remote_dup *ret);
 typedef bool (*net_host_fn)(const struct sockaddr_storage *address, void *userdata);
 /* Which host a rival is: calls `is_it` with the addresses that the kernel has talked to at this
  * hardware address, until it says true. */
-void net_find_host(struct net *net, const struct net_rival *rival, net_host_fn is_it,
+void net_identify_remote_dup(struct net *net, const struct net_remote_dup *dup, net_host_fn match,
 		   void *userdata);
 
 /* Routes, checks and announcements of a floating IP are now as in `config`, all else stays as it
  * is. -ENOMEM: the routes are as before. */
-_must_check_ int net_fip_change(struct net *net, uint16_t fip, const struct net_fip_config *config,
+_must_check_ int net_fip_reconfigure(struct net *net, uint16_t fip, const struct net_fip_config *config,
 				ha_time now);
 /* Which route or rule of a floating IP that is held cannot be put back for now, and why; NULL: all
  * are there. Good until the next dispatch. */
-const char *net_fip_lacks_route(const struct net *net, uint16_t fip);
+const char *net_fip_get_missing_route(const struct net *net, uint16_t fip);
 /* Removes a floating IP now and verifies that it is gone. Fine if it is not there. Ends a start
  * that has not been answered (no event follows). Returns 0: confirmed gone; -errno: it may be
  * there. */
@@ -275,7 +275,7 @@ _must_check_ int net_fip_stop(struct net *net, uint16_t fip);
  * previous one. No NET_EVENT_ANNOUNCED follows. Returns the number of addresses, not counting those
  * whose series has only just begun.
  */
-size_t net_announce(struct net *net, ha_time now);
+size_t net_reannounce_all(struct net *net, ha_time now);
 
 /*
  * With each series of announcements, the default gateway of the interface is probed until it
@@ -285,12 +285,12 @@ size_t net_announce(struct net *net, ha_time now);
 struct net_gateway {
 	char address[INET6_ADDRSTRLEN];
 	char interface[NET_DEVICE_SIZE];
-	uint64_t silent_us; /* since the first unanswered probe */
+	uint64_t unanswered_us; /* since the first unanswered probe */
 };
 /* Finds a gateway that has not answered for at least two seconds. Returns false if none. */
-bool net_find_silent_gateway(const struct net *net, ha_time now, struct net_gateway *ret);
+bool net_find_unresponsive_gateway(const struct net *net, ha_time now, struct net_gateway *ret);
 /* Returns each late answer once; false if there is none. */
-bool net_take_recovered_gateway(struct net *net, struct net_gateway *ret);
+bool net_pop_recovered_gateway(struct net *net, struct net_gateway *ret);
 
 /*
  * Sends one ARP request or neighbour solicitation for the next hop towards `destination`, of which
@@ -305,13 +305,13 @@ _must_check_ int net_resolve_next_hop(struct net *net, const struct net_fip_conf
  * passed. An agent that is frozen or killed does not come here, so its addresses go by
  * themselves, if only after seconds: a backstop, not a lease.
  */
-void net_confirm(struct net *net, ha_time now);
+void net_renew_lifetimes(struct net *net, ha_time now);
 
 /* As a configuration has it: "10.9.0.0/16 via 10.0.0.9", "from 10.0.0.100 table 100". -EINVAL and
  * why, as the end of a sentence. */
-#define NET_ROUTE_WHY 160
+#define NET_ROUTE_ERRMSG_SIZE 160
 _must_check_ int net_route_parse(const char *text, bool rule, struct net_route *ret,
-				 char ret_why[static NET_ROUTE_WHY]);
+				 char ret_errmsg[static NET_ROUTE_ERRMSG_SIZE]);
 /* The family of the addresses in a route; 0: it has none. */
 int net_route_family(const struct net_route *route);
 /* A route as net_route_parse() reads it. Returns `buf`. */
@@ -321,7 +321,7 @@ char *net_route_format(char buf[static NET_ROUTE_STRLEN], const struct net_route
  * `list` wherever they are, but for loopback and its like, where servers behind a load balancer
  * have them; and all routes and rules of ours that none of those held here has. Returns how many
  * addresses were removed, -errno if something may remain. */
-_must_check_ int net_clean(struct net *net, const struct net_fip_config *list, size_t n);
+_must_check_ int net_remove_orphans(struct net *net, const struct net_fip_config *list, size_t n);
 /* An address on an interface of this node. */
 struct net_local_address {
 	int family;		     /* AF_INET or AF_INET6 */
@@ -335,6 +335,6 @@ struct net_local_address {
  * caller frees *ret_list, which may be NULL if there are none. */
 _must_check_ int net_list_addresses(struct net_local_address **ret_list);
 /* Whether this kernel keeps NET_ADDRESS_PROTO: then an address without it is none of ours. */
-bool net_keeps_marks(struct net *net);
+bool net_kernel_has_ifa_proto(struct net *net);
 
 #endif

@@ -22,7 +22,7 @@
 #define OCF_ENV_NODES	   "HOLDFAST_NODES" /* of its group, with spaces between them */
 #define OCF_ENV_PROMOTABLE "OCF_RESKEY_CRM_meta_promotable"
 #define OCF_ENV_MONITOR	   "HOLDFAST_MONITOR_MS"
-#define OCF_ENV_WAITS	   "HOLDFAST_WAITS" /* the reason that the last tending gave */
+#define OCF_ENV_WAIT_REASON	   "HOLDFAST_WAITS" /* the reason that the last tending gave */
 
 /* Before the reason of a failure, on standard error. */
 #define OCF_REASON "ocf-exit-reason:"
@@ -30,11 +30,11 @@
 #define OCF_VALUES_MAX (30U * 1024) /* bytes of one resource; quoted, they fit into a call */
 
 /* How tending ends (rule G48). Any other exit status: the instance has failed. */
-enum tended {
-	TENDED_READY = 0,
-	TENDED_NO_PROMOTION = 100,
-	TENDED_NO_START, /* nor promotion */
-	TENDED_UNSURE,	 /* nothing new is known */
+enum reconcile_result {
+	RECONCILE_READY = 0,
+	RECONCILE_NO_PROMOTION = 100,
+	RECONCILE_NO_START, /* nor promotion */
+	RECONCILE_UNKNOWN,	 /* nothing new is known */
 };
 
 #endif

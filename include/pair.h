@@ -20,7 +20,7 @@
 #define PAIR_LOSSY_PERCENT   10U /* beyond twice the peer's loss: a node is lossy (rule A8) */
 
 /* The shortest time between the starts of two probe rounds, in microseconds. */
-static inline uint64_t pair_round_us(uint64_t timeout_us)
+static inline uint64_t pair_probe_interval_us(uint64_t timeout_us)
 {
 	return timeout_us / 10 > PAIR_ROUND_MIN_US ? timeout_us / 10 : PAIR_ROUND_MIN_US;
 }

@@ -8,8 +8,8 @@
 #include "include/config.h"
 #include "include/site.h"
 
-#define SITE_SILENT_US	   (10 * USEC_PER_SEC) /* then a site counts as disconnected */
-#define SITE_QUESTION_SIZE 64
+#define SITE_TIMEOUT_US	   (10 * USEC_PER_SEC) /* then a site counts as disconnected */
+#define SITE_REQUEST_SIZE 64
 
 /* "States of a pair" in docs/volumes.md. */
 enum pair_state {
@@ -36,7 +36,7 @@ static inline bool pair_state_has_link(enum pair_state state)
 }
 
 /* What another site tells of a pair of volumes. */
-struct pair_told {
+struct pair_report {
 	char uuid[SITE_UUID_SIZE];
 	char name[NAME_SIZE]; /* of the volume there */
 	uint32_t id;
@@ -54,7 +54,7 @@ struct pair_told {
 };
 
 /* What this node hears of another cluster. */
-struct site_heard {
+struct remote_site_state {
 	uint32_t id; /* of the site; 0: free */
 	ha_time at;  /* HA_TIME_ZERO: never */
 	uint64_t latency_us;
@@ -65,31 +65,31 @@ struct site_heard {
 	ha_time change_at; /* when it may change what the configuration says of it */
 	ha_time pairs_at;  /* when it has told of its pairs with us; ZERO: never */
 	uint8_t n_pairs;
-	char question[SITE_QUESTION_SIZE]; /* it needs our word: to be answered; "": no (Z12) */
-	bool strange; /* a pair was not understood: the site may have another version */
-	struct pair_told pairs[VOLUMES_MAX];
+	char pending_request[SITE_REQUEST_SIZE]; /* it needs our word: to be answered; "": no (Z12) */
+	bool has_invalid_pair; /* a pair was not understood: the site may have another version */
+	struct pair_report pairs[VOLUMES_MAX];
 };
 
 /* The index of the site with this number; -ENOENT. */
-_must_check_ int site_by_id(const struct config *config, uint32_t id);
-bool site_is_connected(const struct site_heard *heard, ha_time now);
+_must_check_ int site_find_by_id(const struct config *config, uint32_t id);
+bool site_is_connected(const struct remote_site_state *remote, ha_time now);
 /* False: its key was not used in time, and its place may be given to another one. */
-bool site_is_valid(const struct site_config *site, uint64_t wall_us);
+bool site_is_paired_or_pending(const struct site_config *site, uint64_t wall_us);
 /* The key that was made for a site which is not paired yet, out of its secret. */
-void site_make_key(const struct config *config, const struct site_config *site,
+void site_build_pairing_key(const struct config *config, const struct site_config *site,
 		   const uint8_t seed[SITE_SECRET_BYTES], struct site_key *ret);
 /* What the site has told of the pair `uuid`; NULL: nothing, or `heard` is NULL. */
-const struct pair_told *site_pair_told(const struct site_heard *heard, const char *uuid);
+const struct pair_report *site_find_pair_report(const struct remote_site_state *remote, const char *uuid);
 
 /* The pair of the volume with this number, also while its key is not used; NULL: it has none. */
-struct pair_config *pair_find(const struct config *config, uint32_t id);
-const char *pair_mode_word(uint8_t mode);
+struct pair_config *pair_find_by_volume_id(const struct config *config, uint32_t id);
+const char *pair_mode_name(uint8_t mode);
 /* The pair's term and whether it leaves, as they stand in the configuration. */
-struct pair_own pair_written(const struct pair_config *pair);
+struct pair_local_state pair_state_from_config(const struct pair_config *pair);
 /* The other site tells numbers too far ahead of ours: they are not taken, since they only grow. */
-bool pair_is_far(const struct pair_config *pair, const struct pair_told *told);
+bool pair_report_is_too_far_ahead(const struct pair_config *pair, const struct pair_report *report);
 /* What other sites are told of a pair whose key is not used yet, instead of its identity: who has
  * that one has the key. */
-void pair_offered(const char *uuid, char ret[SITE_UUID_SIZE]);
+void pair_hash_offered_uuid(const char *uuid, char ret[SITE_UUID_SIZE]);
 
 #endif

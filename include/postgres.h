@@ -19,33 +19,33 @@
 
 #define POSTGRES_PROGRAM "holdfast-postgres"
 /* Below the run directory: NAME.sock, for root alone, and a folder NAME of the server's user. */
-#define POSTGRES_FOLDER	      "postgres"
+#define POSTGRES_DIRECTORY	      "postgres"
 #define POSTGRES_MESSAGE_SIZE 2048
 #define POSTGRES_TEXT_SIZE    96 /* as that of an event */
 #define POSTGRES_SECRET_SIZE  33
 
 /* From the agent: when it has connected, and after each change. */
-struct postgres_clearance {
-	char other[NAME_SIZE]; /* the node that has the other copy */
+struct postgres_directive {
+	char peer[NAME_SIZE]; /* the node that has the other copy */
 	/* Its addresses, the best one first, and those of this node; "": there are fewer. */
-	char theirs[LINKS_MAX][INET6_ADDRSTRLEN], ours[LINKS_MAX][INET6_ADDRSTRLEN];
+	char peer_addresses[LINKS_MAX][INET6_ADDRSTRLEN], local_addresses[LINKS_MAX][INET6_ADDRSTRLEN];
 	char secret[POSTGRES_SECRET_SIZE]; /* by which the copies know each other: hexadecimal */
 	uint32_t timeout_ms;		   /* for which writes wait for a standby that hangs */
-	bool there;			   /* the other node is a member of the cluster */
+	bool peer_is_member;			   /* the other node is a member of the cluster */
 	bool follow;	 /* the other node was given the database last (rule U23) */
-	bool old;	 /* the row does not name this copy as current (rule U3) */
+	bool stale;	 /* the row does not name this copy as current (rule U3) */
 	uint32_t chosen; /* not 0: a person chose its data, by the command of this number (U12) */
-	bool doubt;	 /* nobody remembers which copy is the newest (rule U11) */
+	bool newest_unknown;	 /* nobody remembers which copy is the newest (rule U11) */
 	/* Writes need not wait for the other copy. Void unless `change` is that of the newest
 	 * report (rule U4). */
-	bool go_on;
+	bool allow_async;
 	uint32_t change;
 };
 
 /* From the keeper: after the first clearance, and after each change. */
 struct postgres_report {
-	char other[NAME_SIZE]; /* whom `in_sync` is about */
-	uint8_t copy;	       /* enum copy_state */
+	char peer[NAME_SIZE]; /* whom `in_sync` is about */
+	uint8_t replica_state;	       /* enum copy_state */
 	uint8_t percent;       /* done of a new copy; else 0 */
 	uint32_t change;       /* a new number whenever `other` or one of the next four changes */
 	bool promoted;
@@ -57,18 +57,18 @@ struct postgres_report {
 };
 
 /* ctl/postgres.c. New objects, NULL without memory. -EINVAL: it is no such message. */
-json_t *postgres_clearance_to_json(const struct postgres_clearance *clearance);
-int postgres_clearance_from_json(const json_t *json, struct postgres_clearance *ret);
+json_t *postgres_directive_to_json(const struct postgres_directive *clearance);
+int postgres_directive_from_json(const json_t *json, struct postgres_directive *ret);
 json_t *postgres_report_to_json(const struct postgres_report *report);
 int postgres_report_from_json(const json_t *json, struct postgres_report *ret);
 
 /* Never waits, and takes `json` over. -errno. */
-int postgres_send(int fd, json_t *json);
+int postgres_send_message(int fd, json_t *json);
 /* One message, the caller's. -EAGAIN: none is there yet; another -errno: none will come. */
-int postgres_receive(int fd, json_t **ret);
+int postgres_receive_message(int fd, json_t **ret);
 /* Connects with the keeper of this database; the descriptor never waits. -errno. */
-int postgres_connect(const char *run_directory, const char *name);
+int postgres_connect_supervisor(const char *run_directory, const char *name);
 /* Listens as the keeper of this database, in the place of a former one. -errno. */
-int postgres_listen(const char *run_directory, const char *name);
+int postgres_listen_for_agent(const char *run_directory, const char *name);
 
 #endif

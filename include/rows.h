@@ -11,13 +11,13 @@
 #include "include/cluster.h"
 #include "util/codec.h"
 
-static inline void code_version(struct codec *c, struct version *v)
+static inline void codec_record_version(struct codec *c, struct record_version *v)
 {
 	codec_u64(c, &v->epoch);
 	codec_u32(c, &v->counter);
 }
 
-static inline void code_request_id(struct codec *c, struct request_id *id)
+static inline void codec_request_id(struct codec *c, struct request_id *id)
 {
 	codec_u64(c, &id->incarnation);
 	codec_u32(c, &id->number);
@@ -25,117 +25,117 @@ static inline void code_request_id(struct codec *c, struct request_id *id)
 }
 
 /* Format versions from before there were sites cannot tell of them, nor that nodes change. */
-static inline bool cluster_says_site(const struct cluster_intent *row)
+static inline bool cluster_needs_site_format(const struct cluster_desired *record)
 {
-	return row->site || row->site_term || row->regroups || row->fences;
+	return record->site || record->site_term || record->changes_members || record->changes_takeover;
 }
 
 /* `sites`: in a format that has them. */
-static inline void code_cluster_intent(struct codec *c, struct cluster_intent *row, bool sites)
+static inline void codec_cluster_record(struct codec *c, struct cluster_desired *record, bool sites)
 {
 	uint8_t modes =
-		(uint8_t)(row->site << 4 | row->regroups << 3 | row->fences << 2 | row->mode);
+		(uint8_t)(record->site << 4 | record->changes_members << 3 | record->changes_takeover << 2 | record->mode);
 
-	code_version(c, &row->version);
-	code_request_id(c, &row->request);
+	codec_record_version(c, &record->version);
+	codec_request_id(c, &record->request);
 	codec_u8(c, &modes);
-	if (c->reads) {
-		row->mode = modes & 3;
-		row->fences = modes >> 2 & 1;
-		row->regroups = modes >> 3 & 1;
-		row->site = modes >> 4;
+	if (c->is_reader) {
+		record->mode = modes & 3;
+		record->changes_takeover = modes >> 2 & 1;
+		record->changes_members = modes >> 3 & 1;
+		record->site = modes >> 4;
 	}
-	codec_u16(c, &row->ratio);
-	codec_u64(c, &row->config_generation);
-	codec_u64(c, &row->config_hash);
-	codec_check(c, sites || !(row->site || row->regroups || row->fences));
+	codec_u16(c, &record->ratio);
+	codec_u64(c, &record->config_generation);
+	codec_u64(c, &record->config_hash);
+	codec_validate(c, sites || !(record->site || record->changes_members || record->changes_takeover));
 	if (sites)
-		codec_u32(c, &row->site_term);
-	else if (c->reads)
-		row->site_term = 0;
+		codec_u32(c, &record->site_term);
+	else if (c->is_reader)
+		record->site_term = 0;
 }
 
 /* The bytes of `stopped` up to the last one that is not 0. */
-static inline uint8_t count_stopped(const struct group_intent *row)
+static inline uint8_t stopped_bitmap_length(const struct group_desired *record)
 {
-	uint64_t word;
-	size_t n = sizeof row->stopped;
+	uint64_t bits;
+	size_t n = sizeof record->stopped;
 
-	for (; n > 0; n -= sizeof word) {
-		memcpy(&word, row->stopped + n - sizeof word, sizeof word);
-		if (word)
+	for (; n > 0; n -= sizeof bits) {
+		memcpy(&bits, record->stopped + n - sizeof bits, sizeof bits);
+		if (bits)
 			break;
 	}
-	while (n > 0 && !row->stopped[n - 1])
+	while (n > 0 && !record->stopped[n - 1])
 		n--;
 	return (uint8_t)n;
 }
 
 /* The bits of `stopped` without the zeros at their end, so that one state has one form. Returns how
  * many resources there must be at least. */
-static inline unsigned int code_stopped(struct codec *c, struct group_intent *row)
+static inline unsigned int codec_stopped_bitmap(struct codec *c, struct group_desired *record)
 {
-	uint8_t n = c->reads ? 0 : count_stopped(row);
+	uint8_t n = c->is_reader ? 0 : stopped_bitmap_length(record);
 	unsigned int last;
 
 	codec_u8(c, &n);
-	if (c->reads)
-		memset(row->stopped, 0, sizeof row->stopped);
-	codec_check(c, n <= sizeof row->stopped);
-	if (n == 0 || n > sizeof row->stopped)
+	if (c->is_reader)
+		memset(record->stopped, 0, sizeof record->stopped);
+	codec_validate(c, n <= sizeof record->stopped);
+	if (n == 0 || n > sizeof record->stopped)
 		return 0;
-	codec_bytes(c, row->stopped, n);
-	last = row->stopped[n - 1];
-	codec_check(c, last > 0);
+	codec_bytes(c, record->stopped, n);
+	last = record->stopped[n - 1];
+	codec_validate(c, last > 0);
 	return last ? 8U * n + 24U - (unsigned int)__builtin_clz(last) : 0;
 }
 
 /* Returns what code_stopped() does. */
-static inline unsigned int code_group_intent(struct codec *c, struct group_intent *row)
+static inline unsigned int codec_group_record(struct codec *c, struct group_desired *record)
 {
-	uint8_t wanted = (uint8_t)(row->wanted | row->paused << 1);
+	uint8_t target_state = (uint8_t)(record->target_state | record->paused << 1);
 
-	code_version(c, &row->version);
-	code_request_id(c, &row->request);
-	codec_u8(c, &wanted);
-	if (c->reads) {
-		row->paused = wanted == (WANTED_ONLINE | 1 << 1);
-		row->wanted = row->paused ? (uint8_t)WANTED_ONLINE : wanted;
+	codec_record_version(c, &record->version);
+	codec_request_id(c, &record->request);
+	codec_u8(c, &target_state);
+	if (c->is_reader) {
+		record->paused = target_state == (TARGET_ONLINE | 1 << 1);
+		record->target_state = record->paused ? (uint8_t)TARGET_ONLINE : target_state;
 	}
-	codec_u8(c, &row->owner);
-	codec_u8(c, &row->target);
-	codec_u8(c, &row->cause);
-	codec_u8(c, &row->attempt);
-	codec_u8(c, &row->failovers);
-	return code_stopped(c, row);
+	codec_u8(c, &record->owner);
+	codec_u8(c, &record->target);
+	codec_u8(c, &record->cause);
+	codec_u8(c, &record->attempt);
+	codec_u8(c, &record->failovers);
+	return codec_stopped_bitmap(c, record);
 }
 
-static inline void code_node_intent(struct codec *c, struct node_intent *row)
+static inline void codec_node_record(struct codec *c, struct node_desired *record)
 {
-	code_version(c, &row->version);
-	code_request_id(c, &row->request);
-	codec_u64(c, &row->incarnation);
-	codec_u8(c, &row->wanted);
-	codec_u8(c, &row->power);
+	codec_record_version(c, &record->version);
+	codec_request_id(c, &record->request);
+	codec_u64(c, &record->incarnation);
+	codec_u8(c, &record->target_state);
+	codec_u8(c, &record->power);
 }
 
-static inline void code_monitor_intent(struct codec *c, struct monitor_intent *row)
+static inline void codec_monitor_record(struct codec *c, struct monitor_desired *record)
 {
-	code_version(c, &row->version);
-	code_request_id(c, &row->request);
-	codec_u32(c, &row->suspended);
-	codec_u32(c, &row->failing);
+	codec_record_version(c, &record->version);
+	codec_request_id(c, &record->request);
+	codec_u32(c, &record->suspended);
+	codec_u32(c, &record->failing);
 }
 
-static inline void code_volume_intent(struct codec *c, struct volume_intent *row)
+static inline void codec_volume_record(struct codec *c, struct volume_desired *record)
 {
-	code_version(c, &row->version);
-	code_request_id(c, &row->request);
-	codec_u32(c, &row->current);
-	codec_u8(c, &row->by);
-	codec_u64(c, &row->word);
-	codec_u64(c, &row->lost_s);
-	codec_bool(c, &row->force);
+	codec_record_version(c, &record->version);
+	codec_request_id(c, &record->request);
+	codec_u32(c, &record->up_to_date);
+	codec_u8(c, &record->last_owner);
+	codec_u64(c, &record->report_seq);
+	codec_u64(c, &record->lost_s);
+	codec_bool(c, &record->force);
 }
 
 #endif

@@ -31,7 +31,7 @@ enum status_type {
 struct status_field {
 	const char *name;
 	enum status_type type;
-	size_t at; /* in the struct of its object; STATUS_ALSO: it is there before */
+	size_t offset; /* in the struct of its object; STATUS_ALSO: it is there before */
 	const char *label, *column, *none, *metric, *help, *words;
 	bool detail, rare;
 	unsigned int rest;
@@ -65,10 +65,10 @@ struct status_field {
 
 /* The object as JSON: status_json(server, .name = "n1", .id = 0, ...). NULL: no memory. */
 #define status_json(object, ...) \
-	status_encode(fields_of_##object, &(struct status_##object){__VA_ARGS__})
-_must_check_ json_t *status_encode(const struct status_field *fields, const void *object);
+	status_encode_object(fields_of_##object, &(struct status_##object){__VA_ARGS__})
+_must_check_ json_t *status_encode_object(const struct status_field *fields, const void *object);
 /* A JSON string; bytes that are no UTF-8 become '?'. null for NULL. */
-_must_check_ json_t *status_text(const char *text);
+_must_check_ json_t *status_string_to_json(const char *text);
 
 /* ---- reading ---- */
 
@@ -78,19 +78,19 @@ _must_check_ json_t *status_text(const char *text);
  */
 
 /* "" if it is missing or not a string. */
-const char *field_string(const json_t *object, const char *name);
-bool field_is(const json_t *object, const char *name, const char *text);
+const char *field_get_string(const json_t *object, const char *name);
+bool field_equals(const json_t *object, const char *name, const char *text);
 /* 0 */
-json_int_t field_integer(const json_t *object, const char *name);
-double field_number(const json_t *object, const char *name);
-bool field_bool(const json_t *object, const char *name);
+json_int_t field_get_int(const json_t *object, const char *name);
+double field_get_double(const json_t *object, const char *name);
+bool field_get_bool(const json_t *object, const char *name);
 /* An empty one. */
-const json_t *field_array(const json_t *object, const char *name);
-const json_t *field_object(const json_t *object, const char *name);
+const json_t *field_get_array(const json_t *object, const char *name);
+const json_t *field_get_object(const json_t *object, const char *name);
 /* The object in array `name` whose member "name" is `wanted`, or NULL. */
-json_t *field_find(const json_t *object, const char *name, const char *wanted);
+json_t *field_find_by_name(const json_t *object, const char *name, const char *wanted);
 /* Whether the array `names` has this string. */
-bool names_have(const json_t *names, const char *name);
+bool string_array_contains(const json_t *names, const char *name);
 
 /* Runs over the array `name` of `object`; the index of `row` is row_i. */
 #define field_each(row, object, name)                                                            \

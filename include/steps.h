@@ -6,12 +6,12 @@
 
 #include "include/volume.h"
 
-static const char *const step_words[] = {
-	[VOLUME_HOLD] = "hold",	      [VOLUME_SNAPSHOT] = "snapshot",
-	[VOLUME_GO_ON] = "go-on",     [VOLUME_SNAPSHOT_REMOVE] = "remove",
+static const char *const volume_step_names[] = {
+	[VOLUME_SUSPEND_IO] = "hold",	      [VOLUME_SNAPSHOT] = "snapshot",
+	[VOLUME_RESUME_IO] = "go-on",     [VOLUME_SNAPSHOT_REMOVE] = "remove",
 	[VOLUME_DISCARD] = "discard", [VOLUME_KEEP] = "keep",
-	[VOLUME_FIT] = "fit",	      [VOLUME_MOUNT] = "mount",
-	[VOLUME_CHECK] = "check",
+	[VOLUME_CHECK_SPACE] = "fit",	      [VOLUME_MOUNT] = "mount",
+	[VOLUME_CHECK_SNAPSHOT] = "check",
 };
 
 #endif

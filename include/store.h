@@ -26,24 +26,24 @@
  */
 
 #define STATE_SECTOR_BYTES  512
-#define STATE_SECTOR_LOAD   484 /* of the payload in each sector */
+#define STATE_SECTOR_PAYLOAD   484 /* of the payload in each sector */
 #define STATE_SECTORS	    160
 #define STATE_SLOT_BYTES    (STATE_SECTORS * STATE_SECTOR_BYTES)
-#define STATE_PAYLOAD_BYTES (STATE_SECTORS * STATE_SECTOR_LOAD)
+#define STATE_PAYLOAD_BYTES (STATE_SECTORS * STATE_SECTOR_PAYLOAD)
 
 /*
  * The payload: the state but for its generation. Fills the codec up with zeros, or needs them. What
  * is read is checked, together with state->generation. Pure, as all codecs here.
  */
-void state_code(struct codec *c, struct durable_state *state);
+void codec_durable_state(struct codec *c, struct durable_state *state);
 
 /*
  * Writes exactly STATE_SLOT_BYTES. `base` is the generation in the other slot that was confirmed
  * when this write began, 0 for none.
  */
-void state_encode(const struct durable_state *state, uint64_t base, uint8_t out[STATE_SLOT_BYTES]);
+void state_encode_slot(const struct durable_state *state, uint64_t base, uint8_t out[STATE_SLOT_BYTES]);
 /* -EBADMSG: not a whole and valid slot. */
-_must_check_ int state_decode(const uint8_t in[STATE_SLOT_BYTES], struct durable_state *ret);
+_must_check_ int state_decode_slot(const uint8_t in[STATE_SLOT_BYTES], struct durable_state *ret);
 
 /*
  * Recovery of a damaged or lost state file by an operator who knows what the rest of the cluster
@@ -81,16 +81,16 @@ struct event_record {
 	uint64_t wall_us; /* clock of the origin, for people */
 	/* When the event was on the clocks of the node that keeps this record: one measure for the
 	 * events of all nodes, however wrong their own clocks are. */
-	uint64_t here_wall_us;
-	int64_t here_us;	   /* boot-time clock; below 0: before this node booted */
-	uint64_t here_incarnation; /* of this node, whose clock that is */
+	uint64_t local_wall_us;
+	int64_t local_us;	   /* boot-time clock; below 0: before this node booted */
+	uint64_t local_incarnation; /* of this node, whose clock that is */
 	/* What the indexes in the event meant, see report/names.h. */
 	uint8_t names[EVENT_NAMES_BYTES];
 };
 
 /* EVENT_RECORD_BYTES. One that is written must be valid: what the store gives and what was read
  * is. A reader is bad by a wrong checksum, or an index, epoch, time or number out of range. */
-void event_record_code(struct codec *c, struct event_record *record);
+void codec_event_record(struct codec *c, struct event_record *record);
 
 /* ---- the store: start-up, writing, child process ---- */
 
@@ -149,7 +149,7 @@ _must_check_ int store_write_state(struct store *store, const struct durable_sta
  */
 uint64_t store_append_event(struct store *store, const struct event_record *record);
 
-struct store_answer {
+struct store_result {
 	uint64_t generation; /* of the state that was written; 0: it is about events */
 	int result;	     /* 0 or -errno; -EPIPE: not known, the child has died */
 };
@@ -158,25 +158,25 @@ struct store_answer {
  * the next write); a state that was not answered is answered with -EPIPE before that is said.
  * Also hands waiting records on; after a failed write they wait for the next append.
  */
-_must_check_ int store_dispatch(struct store *store, struct store_answer *ret);
+_must_check_ int store_dispatch(struct store *store, struct store_result *ret);
 
 /* Records in memory, oldest first: the newest `ring_records` ones. Some numbers are left out. */
-uint64_t store_next_number(const struct store *store);
+uint64_t store_next_event_number(const struct store *store);
 /* The record with the next higher number than `number`, which need not exist; NULL: none. Valid
  * until the next append. */
 const struct event_record *store_event_after(const struct store *store, uint64_t number);
 /* Highest origin_number known from `origin`; 0: none. */
-uint64_t store_origin_newest(const struct store *store, uint8_t origin);
+uint64_t store_newest_from_origin(const struct store *store, uint8_t origin);
 /* The record of `origin` in memory with the lowest origin_number above `after`; NULL: none. Quick,
  * however many records of others stand between them. */
-const struct event_record *store_origin_next(const struct store *store, uint8_t origin,
+const struct event_record *store_next_from_origin(const struct store *store, uint8_t origin,
 					     uint64_t after);
-uint64_t store_events_lost(const struct store *store);
+uint64_t store_count_lost_events(const struct store *store);
 
 /* A file in memory with these records, for other processes. It stays the same. */
 int store_events_fd(const struct store *store);
 /* Wakes the other processes that wait for records. */
-void store_call_readers(const struct store *store);
+void store_wake_event_readers(const struct store *store);
 
 /* ---- in a reading process: the store goes on meanwhile, and knows nothing of it ---- */
 
@@ -186,13 +186,13 @@ _must_check_ int event_ring_open(int fd, const struct event_ring **ret);
 void event_ring_close(const struct event_ring *ring);
 /* Places count the records in the order of their numbers: the oldest one's, and that of the next
  * one to come. */
-uint64_t event_ring_first(const struct event_ring *ring);
-uint64_t event_ring_end(const struct event_ring *ring);
+uint64_t event_ring_first_position(const struct event_ring *ring);
+uint64_t event_ring_end_position(const struct event_ring *ring);
 /* The place of the first record with a higher number; the end if there is none. */
-uint64_t event_ring_above(const struct event_ring *ring, uint64_t number);
+uint64_t event_ring_find_above(const struct event_ring *ring, uint64_t number);
 /* False: another record has been written over it. */
-bool event_ring_read(const struct event_ring *ring, uint64_t place, struct event_record *ret);
+bool event_ring_read(const struct event_ring *ring, uint64_t position, struct event_record *ret);
 /* Waits until there is a record at `place`. */
-void event_ring_wait(const struct event_ring *ring, uint64_t place);
+void event_ring_wait(const struct event_ring *ring, uint64_t position);
 
 #endif

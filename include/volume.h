@@ -18,9 +18,9 @@
 /* A volume where it is in use: this and its name. */
 #define VOLUME_DEVICES "/dev/holdfast/volume/"
 /* Below the run directory: what `holdfast-volume watch` tells the other ones. */
-#define VOLUME_FOLDER "volumes"
+#define VOLUME_RUN_SUBDIR "volumes"
 /* There, behind the id of a volume: its settings. */
-#define VOLUME_NOTE ".volume"
+#define VOLUME_SETTINGS_SUFFIX ".volume"
 
 /* Exit statuses of `holdfast-volume start, stop, find, look`, and the mark before a reason, are
  * those of include/disk.h. */
@@ -36,7 +36,7 @@
  */
 #define VOLUME_LOOPBACK	    0x7f484600U /* 127.72.70.0 */
 #define VOLUME_SITE_PORT    290
-#define VOLUME_CARRIER_PORT 291
+#define VOLUME_PROXY_PORT 291
 
 #define VOLUME_LVM_SIZE	    64
 #define VOLUME_PAIR_SIZE    37 /* a UUID as text */
@@ -50,8 +50,8 @@
 enum volume_message {
 	/* to the program */
 	VOLUME_MESSAGE_SETTINGS,
-	VOLUME_MESSAGE_CLEARANCE,
-	VOLUME_MESSAGE_ORDER,
+	VOLUME_MESSAGE_DIRECTIVE,
+	VOLUME_MESSAGE_COMMAND,
 	VOLUME_MESSAGE_PAIR,
 	/* to the agent */
 	VOLUME_MESSAGE_REPORT,
@@ -60,7 +60,7 @@ enum volume_message {
 	VOLUME_MESSAGE_PAIR_REPORT,
 };
 
-enum volume_wanted {
+enum volume_target_state {
 	VOLUME_IN_USE,
 	VOLUME_KEPT,   /* deleted: its copy is kept, and nobody uses it */
 	VOLUME_PURGED, /* the copy and its snapshots are removed, and then reported as COPY_NONE */
@@ -75,7 +75,7 @@ enum volume_wanted {
 struct volume_settings {
 	uint8_t kind; /* enum volume_message, as below */
 	uint8_t index, n;
-	uint8_t wanted; /* enum volume_wanted */
+	uint8_t target_state; /* enum volume_wanted */
 	uint32_t id;
 	uint64_t bytes;
 	char name[NAME_SIZE];
@@ -84,7 +84,7 @@ struct volume_settings {
 	struct {
 		char name[NAME_SIZE];
 		struct sockaddr_storage address; /* its port does not count */
-	} copy[2];				 /* [0]: this node */
+	} replica[2];				 /* [0]: this node */
 	char secret[VOLUME_LVM_SIZE];		 /* of the link between them: letters and digits */
 	/* Not 0: this copy has moved here (rule U17). It begins with new metadata, whatever an
 	 * earlier one has left, once for each such number. */
@@ -119,12 +119,12 @@ struct volume_pair {
 	char secret[VOLUME_LVM_SIZE]; /* that both sites know: letters and digits */
 	/* Not of a pair: the snapshot whose data it gets back where it is promoted (rule U14a).
 	 * Nobody has its device meanwhile. "": none */
-	char back[NAME_SIZE];
+	char rollback[NAME_SIZE];
 };
 
 /* As `back`, in the place of a snapshot: the data stay, but what uses the volume starts only when
  * it has its device, as after the end of a pair. */
-#define VOLUME_BACK_NOW "+now"
+#define VOLUME_ROLLBACK_NONE "+now"
 
 /* How its copy at this site stands to the one at the other site, from the node that has the volume
  * promoted; again after each change. Nothing before all of it is known. */
@@ -139,45 +139,45 @@ struct volume_pair_report {
 	bool in_sync;
 	bool ahead;	 /* it was written here, or may be, since both were the same */
 	bool written;	 /* it surely was written here since then, by its numbers */
-	bool whole;	 /* not half overwritten */
+	bool consistent;	 /* not half overwritten */
 	bool split;	 /* both were written: they do not connect */
 	bool frozen;	 /* writes wait for the other site */
-	bool back;	 /* it has the data of volume_pair.back, which counts without `up`, too */
+	bool rolled_back;	 /* it has the data of volume_pair.back, which counts without `up`, too */
 	uint8_t percent; /* done of what is copied, to here or from here; else 100 */
 	uint64_t behind_bytes, left_us; /* as in struct volume_report */
-	uint64_t whole_wall_us; /* not `whole`: the state of then is kept here; 0: none is */
+	uint64_t consistent_wall_us; /* not `whole`: the state of then is kept here; 0: none is */
 	char problem[VOLUME_PROBLEM_SIZE];
 };
 
 /* CORE_ACTION_VOLUME (struct copy_clearance): what DRBD may do, until the next clearance. Before
  * the first clearance DRBD connects to nobody. Each is carried out even if nothing is to be done
  * for it, and reported, unless a newer one has come. */
-struct volume_clearance {
+struct volume_directive {
 	uint8_t kind;
 	uint32_t id;
 	uint32_t number;
 	uint32_t change; /* of the report that it answers */
 	/* Writes need not wait for the other copy. Void if there is a newer report, or something to
 	 * report (rule U4). */
-	bool go_on;
+	bool allow_standalone;
 	bool link;   /* may be connected to the other copy; else that one is cut off */
-	bool leaves; /* cut off in good order, not by force: this node leaves (rule U16) */
+	bool leaving; /* cut off in good order, not by force: this node leaves (rule U16) */
 	/* Nobody remembers that the volume was ever used (rule U11b). Then two empty copies are
 	 * complete, else their data are lost. */
-	bool fresh;
+	bool never_used;
 };
 
 /* What is told of a copy (struct copy_report): all of it, when the state is known, and each time
  * that it has changed. */
 struct volume_report {
 	uint8_t kind;
-	uint8_t copy; /* enum copy_state: this one, by its own metadata. UNKNOWN: nothing but
+	uint8_t replica_state; /* enum copy_state: this one, by its own metadata. UNKNOWN: nothing but
 		       * `problem` counts, and the core hears nothing */
 	uint32_t id;
 	uint32_t change;    /* a new number with each report, unless only `clearance` has changed */
-	uint32_t clearance; /* number of the newest clearance that has been carried out; 0: none */
+	uint32_t directive; /* number of the newest clearance that has been carried out; 0: none */
 	bool promoted;	    /* here */
-	bool there;	    /* the other copy is promoted, as far as it is heard */
+	bool peer_promoted;	    /* the other copy is promoted, as far as it is heard */
 	bool frozen;	    /* writes wait */
 	bool ahead;	    /* by its numbers it was written without the other copy (rule U8) */
 	bool connected;
@@ -190,15 +190,15 @@ struct volume_report {
 	char problem[VOLUME_PROBLEM_SIZE]; /* a sentence for people; "": none */
 };
 
-enum volume_order_kind {
+enum volume_command_type {
 	/*
 	 * A snapshot of all copies at one moment (rule U14): HOLD at the node that has the volume
 	 * in use, if any; when it is done, SNAPSHOT at all; then GO_ON at the first one. A hold
 	 * ends by itself after 2 s, and then GO_ON fails: the snapshots are of different moments.
 	 */
-	VOLUME_HOLD,
+	VOLUME_SUSPEND_IO,
 	VOLUME_SNAPSHOT,
-	VOLUME_GO_ON,
+	VOLUME_RESUME_IO,
 	VOLUME_SNAPSHOT_REMOVE,
 	/* To heal a split (rule U13): DISCARD at the copy that is to be overwritten, of which a
 	 * snapshot `name` is made first; KEEP at the other one. */
@@ -206,19 +206,19 @@ enum volume_order_kind {
 	VOLUME_KEEP,
 	/* Writes wait here, and no clearance will come, since this node has lost the group or its
 	 * lease. Nothing that uses the volume can be stopped before this (rule U7). */
-	VOLUME_LET_GO,
+	VOLUME_ABORT_IO,
 	/* Whether the copy here has room for as many bytes as `name` says. Nothing is changed. */
-	VOLUME_FIT,
+	VOLUME_CHECK_SPACE,
 	/* A snapshot is mounted in the folder `path` of this node, to be read. */
 	VOLUME_MOUNT,
 	/* Whether the copy here has this snapshot, whole. */
-	VOLUME_CHECK,
+	VOLUME_CHECK_SNAPSHOT,
 };
 #define VOLUME_PATH_SIZE 128
 
-struct volume_order {
+struct volume_command {
 	uint8_t kind;
-	uint8_t what; /* enum volume_order_kind */
+	uint8_t type; /* enum volume_order_kind */
 	uint32_t id;
 	uint32_t number;      /* of the answer, above 0 */
 	bool force;	      /* DISCARD: also if there is no room for the snapshot */
@@ -229,7 +229,7 @@ struct volume_order {
 struct volume_done {
 	uint8_t kind;
 	uint32_t number;
-	bool good;
+	bool ok;
 	char problem[VOLUME_PROBLEM_SIZE]; /* why not */
 };
 

@@ -7,62 +7,62 @@
 #include <stdio.h>
 #include <string.h>
 
-static void add(struct order *order, struct config *config)
+static void edit_add_account(struct config_job *job, struct config *config)
 {
-	const char *name = order_text(order, "name");
+	const char *name = config_job_string_param(job, "name");
 	struct account_config *account = &config->accounts[config->n_accounts];
 
 	if (!name || !*name || strlen(name) >= ACCOUNT_SIZE || !utf8_is_printable(name))
-		refuse("bad-value", "the name of an account has 1 to %d printable characters",
+		fail_exit("bad-value", "the name of an account has 1 to %d printable characters",
 		       ACCOUNT_SIZE - 1);
 	for (uint8_t i = 0; i < config->n_accounts; i++) {
-		if (config->accounts[i].id == order->id &&
+		if (config->accounts[i].id == job->id &&
 		    strcmp(config->accounts[i].name, name) == 0)
 			return; /* by the first try */
 		if (strcmp(config->accounts[i].name, name) == 0)
-			refuse("exists", "there is an account %s already", name);
+			fail_exit("exists", "there is an account %s already", name);
 	}
 	if (config->n_accounts == ACCOUNTS_MAX)
-		refuse("too-long", "a cluster has at most %d accounts", ACCOUNTS_MAX);
-	*account = (struct account_config){.line = 1, .id = order_new_id(config)};
+		fail_exit("too-long", "a cluster has at most %d accounts", ACCOUNTS_MAX);
+	*account = (struct account_config){.line = 1, .id = config_job_allocate_id(config)};
 	(void)snprintf(account->name, sizeof account->name, "%s", name);
-	order->id = account->id;
+	job->id = account->id;
 	config->n_accounts++;
 }
 
 /* Volumes may keep the id of a removed account: nothing else ever gets that id. */
-static void drop(struct order *order, struct config *config)
+static void edit_remove_account(struct config_job *job, struct config *config)
 {
 	for (uint8_t i = 0; i < config->n_accounts; i++) {
-		if (config->accounts[i].id != field_integer(order->q->parameters, "id"))
+		if (config->accounts[i].id != field_get_int(job->q->parameters, "id"))
 			continue;
-		order->id = config->accounts[i].id;
-		ORDER_REMOVE(config->accounts, config->n_accounts, &config->accounts[i]);
+		job->id = config->accounts[i].id;
+		CONFIG_LIST_REMOVE(config->accounts, config->n_accounts, &config->accounts[i]);
 		return;
 	}
-	if (!order->id) /* else the answer of the first try was lost */
-		refuse("bad-target", "there is no such account");
+	if (!job->id) /* else the answer of the first try was lost */
+		fail_exit("bad-target", "there is no such account");
 }
 
-static json_t *change(struct question *q, order_edit *edit)
+static json_t *run_account_job(struct request_context *q, config_edit_fn *edit)
 {
-	struct order order = {0};
+	struct config_job job = {0};
 
-	order_carry_out(q, &order, edit);
-	return json_pack("{s:I}", "id", (json_int_t)order.id);
+	config_job_apply(q, &job, edit);
+	return json_pack("{s:I}", "id", (json_int_t)job.id);
 }
 
-json_t *account_add(struct question *q)
+json_t *handle_account_add(struct request_context *q)
 {
-	return change(q, add);
+	return run_account_job(q, edit_add_account);
 }
 
-json_t *account_remove(struct question *q)
+json_t *handle_account_remove(struct request_context *q)
 {
-	return change(q, drop);
+	return run_account_job(q, edit_remove_account);
 }
 
-json_t *answer_account_list(struct question *q)
+json_t *handle_account_list(struct request_context *q)
 {
 	const struct config *config = q->config;
 	json_t *accounts = json_array();

@@ -4,58 +4,58 @@
 
 #include "report/kind.h"
 
-const json_t *given(const struct question *q, const char *name)
+const json_t *param_get(const struct request_context *q, const char *name)
 {
 	const json_t *value = json_object_get(q->parameters, name);
 
 	return json_is_null(value) ? NULL : value;
 }
 
-const char *given_text(const struct question *q, const char *name)
+const char *param_optional_string(const struct request_context *q, const char *name)
 {
-	return given(q, name) ? needed_text(q, name) : NULL;
+	return param_get(q, name) ? param_required_string(q, name) : NULL;
 }
 
-const char *needed_text(const struct question *q, const char *name)
+const char *param_required_string(const struct request_context *q, const char *name)
 {
-	const char *text = json_string_value(given(q, name));
+	const char *text = json_string_value(param_get(q, name));
 
 	if (!text)
-		refuse_invalid(name);
+		fail_exit_invalid_param(name);
 	return text;
 }
 
-uint64_t given_number(const struct question *q, const char *name, uint64_t fallback)
+uint64_t param_optional_number(const struct request_context *q, const char *name, uint64_t default_value)
 {
-	const json_t *value = given(q, name);
+	const json_t *value = param_get(q, name);
 
 	if (value && (!json_is_integer(value) || json_integer_value(value) < 0))
-		refuse_invalid(name);
-	return value ? (uint64_t)json_integer_value(value) : fallback;
+		fail_exit_invalid_param(name);
+	return value ? (uint64_t)json_integer_value(value) : default_value;
 }
 
-bool given_flag(const struct question *q, const char *name)
+bool param_optional_flag(const struct request_context *q, const char *name)
 {
-	const json_t *value = given(q, name);
+	const json_t *value = param_get(q, name);
 
 	if (value && !json_is_boolean(value))
-		refuse_invalid(name);
+		fail_exit_invalid_param(name);
 	return json_is_true(value);
 }
 
-uint16_t needed_object(const struct question *q, const char *name, const char *kind)
+uint16_t param_required_object(const struct request_context *q, const char *name, const char *kind)
 {
-	enum config_section section = kind_find(kind)->section;
-	const char *text = needed_text(q, name);
+	enum config_section section = object_type_find(kind)->section;
+	const char *text = param_required_string(q, name);
 	int i = section == CONFIG_VOLUME ? config_find_volume(q->config, text) /* also by its id */
-					 : config_find(q->config, section, text);
+					 : config_find_object(q->config, section, text);
 
 	if (i < 0)
-		refuse_no_such(kind, text);
+		fail_exit_no_such_object(kind, text);
 	return (uint16_t)i;
 }
 
-const struct volume_config *needed_volume(const struct question *q)
+const struct volume_config *param_required_volume(const struct request_context *q)
 {
-	return &q->config->volumes[needed_object(q, "volume", "volume")];
+	return &q->config->volumes[param_required_object(q, "volume", "volume")];
 }

@@ -18,80 +18,80 @@
 /* ---- how far a job is ---- */
 
 /* What is in the configuration is all that there was to do. */
-static struct progress done_at_once(const struct question *, const struct job *)
+static struct job_progress progress_always_done(const struct request_context *, const struct job *)
 {
-	return job_is(true, 0);
+	return job_progress_make(true, 0);
 }
 
 /* The process that carries out its steps tells how it ended, unless that process has gone. */
-static struct progress done_by_steps(const struct question *, const struct job *job)
+static struct job_progress progress_of_step_job(const struct request_context *, const struct job *job)
 {
-	return job->in_hand ? job_is(false, 0)
-			    : job_has_failed("interrupted, since its process has ended");
+	return job->process_running ? job_progress_make(false, 0)
+			    : job_progress_failed("interrupted, since its process has ended");
 }
 
 static const struct {
 	const char *method;
-	job_look *look;
-} kinds[JOB_KIND_COUNT_] = {
-	[JOB_NONE] = {NULL, done_by_steps},
-	[JOB_VOLUME_CREATE] = {"VolumeCreate", volume_job_look},
-	[JOB_VOLUME_MODIFY] = {"VolumeModify", volume_job_look},
-	[JOB_VOLUME_SNAPSHOT] = {"VolumeSnapshot", done_by_steps},
-	[JOB_VOLUME_DELETE] = {"VolumeDelete", volume_job_look},
-	[JOB_VOLUME_RESTORE] = {"VolumeRestore", volume_job_look},
-	[JOB_VOLUME_HEAL] = {"VolumeHeal", done_by_steps},
-	[JOB_SITE_COMPLETE] = {"SiteComplete", done_at_once},
-	[JOB_SITE_REMOVE] = {"SiteRemove", done_at_once},
-	[JOB_PAIR_COMPLETE] = {"PairComplete", pair_job_look},
-	[JOB_PAIR_MODIFY] = {"PairModify", pair_job_look},
-	[JOB_PAIR_SWITCH] = {"PairSwitch", pair_job_look},
-	[JOB_PAIR_REMOVE] = {"PairRemove", done_at_once},
-	[JOB_VOLUME_MOVE] = {"VolumeMove", move_job_look},
+	job_progress_fn *evaluate;
+} job_kinds[JOB_KIND_COUNT_] = {
+	[JOB_NONE] = {NULL, progress_of_step_job},
+	[JOB_VOLUME_CREATE] = {"VolumeCreate", volume_job_progress},
+	[JOB_VOLUME_MODIFY] = {"VolumeModify", volume_job_progress},
+	[JOB_VOLUME_SNAPSHOT] = {"VolumeSnapshot", progress_of_step_job},
+	[JOB_VOLUME_DELETE] = {"VolumeDelete", volume_job_progress},
+	[JOB_VOLUME_RESTORE] = {"VolumeRestore", volume_job_progress},
+	[JOB_VOLUME_HEAL] = {"VolumeHeal", progress_of_step_job},
+	[JOB_SITE_COMPLETE] = {"SiteComplete", progress_always_done},
+	[JOB_SITE_REMOVE] = {"SiteRemove", progress_always_done},
+	[JOB_PAIR_COMPLETE] = {"PairComplete", pair_job_progress},
+	[JOB_PAIR_MODIFY] = {"PairModify", pair_job_progress},
+	[JOB_PAIR_SWITCH] = {"PairSwitch", pair_job_progress},
+	[JOB_PAIR_REMOVE] = {"PairRemove", progress_always_done},
+	[JOB_VOLUME_MOVE] = {"VolumeMove", volume_move_job_progress},
 };
 
 /* Whoever was asked says how it ended; if he has gone, the coordinator. */
-static bool is_ours(const struct question *q, const struct job *job)
+static bool is_responsible_for_job(const struct request_context *q, const struct job *job)
 {
-	const struct view *view = &q->facts->view;
-	uint8_t asked = (uint8_t)(job->number % NODES_MAX);
+	const struct view *view = &q->health->view;
+	uint8_t origin = (uint8_t)(job->number % NODES_MAX);
 
-	return q->facts->quorate && (asked == q->self || (view->coordinator == q->self &&
-							  !node_mask_has(view->members, asked)));
+	return q->health->quorate && (origin == q->self || (view->coordinator == q->self &&
+							  !node_mask_has(view->members, origin)));
 }
 
 /* Ends the job if it is done, or cannot be. */
-static void look_at(struct question *q, const struct job *job)
+static void end_job_if_finished(struct request_context *q, const struct job *job)
 {
-	struct order order = {.id = job->id};
-	struct progress progress;
+	struct config_job change = {.id = job->id};
+	struct job_progress progress;
 
 	if (job->state != JOB_RUNNING)
 		return;
-	progress = kinds[job->kind].look(q, job); /* on each node: it may have something to say */
-	if (progress.state == JOB_RUNNING || !is_ours(q, job))
+	progress = job_kinds[job->kind].evaluate(q, job); /* on each node: it may have something to say */
+	if (progress.state == JOB_RUNNING || !is_responsible_for_job(q, job))
 		return;
-	if (progress.undo && !q->own)
+	if (progress.undo && !q->internal)
 		return; /* asking changes nothing: that is left to the next round */
-	job_end(job->number, progress.why);
+	agent_conn_end_job(job->number, progress.errmsg);
 	if (progress.undo)
-		order_carry_out(q, &order, progress.undo);
+		config_job_apply(q, &change, progress.undo);
 }
 
 /* ---- the methods ---- */
 
-static json_t *job_json(const struct question *q, const struct job *job)
+static json_t *job_to_json(const struct request_context *q, const struct job *job)
 {
-	static const char *const words[JOB_STATE_COUNT_] = {"running", "succeeded", "failed"};
+	static const char *const names[JOB_STATE_COUNT_] = {"running", "succeeded", "failed"};
 	unsigned int percent =
-		job->state == JOB_RUNNING ? kinds[job->kind].look(q, job).percent : 0;
+		job->state == JOB_RUNNING ? job_kinds[job->kind].evaluate(q, job).percent : 0;
 	char user[NAME_SIZE + 24];
 
 	(void)snprintf(user, sizeof user, "%" PRIu64 "%s%s", job->uid, *job->from ? "@" : "",
 		       job->from);
-	return status_json(job, .number = job->number, .kind = kinds[job->kind].method,
+	return status_json(job, .number = job->number, .kind = job_kinds[job->kind].method,
 			   .object = job->object, .id = job->id, .user = user,
-			   .state = words[job->state],
+			   .state = names[job->state],
 			   .percent = job->state == JOB_SUCCEEDED ? 100 : percent,
 			   .began_wall_us = job->began_wall_us,
 			   .ended_wall_us = job->ended_wall_us ? job->ended_wall_us : STATUS_NONE,
@@ -99,75 +99,75 @@ static json_t *job_json(const struct question *q, const struct job *job)
 			   .message = *job->message ? job->message : NULL);
 }
 
-static const struct job *find(const struct question *q, uint64_t number)
+static const struct job *find_job_or_fail(const struct request_context *q, uint64_t number)
 {
-	for (size_t i = 0; i < q->board->n_jobs; i++)
-		if (q->board->jobs[i].number == number)
-			return &q->board->jobs[i];
-	refuse_as("NoSuchJob", json_pack("{s:I}", "job", (json_int_t)number));
+	for (size_t i = 0; i < q->shm->n_jobs; i++)
+		if (q->shm->jobs[i].number == number)
+			return &q->shm->jobs[i];
+	fail_exit_with_error("NoSuchJob", json_pack("{s:I}", "job", (json_int_t)number));
 }
 
-json_t *answer_job(struct question *q)
+json_t *handle_job_get(struct request_context *q)
 {
-	uint64_t number = given_number(q, "job", 0), wait_us = given_number(q, "wait_us", 0);
-	ha_time until = ha_time_add(clock_boot(), wait_us < WAIT_MAX_US ? wait_us : WAIT_MAX_US);
+	uint64_t number = param_optional_number(q, "job", 0), wait_us = param_optional_number(q, "wait_us", 0);
+	ha_time until = ha_time_add(clock_boottime(), wait_us < WAIT_MAX_US ? wait_us : WAIT_MAX_US);
 
-	if (!given(q, "job"))
-		refuse_invalid("job");
-	while (find(q, number)->state == JOB_RUNNING && ha_time_before(clock_boot(), until)) {
-		take_turn(LANE_ASIDE);
-		look_at(q, find(q, number));
-		look_later(q);
+	if (!param_get(q, "job"))
+		fail_exit_invalid_param("job");
+	while (find_job_or_fail(q, number)->state == JOB_RUNNING && ha_time_before(clock_boottime(), until)) {
+		agent_conn_enter_queue(QUEUE_WAITING);
+		end_job_if_finished(q, find_job_or_fail(q, number));
+		state_copy_sleep_and_refresh(q);
 	}
-	return json_pack("{s:o}", "job", job_json(q, find(q, number)));
+	return json_pack("{s:o}", "job", job_to_json(q, find_job_or_fail(q, number)));
 }
 
-json_t *answer_job_list(struct question *q)
+json_t *handle_job_list(struct request_context *q)
 {
-	uint64_t limit = given_number(q, "limit", LIST_DEFAULT);
+	uint64_t limit = param_optional_number(q, "limit", LIST_DEFAULT);
 	json_t *list = json_array();
 
-	for (size_t i = 0; i < q->board->n_jobs && i < limit; i++)
-		(void)json_array_append_new(list, job_json(q, &q->board->jobs[i]));
+	for (size_t i = 0; i < q->shm->n_jobs && i < limit; i++)
+		(void)json_array_append_new(list, job_to_json(q, &q->shm->jobs[i]));
 	return json_pack("{s:o}", "jobs", list);
 }
 
 /* ---- the round ---- */
 
-static void tell_verdict(const struct question *q)
+static void send_health_to_daemon(const struct request_context *q)
 {
-	struct word word = {.kind = WORD_VERDICT};
-	struct verdict verdict;
+	struct manager_msg msg = {.kind = MANAGER_MSG_HEALTH};
+	struct health_report verdict;
 
-	verdict_judge(q->facts, &verdict);
-	word.number = verdict.level;
-	memcpy(word.text, verdict.text, sizeof word.text);
-	(void)line_say(word);
+	health_evaluate(q->health, &verdict);
+	msg.number = verdict.level;
+	memcpy(msg.text, verdict.text, sizeof msg.text);
+	(void)agent_conn_send(msg);
 }
 
 /* One order at most: the next round sees what has come of it. */
-static void tend_volumes(struct question *q)
+static void run_next_volume_maintenance(struct request_context *q)
 {
 	for (uint8_t i = 0; i < q->config->n_volumes; i++) {
-		order_edit *edit = volume_next_of_move(q, i) ?: volume_next_of_deleted(q, i);
-		struct order order = order_about(&q->config->volumes[i]);
+		config_edit_fn *edit = volume_move_next_edit(q, i) ?: volume_deleted_next_edit(q, i);
+		struct config_job change = config_job_for_volume(&q->config->volumes[i]);
 
 		if (!edit)
 			continue;
-		order.value = q->config->volumes[i].moved_s;
-		order_carry_out(q, &order, edit);
+		change.value = q->config->volumes[i].moved_s;
+		config_job_apply(q, &change, edit);
 		return;
 	}
 }
 
 /* What is looked after now and then, and is in no hurry. holdfastd asks for a round when there may
  * be something to do (agent/api/api.c). A round that is interrupted loses nothing. */
-json_t *make_round(struct question *q)
+json_t *handle_periodic_cycle(struct request_context *q)
 {
-	tell_verdict(q);
-	for (size_t i = 0; i < q->board->n_jobs; i++)
-		look_at(q, &q->board->jobs[i]);
-	if (q->facts->quorate && !q->board->changing)
-		tend_volumes(q);
+	send_health_to_daemon(q);
+	for (size_t i = 0; i < q->shm->n_jobs; i++)
+		end_job_if_finished(q, &q->shm->jobs[i]);
+	if (q->health->quorate && !q->shm->changing)
+		run_next_volume_maintenance(q);
 	return NULL;
 }

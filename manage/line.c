@@ -14,100 +14,100 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define REFUSED_MS 500 /* until holdfastd may give an order again that was refused */
+#define FAILURE_DELAY_MS 500 /* until holdfastd may give an order again that was refused */
 
 /* This process has one question. */
 static struct {
-	int line;      /* -1: see line_go_without() */
+	int control_fd;      /* -1: see line_go_without() */
 	int client;    /* -1: nobody waits for a reply */
 	bool replying; /* holdfastd knows that */
 	bool replied;
-	bool aside; /* it is in LANE_ASIDE */
+	bool waiting; /* it is in LANE_ASIDE */
 	uint64_t job;
-} own = {.line = -1, .client = -1};
+} conn = {.control_fd = -1, .client = -1};
 
 /* ---- holdfastd ---- */
 
-static void end_with_line(int)
+static void exit_if_control_closed(int)
 {
-	struct pollfd line = {.fd = own.line};
+	struct pollfd control = {.fd = conn.control_fd};
 	int error = errno;
 
-	if (poll(&line, 1, 0) > 0)
+	if (poll(&control, 1, 0) > 0)
 		_exit(EXIT_FAILURE);
 	errno = error;
 }
 
-void line_begin(int line, int client)
+void agent_conn_init(int control, int client)
 {
-	const struct sigaction action = {.sa_handler = end_with_line, .sa_flags = SA_RESTART};
+	const struct sigaction action = {.sa_handler = exit_if_control_closed, .sa_flags = SA_RESTART};
 
-	own.line = line;
-	own.client = client;
+	conn.control_fd = control;
+	conn.client = client;
 	(void)sigaction(SIGIO, &action, NULL);
-	(void)fcntl(line, F_SETOWN, getpid());
-	(void)fcntl(line, F_SETFL, O_ASYNC);
-	(void)line_say((struct word){.kind = WORD_TAKEN});
+	(void)fcntl(control, F_SETOWN, getpid());
+	(void)fcntl(control, F_SETFL, O_ASYNC);
+	(void)agent_conn_send((struct manager_msg){.kind = MANAGER_MSG_ACCEPTED});
 }
 
-void line_go_without(int client)
+void agent_conn_init_client_only(int client)
 {
-	own.client = client;
+	conn.client = client;
 }
 
-uint64_t line_say(struct word word)
+uint64_t agent_conn_send(struct manager_msg msg)
 {
 	uint64_t answer = 0;
 
-	if (own.line < 0)
+	if (conn.control_fd < 0)
 		return 0;
-	word.pid = getpid();
-	if (send(own.line, &word, sizeof word, MSG_NOSIGNAL) < 0 ||
-	    (word.kind >= WORD_LOOK && recv(own.line, &answer, sizeof answer, 0) <= 0))
+	msg.pid = getpid();
+	if (send(conn.control_fd, &msg, sizeof msg, MSG_NOSIGNAL) < 0 ||
+	    (msg.kind >= MANAGER_MSG_REFRESH && recv(conn.control_fd, &answer, sizeof answer, 0) <= 0))
 		_exit(EXIT_FAILURE);
 	return answer;
 }
 
-void take_turn(enum lane lane)
+void agent_conn_enter_queue(enum request_queue queue)
 {
-	if (lane != LANE_ASIDE || !own.aside)
-		(void)line_say((struct word){.kind = WORD_TURN, .number = lane});
-	own.aside = lane == LANE_ASIDE;
+	if (queue != QUEUE_WAITING || !conn.waiting)
+		(void)agent_conn_send((struct manager_msg){.kind = MANAGER_MSG_ENTER_QUEUE, .number = queue});
+	conn.waiting = queue == QUEUE_WAITING;
 }
 
-void hand_back(struct word word)
+void agent_conn_return_validated(struct manager_msg msg)
 {
-	word.kind = WORD_CHECKED;
-	(void)line_say(word);
+	msg.kind = MANAGER_MSG_VALIDATED;
+	(void)agent_conn_send(msg);
 	_exit(EXIT_SUCCESS);
 }
 
-uint64_t job_begin(uint8_t kind, const char *object, uint32_t id, uint64_t value)
+uint64_t agent_conn_begin_job(uint8_t kind, const char *object, uint32_t id, uint64_t value)
 {
-	struct word word = {.kind = WORD_JOB_BEGINS, .job = kind, .id = id, .number = value};
+	struct manager_msg msg = {.kind = MANAGER_MSG_JOB_BEGINS, .job = kind, .id = id, .number = value};
 
-	(void)snprintf(word.text, sizeof word.text, "%s", object);
-	own.job = line_say(word);
-	return own.job;
+	(void)snprintf(msg.text, sizeof msg.text, "%s", object);
+	conn.job = agent_conn_send(msg);
+	return conn.job;
 }
 
-void job_end(uint64_t number, const char *why)
+void agent_conn_end_job(uint64_t number, const char *errmsg)
 {
-	struct word word = {.kind = WORD_JOB_ENDS, .number = number};
+	struct manager_msg msg = {.kind = MANAGER_MSG_JOB_ENDS, .number = number};
 
-	(void)snprintf(word.text, sizeof word.text, "%s", why);
-	(void)line_say(word);
-	if (number == own.job)
-		own.job = 0;
+	(void)snprintf(msg.text, sizeof msg.text, "%s", errmsg);
+	(void)agent_conn_send(msg);
+	if (number == conn.job)
+		conn.job = 0;
 }
 
 /* ---- the client ---- */
 
 /* The client's connection does not block: it is also holdfastd's. Who reads slowly holds up no
  * other question. */
-static bool write_text(const char *text, size_t n)
+static bool write_to_client(const char *text, size_t n)
 {
-	struct pollfd ready = {.fd = own.client, .events = POLLOUT};
+	struct pollfd ready = {.fd = conn.client, .events = POLLOUT};
 
 	while (n > 0) {
 		ssize_t sent = send(ready.fd, text, n, MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -119,86 +119,86 @@ static bool write_text(const char *text, size_t n)
 		}
 		if (errno != EAGAIN && errno != EINTR)
 			return false;
-		take_turn(LANE_ASIDE);
-		if (poll(&ready, 1, CTL_SLOW_CLIENT_US / 1000) == 0)
+		agent_conn_enter_queue(QUEUE_WAITING);
+		if (poll(&ready, 1, VARLINK_SLOW_CLIENT_US / 1000) == 0)
 			return false;
 	}
 	return true;
 }
 
 /* Takes over `message`. False: the client has not got all of it. */
-static bool write_message(json_t *message)
+static bool send_json_to_client(json_t *message)
 {
 	_cleanup_free_ char *text = message ? json_dumps(message, JSON_COMPACT) : NULL;
 
 	json_decref(message);
 	if (!text)
 		_exit(EXIT_FAILURE); /* holdfastd tells the client */
-	if (!own.replying)
-		(void)line_say((struct word){.kind = WORD_BEGINS});
-	own.replying = true;
-	return own.client < 0 || write_text(text, strlen(text) + 1);
+	if (!conn.replying)
+		(void)agent_conn_send((struct manager_msg){.kind = MANAGER_MSG_REPLY_BEGINS});
+	conn.replying = true;
+	return conn.client < 0 || write_to_client(text, strlen(text) + 1);
 }
 
 /* Without WORD_ENDS the client is dropped when this process ends. */
-static void write_last(json_t *message)
+static void send_final_message(json_t *message)
 {
-	if (own.replied)
+	if (conn.replied)
 		return;
-	own.replied = true;
-	if (write_message(message))
-		(void)line_say((struct word){.kind = WORD_ENDS});
-	cleanup_closep(&own.client);
-	own.client = -1;
+	conn.replied = true;
+	if (send_json_to_client(message))
+		(void)agent_conn_send((struct manager_msg){.kind = MANAGER_MSG_REPLY_ENDS});
+	cleanup_closep(&conn.client);
+	conn.client = -1;
 }
 
-void reply(json_t *parameters)
+void agent_conn_reply_to_client(json_t *parameters)
 {
-	if (own.client < 0 && !parameters)
+	if (conn.client < 0 && !parameters)
 		parameters = json_object();
-	write_last(json_pack("{s:o}", "parameters", or_end(parameters)));
+	send_final_message(json_pack("{s:o}", "parameters", exit_if_null(parameters)));
 }
 
-void reply_more(json_t *parameters)
+void agent_conn_reply_partial(json_t *parameters)
 {
-	if (!write_message(json_pack("{s:o, s:b}", "parameters", parameters, "continues", 1)))
+	if (!send_json_to_client(json_pack("{s:o, s:b}", "parameters", parameters, "continues", 1)))
 		_exit(EXIT_FAILURE);
 }
 
-bool client_has_left(const struct question *q)
+bool request_client_disconnected(const struct request_context *q)
 {
-	struct pollfd client = {.fd = own.client};
+	struct pollfd client = {.fd = conn.client};
 
-	return !q->own && !q->oneway && (own.client < 0 || poll(&client, 1, 0) > 0);
+	return !q->internal && !q->oneway && (conn.client < 0 || poll(&client, 1, 0) > 0);
 }
 
 /* ---- refusals ---- */
 
-static _Noreturn void end_refused(json_t *message)
+static _Noreturn void send_error_and_exit(json_t *message)
 {
-	write_last(message);
+	send_final_message(message);
 	_exit(EXIT_FAILURE);
 }
 
-void refuse_as(const char *error, json_t *parameters)
+void fail_exit_with_error(const char *error, json_t *parameters)
 {
-	end_refused(
-		json_pack("{s:s+, s:o}", "error", CTL_INTERFACE, error, "parameters", parameters));
+	send_error_and_exit(
+		json_pack("{s:s+, s:o}", "error", VARLINK_INTERFACE, error, "parameters", parameters));
 }
 
-void refuse_invalid(const char *parameter)
+void fail_exit_invalid_param(const char *parameter)
 {
-	end_refused(json_pack("{s:s, s:{s:s}}", "error", "org.varlink.service.InvalidParameter",
+	send_error_and_exit(json_pack("{s:s, s:{s:s}}", "error", "org.varlink.service.InvalidParameter",
 			      "parameters", "parameter", parameter));
 }
 
-void refuse_no_such(const char *kind, const char *name)
+void fail_exit_no_such_object(const char *kind, const char *name)
 {
-	end_refused(json_pack("{s:s, s:{s:s}}", "error", kind_find(kind)->error, "parameters", kind,
+	send_error_and_exit(json_pack("{s:s, s:{s:s}}", "error", object_type_find(kind)->error, "parameters", kind,
 			      name));
 }
 
-void refuse(const char *answer, const char *format, ...)
+void fail_exit(const char *answer, const char *format, ...)
 {
 	char message[512];
 	va_list args;
@@ -206,17 +206,17 @@ void refuse(const char *answer, const char *format, ...)
 	va_start(args, format);
 	(void)vsnprintf(message, sizeof message, format, args);
 	va_end(args);
-	if (own.job)
-		job_end(own.job, message);
-	if (own.client < 0) {
+	if (conn.job)
+		agent_conn_end_job(conn.job, message);
+	if (conn.client < 0) {
 		log_notice("%s: %s", answer, message);
-		(void)poll(NULL, 0, REFUSED_MS);
+		(void)poll(NULL, 0, FAILURE_DELAY_MS);
 	}
-	refuse_as("Refused",
-		  json_pack("{s:s, s:o}", "answer", answer, "message", status_text(message)));
+	fail_exit_with_error("Refused",
+		  json_pack("{s:s, s:o}", "answer", answer, "message", status_string_to_json(message)));
 }
 
-void *or_end(void *memory)
+void *exit_if_null(void *memory)
 {
 	if (memory)
 		return memory;

@@ -13,117 +13,117 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
-#define OLD_US	 (200 * USEC_PER_MSEC) /* then the board is written anew */
-#define LATE_US	 (100 * USEC_PER_MSEC) /* for its turn: holdfastd may hang */
-#define NEWS_MAX 2		       /* times that it is, for events that came meanwhile */
-#define LATER_MS 50
-#define BUSY_US	 100
+#define SNAPSHOT_MAX_AGE_US	 (200 * USEC_PER_MSEC) /* then the board is written anew */
+#define DAEMON_LATE_US	 (100 * USEC_PER_MSEC) /* for its turn: holdfastd may hang */
+#define REFRESHES_MAX 2		       /* times that it is, for events that came meanwhile */
+#define POLL_INTERVAL_MS 50
+#define SPIN_SLEEP_US	 100
 
 static struct {
-	const struct board *board; /* the one that holdfastd writes */
+	const struct status_shm *shm; /* the one that holdfastd writes */
 	int core;
 	int socket; /* the manager's, in a process that has no line; else -1 */
-} agent = {.socket = -1};
+} shared = {.socket = -1};
 
 static struct {
-	struct board *board;
+	struct status_shm *shm;
 	struct core *core;
 	struct config *config;
 	char *text;
 	uint64_t config_number;
-} copy;
+} local;
 
-int look_open(struct question *q, const int fds[static MANAGER_MEMORIES])
+int state_copy_open(struct request_context *q, const int fds[static MANAGER_SHM_COUNT])
 {
 	struct stat st;
 
-	if (fstat(fds[MANAGER_BOARD], &st) < 0)
+	if (fstat(fds[MANAGER_SHM_STATUS], &st) < 0)
 		return -errno;
-	if (st.st_size != sizeof *agent.board)
+	if (st.st_size != sizeof *shared.shm)
 		return -EBADMSG;
-	agent.core = fds[MANAGER_CORE];
-	agent.board = mmap(NULL, sizeof *agent.board, PROT_READ, MAP_SHARED, fds[MANAGER_BOARD], 0);
-	if (agent.board == MAP_FAILED)
+	shared.core = fds[MANAGER_SHM_CORE];
+	shared.shm = mmap(NULL, sizeof *shared.shm, PROT_READ, MAP_SHARED, fds[MANAGER_SHM_STATUS], 0);
+	if (shared.shm == MAP_FAILED)
 		return -errno;
-	if (agent.board->core_size != core_size())
+	if (shared.shm->core_size != core_state_size())
 		return -EBADMSG;
-	return event_ring_open(fds[MANAGER_EVENTS], &q->events);
+	return event_ring_open(fds[MANAGER_SHM_EVENTS], &q->events);
 }
 
 /* ---- counts (struct board_signs) ---- */
 
-static uint64_t count_before(const uint64_t *count)
+static uint64_t load_acquire(const uint64_t *count)
 {
 	return __atomic_load_n(count, __ATOMIC_ACQUIRE);
 }
 
-static bool is_good(const uint64_t *count, uint64_t before)
+static bool seqlock_read_is_valid(const uint64_t *count, uint64_t seq)
 {
 	__atomic_thread_fence(__ATOMIC_ACQUIRE);
-	return before % 2 == 0 && __atomic_load_n(count, __ATOMIC_RELAXED) == before;
+	return seq % 2 == 0 && __atomic_load_n(count, __ATOMIC_RELAXED) == seq;
 }
 
-static uint64_t wait_for_even(const uint64_t *count)
+static uint64_t seqlock_read_begin(const uint64_t *count)
 {
-	uint64_t before;
+	uint64_t seq;
 
-	while ((before = count_before(count)) % 2)
-		(void)usleep(BUSY_US);
-	return before;
+	while ((seq = load_acquire(count)) % 2)
+		(void)usleep(SPIN_SLEEP_US);
+	return seq;
 }
 
 /* ---- the configuration ---- */
 
 /* -EAGAIN: the board was written meanwhile. */
-static int load_config(struct question *q)
+static int load_config_if_changed(struct request_context *q)
 {
-	const struct board *b = agent.board;
-	uint64_t before = count_before(&b->signs.board_count), number = b->config_number;
+	const struct status_shm *b = shared.shm;
+	uint64_t seq = load_acquire(&b->seqlock.status_seq), number = b->config_number;
 	_cleanup_free_ struct config_report *report = NULL;
 	_cleanup_free_ char *text = NULL;
 	struct config *config = NULL;
 	int r;
 
-	if (number == copy.config_number)
+	if (number == local.config_number)
 		return 0;
 	text = strndup(b->text, sizeof b->text);
 	report = calloc(1, sizeof *report);
-	if (!is_good(&b->signs.board_count, before))
+	if (!seqlock_read_is_valid(&b->seqlock.status_seq, seq))
 		return -EAGAIN;
 	r = text && report ? config_load_text("holdfastd", text, &config, report) : -ENOMEM;
 	if (r < 0)
 		return r;
-	(void)config_free(copy.config);
-	free(copy.text);
-	q->config = copy.config = config;
-	q->text = copy.text = TAKE_PTR(text);
-	copy.config_number = number;
+	(void)config_free(local.config);
+	free(local.text);
+	q->config = local.config = config;
+	q->config_text = local.text = TAKE_PTR(text);
+	local.config_number = number;
 	return 0;
 }
 
-void look_ahead(struct question *q)
+void state_copy_preload_config(struct request_context *q)
 {
-	(void)load_config(q);
+	(void)load_config_if_changed(q);
 }
 
 /* ---- the rest ---- */
 
 /* The length may be of a board that is being written, and so be anything. */
-static void copy_list(void *to, const void *from, size_t bytes, size_t room)
+static void copy_bounded(void *to, const void *from, size_t bytes, size_t capacity)
 {
-	memcpy(to, from, bytes < room ? bytes : room);
+	memcpy(to, from, bytes < capacity ? bytes : capacity);
 }
-#define COPY_LIST(list, n) copy_list(to->list, from->list, (n) * sizeof *to->list, sizeof to->list)
+#define COPY_LIST(list, n) copy_bounded(to->list, from->list, (n) * sizeof *to->list, sizeof to->list)
 
-static void copy_board(const struct config *config)
+static void copy_status_snapshot(const struct config *config)
 {
-	const struct board *from = agent.board;
-	struct board *to = copy.board;
-	uint64_t before;
+	const struct status_shm *from = shared.shm;
+	struct status_shm *to = local.shm;
+	uint64_t seq;
 
 	do {
-		before = wait_for_even(&from->signs.board_count);
-		memcpy(to, from, offsetof(struct board, nodes));
+		seq = seqlock_read_begin(&from->seqlock.status_seq);
+		memcpy(to, from, offsetof(struct status_shm, nodes));
 		COPY_LIST(nodes, config->n_nodes);
 		COPY_LIST(monitors, config->n_monitors);
 		COPY_LIST(volumes, config->n_volumes);
@@ -131,103 +131,103 @@ static void copy_board(const struct config *config)
 		COPY_LIST(warnings, to->n_warnings);
 		COPY_LIST(devices, to->n_devices);
 		COPY_LIST(jobs, to->n_jobs);
-	} while (!is_good(&from->signs.board_count, before));
+	} while (!seqlock_read_is_valid(&from->seqlock.status_seq, seq));
 }
 
 /* Returns the signs that go with the copy. */
-static struct board_signs copy_core(void)
+static struct shm_seqlock copy_core_state(void)
 {
-	const struct board_signs *signs = &agent.board->signs;
-	struct board_signs ret;
-	uint64_t before;
+	const struct shm_seqlock *seqlock = &shared.shm->seqlock;
+	struct shm_seqlock ret;
+	uint64_t seq;
 
 	do {
-		before = wait_for_even(&signs->core_count);
-		ret = *signs;
-		if (pread(agent.core, copy.core, core_size(), MANAGER_CORE_AT) !=
-		    (ssize_t)core_size())
-			refuse("failed", "cannot read the memory of holdfastd");
-	} while (!is_good(&signs->core_count, before));
+		seq = seqlock_read_begin(&seqlock->core_seq);
+		ret = *seqlock;
+		if (pread(shared.core, local.core, core_state_size(), MANAGER_CORE_OFFSET) !=
+		    (ssize_t)core_state_size())
+			fail_exit("failed", "cannot read the memory of holdfastd");
+	} while (!seqlock_read_is_valid(&seqlock->core_seq, seq));
 	return ret;
 }
 
-static void make_room(struct question *q)
+static void allocate_state_copy(struct request_context *q)
 {
-	void *core = mmap(NULL, core_size(), PROT_READ | PROT_WRITE,
+	void *core = mmap(NULL, core_state_size(), PROT_READ | PROT_WRITE,
 			  MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
 
-	q->core = copy.core = or_end(core == MAP_FAILED ? NULL : core);
-	q->board = copy.board = or_end(calloc(1, sizeof *copy.board));
-	q->facts = or_end(calloc(1, sizeof *q->facts));
+	q->core = local.core = exit_if_null(core == MAP_FAILED ? NULL : core);
+	q->shm = local.shm = exit_if_null(calloc(1, sizeof *local.shm));
+	q->health = exit_if_null(calloc(1, sizeof *q->health));
 }
 
 /* False: core, board and configuration do not belong together. *ret_old: the board lags behind. */
-static bool copy_all(struct question *q, bool *ret_old)
+static bool copy_consistent_state(struct request_context *q, bool *ret_old)
 {
-	struct board_signs signs;
-	int r = load_config(q);
+	struct shm_seqlock seqlock;
+	int r = load_config_if_changed(q);
 
 	if (r == -EAGAIN || (r >= 0 && !q->config))
 		return false;
 	if (r < 0)
-		refuse("failed", "cannot read the configuration of holdfastd: %s", strerror(-r));
-	copy_board(q->config);
-	signs = copy_core();
-	q->self = q->board->self;
-	q->now = ha_time_max(signs.turn_at, q->board->at);
-	*ret_old = signs.news != q->board->news ||
-		   (agent.socket < 0 && ha_time_since(clock_boot(), q->board->at) > OLD_US);
-	return signs.config_number == copy.config_number &&
-	       q->board->config_number == copy.config_number;
+		fail_exit("failed", "cannot read the configuration of holdfastd: %s", strerror(-r));
+	copy_status_snapshot(q->config);
+	seqlock = copy_core_state();
+	q->self = q->shm->self;
+	q->now = ha_time_max(seqlock.iteration_at, q->shm->at);
+	*ret_old = seqlock.event_count != q->shm->event_count ||
+		   (shared.socket < 0 && ha_time_since(clock_boottime(), q->shm->at) > SNAPSHOT_MAX_AGE_US);
+	return seqlock.config_number == local.config_number &&
+	       q->shm->config_number == local.config_number;
 }
 
 /* Returns when holdfastd has written the board anew. */
-static void ask_for_board(void)
+static void request_snapshot_refresh(void)
 {
-	const struct board_signs *signs = &agent.board->signs;
-	uint64_t before = count_before(&signs->refreshes);
+	const struct shm_seqlock *seqlock = &shared.shm->seqlock;
+	uint64_t seq = load_acquire(&seqlock->refreshes);
 
-	if (agent.socket < 0) {
-		(void)line_say((struct word){.kind = WORD_LOOK});
+	if (shared.socket < 0) {
+		(void)agent_conn_send((struct manager_msg){.kind = MANAGER_MSG_REFRESH});
 		return;
 	}
-	if (send(agent.socket, &(char){MANAGER_WANTS_BOARD}, 1, MSG_NOSIGNAL) < 0)
+	if (send(shared.socket, &(char){MANAGER_WANTS_REFRESH}, 1, MSG_NOSIGNAL) < 0)
 		_exit(EXIT_FAILURE);
-	while (count_before(&signs->refreshes) == before)
-		(void)usleep(BUSY_US);
+	while (load_acquire(&seqlock->refreshes) == seq)
+		(void)usleep(SPIN_SLEEP_US);
 }
 
-void look(struct question *q)
+void state_copy_refresh(struct request_context *q)
 {
 	bool old = false;
 
 	if (!q->core)
-		make_room(q);
-	for (unsigned int i = 0; !copy_all(q, &old) || (old && i < NEWS_MAX); i++)
-		ask_for_board();
-	q->known = nodes_known(q->config, q->core, q->self, q->now);
-	facts_collect(q);
+		allocate_state_copy(q);
+	for (unsigned int i = 0; !copy_consistent_state(q, &old) || (old && i < REFRESHES_MAX); i++)
+		request_snapshot_refresh();
+	q->known = status_reporting_nodes(q->config, q->core, q->self, q->now);
+	health_input_collect(q);
 }
 
-void look_without_line(struct question *q, int socket)
+void state_copy_refresh_fast_path(struct request_context *q, int socket)
 {
-	const struct board_signs *signs = &agent.board->signs;
-	ha_time fresh_until = {count_before(&signs->fresh_until.us)};
-	ha_time next_turn_at = {count_before(&signs->next_turn_at.us)}, now = clock_boot();
+	const struct shm_seqlock *seqlock = &shared.shm->seqlock;
+	ha_time valid_until = {load_acquire(&seqlock->valid_until.us)};
+	ha_time next_iteration_at = {load_acquire(&seqlock->next_iteration_at.us)}, now = clock_boottime();
 
-	agent.socket = socket;
-	if (ha_time_reached(fresh_until, now) || ha_time_since(now, next_turn_at) > LATE_US)
-		ask_for_board();
-	look(q);
+	shared.socket = socket;
+	if (ha_time_reached(valid_until, now) || ha_time_since(now, next_iteration_at) > DAEMON_LATE_US)
+		request_snapshot_refresh();
+	state_copy_refresh(q);
 }
 
-const struct ctl_groups *look_groups(void)
+const struct varlink_groups *state_copy_access_groups(void)
 {
-	return &agent.board->groups;
+	return &shared.shm->groups;
 }
 
-void look_later(struct question *q)
+void state_copy_sleep_and_refresh(struct request_context *q)
 {
-	(void)poll(NULL, 0, LATER_MS);
-	look(q);
+	(void)poll(NULL, 0, POLL_INTERVAL_MS);
+	state_copy_refresh(q);
 }

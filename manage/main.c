@@ -27,139 +27,139 @@ static const char usage[] = "holdfastd starts holdfast-manager, which has no opt
 
 static const struct {
 	const char *method;
-	question_fn *answer;
-	order_edit *edit; /* in its place: all that there is to an order of holdfastd */
-} answers[] = {
+	manager_handler_fn *handle;
+	config_edit_fn *edit; /* in its place: all that there is to an order of holdfastd */
+} handlers[] = {
 	/* of clients */
-	{"GetStatus", .answer = answer_status},
-	{"RatioGet", .answer = answer_ratio},
-	{"FenceStatus", .answer = answer_fence_status},
-	{"GetEvents", .answer = answer_events},
-	{"GetConfig", .answer = answer_config},
-	{"GetSettings", .answer = answer_settings},
-	{"Explain", .answer = answer_explain},
-	{"GetFailovers", .answer = answer_failovers},
-	{"JobGet", .answer = answer_job},
-	{"JobList", .answer = answer_job_list},
-	{"VolumeList", .answer = answer_volume_list},
-	{"VolumeSnapshots", .answer = answer_snapshots},
-	{"VolumeCreate", .answer = volume_create},
-	{"VolumeModify", .answer = volume_modify},
-	{"VolumeDelete", .answer = volume_delete},
-	{"VolumeRestore", .answer = volume_restore},
-	{"VolumeMove", .answer = volume_move},
-	{"VolumeSnapshot", .answer = volume_snapshot},
-	{"VolumeHeal", .answer = volume_heal},
-	{"PairStart", .answer = pair_start},
-	{"PairComplete", .answer = pair_complete},
-	{"PairModify", .answer = pair_modify},
-	{"PairSwitch", .answer = pair_switch},
-	{"PairRemove", .answer = pair_remove},
-	{"SiteList", .answer = answer_site_list},
-	{"SiteRemove", .answer = site_unpair},
-	{"AccountList", .answer = answer_account_list},
-	{"AccountAdd", .answer = account_add},
-	{"AccountRemove", .answer = account_remove},
+	{"GetStatus", .handle = handle_get_status},
+	{"RatioGet", .handle = handle_ratio_get},
+	{"FenceStatus", .handle = handle_fence_status},
+	{"GetEvents", .handle = handle_get_events},
+	{"GetConfig", .handle = handle_get_config},
+	{"GetSettings", .handle = handle_get_settings},
+	{"Explain", .handle = handle_explain},
+	{"GetFailovers", .handle = handle_get_failovers},
+	{"JobGet", .handle = handle_job_get},
+	{"JobList", .handle = handle_job_list},
+	{"VolumeList", .handle = handle_volume_list},
+	{"VolumeSnapshots", .handle = handle_volume_snapshots},
+	{"VolumeCreate", .handle = handle_volume_create},
+	{"VolumeModify", .handle = handle_volume_modify},
+	{"VolumeDelete", .handle = handle_volume_delete},
+	{"VolumeRestore", .handle = handle_volume_restore},
+	{"VolumeMove", .handle = handle_volume_move},
+	{"VolumeSnapshot", .handle = handle_volume_snapshot},
+	{"VolumeHeal", .handle = handle_volume_heal},
+	{"PairStart", .handle = handle_pair_start},
+	{"PairComplete", .handle = handle_pair_complete},
+	{"PairModify", .handle = handle_pair_modify},
+	{"PairSwitch", .handle = handle_pair_switch},
+	{"PairRemove", .handle = handle_pair_remove},
+	{"SiteList", .handle = handle_site_list},
+	{"SiteRemove", .handle = handle_site_remove},
+	{"AccountList", .handle = handle_account_list},
+	{"AccountAdd", .handle = handle_account_add},
+	{"AccountRemove", .handle = handle_account_remove},
 	/* of clients, before holdfastd does its part */
-	{"idle", .answer = check_idle},
-	{"site-key", .answer = site_check_key},
+	{"idle", .handle = handle_idle_check},
+	{"site-key", .handle = handle_site_check_key},
 	/* of clients, when holdfastd has done its part */
-	{"command", .answer = answer_command},
-	{"site-offer", .answer = site_offer},
-	{"site-refused", .answer = site_refused},
-	{"site-complete", .answer = site_complete},
+	{"command", .handle = handle_command_result},
+	{"site-offer", .handle = handle_site_offer},
+	{"site-refused", .handle = handle_site_pairing_failed},
+	{"site-complete", .handle = handle_site_complete},
 	/* of holdfastd */
-	{"round", .answer = make_round},
-	{"reach", .answer = try_reach},
-	{"volume-keep", .answer = volume_keep},
-	{"volume-back", .edit = volume_is_back},
-	{"site-seal", .edit = site_seal_anew},
-	{"site-update", .edit = site_update},
-	{"pair-take", .answer = pair_take},
-	{"pair-switch", .answer = pair_switch_along},
-	{"pair-bind", .edit = pair_bind},
-	{"pair-end", .edit = pair_end},
-	{"pair-stay", .edit = pair_stay},
-	{"pair-step", .edit = pair_take_step},
-	{"pair-mode", .edit = pair_adopt_mode},
-	{"pair-keep", .edit = pair_keep},
-	{"pair-settle", .edit = pair_settle},
+	{"round", .handle = handle_periodic_cycle},
+	{"reach", .handle = handle_peer_check},
+	{"volume-keep", .handle = handle_snapshot_received_data},
+	{"volume-back", .edit = volume_edit_snapshot_restored},
+	{"site-seal", .edit = site_edit_replace_secret},
+	{"site-update", .edit = site_edit_update_identity},
+	{"pair-take", .handle = handle_pair_auto_takeover},
+	{"pair-switch", .handle = handle_pair_auto_switch},
+	{"pair-bind", .edit = pair_edit_bind_to_site},
+	{"pair-end", .edit = pair_edit_drop_ended},
+	{"pair-stay", .edit = pair_edit_abort_switch},
+	{"pair-step", .edit = pair_edit_advance_switch},
+	{"pair-mode", .edit = pair_edit_adopt_remote_mode},
+	{"pair-keep", .edit = pair_edit_snapshot_synced},
+	{"pair-settle", .edit = pair_edit_clear_recovery_flags},
 };
 
 /* Works on the question until it is answered. `client` -1: nobody waits. */
-static _Noreturn void answer(struct question *q, int line, int client)
+static _Noreturn void run_request_and_exit(struct request_context *q, int control_fd, int client)
 {
-	size_t i = 0, n = sizeof answers / sizeof *answers;
+	size_t i = 0, n = sizeof handlers / sizeof *handlers;
 
-	line_begin(line, client);
-	if (q->lane == LANE_LONG)
+	agent_conn_init(control_fd, client);
+	if (q->queue == QUEUE_LONG)
 		(void)setpriority(PRIO_PROCESS, 0, NICE);
-	while (i < n && strcmp(answers[i].method, q->method) != 0)
+	while (i < n && strcmp(handlers[i].method, q->method) != 0)
 		i++;
 	if (i == n || !q->parameters)
-		refuse("failed", MANAGER_PROGRAM " cannot answer %s", q->method);
-	look(q);
-	if (answers[i].edit)
-		order_own(q, answers[i].edit);
+		fail_exit("failed", MANAGER_PROGRAM " cannot answer %s", q->method);
+	state_copy_refresh(q);
+	if (handlers[i].edit)
+		config_job_apply_internal(q, handlers[i].edit);
 	else
-		reply(answers[i].answer(q));
+		agent_conn_reply_to_client(handlers[i].handle(q));
 	_exit(EXIT_SUCCESS);
 }
 
 /* ---- the process that lasts ---- */
 
 /* It stays root for the socket of holdfastd, and has to find that in anybody's folder. */
-static int confine(void)
+static int drop_privileges(void)
 {
 	const uint64_t kept = CAPABILITY(CAP_DAC_READ_SEARCH);
-	int r = prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ? -errno : capability_bound(kept);
+	int r = prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ? -errno : capability_limit_bounding_set(kept);
 
-	return r < 0 ? r : capability_drop(kept);
+	return r < 0 ? r : capability_drop_except(kept);
 }
 
 /* holdfastd asks again if the line ends without a word, as it does if there is no process. */
-static void begin(struct question *q, const char *message, size_t n, struct file_parcel parcel)
+static void fork_request_process(struct request_context *q, const char *message, size_t n, struct passed_fds fds)
 {
-	look_ahead(q);
-	if (n < sizeof(struct asking) || parcel.n == 0 || fork() != 0)
+	state_copy_preload_config(q);
+	if (n < sizeof(struct manager_request) || fds.n == 0 || fork() != 0)
 		return;
 	(void)setsid(); /* it goes on if this process is ended */
 	(void)signal(SIGCHLD, SIG_DFL);
-	shortcut_disown();
+	status_socket_close_in_child();
 	(void)dup2(STDERR_FILENO, STDIN_FILENO); /* the socket is the manager's alone */
-	memcpy(q, message, sizeof(struct asking));
+	memcpy(q, message, sizeof(struct manager_request));
 	q->parameters =
-		json_loadb(message + sizeof(struct asking), n - sizeof(struct asking), 0, NULL);
-	answer(q, parcel.fd[0], parcel.n > 1 ? parcel.fd[1] : -1);
+		json_loadb(message + sizeof(struct manager_request), n - sizeof(struct manager_request), 0, NULL);
+	run_request_and_exit(q, fds.fd[0], fds.n > 1 ? fds.fd[1] : -1);
 }
 
-static int serve(void)
+static int serve_requests(void)
 {
-	static char message[sizeof(struct asking) + 2 * CTL_MESSAGE_MAX];
-	struct question question = {0};
-	struct file_parcel parcel;
-	ssize_t n = file_receive(STDIN_FILENO, message, sizeof message, 0, &parcel);
-	int r = n < 0 ? -errno : parcel.n == MANAGER_MEMORIES ? confine() : -EBADMSG;
+	static char message[sizeof(struct manager_request) + 2 * VARLINK_MESSAGE_MAX];
+	struct request_context request = {0};
+	struct passed_fds fds;
+	ssize_t n = file_receive_with_fds(STDIN_FILENO, message, sizeof message, 0, &fds);
+	int r = n < 0 ? -errno : fds.n == MANAGER_SHM_COUNT ? drop_privileges() : -EBADMSG;
 
 	if (r >= 0)
-		r = look_open(&question, parcel.fd);
+		r = state_copy_open(&request, fds.fd);
 	if (r < 0)
 		return r;
 	(void)signal(SIGCHLD, SIG_IGN);
 	if (write(STDIN_FILENO, &(char){MANAGER_READY}, 1) < 0)
 		return -errno;
-	look_ahead(&question);
+	state_copy_preload_config(&request);
 	for (;;) {
-		shortcut_open(&question);
-		shortcut_serve(&question);
-		n = file_receive(STDIN_FILENO, message, sizeof message, 0, &parcel);
+		status_socket_open(&request);
+		status_socket_serve(&request);
+		n = file_receive_with_fds(STDIN_FILENO, message, sizeof message, 0, &fds);
 		if (n <= 0)
 			break;
-		begin(&question, message, (size_t)n, parcel);
-		while (parcel.n > 0)
-			let_go(parcel.fd[--parcel.n]);
+		fork_request_process(&request, message, (size_t)n, fds);
+		while (fds.n > 0)
+			close_client_with_timeout(fds.fd[--fds.n]);
 	}
-	shortcut_close();
+	status_socket_close();
 	return 0;
 }
 
@@ -172,7 +172,7 @@ int main(int argc, char **argv)
 	(void)prctl(PR_SET_NAME, MANAGER_PROGRAM); /* it may have been started by a descriptor */
 	if (argc == 2 && strcmp(argv[1], "--version") == 0)
 		return printf(MANAGER_PROGRAM " %s\n", HOLDFAST_VERSION) < 0;
-	r = argc > 1 ? -ENOTSOCK : serve();
+	r = argc > 1 ? -ENOTSOCK : serve_requests();
 	if (r == -ENOTSOCK) {
 		(void)fputs(usage, help ? stdout : stderr);
 		return help ? EXIT_SUCCESS : EX_USAGE;

@@ -12,13 +12,13 @@
 #include <string.h>
 #include <sys/random.h>
 
-#define PATIENCE_US (20 * USEC_PER_SEC) /* another change may come first again and again */
-#define AGAIN_US    (500 * USEC_PER_MSEC)
+#define RETRY_TIMEOUT_US (20 * USEC_PER_SEC) /* another change may come first again and again */
+#define RETRY_INTERVAL_US    (500 * USEC_PER_MSEC)
 
 /* ---- for edits ---- */
 
 /* Ids of volumes that are there at the same time differ in their last byte: it is their port. */
-static bool port_is_taken(const struct config *config, uint32_t id)
+static bool is_volume_port_in_use(const struct config *config, uint32_t id)
 {
 	for (uint8_t i = 0; i < config->n_volumes; i++)
 		if (config->volumes[i].id % VOLUME_PORTS == id % VOLUME_PORTS)
@@ -26,62 +26,62 @@ static bool port_is_taken(const struct config *config, uint32_t id)
 	return false;
 }
 
-uint32_t order_next_id(const struct config *config, uint32_t from)
+uint32_t config_job_peek_next_id(const struct config *config, uint32_t from)
 {
 	uint32_t id = config->managed.last_id + 1;
 
 	if (id < from)
 		id = from;
-	while (port_is_taken(config, id))
+	while (is_volume_port_in_use(config, id))
 		id++;
 	return id;
 }
 
-uint32_t order_new_id(struct config *config)
+uint32_t config_job_allocate_id(struct config *config)
 {
-	config->managed.last_id = order_next_id(config, 0);
+	config->managed.last_id = config_job_peek_next_id(config, 0);
 	return config->managed.last_id;
 }
 
-char *order_new_uuid(void)
+char *config_job_new_uuid(void)
 {
-	char *uuid = or_end(malloc(SITE_UUID_SIZE));
+	char *uuid = exit_if_null(malloc(SITE_UUID_SIZE));
 	uint8_t random[16];
 
 	if (getrandom(random, sizeof random, 0) != sizeof random)
-		refuse("failed", "there are no random numbers");
-	site_uuid(random, uuid);
+		fail_exit("failed", "there are no random numbers");
+	site_format_uuid(random, uuid);
 	return uuid;
 }
 
-struct order order_about(const struct volume_config *volume)
+struct config_job config_job_for_volume(const struct volume_config *volume)
 {
-	struct order order = {.id = volume->id};
+	struct config_job job = {.id = volume->id};
 
-	memcpy(order.object, volume->name, NAME_SIZE);
-	return order;
+	memcpy(job.object, volume->name, NAME_SIZE);
+	return job;
 }
 
-struct volume_config *order_volume(struct order *order, struct config *config)
+struct volume_config *config_job_get_volume(struct config_job *job, struct config *config)
 {
-	int i = config_volume_by_id(config, order->id);
+	int i = config_find_volume_by_id(config, job->id);
 
 	if (i < 0)
-		refuse("in-use", "volume %s is not there any more", order->object);
+		fail_exit("in-use", "volume %s is not there any more", job->object);
 	return &config->volumes[i];
 }
 
-char *order_text(const struct order *order, const char *name)
+char *config_job_string_param(const struct config_job *job, const char *name)
 {
-	return (char *)(uintptr_t)json_string_value(given(order->q, name));
+	return (char *)(uintptr_t)json_string_value(param_get(job->q, name));
 }
 
-void order_notes(const struct order *order, char **notes)
+void config_job_set_notes(const struct config_job *job, char **notes)
 {
-	char *text = order_text(order, "notes");
+	char *text = config_job_string_param(job, "notes");
 
 	if (text && strlen(text) > NOTES_MAX)
-		refuse("bad-value", "notes have at most %d bytes", NOTES_MAX);
+		fail_exit("bad-value", "notes have at most %d bytes", NOTES_MAX);
 	if (text)
 		*notes = text;
 }
@@ -89,22 +89,22 @@ void order_notes(const struct order *order, char **notes)
 /* ---- agreeing on it ---- */
 
 /* The part that agents write, as text, after the order's edit. */
-static char *make(struct order *order, order_edit *edit)
+static char *build_edited_section(struct config_job *job, config_edit_fn *edit)
 {
-	_cleanup_free_ struct config *copy = or_end(malloc(sizeof *copy));
+	_cleanup_free_ struct config *copy = exit_if_null(malloc(sizeof *copy));
 
-	memcpy(copy, order->q->config, sizeof *copy); /* its texts and lists stay the original's */
+	memcpy(copy, job->q->config, sizeof *copy); /* its texts and lists stay the original's */
 	if (!copy->managed.uuid)
-		copy->managed.uuid = order_new_uuid();
-	edit(order, copy);
-	return or_end(config_print_managed(copy));
+		copy->managed.uuid = config_job_new_uuid();
+	edit(job, copy);
+	return exit_if_null(config_print_managed(copy));
 }
 
 /* False: the order changes nothing. It is refused for the first error of its text. */
-static bool changes(const struct question *q, const char *managed)
+static bool validate_and_detect_change(const struct request_context *q, const char *managed)
 {
-	_cleanup_free_ struct config_report *report = or_end(calloc(1, sizeof *report));
-	_cleanup_free_ char *text = or_end(config_join(q->text, managed));
+	_cleanup_free_ struct config_report *report = exit_if_null(calloc(1, sizeof *report));
+	_cleanup_free_ char *text = exit_if_null(config_replace_managed_part(q->config_text, managed));
 	struct config *config = NULL;
 	size_t i = 0;
 	bool same;
@@ -112,7 +112,7 @@ static bool changes(const struct question *q, const char *managed)
 	if (config_load_text("order", text, &config, report) < 0) {
 		while (i + 1 < report->n && report->problem[i].warning)
 			i++;
-		refuse("bad-value", "%s", report->problem[i].text);
+		fail_exit("bad-value", "%s", report->problem[i].text);
 	}
 	same = config->hash == q->config->hash;
 	(void)config_free(config);
@@ -121,85 +121,85 @@ static bool changes(const struct question *q, const char *managed)
 
 /* False: a node was silent, or busy, and is to be asked again. The order is refused if one has
  * refused it, or if it is `late` for that. */
-static bool apply(struct question *q, const char *managed, bool late)
+static bool commit_to_cluster(struct request_context *q, const char *managed, bool late)
 {
-	char base[17], why[TRANSACTION_WHY];
+	char base[17], errmsg[CONFIG_TXN_ERRMSG_SIZE];
 	json_t *status = json_pack("{s:o, s:o}", "servers",
-				   status_rows(q, config_count_nodes(q->config), status_server),
-				   "groups", status_rows(q, q->config->n_groups, status_group));
+				   status_list_to_json(q, config_count_nodes(q->config), status_node_to_json),
+				   "groups", status_list_to_json(q, q->config->n_groups, status_group_to_json));
 	struct transaction t = {.socket = q->config->socket_path,
-				.status = or_end(status),
+				.status = exit_if_null(status),
 				.text = managed,
 				.base = base};
 	bool refused;
 	int r;
 
 	(void)snprintf(base, sizeof base, "%016" PRIx64, q->config->hash);
-	r = transaction_prepare(&t);
-	if (r >= 0 && !transaction_is_needless(&t)) {
-		r = transaction_check(&t);
-		r = r < 0 ? r : transaction_commit(&t);
+	r = config_txn_prepare(&t);
+	if (r >= 0 && !config_txn_is_noop(&t)) {
+		r = config_txn_check_restart(&t);
+		r = r < 0 ? r : config_txn_commit(&t);
 	}
-	refused = r < 0 && (t.refused || late);
-	memcpy(why, t.why, sizeof why);
-	transaction_done(&t);
+	refused = r < 0 && (t.permanent_error || late);
+	memcpy(errmsg, t.errmsg, sizeof errmsg);
+	config_txn_cleanup(&t);
 	if (refused)
-		refuse("failed", "%s", why);
+		fail_exit("failed", "%s", errmsg);
 	return r >= 0;
 }
 
-void order_carry_out(struct question *q, struct order *order, order_edit *edit)
+void config_job_apply(struct request_context *q, struct config_job *job, config_edit_fn *edit)
 {
 	ha_time until;
 
-	if (!q->own && !q->facts->quorate)
-		refuse(answer_code_to_string(ANSWER_NO_QUORUM),
+	if (!q->internal && !q->health->quorate)
+		fail_exit(reply_code_to_string(REPLY_NO_QUORUM),
 		       "command refused, this node has no quorum");
-	take_turn(LANE_CHANGE);
-	until = ha_time_add(clock_boot(), PATIENCE_US);
-	order->q = q;
-	order->wall_s = clock_wall_us() / USEC_PER_SEC;
-	for (look(q);; look(q)) {
-		_cleanup_free_ char *managed = make(order, edit);
+	agent_conn_enter_queue(QUEUE_CONFIG_CHANGE);
+	until = ha_time_add(clock_boottime(), RETRY_TIMEOUT_US);
+	job->q = q;
+	job->wall_s = clock_wall_us() / USEC_PER_SEC;
+	for (state_copy_refresh(q);; state_copy_refresh(q)) {
+		_cleanup_free_ char *managed = build_edited_section(job, edit);
 
-		if (!changes(q, managed) || apply(q, managed, ha_time_reached(until, clock_boot())))
+		if (!validate_and_detect_change(q, managed) || commit_to_cluster(q, managed, ha_time_reached(until, clock_boottime())))
 			return;
-		(void)usleep(AGAIN_US);
+		(void)usleep(RETRY_INTERVAL_US);
 	}
 }
 
-json_t *order_job(struct question *q, struct order order, order_edit *edit, uint8_t kind)
+json_t *config_job_apply_and_track(struct request_context *q, struct config_job job, config_edit_fn *edit, uint8_t kind)
 {
 	json_t *reply;
 
-	order_carry_out(q, &order, edit);
+	config_job_apply(q, &job, edit);
 	reply = json_pack("{s:I}", "job",
-			  (json_int_t)job_begin(kind, order.object, order.id, order.value));
+			  (json_int_t)agent_conn_begin_job(kind, job.object, job.id, job.value));
 	if (kind == JOB_VOLUME_CREATE || kind == JOB_SITE_COMPLETE) /* of what is new */
-		(void)json_object_set_new(reply, "id", json_integer(order.id));
+		(void)json_object_set_new(reply, "id", json_integer(job.id));
 	return reply;
 }
 
-void order_own(struct question *q, order_edit *edit)
+void config_job_apply_internal(struct request_context *q, config_edit_fn *edit)
 {
-	order_carry_out(q, &(struct order){.id = q->id}, edit);
+	config_job_apply(q, &(struct config_job){.id = q->id}, edit);
 }
 
 /* ---- how far a job is ---- */
 
-struct progress job_has_failed(const char *format, ...)
+struct job_progress job_progress_failed(const char *format, ...)
 {
-	struct progress progress = {.state = JOB_FAILED};
+	struct job_progress progress = {.state = JOB_FAILED};
 	va_list args;
 
 	va_start(args, format);
-	(void)vsnprintf(progress.why, sizeof progress.why, format, args);
+	(void)vsnprintf(progress.errmsg, sizeof progress.errmsg, format, args);
 	va_end(args);
 	return progress;
 }
 
-struct progress job_is(bool done, unsigned int percent)
+struct job_progress job_progress_make(bool done, unsigned int percent)
 {
-	return (struct progress){.state = done ? JOB_SUCCEEDED : JOB_RUNNING,
+	return (struct job_progress){.state = done ? JOB_SUCCEEDED : JOB_RUNNING,
 				 .percent = (uint8_t)percent};
 }

@@ -9,39 +9,39 @@
 #include <errno.h>
 #include <stdio.h>
 
-#define AGAIN_S 2
+#define RETRY_DELAY_S 2
 
 /* Fills in why there is no way to the node of `word`, or "". False: nobody knows, since the channel
  * of this node does not run, which is told elsewhere. */
-static bool try_way(const struct config *config, struct word *word)
+static bool probe_proxy_connection(const struct config *config, struct manager_msg *msg)
 {
-	char why[CTL_HOST_ERROR_SIZE] = "it gives no answer";
-	struct ctl_client *client = NULL;
-	int r = ctl_client_connect_host(config->socket_path, config->nodes[word->id].name, why,
+	char errmsg[VARLINK_HOST_ERROR_SIZE] = "it gives no answer";
+	struct varlink_client *client = NULL;
+	int r = varlink_client_connect_host(config->socket_path, config->nodes[msg->id].name, errmsg,
 					&client);
 
-	(void)ctl_client_free(client);
-	(void)snprintf(word->text, sizeof word->text, "%.63s", r < 0 ? why : "");
+	(void)varlink_client_free(client);
+	(void)snprintf(msg->text, sizeof msg->text, "%.63s", r < 0 ? errmsg : "");
 	return r >= 0 || r == -EREMOTEIO || r == -ENXIO || r == -ETIMEDOUT || r == -EBADMSG;
 }
 
-static void try_node(const struct question *q, uint8_t node)
+static void check_and_report_peer(const struct request_context *q, uint8_t node)
 {
-	struct word word = {.kind = WORD_REACH, .id = node};
-	bool known = try_way(q->config, &word);
+	struct manager_msg msg = {.kind = MANAGER_MSG_PEER_CHECK, .id = node};
+	bool known = probe_proxy_connection(q->config, &msg);
 
-	if (known && *word.text && !*q->board->nodes[node].no_commands) {
-		(void)sleep(AGAIN_S); /* one failure may be chance */
-		known = try_way(q->config, &word);
+	if (known && *msg.text && !*q->shm->nodes[node].command_error) {
+		(void)sleep(RETRY_DELAY_S); /* one failure may be chance */
+		known = probe_proxy_connection(q->config, &msg);
 	}
 	if (known)
-		(void)line_say(word);
+		(void)agent_conn_send(msg);
 }
 
-json_t *try_reach(struct question *q)
+json_t *handle_peer_check(struct request_context *q)
 {
 	for (uint8_t n = 0; n < q->config->n_nodes; n++)
 		if (n != q->self && !q->config->nodes[n].removed)
-			try_node(q, n);
+			check_and_report_peer(q, n);
 	return NULL;
 }

@@ -8,35 +8,35 @@
 #include <string.h>
 
 /* Of one object; NULL: of all. */
-static json_t *print(const struct question *q, const struct kind *kind, const char *object)
+static json_t *config_text_to_json(const struct request_context *q, const struct object_type *kind, const char *object)
 {
-	struct config_printer printer = {.config = q->config, .hide = !q->admin};
-	_cleanup_free_ char *text = object ? config_print_by(&printer, kind->section, object)
-					   : config_print_by(&printer, CONFIG_FILE, q->config);
+	struct config_printer printer = {.config = q->config, .hide_secrets = !q->admin};
+	_cleanup_free_ char *text = object ? config_print_with_options(&printer, kind->section, object)
+					   : config_print_with_options(&printer, CONFIG_FILE, q->config);
 
-	return text ? status_text(text) : NULL;
+	return text ? status_string_to_json(text) : NULL;
 }
 
-json_t *answer_config(struct question *q)
+json_t *handle_get_config(struct request_context *q)
 {
-	return json_pack("{s:b, s:o}", "hidden", !q->admin, "text", print(q, NULL, NULL));
+	return json_pack("{s:b, s:o}", "hidden", !q->admin, "text", config_text_to_json(q, NULL, NULL));
 }
 
-json_t *answer_settings(struct question *q)
+json_t *handle_get_settings(struct request_context *q)
 {
-	const char *name = given_text(q, "name"), *object;
-	const struct kind *kind = kind_find(needed_text(q, "kind"));
+	const char *name = param_optional_string(q, "name"), *object;
+	const struct object_type *kind = object_type_find(param_required_string(q, "kind"));
 	json_t *objects = json_array();
 
 	if (!kind)
-		refuse_invalid("kind");
+		fail_exit_invalid_param("kind");
 	name = kind->error ? name : NULL; /* such a kind has only one object */
-	for (size_t i = 0; (object = config_object(q->config, kind->section, i)); i++)
+	for (size_t i = 0; (object = config_get_object(q->config, kind->section, i)); i++)
 		if (!name || strcmp(object, name) == 0) /* each begins with its name */
 			(void)json_array_append_new(objects,
 						    json_pack("{s:s, s:o}", "name", object, "text",
-							      print(q, kind, object)));
+							      config_text_to_json(q, kind, object)));
 	if (name && json_array_size(objects) == 0)
-		refuse_no_such(kind->name, name);
+		fail_exit_no_such_object(kind->name, name);
 	return json_pack("{s:o}", "objects", objects);
 }

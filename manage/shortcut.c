@@ -14,95 +14,95 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define PROCESSES 4 /* at a time; other clients wait to be accepted */
-#define LIFE_S	  1 /* of each: its client has given up by then */
+#define PROCESSES_MAX 4 /* at a time; other clients wait to be accepted */
+#define PROCESS_TIMEOUT_S	  1 /* of each: its client has given up by then */
 
-static struct ctl_listener listener = {.fd = -1};
-static bool tried; /* to listen */
+static struct varlink_listener listener = {.fd = -1};
+static bool listen_attempted; /* to listen */
 
 /* Of each process a pipe, which ends with it. */
-static struct pollfd processes[PROCESSES];
+static struct pollfd processes[PROCESSES_MAX];
 static size_t n_processes;
 
-void let_go(int client)
+void close_client_with_timeout(int client)
 {
-	_ctl_hurry_ struct ctl_hurry hurry = ctl_hurry_begin(true);
+	_varlink_close_timer_ struct varlink_close_timer hurry = varlink_close_timer_start(true);
 
 	(void)close(client);
 }
 
-void shortcut_open(const struct question *q)
+void status_socket_open(const struct request_context *q)
 {
 	struct sockaddr_un address;
 	int r;
 
-	if (tried || !q->config)
+	if (listen_attempted || !q->config)
 		return;
-	tried = true;
-	r = ctl_shortcut_path(q->config->socket_path, &address);
+	listen_attempted = true;
+	r = varlink_status_address(q->config->socket_path, &address);
 	if (r >= 0) {
 		(void)unlink(address.sun_path); /* a former manager may be frozen with it */
-		r = ctl_listener_open(&listener, address.sun_path);
+		r = varlink_listener_open(&listener, address.sun_path);
 	}
 	if (r < 0)
-		log_notice("cannot listen on %s" CTL_SHORTCUT ": %s. holdfast status still works, "
+		log_notice("cannot listen on %s" VARLINK_STATUS_SUFFIX ": %s. holdfast status still works, "
 			   "but takes more time of holdfastd",
 			   q->config->socket_path, strerror(-r));
 }
 
-void shortcut_close(void)
+void status_socket_close(void)
 {
-	ctl_listener_close(&listener);
+	varlink_listener_close(&listener);
 }
 
-void shortcut_disown(void)
+void status_socket_close_in_child(void)
 {
 	cleanup_closep(&listener.fd);
 	while (n_processes > 0)
 		(void)close(processes[--n_processes].fd);
 }
 
-static _Noreturn void answer(struct question *q, int client)
+static _Noreturn void send_status_and_exit(struct request_context *q, int client)
 {
-	shortcut_disown();
-	(void)alarm(LIFE_S);
-	q->parameters = or_end(json_object());
-	line_go_without(client);
-	look_without_line(q, STDIN_FILENO);
+	status_socket_close_in_child();
+	(void)alarm(PROCESS_TIMEOUT_S);
+	q->parameters = exit_if_null(json_object());
+	agent_conn_init_client_only(client);
+	state_copy_refresh_fast_path(q, STDIN_FILENO);
 	(void)close(STDIN_FILENO);
-	reply(answer_status(q));
+	agent_conn_reply_to_client(handle_get_status(q));
 	_exit(EXIT_SUCCESS);
 }
 
-static void accept_client(struct question *q)
+static void accept_status_client(struct request_context *q)
 {
 	int client = accept4(listener.fd, NULL, NULL, SOCK_NONBLOCK);
-	struct ctl_peer peer;
-	int life[2];
+	struct varlink_peer peer;
+	int exit_pipe[2];
 
 	if (client < 0 && errno != EAGAIN && errno != ECONNABORTED && errno != EINTR) {
-		shortcut_close(); /* out of descriptors or memory: poll() would never wait again */
-		tried = false;
+		status_socket_close(); /* out of descriptors or memory: poll() would never wait again */
+		listen_attempted = false;
 	}
 	if (client < 0)
 		return;
-	if (ctl_peer_read(client, look_groups(), &peer) >= 0 && peer.access >= CTL_ACCESS_VIEW &&
-	    pipe(life) == 0) {
-		look_ahead(q);
-		processes[n_processes++] = (struct pollfd){.fd = life[0]};
+	if (varlink_read_peer_creds(client, state_copy_access_groups(), &peer) >= 0 && peer.access >= VARLINK_ACCESS_VIEW &&
+	    pipe(exit_pipe) == 0) {
+		state_copy_preload_config(q);
+		processes[n_processes++] = (struct pollfd){.fd = exit_pipe[0]};
 		if (fork() == 0)
-			answer(q, client);
-		(void)close(life[1]);
+			send_status_and_exit(q, client);
+		(void)close(exit_pipe[1]);
 	}
-	let_go(client);
+	close_client_with_timeout(client);
 }
 
-void shortcut_serve(struct question *q)
+void status_socket_serve(struct request_context *q)
 {
 	for (;;) {
-		struct pollfd fds[2 + PROCESSES] = {
+		struct pollfd fds[2 + PROCESSES_MAX] = {
 			{.fd = STDIN_FILENO, .events = POLLIN},
-			{.fd = n_processes < PROCESSES ? listener.fd : -1, .events = POLLIN}};
+			{.fd = n_processes < PROCESSES_MAX ? listener.fd : -1, .events = POLLIN}};
 
 		memcpy(fds + 2, processes, sizeof processes);
 		if (poll(fds, 2 + n_processes, -1) < 0 || fds[0].revents)
@@ -113,6 +113,6 @@ void shortcut_serve(struct question *q)
 				processes[i] = processes[--n_processes];
 			}
 		if (fds[1].revents)
-			accept_client(q);
+			accept_status_client(q);
 	}
 }

@@ -17,12 +17,12 @@
 
 #define STEP_TIMEOUT_US (30 * USEC_PER_SEC)
 
-struct step *steps_add(struct steps *steps, const char *node, enum volume_order_kind what,
+struct volume_step *volume_steps_add(struct volume_steps *steps, const char *node, enum volume_command_type what,
 		       const char *name)
 {
-	struct step *step = &steps->of[steps->n++];
+	struct volume_step *step = &steps->list[steps->n++];
 
-	*step = (struct step){.what = what};
+	*step = (struct volume_step){.kind = what};
 	(void)snprintf(step->node, sizeof step->node, "%s", node);
 	(void)snprintf(step->name, sizeof step->name, "%s", name);
 	return step;
@@ -30,139 +30,139 @@ struct step *steps_add(struct steps *steps, const char *node, enum volume_order_
 
 /* ---- carrying them out ---- */
 
-struct run {
+struct step_run {
 	const char *socket;
 	uint32_t id;
-	char why[256]; /* of the first failure; "": there was none */
-	bool held;
-	struct steps made;	    /* what takes the snapshots back */
+	char errmsg[256]; /* of the first failure; "": there was none */
+	bool writes_suspended;
+	struct volume_steps rollback;	    /* what takes the snapshots back */
 	json_int_t checked_wall_us; /* the snapshot of the last check was made then; 0: none was */
 };
 
 /* A step that is under way. */
-struct begun {
-	const struct step *step;
-	struct ctl_client *client; /* NULL: it is not */
+struct running_step {
+	const struct volume_step *step;
+	struct varlink_client *client; /* NULL: it is not */
 };
 
-static void fail(struct run *run, const struct begun *b, int r, const char *text)
+static void record_step_failure(struct step_run *run, const struct running_step *b, int r, const char *text)
 {
 	if (r == -EREMOTEIO && b->client)
-		text = field_string(ctl_client_error_parameters(b->client), "message");
-	if (!*run->why)
-		(void)snprintf(run->why, sizeof run->why, "%s: %.200s", b->step->node,
+		text = field_get_string(varlink_client_error_parameters(b->client), "message");
+	if (!*run->errmsg)
+		(void)snprintf(run->errmsg, sizeof run->errmsg, "%s: %.200s", b->step->node,
 			       *text ? text : strerror(-r));
 }
 
-static struct begun begin(struct run *run, const struct step *step)
+static struct running_step start_remote_step(struct step_run *run, const struct volume_step *step)
 {
-	char error[CTL_HOST_ERROR_SIZE] = "";
-	struct begun b = {.step = step};
-	int r = ctl_client_connect_host(run->socket, step->node, error, &b.client);
+	char error[VARLINK_HOST_ERROR_SIZE] = "";
+	struct running_step b = {.step = step};
+	int r = varlink_client_connect_host(run->socket, step->node, error, &b.client);
 
 	if (r >= 0)
-		r = ctl_client_call_more(b.client, "VolumeStep",
+		r = varlink_client_call_more(b.client, "VolumeStep",
 					 json_pack("{s:I, s:s, s:b, s:s*}", "volume",
 						   (json_int_t)run->id, "step",
-						   step_words[step->what], "force", step->force,
+						   volume_step_names[step->kind], "force", step->force,
 						   "name", *step->name ? step->name : NULL));
 	if (r < 0) {
-		fail(run, &b, r, error);
-		b.client = ctl_client_free(b.client);
+		record_step_failure(run, &b, r, error);
+		b.client = varlink_client_free(b.client);
 	}
 	return b;
 }
 
 /* Rule U14b: either node may be the one that writes the snapshot back. */
-static void compare(struct run *run, const struct begun *b)
+static void compare_snapshot_times(struct step_run *run, const struct running_step *b)
 {
 	json_int_t before = run->checked_wall_us;
 	const json_t *snapshot;
 	json_t *reply = NULL;
-	int r = ctl_client_call(b->client, "VolumeSnapshots", json_pack("{s:b}", "own", 1),
+	int r = varlink_client_call(b->client, "VolumeSnapshots", json_pack("{s:b}", "own", 1),
 				STEP_TIMEOUT_US, &reply);
 
 	if (r < 0)
-		fail(run, b, r, "");
+		record_step_failure(run, b, r, "");
 	field_each (snapshot, reply, "snapshots")
-		if (field_integer(snapshot, "id") == run->id &&
-		    field_is(snapshot, "name", b->step->name))
-			run->checked_wall_us = field_integer(snapshot, "created_wall_us");
+		if (field_get_int(snapshot, "id") == run->id &&
+		    field_equals(snapshot, "name", b->step->name))
+			run->checked_wall_us = field_get_int(snapshot, "created_wall_us");
 	if (before && llabs(run->checked_wall_us - before) > VOLUME_SNAPSHOT_APART_US)
-		fail(run, b, -ENOTUNIQ,
+		record_step_failure(run, b, -ENOTUNIQ,
 		     "its snapshot of this name is of another time than that of the other copy");
 }
 
 /* Waits for the end of a step, if it is under way. */
-static void finish(struct run *run, struct begun *b)
+static void wait_for_step(struct step_run *run, struct running_step *b)
 {
 	json_t *reply = NULL;
 	int r;
 
 	if (!b->client)
 		return;
-	r = ctl_client_next(b->client, STEP_TIMEOUT_US, &reply);
+	r = varlink_client_next_reply(b->client, STEP_TIMEOUT_US, &reply);
 	if (r < 0)
-		fail(run, b, r, "");
-	else if (b->step->what == VOLUME_CHECK)
-		compare(run, b);
-	b->client = ctl_client_free(b->client);
-	run->held |= r >= 0 && b->step->what == VOLUME_HOLD;
+		record_step_failure(run, b, r, "");
+	else if (b->step->kind == VOLUME_CHECK_SNAPSHOT)
+		compare_snapshot_times(run, b);
+	b->client = varlink_client_free(b->client);
+	run->writes_suspended |= r >= 0 && b->step->kind == VOLUME_SUSPEND_IO;
 	if (r != -EREMOTEIO &&
-	    b->step->what == VOLUME_SNAPSHOT) /* without an answer it may be made */
-		(void)steps_add(&run->made, b->step->node, VOLUME_SNAPSHOT_REMOVE, b->step->name);
+	    b->step->kind == VOLUME_SNAPSHOT) /* without an answer it may be made */
+		(void)volume_steps_add(&run->rollback, b->step->node, VOLUME_SNAPSHOT_REMOVE, b->step->name);
 }
 
-static void carry_out(struct run *run, const struct steps *steps)
+static void execute_steps(struct step_run *run, const struct volume_steps *steps)
 {
-	struct begun before = {0}, b; /* the first: a snapshot that is being made */
+	struct running_step before = {0}, b; /* the first: a snapshot that is being made */
 
-	for (const struct step *step = steps->of; step < steps->of + steps->n; step++) {
-		if (step->what == VOLUME_GO_ON)
-			finish(run, &before);
+	for (const struct volume_step *step = steps->list; step < steps->list + steps->n; step++) {
+		if (step->kind == VOLUME_RESUME_IO)
+			wait_for_step(run, &before);
 		/* a volume that is held goes on in any case; nothing else does after a failure */
-		if (*run->why && !(step->what == VOLUME_GO_ON && run->held) &&
-		    !(step->what == VOLUME_SNAPSHOT && steps->part))
+		if (*run->errmsg && !(step->kind == VOLUME_RESUME_IO && run->writes_suspended) &&
+		    !(step->kind == VOLUME_SNAPSHOT && steps->allow_partial))
 			continue;
-		b = begin(run, step);
-		if (b.client && step->what == VOLUME_SNAPSHOT && !before.client) {
+		b = start_remote_step(run, step);
+		if (b.client && step->kind == VOLUME_SNAPSHOT && !before.client) {
 			before = b;
 			continue;
 		}
-		finish(run, &b);
-		finish(run, &before);
+		wait_for_step(run, &b);
+		wait_for_step(run, &before);
 	}
-	finish(run, &before);
+	wait_for_step(run, &before);
 	/* A snapshot that only some copies have, or that is not of one moment, is none: its name
 	 * would be taken, and somebody might rely on it. */
-	while (*run->why && !steps->part && run->made.n > 0) {
-		b = begin(run, &run->made.of[--run->made.n]);
-		finish(run, &b);
+	while (*run->errmsg && !steps->allow_partial && run->rollback.n > 0) {
+		b = start_remote_step(run, &run->rollback.list[--run->rollback.n]);
+		wait_for_step(run, &b);
 	}
 }
 
-uint64_t steps_job(struct question *q, const struct steps *steps, uint8_t kind, struct order order)
+uint64_t volume_steps_run_job(struct request_context *q, const struct volume_steps *steps, uint8_t kind, struct config_job change)
 {
-	struct run run = {.id = steps->id};
-	uint64_t job = job_begin(kind, order.object, order.id, order.value);
+	struct step_run run = {.id = steps->id};
+	uint64_t job = agent_conn_begin_job(kind, change.object, change.id, change.value);
 
-	reply(json_pack("{s:I}", "job", (json_int_t)job));
-	take_turn(LANE_STEPS);
+	agent_conn_reply_to_client(json_pack("{s:I}", "job", (json_int_t)job));
+	agent_conn_enter_queue(QUEUE_VOLUME_STEPS);
 	if (steps->check) {
-		look(q);
+		state_copy_refresh(q);
 		steps->check(q, steps->id);
 	}
 	run.socket = q->config->socket_path;
-	carry_out(&run, steps);
-	if (*run.why)
-		refuse("failed", "%s", run.why);
+	execute_steps(&run, steps);
+	if (*run.errmsg)
+		fail_exit("failed", "%s", run.errmsg);
 	return job;
 }
 
 /* ---- snapshots ---- */
 
 /* What can be a name of a snapshot, by the time of day. */
-static void name_by_time(const char *prefix, char ret[NAME_SIZE])
+static void make_timestamp_name(const char *prefix, char ret[NAME_SIZE])
 {
 	time_t now = (time_t)(clock_wall_us() / USEC_PER_SEC);
 	struct tm tm;
@@ -172,7 +172,7 @@ static void name_by_time(const char *prefix, char ret[NAME_SIZE])
 		(void)strftime(ret + n, NAME_SIZE - n, "%Y%m%d-%H%M%S", &tm);
 }
 
-static bool has_snapshot(const struct board_volume *here, const char *name)
+static bool has_snapshot(const struct shm_volume *here, const char *name)
 {
 	for (size_t i = 0; i < here->n_snapshots; i++)
 		if (strcmp(here->snapshots[i].name, name) == 0)
@@ -180,220 +180,220 @@ static bool has_snapshot(const struct board_volume *here, const char *name)
 	return false;
 }
 
-static void check_thin(const struct volume_config *volume)
+static void check_volume_is_thin(const struct volume_config *volume)
 {
 	if (!volume->thin)
-		refuse("not-thin",
+		fail_exit("not-thin",
 		       "volume %s is not thin, so it cannot have snapshots. They need a volume "
 		       "that was created with --thin",
 		       volume->name);
 }
 
 /* A step at each complete copy that can be reached; to remove something, at each copy. */
-static void add_to_copies(const struct question *q, struct steps *steps,
-			  enum volume_order_kind what, const char *name)
+static void add_step_for_replicas(const struct request_context *q, struct volume_steps *steps,
+			  enum volume_command_type kind, const char *name)
 {
-	const struct verdict_volume *fact =
-		&q->facts->volumes[config_volume_by_id(q->config, steps->id)];
+	const struct health_volume *fact =
+		&q->health->volumes[config_find_volume_by_id(q->config, steps->id)];
 	unsigned int n;
 
-	node_mask_for_each (n, fact->copies)
-		if (q->facts->nodes[n].member &&
-		    (what == VOLUME_SNAPSHOT_REMOVE ||
-		     strcmp(verdict_copy(q->facts, fact, (uint8_t)n), "complete") == 0))
-			(void)steps_add(steps, q->facts->nodes[n].name, what, name);
+	node_mask_for_each (n, fact->replicas)
+		if (q->health->nodes[n].member &&
+		    (kind == VOLUME_SNAPSHOT_REMOVE ||
+		     strcmp(health_replica_state_name(q->health, fact, (uint8_t)n), "complete") == 0))
+			(void)volume_steps_add(steps, q->health->nodes[n].name, kind, name);
 }
 
 /* A snapshot of all complete copies, while whoever writes is held. Returns the job. */
-static uint64_t make_snapshot(struct question *q, uint8_t i, const char *name)
+static uint64_t snapshot_all_replicas(struct request_context *q, uint8_t i, const char *name)
 {
 	const struct volume_config *volume = &q->config->volumes[i];
-	uint16_t group = q->facts->volumes[i].group;
+	uint16_t group = q->health->volumes[i].group;
 	/* what nobody has asked for is not asked for again either */
-	struct steps steps = {.id = volume->id, .part = q->own};
+	struct volume_steps steps = {.id = volume->id, .allow_partial = q->internal};
 	const char *writer = NULL;
 
-	if (group < q->facts->n_groups && !volume->target)
-		writer = names_node(q->config, q->facts->groups[group].current);
+	if (group < q->health->n_groups && !volume->target)
+		writer = config_node_name(q->config, q->health->groups[group].current);
 	if (writer)
-		(void)steps_add(&steps, writer, VOLUME_HOLD, "");
-	add_to_copies(q, &steps, VOLUME_SNAPSHOT, name);
+		(void)volume_steps_add(&steps, writer, VOLUME_SUSPEND_IO, "");
+	add_step_for_replicas(q, &steps, VOLUME_SNAPSHOT, name);
 	if (writer)
-		(void)steps_add(&steps, writer, VOLUME_GO_ON, "");
-	return steps_job(q, &steps, JOB_VOLUME_SNAPSHOT, order_about(volume));
+		(void)volume_steps_add(&steps, writer, VOLUME_RESUME_IO, "");
+	return volume_steps_run_job(q, &steps, JOB_VOLUME_SNAPSHOT, config_job_for_volume(volume));
 }
 
 /* At the site that is copied to at snapshots only, when all data have come. */
-json_t *volume_keep(struct question *q)
+json_t *handle_snapshot_received_data(struct request_context *q)
 {
-	const char *name = needed_text(q, "name");
-	int i = config_volume_by_id(q->config, q->id);
+	const char *name = param_required_string(q, "name");
+	int i = config_find_volume_by_id(q->config, q->id);
 
-	if (i >= 0 && q->config->volumes[i].thin && !has_snapshot(&q->board->volumes[i], name) &&
-	    q->board->volumes[i].n_snapshots < VOLUME_SNAPSHOTS_MAX)
-		job_end(make_snapshot(q, (uint8_t)i, name), "");
+	if (i >= 0 && q->config->volumes[i].thin && !has_snapshot(&q->shm->volumes[i], name) &&
+	    q->shm->volumes[i].n_snapshots < VOLUME_SNAPSHOTS_MAX)
+		agent_conn_end_job(snapshot_all_replicas(q, (uint8_t)i, name), "");
 	return NULL;
 }
 
-static json_t *remove_snapshot(struct question *q, const struct volume_config *volume,
+static json_t *remove_snapshot(struct request_context *q, const struct volume_config *volume,
 			       const char *name)
 {
-	struct steps steps = {.id = volume->id};
+	struct volume_steps steps = {.id = volume->id};
 
 	if (volume->back && strcmp(volume->back, name) == 0)
-		refuse("in-use", "volume %s gets the data of snapshot %s when its group starts",
+		fail_exit("in-use", "volume %s gets the data of snapshot %s when its group starts",
 		       volume->name, name);
-	add_to_copies(q, &steps, VOLUME_SNAPSHOT_REMOVE, name);
-	job_end(steps_job(q, &steps, JOB_VOLUME_SNAPSHOT, order_about(volume)), "");
+	add_step_for_replicas(q, &steps, VOLUME_SNAPSHOT_REMOVE, name);
+	agent_conn_end_job(volume_steps_run_job(q, &steps, JOB_VOLUME_SNAPSHOT, config_job_for_volume(volume)), "");
 	return NULL;
 }
 
-json_t *volume_snapshot(struct question *q)
+json_t *handle_volume_snapshot(struct request_context *q)
 {
-	uint8_t i = (uint8_t)needed_object(q, "volume", "volume");
+	uint8_t i = (uint8_t)param_required_object(q, "volume", "volume");
 	const struct volume_config *volume = &q->config->volumes[i];
-	const char *name = given_text(q, "name");
-	bool remove = given_flag(q, "delete");
+	const char *name = param_optional_string(q, "name");
+	bool remove = param_optional_flag(q, "delete");
 	uint32_t id = volume->id;
 	char by_time[NAME_SIZE];
 
-	if (name ? parse_name(name) < 0 : remove)
-		refuse_invalid("name");
-	check_thin(volume);
+	if (name ? parse_object_name(name) < 0 : remove)
+		fail_exit_invalid_param("name");
+	check_volume_is_thin(volume);
 	if (remove)
 		return remove_snapshot(q, volume, name);
-	if (name && has_snapshot(&q->board->volumes[i], name))
-		refuse("exists", "volume %s has a snapshot %s already", volume->name, name);
-	if (q->board->volumes[i].n_snapshots == VOLUME_SNAPSHOTS_MAX)
-		refuse("too-long", "volume %s has %d snapshots already. Delete one first",
+	if (name && has_snapshot(&q->shm->volumes[i], name))
+		fail_exit("exists", "volume %s has a snapshot %s already", volume->name, name);
+	if (q->shm->volumes[i].n_snapshots == VOLUME_SNAPSHOTS_MAX)
+		fail_exit("too-long", "volume %s has %d snapshots already. Delete one first",
 		       volume->name, VOLUME_SNAPSHOTS_MAX);
-	name_by_time("", by_time);
-	job_end(make_snapshot(q, i, name ?: by_time), "");
-	pair_refresh(q, id, name ?: by_time);
+	make_timestamp_name("", by_time);
+	agent_conn_end_job(snapshot_all_replicas(q, i, name ?: by_time), "");
+	pair_replicate_snapshot(q, id, name ?: by_time);
 	return NULL;
 }
 
-static uint8_t index_of(const struct question *q, uint32_t id)
+static uint8_t volume_index_or_fail(const struct request_context *q, uint32_t id)
 {
-	int i = config_volume_by_id(q->config, id);
+	int i = config_find_volume_by_id(q->config, id);
 
 	if (i < 0)
-		refuse("in-use", "the volume is not there any more");
+		fail_exit("in-use", "the volume is not there any more");
 	return (uint8_t)i;
 }
 
-void snapshot_check_back(const struct question *q, uint32_t id)
+void snapshot_check_can_restore(const struct request_context *q, uint32_t id)
 {
-	uint8_t index = index_of(q, id);
+	uint8_t index = volume_index_or_fail(q, id);
 	const struct volume_config *volume = &q->config->volumes[index];
-	const struct verdict_volume *fact = &q->facts->volumes[index];
-	const struct verdict_group *group =
-		fact->group < q->facts->n_groups ? &q->facts->groups[fact->group] : NULL;
+	const struct health_volume *fact = &q->health->volumes[index];
+	const struct health_group *group =
+		fact->group < q->health->n_groups ? &q->health->groups[fact->group] : NULL;
 
 	if (volume->deleted_s)
-		refuse("offline", "volume %s is deleted. First: holdfast volume restore %s",
+		fail_exit("offline", "volume %s is deleted. First: holdfast volume restore %s",
 		       volume->name, volume->name);
-	if (config_find(q->config, CONFIG_PAIR, volume->name) >= 0 || volume->target)
-		refuse("paired",
+	if (config_find_object(q->config, CONFIG_PAIR, volume->name) >= 0 || volume->target)
+		fail_exit("paired",
 		       "volume %s is paired with one at another site. First: holdfast volume "
 		       "unpair %s",
 		       volume->name, volume->name);
 	if (group && (group->wanted || group->current != NODE_NONE))
-		refuse("group-running",
+		fail_exit("group-running",
 		       "volume %s is in use. First stop its group: holdfast group stop %s",
 		       volume->name, group->name);
-	if (!fact->complete)
-		refuse("target-down", "no complete copy of volume %s can be reached", volume->name);
-	check_thin(volume);
+	if (!fact->up_to_date)
+		fail_exit("target-down", "no complete copy of volume %s can be reached", volume->name);
+	check_volume_is_thin(volume);
 }
 
 /* The present data are kept as a snapshot, too. */
-struct steps snapshot_steps_back(const struct question *q, uint8_t volume, const char *name)
+struct volume_steps snapshot_build_restore_steps(const struct request_context *q, uint8_t volume, const char *name)
 {
-	struct steps steps = {.id = q->config->volumes[volume].id, .check = snapshot_check_back};
+	struct volume_steps steps = {.id = q->config->volumes[volume].id, .check = snapshot_check_can_restore};
 	char lost[NAME_SIZE];
 
-	snapshot_check_back(q, steps.id);
-	name_by_time("lost-", lost);
-	add_to_copies(q, &steps, VOLUME_CHECK, name);
-	add_to_copies(q, &steps, VOLUME_SNAPSHOT, lost);
+	snapshot_check_can_restore(q, steps.id);
+	make_timestamp_name("lost-", lost);
+	add_step_for_replicas(q, &steps, VOLUME_CHECK_SNAPSHOT, name);
+	add_step_for_replicas(q, &steps, VOLUME_SNAPSHOT, lost);
 	return steps;
 }
 
 /* ---- the end of a split ---- */
 
 /* A node with a copy that is no member: its copy stays cut off (U4). NODE_NONE: there is none. */
-static uint8_t who_is_out(const struct question *q, const struct verdict_volume *fact)
+static uint8_t find_non_member_replica(const struct request_context *q, const struct health_volume *fact)
 {
 	unsigned int n;
 
-	node_mask_for_each (n, fact->copies) {
-		if (!q->facts->nodes[n].member)
+	node_mask_for_each (n, fact->replicas) {
+		if (!q->health->nodes[n].member)
 			return (uint8_t)n;
 	}
 	return NODE_NONE;
 }
 
-static void check_heal(const struct question *q, uint32_t id)
+static void check_split_can_be_healed(const struct request_context *q, uint32_t id)
 {
-	uint8_t index = index_of(q, id), keep = (uint8_t)needed_object(q, "keep", "server");
+	uint8_t index = volume_index_or_fail(q, id), keep = (uint8_t)param_required_object(q, "keep", "server");
 	const struct volume_config *volume = &q->config->volumes[index];
-	const struct verdict_volume *fact = &q->facts->volumes[index];
+	const struct health_volume *fact = &q->health->volumes[index];
 	const char *name = q->config->nodes[keep].name;
-	uint8_t out = who_is_out(q, fact);
+	uint8_t out = find_non_member_replica(q, fact);
 	bool split = false;
 	unsigned int n;
 
-	node_mask_for_each (n, fact->copies)
-		split |= fact->on[n].copy == COPY_SPLIT;
-	if (!node_mask_has(fact->copies, keep))
-		refuse("bad-target", "node %s has no copy of volume %s", name, volume->name);
+	node_mask_for_each (n, fact->replicas)
+		split |= fact->on[n].replica_state == REPLICA_SPLIT_BRAIN;
+	if (!node_mask_has(fact->replicas, keep))
+		fail_exit("bad-target", "node %s has no copy of volume %s", name, volume->name);
 	if (!split)
-		refuse("nothing-to-do", "the copies of volume %s are not split", volume->name);
+		fail_exit("nothing-to-do", "the copies of volume %s are not split", volume->name);
 	if (out != NODE_NONE)
-		refuse("target-down",
+		fail_exit("target-down",
 		       "node %s has a copy of volume %s, and is not in the cluster. Repeat "
 		       "this command when it is",
 		       q->config->nodes[out].name, volume->name);
-	if (!node_mask_has(fact->intent.current, keep))
-		refuse("in-use",
+	if (!node_mask_has(fact->desired.up_to_date, keep))
+		fail_exit("in-use",
 		       "volume %s works with the data of another node. To use those of %s "
 		       "instead: holdfast group stop %s, then holdfast volume promote %s %s "
 		       "--accept-data-loss, then repeat this command",
 		       volume->name, name,
-		       fact->group < q->facts->n_groups ? q->facts->groups[fact->group].name
+		       fact->group < q->health->n_groups ? q->health->groups[fact->group].name
 							: volume->name,
 		       volume->name, name);
-	if (!volume->thin && !given_flag(q, "accept_data_loss"))
-		refuse("data-loss",
+	if (!volume->thin && !param_optional_flag(q, "accept_data_loss"))
+		fail_exit("data-loss",
 		       "no snapshot can be kept of the data that are overwritten: volume %s is "
 		       "not thin. To accept that: --accept-data-loss",
 		       volume->name);
 }
 
 /* `keep` names a node, or a site. */
-json_t *volume_heal(struct question *q)
+json_t *handle_volume_heal(struct request_context *q)
 {
-	const struct volume_config *volume = needed_volume(q);
-	const char *keep = needed_text(q, "keep");
-	bool force = given_flag(q, "accept_data_loss");
-	bool theirs = config_find(q->config, CONFIG_SITE, keep) >= 0;
-	struct steps steps = {.id = volume->id, .check = check_heal};
+	const struct volume_config *volume = param_required_volume(q);
+	const char *keep = param_required_string(q, "keep");
+	bool force = param_optional_flag(q, "accept_data_loss");
+	bool theirs = config_find_object(q->config, CONFIG_SITE, keep) >= 0;
+	struct volume_steps steps = {.id = volume->id, .check = check_split_can_be_healed};
 	char lost[NAME_SIZE];
 	uint8_t node;
 
 	if (config_find_node(q->config, keep) < 0 &&
 	    (theirs || strcmp(keep, q->config->cluster_name) == 0))
-		return pair_heal(q, volume, !theirs);
-	node = (uint8_t)needed_object(q, "keep", "server");
-	check_heal(q, volume->id);
-	name_by_time("lost-", lost);
+		return pair_resolve_split_brain(q, volume, !theirs);
+	node = (uint8_t)param_required_object(q, "keep", "server");
+	check_split_can_be_healed(q, volume->id);
+	make_timestamp_name("lost-", lost);
 	for (uint8_t k = 0; k < volume->n_nodes; k++)
 		if (volume->nodes[k] != node)
-			steps_add(&steps, q->config->nodes[volume->nodes[k]].name, VOLUME_DISCARD,
+			volume_steps_add(&steps, q->config->nodes[volume->nodes[k]].name, VOLUME_DISCARD,
 				  lost)
 				->force = force;
-	(void)steps_add(&steps, keep, VOLUME_KEEP, "");
-	job_end(steps_job(q, &steps, JOB_VOLUME_HEAL, order_about(volume)), "");
+	(void)volume_steps_add(&steps, keep, VOLUME_KEEP, "");
+	agent_conn_end_job(volume_steps_run_job(q, &steps, JOB_VOLUME_HEAL, config_job_for_volume(volume)), "");
 	return NULL;
 }

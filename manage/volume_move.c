@@ -12,13 +12,13 @@
 #include <string.h>
 
 /* For a copy that cannot be made: who waits is told why before the move is given up. */
-#define TELL_US	    (5 * USEC_PER_SEC)
-#define PATIENCE_US (8 * USEC_PER_SEC)
+#define REPORT_FAILURE_US	    (5 * USEC_PER_SEC)
+#define CREATE_TIMEOUT_US (8 * USEC_PER_SEC)
 
 /* ---- what the configuration says ---- */
 
 /* Where that node has its copy among those of the volume; -1: it has none. */
-static int place_of(const struct config *config, const struct volume_config *volume,
+static int replica_position(const struct config *config, const struct volume_config *volume,
 		    const char *node)
 {
 	for (int i = 0; i < volume->n_nodes; i++)
@@ -28,73 +28,73 @@ static int place_of(const struct config *config, const struct volume_config *vol
 }
 
 /* The move that is under way is to be taken back. */
-static bool is_back(const struct volume_config *volume, const char *from, const char *to)
+static bool reverses_current_move(const struct volume_config *volume, const char *from, const char *to)
 {
 	return volume->from && volume->to && strcmp(volume->from, to) == 0 &&
 	       strcmp(volume->to, from) == 0;
 }
 
-static void replace(struct config *config, struct volume_config *volume, const char *from,
+static void replace_replica_node(struct config *config, struct volume_config *volume, const char *from,
 		    const char *to)
 {
-	int place = place_of(config, volume, from), node = config_find_node(config, to);
+	int position = replica_position(config, volume, from), node = config_find_node(config, to);
 
-	if (place >= 0 && node >= 0)
-		volume->nodes[place] = (uint8_t)node;
+	if (position >= 0 && node >= 0)
+		volume->nodes[position] = (uint8_t)node;
 }
 
 /* ---- the order ---- */
 
-static void move(struct order *order, struct config *config)
+static void edit_start_move(struct config_job *change, struct config *config)
 {
-	struct volume_config *volume = order_volume(order, config);
-	char *from = order_text(order, "from");
-	char *to = order_text(order, "to");
-	enum config_move stage = config_move_of(config, volume);
+	struct volume_config *volume = config_job_get_volume(change, config);
+	char *from = config_job_string_param(change, "from");
+	char *to = config_job_string_param(change, "to");
+	enum config_move_phase phase = config_get_move_phase(config, volume);
 
-	if (order->value && volume->moved_s == order->value)
+	if (change->value && volume->moved_s == change->value)
 		return; /* by the first try, though its answer was lost */
 	if (volume->deleted_s)
-		refuse("offline", "volume %s is deleted", volume->name);
-	if (is_back(volume, from, to) && stage == CONFIG_MOVE_MAKES)
+		fail_exit("offline", "volume %s is deleted", volume->name);
+	if (reverses_current_move(volume, from, to) && phase == CONFIG_MOVE_CREATING)
 		to = NULL; /* nothing has left yet */
-	else if (is_back(volume, from, to))
-		replace(config, volume, from, to);
-	else if (stage == CONFIG_MOVE_MAKES || stage == CONFIG_MOVE_COPIES)
-		refuse("busy", "a copy of volume %s is moving from %s to %s already", volume->name,
+	else if (reverses_current_move(volume, from, to))
+		replace_replica_node(config, volume, from, to);
+	else if (phase == CONFIG_MOVE_CREATING || phase == CONFIG_MOVE_SYNCING)
+		fail_exit("busy", "a copy of volume %s is moving from %s to %s already", volume->name,
 		       volume->from, volume->to);
-	else if (place_of(config, volume, from) < 0 || place_of(config, volume, to) >= 0)
-		refuse("bad-target", "volume %s has no copy on %s, or one on %s already",
+	else if (replica_position(config, volume, from) < 0 || replica_position(config, volume, to) >= 0)
+		fail_exit("bad-target", "volume %s has no copy on %s, or one on %s already",
 		       volume->name, from, to);
 	volume->from = from;
 	volume->to = to;
 	/* no two moves have the same number */
-	order->value = order->wall_s > volume->moved_s ? order->wall_s : volume->moved_s + 1;
-	volume->moved_s = order->value;
+	change->value = change->wall_s > volume->moved_s ? change->wall_s : volume->moved_s + 1;
+	volume->moved_s = change->value;
 }
 
 /* ---- the steps: nothing is changed if another order came first ---- */
 
-static struct volume_config *find_at(struct order *order, struct config *config,
-				     enum config_move stage)
+static struct volume_config *find_volume_in_phase(struct config_job *change, struct config *config,
+				     enum config_move_phase phase)
 {
-	struct volume_config *volume = order_volume(order, config);
+	struct volume_config *volume = config_job_get_volume(change, config);
 
-	return volume->moved_s == order->value && config_move_of(config, volume) == stage ? volume
+	return volume->moved_s == change->value && config_get_move_phase(config, volume) == phase ? volume
 											  : NULL;
 }
 
-static void begin_copy(struct order *order, struct config *config)
+static void edit_begin_sync(struct config_job *change, struct config *config)
 {
-	struct volume_config *volume = find_at(order, config, CONFIG_MOVE_MAKES);
+	struct volume_config *volume = find_volume_in_phase(change, config, CONFIG_MOVE_CREATING);
 
 	if (volume)
-		replace(config, volume, volume->from, volume->to);
+		replace_replica_node(config, volume, volume->from, volume->to);
 }
 
-static void give_up(struct order *order, struct config *config)
+static void edit_abort_move(struct config_job *change, struct config *config)
 {
-	struct volume_config *volume = find_at(order, config, CONFIG_MOVE_MAKES);
+	struct volume_config *volume = find_volume_in_phase(change, config, CONFIG_MOVE_CREATING);
 
 	if (!volume)
 		return;
@@ -103,214 +103,214 @@ static void give_up(struct order *order, struct config *config)
 	volume->moved_s++;
 }
 
-static void begin_remove(struct order *order, struct config *config)
+static void edit_begin_removal(struct config_job *change, struct config *config)
 {
-	struct volume_config *volume = find_at(order, config, CONFIG_MOVE_COPIES);
+	struct volume_config *volume = find_volume_in_phase(change, config, CONFIG_MOVE_SYNCING);
 
 	if (volume)
 		volume->to = NULL;
 }
 
-static void end(struct order *order, struct config *config)
+static void edit_finish_move(struct config_job *change, struct config *config)
 {
-	struct volume_config *volume = order_volume(order, config);
+	struct volume_config *volume = config_job_get_volume(change, config);
 
-	if (volume->moved_s == order->value &&
-	    (volume->purged_s || config_move_of(config, volume) == CONFIG_MOVE_REMOVES))
+	if (volume->moved_s == change->value &&
+	    (volume->purged_s || config_get_move_phase(config, volume) == CONFIG_MOVE_REMOVING))
 		volume->from = volume->to = NULL;
 }
 
 /* ---- who orders them ---- */
 
 /* That copy has all data, and is in use: so the other one can go. */
-static bool is_served_by(const struct question *q, uint8_t index, uint8_t node)
+static bool is_replica_active_and_in_sync(const struct request_context *q, uint8_t index, uint8_t node)
 {
-	const struct verdict_volume *fact = &q->facts->volumes[index];
+	const struct health_volume *fact = &q->health->volumes[index];
 
-	return node_mask_has(fact->complete, node) && fact->group < q->facts->n_groups &&
-	       q->facts->groups[fact->group].current == node &&
-	       q->facts->groups[fact->group].state == GROUP_ONLINE;
+	return node_mask_has(fact->up_to_date, node) && fact->group < q->health->n_groups &&
+	       q->health->groups[fact->group].current == node &&
+	       q->health->groups[fact->group].state == GROUP_ONLINE;
 }
 
 /* The node whose copy stays. */
-static uint8_t who_stays(const struct config *config, const struct volume_config *volume,
-			 const char *goes)
+static uint8_t remaining_replica_node(const struct config *config, const struct volume_config *volume,
+			 const char *leaving)
 {
-	return volume->nodes[place_of(config, volume, goes) == 0];
+	return volume->nodes[replica_position(config, volume, leaving) == 0];
 }
 
-static bool is_gone(const struct config *config, const char *node)
+static bool is_node_removed(const struct config *config, const char *node)
 {
 	return config_find_node(config, node) < 0;
 }
 
 /* The new copy is there, and the data can come from the copy that stays. */
-static bool is_made(const struct question *q, uint8_t index, const struct volume_report *report)
+static bool is_new_replica_ready(const struct request_context *q, uint8_t index, const struct volume_report *report)
 {
 	const struct config *config = q->config;
 	const struct volume_config *volume = &config->volumes[index];
 
-	return report->copy == COPY_PARTIAL && report->bytes >= volume->bytes &&
-	       is_served_by(q, index, who_stays(config, volume, volume->from));
+	return report->replica_state == REPLICA_PARTIAL && report->bytes >= volume->bytes &&
+	       is_replica_active_and_in_sync(q, index, remaining_replica_node(config, volume, volume->from));
 }
 
-static order_edit *next_of_new(const struct question *q, uint8_t index)
+static config_edit_fn *next_edit_on_target_node(const struct request_context *q, uint8_t index)
 {
 	const struct volume_config *volume = &q->config->volumes[index];
-	const struct verdict_volume *fact = &q->facts->volumes[index];
-	const struct volume_report *report = &q->board->volumes[index].report;
+	const struct health_volume *fact = &q->health->volumes[index];
+	const struct volume_report *report = &q->shm->volumes[index].report;
 
-	if (config_move_of(q->config, volume) == CONFIG_MOVE_COPIES)
-		return fact->complete == fact->copies ? begin_remove : NULL;
-	if (is_made(q, index, report))
-		return begin_copy;
-	return q->board->volumes[index].unmade_us >= PATIENCE_US ? give_up : NULL;
+	if (config_get_move_phase(q->config, volume) == CONFIG_MOVE_SYNCING)
+		return fact->up_to_date == fact->replicas ? edit_begin_removal : NULL;
+	if (is_new_replica_ready(q, index, report))
+		return edit_begin_sync;
+	return q->shm->volumes[index].create_failed_us >= CREATE_TIMEOUT_US ? edit_abort_move : NULL;
 }
 
-order_edit *volume_next_of_move(const struct question *q, uint8_t index)
+config_edit_fn *volume_move_next_edit(const struct request_context *q, uint8_t index)
 {
 	const struct config *config = q->config;
 	const struct volume_config *volume = &config->volumes[index];
-	const struct volume_report *report = &q->board->volumes[index].report;
+	const struct volume_report *report = &q->shm->volumes[index].report;
 	const char *self = config->nodes[q->self].name;
-	enum config_move move = config_move_of(config, volume);
-	bool coordinates = q->facts->view.coordinator == q->self;
+	enum config_move_phase move = config_get_move_phase(config, volume);
+	bool coordinates = q->health->view.coordinator == q->self;
 
 	if (!volume->from)
 		return NULL;
-	if (move == CONFIG_MOVE_MAKES && coordinates &&
-	    (volume->deleted_s || is_gone(config, volume->to)))
-		return give_up;
+	if (move == CONFIG_MOVE_CREATING && coordinates &&
+	    (volume->deleted_s || is_node_removed(config, volume->to)))
+		return edit_abort_move;
 	if (volume->to && strcmp(volume->to, self) == 0 && !volume->deleted_s)
-		return next_of_new(q, index);
-	if (move != CONFIG_MOVE_REMOVES && !volume->purged_s)
+		return next_edit_on_target_node(q, index);
+	if (move != CONFIG_MOVE_REMOVING && !volume->purged_s)
 		return NULL;
-	return (strcmp(volume->from, self) == 0 && report->copy == COPY_NONE) ||
-			       (coordinates && is_gone(config, volume->from))
-		       ? end
+	return (strcmp(volume->from, self) == 0 && report->replica_state == REPLICA_NONE) ||
+			       (coordinates && is_node_removed(config, volume->from))
+		       ? edit_finish_move
 		       : NULL;
 }
 
 /* ---- the method ---- */
 
 /* The volume's group may run on `node`: one that people wrote has its own list of nodes. */
-static bool can_run(const struct config *config, uint16_t group, uint8_t node)
+static bool group_can_run_on(const struct config *config, uint16_t group, uint8_t node)
 {
 	const struct group_config *g = group < config->n_groups ? &config->groups[group] : NULL;
 
-	return !g || config_group_is_own(g) || memchr(g->nodes, node, g->n_nodes);
+	return !g || config_group_is_implicit(g) || memchr(g->nodes, node, g->n_nodes);
 }
 
-static void check_back(const struct question *q, uint8_t i, uint8_t from)
+static void check_move_can_be_reversed(const struct request_context *q, uint8_t i, uint8_t from)
 {
 	const struct config *config = q->config;
 	const struct volume_config *volume = &config->volumes[i];
 	const char *name = config->nodes[from].name;
-	uint8_t stays = who_stays(config, volume, name);
+	uint8_t stays = remaining_replica_node(config, volume, name);
 
-	if (config_move_of(config, volume) != CONFIG_MOVE_COPIES ||
-	    !node_mask_has(q->facts->volumes[i].complete, from) || is_served_by(q, i, stays))
+	if (config_get_move_phase(config, volume) != CONFIG_MOVE_SYNCING ||
+	    !node_mask_has(q->health->volumes[i].up_to_date, from) || is_replica_active_and_in_sync(q, i, stays))
 		return;
-	refuse("data-loss",
+	fail_exit("data-loss",
 	       "the copy of volume %s on %s is complete, and has to stay until the group runs "
 	       "on %s",
 	       volume->name, name, config->nodes[stays].name);
 }
 
-static void check_target(const struct question *q, uint8_t i, uint8_t to)
+static void check_move_target(const struct request_context *q, uint8_t i, uint8_t to)
 {
 	const struct config *config = q->config;
 	const struct volume_config *volume = &config->volumes[i];
 	const char *name = config->nodes[to].name;
-	uint16_t group = q->facts->volumes[i].group;
+	uint16_t group = q->health->volumes[i].group;
 
 	if (config->nodes[to].witness)
-		refuse("bad-target", "node %s is a witness, which has no volumes", name);
+		fail_exit("bad-target", "node %s is a witness, which has no volumes", name);
 	if (memchr(volume->nodes, to, volume->n_nodes))
-		refuse("bad-target", "node %s has a copy of volume %s already", name, volume->name);
-	if (!q->facts->nodes[to].member)
-		refuse("target-down", "node %s is not in the cluster", name);
-	if (!can_run(config, group, to))
-		refuse("bad-target",
+		fail_exit("bad-target", "node %s has a copy of volume %s already", name, volume->name);
+	if (!q->health->nodes[to].member)
+		fail_exit("target-down", "node %s is not in the cluster", name);
+	if (!group_can_run_on(config, group, to))
+		fail_exit("bad-target",
 		       "group %s uses volume %s and cannot run on %s. First add %s to its "
 		       "nodes in holdfast.conf: holdfast config apply",
 		       config->groups[group].name, volume->name, name, name);
 }
 
-static void check_source(const struct question *q, uint8_t i, uint8_t from)
+static void check_move_source(const struct request_context *q, uint8_t i, uint8_t from)
 {
 	const struct config *config = q->config;
 	const struct volume_config *volume = &config->volumes[i];
-	const struct verdict_volume *fact = &q->facts->volumes[i];
+	const struct health_volume *fact = &q->health->volumes[i];
 	const char *name = config->nodes[from].name, *stays, *group;
-	int former = volume->from ? config_find_node(config, volume->from) : -1;
+	int previous = volume->from ? config_find_node(config, volume->from) : -1;
 
 	if (!memchr(volume->nodes, from, volume->n_nodes))
-		refuse("nothing-to-do", "node %s has no copy of volume %s", name, volume->name);
-	stays = config->nodes[who_stays(config, volume, name)].name;
-	group = fact->group < q->facts->n_groups ? q->facts->groups[fact->group].name : "";
-	if (is_served_by(q, i, who_stays(config, volume, name))) {
-		if (former < 0 || !q->facts->nodes[former].member)
+		fail_exit("nothing-to-do", "node %s has no copy of volume %s", name, volume->name);
+	stays = config->nodes[remaining_replica_node(config, volume, name)].name;
+	group = fact->group < q->health->n_groups ? q->health->groups[fact->group].name : "";
+	if (is_replica_active_and_in_sync(q, i, remaining_replica_node(config, volume, name))) {
+		if (previous < 0 || !q->health->nodes[previous].member)
 			return;
-		refuse("busy", "volume %s is moving already: see holdfast volume list",
+		fail_exit("busy", "volume %s is moving already: see holdfast volume list",
 		       volume->name);
-	} else if (!node_mask_has(fact->complete, who_stays(config, volume, name))) {
-		refuse("data-loss",
+	} else if (!node_mask_has(fact->up_to_date, remaining_replica_node(config, volume, name))) {
+		fail_exit("data-loss",
 		       "the copy of volume %s on %s is not complete, so the one on %s has to "
 		       "stay: see holdfast volume list",
 		       volume->name, stays, name);
 	} else {
-		refuse("in-use",
+		fail_exit("in-use",
 		       "the new copy is made from the one on %s, where group %s has to run "
 		       "meanwhile: holdfast group %s %s %s",
-		       stays, group, q->facts->groups[fact->group].wanted ? "move" : "start", group,
+		       stays, group, q->health->groups[fact->group].wanted ? "move" : "start", group,
 		       stays);
 	}
 }
 
-json_t *volume_move(struct question *q)
+json_t *handle_volume_move(struct request_context *q)
 {
-	uint8_t i = (uint8_t)needed_object(q, "volume", "volume");
-	uint8_t from = (uint8_t)needed_object(q, "from", "server");
-	uint8_t to = (uint8_t)needed_object(q, "to", "server");
+	uint8_t i = (uint8_t)param_required_object(q, "volume", "volume");
+	uint8_t from = (uint8_t)param_required_object(q, "from", "server");
+	uint8_t to = (uint8_t)param_required_object(q, "to", "server");
 	const struct config *config = q->config;
 
-	if (is_back(&config->volumes[i], config->nodes[from].name, config->nodes[to].name)) {
-		check_back(q, i, from);
+	if (reverses_current_move(&config->volumes[i], config->nodes[from].name, config->nodes[to].name)) {
+		check_move_can_be_reversed(q, i, from);
 	} else {
-		check_source(q, i, from);
-		check_target(q, i, to);
+		check_move_source(q, i, from);
+		check_move_target(q, i, to);
 	}
-	return order_job(q, order_about(&config->volumes[i]), move, JOB_VOLUME_MOVE);
+	return config_job_apply_and_track(q, config_job_for_volume(&config->volumes[i]), edit_start_move, JOB_VOLUME_MOVE);
 }
 
 /* ---- how far it is ---- */
 
-struct progress move_job_look(const struct question *q, const struct job *job)
+struct job_progress volume_move_job_progress(const struct request_context *q, const struct job *job)
 {
-	int i = config_volume_by_id(q->config, job->id), node;
+	int i = config_find_volume_by_id(q->config, job->id), node;
 	const struct volume_config *volume = &q->config->volumes[i < 0 ? 0 : i];
-	const struct verdict_volume *fact = &q->facts->volumes[i < 0 ? 0 : i];
-	enum config_move stage;
+	const struct health_volume *fact = &q->health->volumes[i < 0 ? 0 : i];
+	enum config_move_phase phase;
 
 	if (i < 0 || volume->deleted_s)
-		return job_has_failed("the volume was deleted meanwhile");
+		return job_progress_failed("the volume was deleted meanwhile");
 	if (volume->moved_s != job->value)
-		return job_has_failed("it was taken back");
-	stage = config_move_of(q->config, volume);
-	if (stage == CONFIG_MOVE_NONE)
-		return job_is(true, 0);
+		return job_progress_failed("it was taken back");
+	phase = config_get_move_phase(q->config, volume);
+	if (phase == CONFIG_MOVE_NONE)
+		return job_progress_make(true, 0);
 	node = config_find_node(q->config,
-				stage == CONFIG_MOVE_REMOVES ? volume->from : volume->to);
-	if (stage == CONFIG_MOVE_REMOVES) /* whoever is away removes it later */
-		return job_is(node < 0 || !q->facts->nodes[node].member, 99);
+				phase == CONFIG_MOVE_REMOVING ? volume->from : volume->to);
+	if (phase == CONFIG_MOVE_REMOVING) /* whoever is away removes it later */
+		return job_progress_make(node < 0 || !q->health->nodes[node].member, 99);
 	if (node < 0)
-		return job_is(false, 0);
-	if (stage == CONFIG_MOVE_MAKES && fact->trouble[node] &&
-	    clock_wall_us() >= job->began_wall_us + TELL_US)
-		return job_has_failed("%s: %s", volume->to, fact->trouble[node]);
+		return job_progress_make(false, 0);
+	if (phase == CONFIG_MOVE_CREATING && fact->problem[node] &&
+	    clock_wall_us() >= job->began_wall_us + REPORT_FAILURE_US)
+		return job_progress_failed("%s: %s", volume->to, fact->problem[node]);
 	/* until DRBD begins it says 100 */
-	if (stage == CONFIG_MOVE_COPIES && fact->on[node].copy == COPY_PARTIAL)
-		return job_is(false, fact->on[node].percent % 100U);
-	return job_is(false, 0);
+	if (phase == CONFIG_MOVE_SYNCING && fact->on[node].replica_state == REPLICA_PARTIAL)
+		return job_progress_make(false, fact->on[node].percent % 100U);
+	return job_progress_make(false, 0);
 }

@@ -10,101 +10,101 @@
 #include <stdio.h>
 #include <string.h>
 
-#define KEPT_S	      (8 * 3600) /* a deleted volume */
+#define RETENTION_S	      (8 * 3600) /* a deleted volume */
 #define ID_WANTED_MAX 65279	 /* of a Hitachi LDEV: none is left if somebody takes the last */
-#define RESIZE_US     (180 * USEC_PER_SEC) /* until its new size is in the configuration */
-#define PATIENCE_US   (5 * USEC_PER_SEC)   /* for a copy that cannot be made */
+#define RESIZE_TIMEOUT_US     (180 * USEC_PER_SEC) /* until its new size is in the configuration */
+#define CREATE_TIMEOUT_US   (5 * USEC_PER_SEC)   /* for a copy that cannot be made */
 
-static uint64_t now_s(void)
+static uint64_t wall_clock_seconds(void)
 {
 	return clock_wall_us() / USEC_PER_SEC;
 }
 
 /* The parameter `bytes` in whole units; 0: there is none. */
-static uint64_t given_size(const struct question *q)
+static uint64_t get_size_param(const struct request_context *q)
 {
-	json_int_t bytes = json_integer_value(given(q, "bytes"));
+	json_int_t bytes = json_integer_value(param_get(q, "bytes"));
 
-	if (given(q, "bytes") && (bytes <= 0 || bytes > (json_int_t)VOLUME_BYTES_MAX))
-		refuse("bad-value", "a volume has 4 MiB to 1024 TiB");
+	if (param_get(q, "bytes") && (bytes <= 0 || bytes > (json_int_t)VOLUME_BYTES_MAX))
+		fail_exit("bad-value", "a volume has 4 MiB to 1024 TiB");
 	return ((uint64_t)bytes + VOLUME_BYTES_UNIT - 1) / VOLUME_BYTES_UNIT * VOLUME_BYTES_UNIT;
 }
 
 static void check_not_deleted(const struct volume_config *volume)
 {
 	if (volume->deleted_s)
-		refuse("offline", "volume %s is deleted", volume->name);
+		fail_exit("offline", "volume %s is deleted", volume->name);
 }
 
 /* ---- create ---- */
 
-static void check_name(const struct config *config, const char *name)
+static void check_new_volume_name(const struct config *config, const char *name)
 {
 	uint64_t number;
-	int i = config_find(config, CONFIG_VOLUME, name);
+	int i = config_find_object(config, CONFIG_VOLUME, name);
 
-	if (parse_name(name) < 0 || parse_u64(name, 0, UINT64_MAX, &number) >= 0)
-		refuse("bad-value",
+	if (parse_object_name(name) < 0 || parse_u64(name, 0, UINT64_MAX, &number) >= 0)
+		fail_exit("bad-value",
 		       "the name of a volume has 1 to %d of the characters A-Z a-z 0-9 "
 		       "_ - . and is no number",
 		       NAME_SIZE - 1);
 	if (i >= 0 && !config->volumes[i].purged_s)
-		refuse("exists", "there is a volume %s already%s%s", name,
+		fail_exit("exists", "there is a volume %s already%s%s", name,
 		       config->volumes[i].deleted_s
 			       ? ". It is deleted; to remove its data: holdfast volume "
 				 "delete --purge "
 			       : "",
 		       config->volumes[i].deleted_s ? name : "");
 	if (config_find_group(config, name) >= 0 || config_find_resource(config, name) >= 0)
-		refuse("exists", "there is a group or resource %s already. Choose another name",
+		fail_exit("exists", "there is a group or resource %s already. Choose another name",
 		       name);
 }
 
-static void set_nodes(struct order *order, const struct config *config,
+static void choose_replica_nodes(struct config_job *change, const struct config *config,
 		      struct volume_config *volume)
 {
-	const json_t *names = given(order->q, "servers");
+	const json_t *names = param_get(change->q, "servers");
 	const char *name;
 
-	for (uint8_t n = 0; !names && n < config->n_nodes && volume->n_nodes < VOLUME_COPIES; n++)
+	for (uint8_t n = 0; !names && n < config->n_nodes && volume->n_nodes < VOLUME_REPLICAS; n++)
 		if (!config->nodes[n].witness)
 			volume->nodes[volume->n_nodes++] = n;
 	for (size_t i = 0; (name = json_string_value(json_array_get(names, i))); i++) {
 		int n = config_find_node(config, name);
 
-		if (n < 0 || config->nodes[n].witness || i >= VOLUME_COPIES ||
+		if (n < 0 || config->nodes[n].witness || i >= VOLUME_REPLICAS ||
 		    memchr(volume->nodes, n, volume->n_nodes))
-			refuse("bad-target", "a volume needs two nodes that run groups; %.40s %s",
+			fail_exit("bad-target", "a volume needs two nodes that run groups; %.40s %s",
 			       name, n < 0 ? "is no node" : "cannot be one of them");
 		volume->nodes[volume->n_nodes++] = (uint8_t)n;
 	}
-	if (volume->n_nodes < VOLUME_COPIES)
-		refuse("no-target", "a volume needs two nodes that run groups");
+	if (volume->n_nodes < VOLUME_REPLICAS)
+		fail_exit("no-target", "a volume needs two nodes that run groups");
 }
 
 /* The volume was created by this order's first try, though the answer was lost. */
-static bool is_created(const struct order *order, const struct config *config)
+static bool is_already_created(const struct config_job *change, const struct config *config)
 {
-	for (uint8_t i = 0; order->id && i < config->n_volumes; i++)
-		if (config->volumes[i].id == order->id &&
-		    config->volumes[i].created_s == order->wall_s)
-			return strcmp(config->volumes[i].name, order->object) == 0;
+	for (uint8_t i = 0; change->id && i < config->n_volumes; i++)
+		if (config->volumes[i].id == change->id &&
+		    config->volumes[i].created_s == change->wall_s)
+			return strcmp(config->volumes[i].name, change->object) == 0;
 	return false;
 }
 
 /* Gives the volume its id: a new one, or the one that the client has chosen. */
-static void set_id(struct order *order, struct config *config, struct volume_config *volume)
+static void assign_volume_id(struct config_job *change, struct config *config, struct volume_config *volume)
 {
-	json_int_t wanted = json_integer_value(given(order->q, "id"));
-	uint32_t next = order_next_id(config, 0);
+	json_int_t wanted = json_integer_value(param_get(change->q, "id"));
+	uint32_t next = config_job_peek_next_id(config, 0);
 
-	if (!given(order->q, "id")) {
-		volume->id = order_new_id(config);
+	if (!param_get(change->q, "id")) {
+		volume->id = config_job_allocate_id(config);
 		return;
 	}
 	if (wanted <= 0 || wanted > ID_WANTED_MAX ||
-	    order_next_id(config, (uint32_t)wanted) != wanted)
-		refuse("bad-value",
+	    config_job_peek_next_id(config, (uint32_t)wanted) != wanted)
+		fail_exit("bad-value",
 		       "a new volume cannot have this number: it was given already, "
 		       "or is not free. The next one is %" PRIu32,
 		       next);
@@ -112,334 +112,334 @@ static void set_id(struct order *order, struct config *config, struct volume_con
 }
 
 /* Frees the name of a purged volume that is not gone on all nodes yet: that may take for ever. */
-static void free_name(struct config *config, const char *name)
+static void rename_purged_volume(struct config *config, const char *name)
 {
-	int i = config_find(config, CONFIG_VOLUME, name);
+	int i = config_find_object(config, CONFIG_VOLUME, name);
 
 	if (i >= 0)
 		(void)snprintf(config->volumes[i].name, sizeof config->volumes[i].name,
 			       "purged-%" PRIu32, config->volumes[i].id);
 }
 
-static void create(struct order *order, struct config *config)
+static void edit_create_volume(struct config_job *change, struct config *config)
 {
-	const char *name = field_string(order->q->parameters, "name");
+	const char *name = field_get_string(change->q->parameters, "name");
 	struct volume_config *volume = &config->volumes[config->n_volumes];
 
-	if (is_created(order, config))
+	if (is_already_created(change, config))
 		return;
-	check_name(config, name);
+	check_new_volume_name(config, name);
 	if (config_has_arbiter(config))
-		refuse("no-device",
+		fail_exit("no-device",
 		       "with an arbiter alone both nodes could change a volume while they cannot "
 		       "reach each other. Add a third node, of any size, while all keeps running: "
 		       "holdfast node add. Other ways: holdfast-two-nodes(7)");
 	if (!config->storage.volume_group)
-		refuse("no-device",
+		fail_exit("no-device",
 		       "the cluster has no storage for volumes. Name a volume group of "
 		       "LVM that its nodes have: holdfast volume create %s SIZE "
 		       "--volume-group VG",
 		       name);
 	if (config->n_volumes == VOLUMES_MAX)
-		refuse("too-long", "a cluster has at most %d volumes", VOLUMES_MAX);
+		fail_exit("too-long", "a cluster has at most %d volumes", VOLUMES_MAX);
 	*volume = (struct volume_config){.line = 1,
-					 .thin = json_is_true(given(order->q, "thin")),
-					 .created_s = order->wall_s};
+					 .thin = json_is_true(param_get(change->q, "thin")),
+					 .created_s = change->wall_s};
 	(void)snprintf(volume->name, sizeof volume->name, "%s", name);
-	order->value = volume->bytes = given_size(order->q);
+	change->value = volume->bytes = get_size_param(change->q);
 	if (!volume->bytes)
-		refuse("bad-value", "the size is missing");
-	set_nodes(order, config, volume);
-	order_notes(order, &volume->notes);
-	set_id(order, config, volume);
-	order->id = volume->id;
-	memcpy(order->object, volume->name, NAME_SIZE);
-	free_name(config, volume->name);
+		fail_exit("bad-value", "the size is missing");
+	choose_replica_nodes(change, config, volume);
+	config_job_set_notes(change, &volume->notes);
+	assign_volume_id(change, config, volume);
+	change->id = volume->id;
+	memcpy(change->object, volume->name, NAME_SIZE);
+	rename_purged_volume(config, volume->name);
 	config->n_volumes++;
 }
 
-json_t *volume_create(struct question *q)
+json_t *handle_volume_create(struct request_context *q)
 {
-	return order_job(q, (struct order){0}, create, JOB_VOLUME_CREATE);
+	return config_job_apply_and_track(q, (struct config_job){0}, edit_create_volume, JOB_VOLUME_CREATE);
 }
 
 /* ---- modify ---- */
 
 /* Refuses the order if the volume is paired: the other site depends on what it would change. */
-static void check_pair(const struct config *config, const struct volume_config *volume,
-		       const char *advice)
+static void fail_if_volume_paired(const struct config *config, const struct volume_config *volume,
+		       const char *hint)
 {
-	if (config_find(config, CONFIG_PAIR, volume->name) >= 0)
-		refuse("paired", "volume %s is paired with one at another site. %s", volume->name,
-		       advice);
+	if (config_find_object(config, CONFIG_PAIR, volume->name) >= 0)
+		fail_exit("paired", "volume %s is paired with one at another site. %s", volume->name,
+		       hint);
 }
 
-static void modify(struct order *order, struct config *config)
+static void edit_modify_volume(struct config_job *change, struct config *config)
 {
-	const json_t *target = given(order->q, "target");
-	struct volume_config *volume = order_volume(order, config);
+	const json_t *target = param_get(change->q, "target");
+	struct volume_config *volume = config_job_get_volume(change, config);
 	char now[SIZE_STRLEN];
 
-	order_notes(order, &volume->notes);
+	config_job_set_notes(change, &volume->notes);
 	check_not_deleted(volume);
-	if (order->value && order->value < volume->bytes)
-		refuse("too-small", "volume %s has %s already, and cannot shrink", volume->name,
+	if (change->value && change->value < volume->bytes)
+		fail_exit("too-small", "volume %s has %s already, and cannot shrink", volume->name,
 		       format_size(now, volume->bytes));
-	if (order->value)
-		volume->bytes = order->value;
+	if (change->value)
+		volume->bytes = change->value;
 	if (!target || volume->target == json_is_true(target))
 		return;
-	check_pair(config, volume, "To use it at the other one: holdfast volume switch");
+	fail_if_volume_paired(config, volume, "To use it at the other one: holdfast volume switch");
 	if (volume->target)
-		volume->back = (char *)VOLUME_BACK_NOW;
+		volume->back = (char *)VOLUME_ROLLBACK_NONE;
 	volume->target = !volume->target;
 }
 
 /* Before it gets larger, all its nodes are asked whether they have room. */
-json_t *volume_modify(struct question *q)
+json_t *handle_volume_modify(struct request_context *q)
 {
-	const struct volume_config *volume = needed_volume(q);
-	struct order order = order_about(volume);
-	struct steps steps = {.id = volume->id};
+	const struct volume_config *volume = param_required_volume(q);
+	struct config_job change = config_job_for_volume(volume);
+	struct volume_steps steps = {.id = volume->id};
 	char bytes[24];
 
-	order.value = given_size(q);
-	pair_check_size(q, volume, given_number(q, "bytes", 0));
-	if (volume->deleted_s || order.value <= volume->bytes)
-		return order_job(q, order, modify, JOB_VOLUME_MODIFY);
-	(void)snprintf(bytes, sizeof bytes, "%" PRIu64, order.value);
+	change.value = get_size_param(q);
+	pair_check_remote_size(q, volume, param_optional_number(q, "bytes", 0));
+	if (volume->deleted_s || change.value <= volume->bytes)
+		return config_job_apply_and_track(q, change, edit_modify_volume, JOB_VOLUME_MODIFY);
+	(void)snprintf(bytes, sizeof bytes, "%" PRIu64, change.value);
 	for (uint8_t i = 0; i < volume->n_nodes; i++)
-		(void)steps_add(&steps, q->config->nodes[volume->nodes[i]].name, VOLUME_FIT, bytes);
-	(void)steps_job(q, &steps, JOB_VOLUME_MODIFY, order);
-	order_carry_out(q, &order, modify);
+		(void)volume_steps_add(&steps, q->config->nodes[volume->nodes[i]].name, VOLUME_CHECK_SPACE, bytes);
+	(void)volume_steps_run_job(q, &steps, JOB_VOLUME_MODIFY, change);
+	config_job_apply(q, &change, edit_modify_volume);
 	return NULL;
 }
 
 /* ---- delete ---- */
 
 /* Refuses the order if a resource that people wrote uses the volume: that is for them to change. */
-static void check_unused(const struct config *config, const struct volume_config *volume)
+static void check_volume_unused(const struct config *config, const struct volume_config *volume)
 {
-	uint16_t i = config_volume_resource(config, (uint8_t)(volume - config->volumes));
+	uint16_t i = config_get_volume_resource(config, (uint8_t)(volume - config->volumes));
 	const struct resource_config *resource = i == UINT16_MAX ? NULL : &config->resources[i];
 
-	if (resource && !config_group_is_own(&config->groups[resource->group]))
-		refuse("in-use",
+	if (resource && !config_group_is_implicit(&config->groups[resource->group]))
+		fail_exit("in-use",
 		       "volume %s is used by resource %s of group %s. Remove that from "
 		       "holdfast.conf first",
 		       volume->name, resource->name, config->groups[resource->group].name);
 }
 
-static void discard(struct order *order, struct config *config)
+static void edit_delete_volume(struct config_job *change, struct config *config)
 {
-	struct volume_config *volume = order_volume(order, config);
+	struct volume_config *volume = config_job_get_volume(change, config);
 
-	check_unused(config, volume);
-	check_pair(config, volume, "First: holdfast volume unpair");
-	order->value = json_is_true(given(order->q, "purge"));
+	check_volume_unused(config, volume);
+	fail_if_volume_paired(config, volume, "First: holdfast volume unpair");
+	change->value = json_is_true(param_get(change->q, "purge"));
 	if (!volume->deleted_s)
-		volume->deleted_s = now_s();
-	if (order->value && !volume->purged_s)
-		volume->purged_s = now_s();
+		volume->deleted_s = wall_clock_seconds();
+	if (change->value && !volume->purged_s)
+		volume->purged_s = wall_clock_seconds();
 }
 
-static void forget(struct order *order, struct config *config)
+static void edit_remove_purged_volume(struct config_job *change, struct config *config)
 {
-	struct volume_config *volume = order_volume(order, config);
+	struct volume_config *volume = config_job_get_volume(change, config);
 
 	if (!volume->purged_s)
-		refuse("in-use", "volume %s is not purged", volume->name);
-	ORDER_REMOVE(config->volumes, config->n_volumes, volume);
+		fail_exit("in-use", "volume %s is not purged", volume->name);
+	CONFIG_LIST_REMOVE(config->volumes, config->n_volumes, volume);
 }
 
 /* No member has a copy of the volume any more. `all`: and all of its nodes are members. */
-static bool is_gone(const struct question *q, uint8_t volume, bool all)
+static bool are_replicas_removed(const struct request_context *q, uint8_t volume, bool all)
 {
-	const struct verdict_volume *fact = &q->facts->volumes[volume];
+	const struct health_volume *fact = &q->health->volumes[volume];
 	unsigned int n;
 
-	node_mask_for_each (n, fact->copies)
-		if (q->facts->nodes[n].member ? fact->on[n].copy != COPY_NONE : all)
+	node_mask_for_each (n, fact->replicas)
+		if (q->health->nodes[n].member ? fact->on[n].replica_state != REPLICA_NONE : all)
 			return false;
 	return true;
 }
 
 /* `forget`: a purged volume is forgotten without its absent nodes, so that one of them can be
  * removed. Members remove their copies first: nobody would, later. */
-json_t *volume_delete(struct question *q)
+json_t *handle_volume_delete(struct request_context *q)
 {
-	const struct volume_config *volume = needed_volume(q);
+	const struct volume_config *volume = param_required_volume(q);
 	int from = volume->from ? config_find_node(q->config, volume->from) : -1;
-	bool forgets = json_is_true(given(q, "forget"));
+	bool forgets = json_is_true(param_get(q, "forget"));
 
 	if (forgets && volume->purged_s &&
-	    (!is_gone(q, (uint8_t)(volume - q->config->volumes), false) ||
-	     (from >= 0 && q->facts->nodes[from].member)))
-		refuse("busy",
+	    (!are_replicas_removed(q, (uint8_t)(volume - q->config->volumes), false) ||
+	     (from >= 0 && q->health->nodes[from].member)))
+		fail_exit("busy",
 		       "the data of volume %s are still being removed. Repeat this command later. "
 		       "Details: holdfast volume list",
 		       volume->name);
-	return order_job(q, order_about(volume), forgets ? forget : discard, JOB_VOLUME_DELETE);
+	return config_job_apply_and_track(q, config_job_for_volume(volume), forgets ? edit_remove_purged_volume : edit_delete_volume, JOB_VOLUME_DELETE);
 }
 
-static bool is_over(const struct volume_config *volume)
+static bool is_retention_expired(const struct volume_config *volume)
 {
-	return volume->deleted_s && !volume->purged_s && volume->deleted_s + KEPT_S < now_s();
+	return volume->deleted_s && !volume->purged_s && volume->deleted_s + RETENTION_S < wall_clock_seconds();
 }
 
 /* Gives up the data of a volume that was deleted long ago, unless it was restored meanwhile. */
-static void purge(struct order *order, struct config *config)
+static void edit_purge_expired_volume(struct config_job *change, struct config *config)
 {
-	struct volume_config *volume = order_volume(order, config);
+	struct volume_config *volume = config_job_get_volume(change, config);
 
-	if (is_over(volume))
-		volume->purged_s = now_s();
+	if (is_retention_expired(volume))
+		volume->purged_s = wall_clock_seconds();
 }
 
 /* By the coordinator. It has to have seen the volume deleted for as long as the calendar says: a
  * clock that is wrong removes nothing too early. */
-order_edit *volume_next_of_deleted(const struct question *q, uint8_t i)
+config_edit_fn *volume_deleted_next_edit(const struct request_context *q, uint8_t i)
 {
 	const struct volume_config *volume = &q->config->volumes[i];
 
-	if (q->facts->view.coordinator != q->self)
+	if (q->health->view.coordinator != q->self)
 		return NULL;
-	if (volume->purged_s && !volume->from && is_gone(q, i, true))
-		return forget;
-	return is_over(volume) && q->board->volumes[i].deleted_us >= KEPT_S * USEC_PER_SEC ? purge
+	if (volume->purged_s && !volume->from && are_replicas_removed(q, i, true))
+		return edit_remove_purged_volume;
+	return is_retention_expired(volume) && q->shm->volumes[i].deleted_us >= RETENTION_S * USEC_PER_SEC ? edit_purge_expired_volume
 											   : NULL;
 }
 
 /* ---- restore: what was deleted, or the data of a snapshot (rule U14a) ---- */
 
-static void restore(struct order *order, struct config *config)
+static void edit_undelete_volume(struct config_job *change, struct config *config)
 {
-	struct volume_config *volume = order_volume(order, config);
+	struct volume_config *volume = config_job_get_volume(change, config);
 
 	if (volume->purged_s)
-		refuse("offline", "the data of volume %s are removed already", volume->name);
+		fail_exit("offline", "the data of volume %s are removed already", volume->name);
 	volume->deleted_s = 0;
 }
 
 /* Nothing is written before its group starts: until then another one can be chosen. */
-static void get_back(struct order *order, struct config *config)
+static void edit_request_snapshot_restore(struct config_job *change, struct config *config)
 {
-	struct volume_config *volume = order_volume(order, config);
+	struct volume_config *volume = config_job_get_volume(change, config);
 
-	if (!volume->back || !field_is(order->q->parameters, "snapshot", volume->back))
-		snapshot_check_back(order->q, order->id);
-	volume->back = order_text(order, "snapshot");
+	if (!volume->back || !field_equals(change->q->parameters, "snapshot", volume->back))
+		snapshot_check_can_restore(change->q, change->id);
+	volume->back = config_job_string_param(change, "snapshot");
 }
 
-void volume_is_back(struct order *order, struct config *config)
+void volume_edit_snapshot_restored(struct config_job *change, struct config *config)
 {
-	struct volume_config *volume = order_volume(order, config);
+	struct volume_config *volume = config_job_get_volume(change, config);
 
-	if (volume->back && field_is(order->q->parameters, "snapshot", volume->back))
+	if (volume->back && field_equals(change->q->parameters, "snapshot", volume->back))
 		volume->back = NULL;
 }
 
 /* The `value` of the job that brings this snapshot back. */
-static uint64_t back_value(const char *snapshot)
+static uint64_t restore_job_value(const char *snapshot)
 {
 	return 1 + (uint64_t)crc32c(0, snapshot, strlen(snapshot));
 }
 
-json_t *volume_restore(struct question *q)
+json_t *handle_volume_restore(struct request_context *q)
 {
-	const struct volume_config *volume = needed_volume(q);
-	const char *snapshot = given_text(q, "snapshot");
-	struct order order = order_about(volume);
-	struct steps steps;
+	const struct volume_config *volume = param_required_volume(q);
+	const char *snapshot = param_optional_string(q, "snapshot");
+	struct config_job change = config_job_for_volume(volume);
+	struct volume_steps steps;
 
 	if (!snapshot)
-		return order_job(q, order, restore, JOB_VOLUME_RESTORE);
-	if (parse_name(snapshot) < 0)
-		refuse_invalid("snapshot");
-	steps = snapshot_steps_back(q, (uint8_t)(volume - q->config->volumes), snapshot);
-	order.value = back_value(snapshot);
-	(void)steps_job(q, &steps, JOB_VOLUME_RESTORE, order);
-	order_carry_out(q, &order, get_back);
+		return config_job_apply_and_track(q, change, edit_undelete_volume, JOB_VOLUME_RESTORE);
+	if (parse_object_name(snapshot) < 0)
+		fail_exit_invalid_param("snapshot");
+	steps = snapshot_build_restore_steps(q, (uint8_t)(volume - q->config->volumes), snapshot);
+	change.value = restore_job_value(snapshot);
+	(void)volume_steps_run_job(q, &steps, JOB_VOLUME_RESTORE, change);
+	config_job_apply(q, &change, edit_request_snapshot_restore);
 	return NULL;
 }
 
 /* ---- how far they are ---- */
 
-static const char *trouble_of(const struct verdict_volume *fact)
+static const char *find_creation_problem(const struct health_volume *fact)
 {
 	unsigned int n;
 
-	node_mask_for_each (n, fact->copies)
-		if (fact->trouble[n] && fact->on[n].copy <= COPY_NONE)
-			return fact->trouble[n];
+	node_mask_for_each (n, fact->replicas)
+		if (fact->problem[n] && fact->on[n].replica_state <= REPLICA_NONE)
+			return fact->problem[n];
 	return NULL;
 }
 
 /* Deletes a volume that could not be made, and that nobody was given. It can still be restored. */
-static void take_back(struct order *order, struct config *config)
+static void edit_undo_create(struct config_job *change, struct config *config)
 {
-	struct volume_config *volume = order_volume(order, config);
+	struct volume_config *volume = config_job_get_volume(change, config);
 
 	if (!volume->deleted_s)
-		volume->deleted_s = now_s();
+		volume->deleted_s = wall_clock_seconds();
 }
 
 /* What cannot be made is taken back (H2): by who was asked for it, in that life, and if it was
  * never used. */
-static struct progress look_at_new(const struct question *q, const struct job *job, uint8_t i)
+static struct job_progress evaluate_create_job(const struct request_context *q, const struct job *job, uint8_t i)
 {
-	const struct verdict_facts *facts = q->facts;
-	const struct verdict_volume *fact = &facts->volumes[i];
-	bool asked = job->number % NODES_MAX == q->self && job->life == facts->incarnation;
-	const char *trouble = trouble_of(fact);
+	const struct health_input *facts = q->health;
+	const struct health_volume *fact = &facts->volumes[i];
+	bool started_here = job->number % NODES_MAX == q->self && job->incarnation == facts->incarnation;
+	const char *problem = find_creation_problem(fact);
 	unsigned int n, complete = 0;
 	bool online;
 
-	if (trouble && fact->fresh && asked && clock_wall_us() > job->began_wall_us + PATIENCE_US) {
-		struct progress failed = job_has_failed("%s", trouble);
+	if (problem && fact->never_used && started_here && clock_wall_us() > job->began_wall_us + CREATE_TIMEOUT_US) {
+		struct job_progress failed = job_progress_failed("%s", problem);
 
-		failed.undo = take_back;
+		failed.undo = edit_undo_create;
 		return failed;
 	}
-	node_mask_for_each (n, fact->copies)
-		complete += strcmp(verdict_copy(facts, fact, (uint8_t)n), "complete") == 0;
+	node_mask_for_each (n, fact->replicas)
+		complete += strcmp(health_replica_state_name(facts, fact, (uint8_t)n), "complete") == 0;
 	online = fact->group >= facts->n_groups || !facts->groups[fact->group].wanted ||
 		 facts->suspended || facts->groups[fact->group].state == GROUP_ONLINE;
-	return job_is(complete == node_mask_count(fact->copies) && online, complete * 40);
+	return job_progress_make(complete == node_mask_count(fact->replicas) && online, complete * 40);
 }
 
 /* Said again if the agent was killed before it could say so, or if there was nothing to grow. */
-static void say_grown(const struct job *job, const struct volume_report *report)
+static void report_volume_grown(const struct job *job, const struct volume_report *report)
 {
-	if (report->bytes >= job->value && (report->promoted || !report->there))
-		(void)line_say(
-			(struct word){.kind = WORD_GROWN, .id = job->id, .number = report->bytes});
+	if (report->bytes >= job->value && (report->promoted || !report->peer_promoted))
+		(void)agent_conn_send(
+			(struct manager_msg){.kind = MANAGER_MSG_VOLUME_GROWN, .id = job->id, .number = report->bytes});
 }
 
-static bool is_to_get_back(const struct volume_config *volume, const struct job *job)
+static bool is_restore_scheduled(const struct volume_config *volume, const struct job *job)
 {
 	return job->kind == JOB_VOLUME_RESTORE && volume->back &&
-	       back_value(volume->back) == job->value;
+	       restore_job_value(volume->back) == job->value;
 }
 
-struct progress volume_job_look(const struct question *q, const struct job *job)
+struct job_progress volume_job_progress(const struct request_context *q, const struct job *job)
 {
-	int i = config_volume_by_id(q->config, job->id);
+	int i = config_find_volume_by_id(q->config, job->id);
 
 	if (i < 0)
 		return job->kind == JOB_VOLUME_DELETE
-			       ? job_is(true, 0)
-			       : job_has_failed("the volume was deleted meanwhile");
+			       ? job_progress_make(true, 0)
+			       : job_progress_failed("the volume was deleted meanwhile");
 	if (job->kind == JOB_VOLUME_CREATE)
-		return look_at_new(q, job, (uint8_t)i);
+		return evaluate_create_job(q, job, (uint8_t)i);
 	if (job->kind == JOB_VOLUME_DELETE)
-		return job_is(!job->value || is_gone(q, (uint8_t)i, true), 0);
-	if (!job->value || job->reached || is_to_get_back(&q->config->volumes[i], job))
-		return job_is(true, 0);
+		return job_progress_make(!job->value || are_replicas_removed(q, (uint8_t)i, true), 0);
+	if (!job->value || job->reached || is_restore_scheduled(&q->config->volumes[i], job))
+		return job_progress_make(true, 0);
 	if ((job->kind == JOB_VOLUME_RESTORE || q->config->volumes[i].bytes < job->value) &&
-	    clock_wall_us() > job->began_wall_us + RESIZE_US)
-		return job_has_failed("the nodes did not accept the change of the configuration");
-	if (job->kind == JOB_VOLUME_MODIFY && q->own)
-		say_grown(job, &q->board->volumes[i].report);
-	return job_is(false, 0);
+	    clock_wall_us() > job->began_wall_us + RESIZE_TIMEOUT_US)
+		return job_progress_failed("the nodes did not accept the change of the configuration");
+	if (job->kind == JOB_VOLUME_MODIFY && q->internal)
+		report_volume_grown(job, &q->shm->volumes[i].report);
+	return job_progress_make(false, 0);
 }

@@ -8,19 +8,19 @@
 #include <string.h>
 
 /* The copies of a volume or database, in the order of its nodes. */
-static json_t *status_copies(const struct question *q, const uint8_t nodes[static VOLUME_COPIES],
-			     const struct verdict_volume *fact)
+static json_t *replicas_to_json(const struct request_context *q, const uint8_t nodes[static VOLUME_REPLICAS],
+			     const struct health_volume *fact)
 {
-	json_t *copies = json_array();
+	json_t *replicas = json_array();
 
-	for (uint8_t i = 0; i < VOLUME_COPIES; i++) {
+	for (uint8_t i = 0; i < VOLUME_REPLICAS; i++) {
 		uint8_t node = nodes[i];
-		const char *state = verdict_copy(q->facts, fact, node);
+		const char *state = health_replica_state_name(q->health, fact, node);
 		bool copying = strcmp(state, "copying") == 0, lacks = copying || *state == 'o';
-		uint64_t lost_s = fact->intent.lost_s;
+		uint64_t lost_s = fact->desired.lost_s;
 
 		(void)json_array_append_new(
-			copies,
+			replicas,
 			status_json(copy, .server = q->config->nodes[node].name, .state = state,
 				    .percent = copying ? fact->on[node].percent : STATUS_NONE,
 				    .left_us =
@@ -28,10 +28,10 @@ static json_t *status_copies(const struct question *q, const uint8_t nodes[stati
 				    .old_since_wall_us =
 					    lacks && lost_s ? lost_s * USEC_PER_SEC : STATUS_NONE));
 	}
-	return copies;
+	return replicas;
 }
 
-static json_t *snapshots_json(const struct board_volume *here)
+static json_t *snapshots_to_json(const struct shm_volume *here)
 {
 	const struct volume_snapshot *snapshot = here->snapshots;
 	json_t *snapshots = json_array();
@@ -45,24 +45,24 @@ static json_t *snapshots_json(const struct board_volume *here)
 }
 
 /* A node whose copy has a trouble, perhaps one that leaves it usable (it cannot grow); -1: none. */
-static int find_trouble(const struct verdict_volume *fact)
+static int find_node_with_problem(const struct health_volume *fact)
 {
 	unsigned int n;
 
-	node_mask_for_each (n, fact->copies)
-		if (fact->trouble[n])
+	node_mask_for_each (n, fact->replicas)
+		if (fact->problem[n])
 			return (int)n;
 	return -1;
 }
 
 /* What the copy that moves may wait for. */
-static void tell_move(const struct config *config, const struct volume_config *volume,
-		      char message[VERDICT_TEXT_SIZE])
+static void describe_pending_move(const struct config *config, const struct volume_config *volume,
+		      char message[HEALTH_TEXT_SIZE])
 {
-	for (uint8_t i = 0; config_move_of(config, volume) == CONFIG_MOVE_MAKES && i < 2; i++)
+	for (uint8_t i = 0; config_get_move_phase(config, volume) == CONFIG_MOVE_CREATING && i < 2; i++)
 		if (strcmp(config->nodes[volume->nodes[i]].name, volume->from) != 0)
 			(void)snprintf(
-				message, VERDICT_TEXT_SIZE,
+				message, HEALTH_TEXT_SIZE,
 				"its copy on %s is to move to %s. That begins when the group "
 				"of volume %s runs on %s",
 				volume->from, volume->to, volume->name,
@@ -70,21 +70,21 @@ static void tell_move(const struct config *config, const struct volume_config *v
 }
 
 /* Its state in one of the words of holdfast(8), and why it is not Normal. */
-static const char *judge(const struct question *q, const struct verdict_volume *fact,
-			 char message[VERDICT_TEXT_SIZE])
+static const char *evaluate_volume_status(const struct request_context *q, const struct health_volume *fact,
+			 char message[HEALTH_TEXT_SIZE])
 {
-	const struct verdict_facts *facts = q->facts;
-	struct verdict verdict = {.level = VERDICT_HEALTHY};
-	int troubled = find_trouble(fact);
+	const struct health_input *facts = q->health;
+	struct health_report verdict = {.level = HEALTH_HEALTHY};
+	int troubled = find_node_with_problem(fact);
 
 	message[0] = '\0';
 	if (q->config->volumes[fact - facts->volumes].purged_s) {
-		(void)snprintf(message, VERDICT_TEXT_SIZE,
+		(void)snprintf(message, HEALTH_TEXT_SIZE,
 			       "its data are being removed, on all nodes that have a copy");
 		return "Suspend";
 	}
 	if (fact->deleted) {
-		(void)snprintf(message, VERDICT_TEXT_SIZE,
+		(void)snprintf(message, HEALTH_TEXT_SIZE,
 			       "deleted, and kept for 8 hours. To restore it: holdfast volume "
 			       "restore %s",
 			       fact->name);
@@ -92,108 +92,108 @@ static const char *judge(const struct question *q, const struct verdict_volume *
 	}
 	if (!facts->quorate)
 		return "Unknown";
-	verdict_check_volume(facts, fact, &verdict);
+	health_check_volume(facts, fact, &verdict);
 	if (verdict.n_reasons)
-		(void)snprintf(message, VERDICT_TEXT_SIZE, "%s", verdict.reasons[0]);
+		(void)snprintf(message, HEALTH_TEXT_SIZE, "%s", verdict.reasons[0]);
 	else if (troubled >= 0)
-		(void)snprintf(message, VERDICT_TEXT_SIZE, "the copy on %s: %s",
-			       facts->nodes[troubled].name, fact->trouble[troubled]);
+		(void)snprintf(message, HEALTH_TEXT_SIZE, "the copy on %s: %s",
+			       facts->nodes[troubled].name, fact->problem[troubled]);
 	else if (q->config->volumes[fact - facts->volumes].target && !fact->pair)
-		(void)snprintf(message, VERDICT_TEXT_SIZE,
+		(void)snprintf(message, HEALTH_TEXT_SIZE,
 			       "it is a copy for another site, which does not update it. To use it "
 			       "here: holdfast volume unpair %s",
 			       fact->name);
-	else if (fact->back && fact->group < facts->n_groups)
-		(void)snprintf(message, VERDICT_TEXT_SIZE,
+	else if (fact->restore_snapshot && fact->group < facts->n_groups)
+		(void)snprintf(message, HEALTH_TEXT_SIZE,
 			       "it gets the data of snapshot %s when its group starts: holdfast "
 			       "group start %s",
-			       fact->back, facts->groups[fact->group].name);
+			       fact->restore_snapshot, facts->groups[fact->group].name);
 	if (!*message)
-		tell_move(q->config, &q->config->volumes[fact - facts->volumes], message);
-	if (verdict.level == VERDICT_DOWN)
+		describe_pending_move(q->config, &q->config->volumes[fact - facts->volumes], message);
+	if (verdict.level == HEALTH_DOWN)
 		return "Error";
 	if (fact->group < facts->n_groups && !facts->groups[fact->group].wanted)
 		return "Offline";
-	return verdict.level == VERDICT_HEALTHY && troubled < 0 &&
-			       node_mask_count(fact->complete) == node_mask_count(fact->copies)
+	return verdict.level == HEALTH_HEALTHY && troubled < 0 &&
+			       node_mask_count(fact->up_to_date) == node_mask_count(fact->replicas)
 		       ? "Normal"
 		       : "Caution";
 }
 
-static uint64_t wall_us(uint64_t seconds)
+static uint64_t seconds_to_status_time(uint64_t seconds)
 {
 	return seconds ? seconds * USEC_PER_SEC : STATUS_NONE;
 }
 
-json_t *status_volume(const struct question *q, size_t index)
+json_t *status_volume_to_json(const struct request_context *q, size_t index)
 {
 	const struct config *config = q->config;
 	const struct volume_config *volume = &config->volumes[index];
-	const struct verdict_volume *fact = &q->facts->volumes[index];
-	const struct verdict_group *group =
-		fact->group < config->n_groups ? &q->facts->groups[fact->group] : NULL;
-	char message[VERDICT_TEXT_SIZE], device[sizeof VOLUME_DEVICES + NAME_SIZE];
-	const char *status = judge(q, fact, message);
+	const struct health_volume *fact = &q->health->volumes[index];
+	const struct health_group *group =
+		fact->group < config->n_groups ? &q->health->groups[fact->group] : NULL;
+	char message[HEALTH_TEXT_SIZE], device[sizeof VOLUME_DEVICES + NAME_SIZE];
+	const char *status = evaluate_volume_status(q, fact, message);
 
 	(void)snprintf(device, sizeof device, VOLUME_DEVICES "%s", volume->name);
 	return status_json(
 		volume, .name = volume->name, .id = volume->id, .status = status,
 		.message = *message ? message : NULL, .bytes = volume->bytes, .device = device,
-		.current = group ? names_node(config, group->current) : NULL,
-		.group = group ? group->name : "", .copies = status_copies(q, volume->nodes, fact),
-		.thin = volume->thin, .snapshots = snapshots_json(&q->board->volumes[index]),
-		.created_wall_us = wall_us(volume->created_s),
-		.deleted_wall_us = wall_us(volume->deleted_s),
-		.purged_wall_us = wall_us(volume->purged_s), .target = volume->target,
-		.pair = pair_json(q, (uint8_t)index), .notes = volume->notes ? volume->notes : "");
+		.current = group ? config_node_name(config, group->current) : NULL,
+		.group = group ? group->name : "", .copies = replicas_to_json(q, volume->nodes, fact),
+		.thin = volume->thin, .snapshots = snapshots_to_json(&q->shm->volumes[index]),
+		.created_wall_us = seconds_to_status_time(volume->created_s),
+		.deleted_wall_us = seconds_to_status_time(volume->deleted_s),
+		.purged_wall_us = seconds_to_status_time(volume->purged_s), .target = volume->target,
+		.pair = pair_status_json_for_volume(q, (uint8_t)index), .notes = volume->notes ? volume->notes : "");
 }
 
 /* Its copies are judged as those of volumes (docs/postgres.md). */
-json_t *status_database(const struct question *q, size_t index)
+json_t *status_database_to_json(const struct request_context *q, size_t index)
 {
 	const struct config *config = q->config;
 	const struct database_config *database = &config->databases[index];
-	const struct verdict_volume *fact =
-		&q->facts->volumes[config_database_volume(config, database)];
-	const struct verdict_group *group = &q->facts->groups[fact->group];
-	int64_t behind = q->board->database_behind[index];
+	const struct health_volume *fact =
+		&q->health->volumes[config_database_volume_index(config, database)];
+	const struct health_group *group = &q->health->groups[fact->group];
+	int64_t behind = q->shm->database_behind[index];
 	const char *status = "Normal";
-	struct verdict verdict = {.level = VERDICT_HEALTHY};
+	struct health_report verdict = {.level = HEALTH_HEALTHY};
 
-	verdict_check_volume(q->facts, fact, &verdict);
-	if (!q->facts->quorate)
+	health_check_volume(q->health, fact, &verdict);
+	if (!q->health->quorate)
 		status = "Unknown";
 	else if (!group->wanted)
 		status = "Offline";
-	else if (verdict.level == VERDICT_DOWN || group->current == NODE_NONE)
+	else if (verdict.level == HEALTH_DOWN || group->current == NODE_NONE)
 		status = "Error";
-	else if (!fact->on[group->current].with) /* its group is there, but no primary */
+	else if (!fact->on[group->current].in_sync) /* its group is there, but no primary */
 		status = "Offline";
-	else if (verdict.level != VERDICT_HEALTHY || fact->complete != fact->copies)
+	else if (verdict.level != HEALTH_HEALTHY || fact->up_to_date != fact->replicas)
 		status = "Caution";
 	return status_json(database, .name = fact->name, .status = status,
 			   .message = verdict.n_reasons ? verdict.reasons[0] : NULL,
-			   .current = names_node(config, group->current), .group = group->name,
-			   .copies = status_copies(q, config->groups[fact->group].nodes, fact),
+			   .current = config_node_name(config, group->current), .group = group->name,
+			   .copies = replicas_to_json(q, config->groups[fact->group].nodes, fact),
 			   .behind_bytes = behind >= 0 ? (uint64_t)behind : STATUS_NONE,
-			   .created = !verdict_is_new_database(fact));
+			   .created = !health_is_new_database(fact));
 }
 
 /* With the room on this node, as its copies tell it. */
-json_t *answer_volume_list(struct question *q)
+json_t *handle_volume_list(struct request_context *q)
 {
-	const struct volume_config *only = given(q, "volume") ? needed_volume(q) : NULL;
+	const struct volume_config *only = param_get(q, "volume") ? param_required_volume(q) : NULL;
 	const struct volume_report *report = NULL;
 	json_t *volumes = json_array();
 
 	for (uint8_t i = 0; i < q->config->n_volumes; i++) {
 		if (!only || only == &q->config->volumes[i])
-			(void)json_array_append_new(volumes, status_volume(q, i));
-		if (!report && q->board->volumes[i].report.pool_bytes)
-			report = &q->board->volumes[i].report;
+			(void)json_array_append_new(volumes, status_volume_to_json(q, i));
+		if (!report && q->shm->volumes[i].report.pool_bytes)
+			report = &q->shm->volumes[i].report;
 	}
 	return json_pack("{s:o, s:I, s:o*, s:o*}", "volumes", volumes, "next_id",
-			 (json_int_t)order_next_id(q->config, 0), "pool_bytes",
+			 (json_int_t)config_job_peek_next_id(q->config, 0), "pool_bytes",
 			 report ? json_integer((json_int_t)report->pool_bytes) : NULL,
 			 "pool_free_bytes",
 			 report ? json_integer((json_int_t)report->pool_free) : NULL);

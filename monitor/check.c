@@ -21,7 +21,7 @@
 
 /* ---- what drivers call ---- */
 
-void worker_set_timer(struct monitor *m)
+void check_update_timer(struct monitor *m)
 {
 	ha_time at = monitor_plan_deadline(&m->plan);
 
@@ -31,29 +31,29 @@ void worker_set_timer(struct monitor *m)
 		log_err("cannot set the timer of monitor %s", m->config->name);
 }
 
-bool worker_checking(const struct monitor *m)
+bool check_is_running(const struct monitor *m)
 {
 	return m->plan.phase == MONITOR_CHECKING;
 }
 
-void worker_clear_check(struct monitor *m)
+void check_clean_up(struct monitor *m)
 {
-	m->child_waits = m->child_mine = false;
+	m->waits_for_old_child = m->child_is_current = false;
 	if (m->queued)
-		worker_leave_queue(m);
+		child_pool_dequeue(m);
 	if (m->child)
-		child_end(m->child);
+		child_pool_terminate(m->child);
 	if (m->driver->end)
 		m->driver->end(m);
 }
 
-void worker_end(struct monitor *m, enum monitor_outcome outcome, const char *format, ...)
+void check_finish(struct monitor *m, enum monitor_outcome outcome, const char *format, ...)
 {
 	char text[EVENT_TEXT_SIZE] = "test failure";
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 	va_list ap;
 
-	if (!worker_checking(m))
+	if (!check_is_running(m))
 		return;
 	va_start(ap, format);
 	if (m->failing)
@@ -61,36 +61,36 @@ void worker_end(struct monitor *m, enum monitor_outcome outcome, const char *for
 	else
 		(void)vsnprintf(text, sizeof text, format, ap);
 	va_end(ap);
-	monitor_stats_add(&m->durations, outcome, ha_time_since(now, m->plan.started));
+	monitor_stats_add_check(&m->durations, outcome, ha_time_since(now, m->plan.started));
 	if (outcome == MONITOR_GOOD)
-		m->durations.stats.good = now;
-	m->unseen = true;
-	if (monitor_plan_end(&m->plan, outcome, now)) {
-		m->news.has_verdict = m->worker->has_verdicts = true;
-		m->news.status = (uint8_t)m->plan.status;
-		m->news.turn = m->turn;
-		(void)utf8_clean(m->news.text, sizeof m->news.text, text, strlen(text));
+		m->durations.stats.last_good_at = now;
+	m->stats_dirty = true;
+	if (monitor_plan_end_check(&m->plan, outcome, now)) {
+		m->update.has_result = m->worker->has_results = true;
+		m->update.status = (uint8_t)m->plan.status;
+		m->update.seq = m->seq;
+		(void)utf8_sanitize(m->update.text, sizeof m->update.text, text, strlen(text));
 	}
-	worker_clear_check(m);
-	worker_set_timer(m);
+	check_clean_up(m);
+	check_update_timer(m);
 }
 
-void worker_waits(struct monitor *m, const char *format, ...)
+void check_set_timeout_text(struct monitor *m, const char *format, ...)
 {
 	va_list ap;
 
 	va_start(ap, format);
-	(void)vsnprintf(m->waits_for, sizeof m->waits_for, format, ap);
+	(void)vsnprintf(m->timeout_text, sizeof m->timeout_text, format, ap);
 	va_end(ap);
 }
 
-void worker_hurry(struct monitor *m)
+void check_expedite(struct monitor *m)
 {
-	monitor_plan_hurry(&m->plan, clock_boot());
-	worker_set_timer(m);
+	monitor_plan_expedite(&m->plan, clock_boottime());
+	check_update_timer(m);
 }
 
-int worker_address(const char *host, const char *port, struct sockaddr_storage *ret)
+int check_parse_address(const char *host, const char *port, struct sockaddr_storage *ret)
 {
 	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
 				       .ai_socktype = SOCK_STREAM};
@@ -103,15 +103,15 @@ int worker_address(const char *host, const char *port, struct sockaddr_storage *
 	return 0;
 }
 
-const char *error_words(int error)
+const char *lowercase_strerror(int error)
 {
-	static char words[EVENT_TEXT_SIZE];
+	static char text[EVENT_TEXT_SIZE];
 
-	(void)snprintf(words, sizeof words, "%s", strerror(error));
+	(void)snprintf(text, sizeof text, "%s", strerror(error));
 	/* not the first letter of an abbreviation */
-	if (!isupper((unsigned char)words[1]))
-		words[0] = (char)tolower((unsigned char)words[0]);
-	return words;
+	if (!isupper((unsigned char)text[1]))
+		text[0] = (char)tolower((unsigned char)text[0]);
+	return text;
 }
 
 /* ---- reports: if the agent does not read, newer verdicts replace older ones ---- */
@@ -129,32 +129,32 @@ static bool send_report(struct worker *w, const struct monitor_report *report)
 }
 
 /* Verdicts at once, and figures that have changed when they are asked for. */
-int worker_report(sd_event_source *, void *userdata)
+int check_send_pending_reports(sd_event_source *, void *userdata)
 {
 	static struct monitor_report report;
 	struct worker *w = userdata;
 	uint16_t next = 0;
 
-	while ((w->has_verdicts || w->stats_turn) && !w->congested) {
+	while ((w->has_results || w->pending_stats_seq) && !w->congested) {
 		for (report.n = 0; next < w->n && report.n < MONITOR_REPORT_MAX; next++) {
 			struct monitor *m = &w->monitors[next];
 
-			if (!m->news.has_verdict && !(w->stats_turn && m->unseen))
+			if (!m->update.has_result && !(w->pending_stats_seq && m->stats_dirty))
 				continue;
-			monitor_stats_get(&m->durations, &m->news.stats);
-			report.of[report.n++] = m->news;
+			monitor_stats_summarize(&m->durations, &m->update.stats);
+			report.updates[report.n++] = m->update;
 		}
-		report.answered = next == w->n ? w->stats_turn : 0;
+		report.stats_seq = next == w->n ? w->pending_stats_seq : 0;
 		if (!send_report(w, &report))
 			break;
 		for (uint32_t i = 0; i < report.n; i++) {
-			struct monitor *m = &w->monitors[report.of[i].monitor];
+			struct monitor *m = &w->monitors[report.updates[i].monitor];
 
-			m->news.has_verdict = m->unseen = false;
+			m->update.has_result = m->stats_dirty = false;
 		}
 		if (next == w->n) {
-			w->has_verdicts = false;
-			w->stats_turn = 0;
+			w->has_results = false;
+			w->pending_stats_seq = 0;
 		}
 	}
 	return 0;
@@ -162,11 +162,11 @@ int worker_report(sd_event_source *, void *userdata)
 
 /* ---- lines in the log ---- */
 
-void worker_log_line(struct monitor *m, const char *line)
+void check_log_output_line(struct monitor *m, const char *line)
 {
 	struct log_ratelimit *all = &m->worker->lines;
 	unsigned int suppressed = 0;
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 	char copy[LINE_MAX_BYTES];
 
 	if (now.us - all->window_start_us >= LOG_RATELIMIT_INTERVAL_US)
@@ -178,7 +178,7 @@ void worker_log_line(struct monitor *m, const char *line)
 	if (!log_ratelimit(&m->lines, now.us, &suppressed))
 		return;
 	all->logged++;
-	(void)utf8_clean(copy, sizeof copy, line, strlen(line));
+	(void)utf8_sanitize(copy, sizeof copy, line, strlen(line));
 	if (suppressed)
 		log_info("monitor %s: %u more lines omitted", m->config->name, suppressed);
 	log_info("monitor %s: %s", m->config->name, copy);

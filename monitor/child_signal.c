@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <signal.h>
 
-int child_signal(pid_t pid, int number)
+int child_signal_group(pid_t pid, int number)
 {
 	/* Right after the fork it may not have made its own group yet. */
 	if (kill(-pid, number) < 0 && kill(pid, number) < 0)

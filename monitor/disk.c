@@ -15,24 +15,24 @@
 /* One block for the whole process, which works at one check at a time. */
 static uint8_t block[BLOCK] __attribute__((aligned(BLOCK)));
 
-static int fail(const struct monitor *m, struct job_result *ret, const char *what, int error)
+static int fail_with_errno(const struct monitor *m, struct job_result *ret, const char *what, int error)
 {
-	return job_failed(ret, "%.40s: %s: %s", m->config->path, what, error_words(error));
+	return job_failed(ret, "%.40s: %s: %s", m->config->path, what, lowercase_strerror(error));
 }
 
 /* As df(1) counts: what only root may use is neither used nor free. */
-static int check_space(const struct monitor *m, struct job_result *ret)
+static int check_free_space(const struct monitor *m, struct job_result *ret)
 {
 	struct statvfs fs;
 	uint64_t used, all;
 	unsigned int percent;
 
 	if (statvfs(m->config->path, &fs) < 0)
-		return fail(m, ret, "cannot tell its free space", errno);
+		return fail_with_errno(m, ret, "cannot tell its free space", errno);
 	used = fs.f_blocks - fs.f_bfree;
 	all = used + fs.f_bavail;
 	if (all == 0) /* proc and such */
-		return fail(m, ret, "has no size", ENOTSUP);
+		return fail_with_errno(m, ret, "has no size", ENOTSUP);
 	percent = (unsigned int)((used * 100 + all - 1) / all);
 	if (percent < m->config->limit_percent)
 		return MONITOR_GOOD;
@@ -40,7 +40,7 @@ static int check_space(const struct monitor *m, struct job_result *ret)
 			  m->config->limit_percent);
 }
 
-static int check_read(const struct monitor *m, struct job_result *ret)
+static int check_block_readable(const struct monitor *m, struct job_result *ret)
 {
 	const int flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY;
 	_cleanup_close_ int fd = -1;
@@ -50,15 +50,15 @@ static int check_read(const struct monitor *m, struct job_result *ret)
 	if (fd < 0 && errno == EINVAL) /* a file system in memory has nothing to bypass */
 		fd = open(m->config->path, flags);
 	if (fd < 0)
-		return fail(m, ret, "cannot be opened", errno);
+		return fail_with_errno(m, ret, "cannot be opened", errno);
 	n = read(fd, block, BLOCK);
 	if (n < 0)
-		return fail(m, ret, "cannot be read", errno);
+		return fail_with_errno(m, ret, "cannot be read", errno);
 	return n == 0 ? job_failed(ret, "%.60s: empty", m->config->path) : MONITOR_GOOD;
 }
 
 /* Returns what could not be done, with the reason in `errno`, or NULL. */
-static const char *write_file(int directory, const char *name)
+static const char *write_test_file(int directory, const char *name)
 {
 	_cleanup_close_ int fd = -1;
 	ssize_t n;
@@ -83,7 +83,7 @@ static const char *write_file(int directory, const char *name)
 	return NULL;
 }
 
-static int check_write(const struct monitor *m, struct job_result *ret)
+static int check_directory_writable(const struct monitor *m, struct job_result *ret)
 {
 	_cleanup_close_ int directory = -1;
 	char name[NAME_SIZE + 32];
@@ -91,22 +91,22 @@ static int check_write(const struct monitor *m, struct job_result *ret)
 
 	directory = open(m->config->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (directory < 0)
-		return fail(m, ret, "cannot be opened as a directory", errno);
+		return fail_with_errno(m, ret, "cannot be opened as a directory", errno);
 	(void)snprintf(name, sizeof name, ".holdfast-%s.check", m->config->name);
-	fault = write_file(directory, name);
-	return fault ? fail(m, ret, fault, errno) : MONITOR_GOOD;
+	fault = write_test_file(directory, name);
+	return fault ? fail_with_errno(m, ret, fault, errno) : MONITOR_GOOD;
 }
 
-static void check_disk(const struct monitor *m, struct job_result *ret)
+static void run_disk_check(const struct monitor *m, struct job_result *ret)
 {
 	if (m->config->method == DISK_READ)
-		ret->outcome = check_read(m, ret);
+		ret->outcome = check_block_readable(m, ret);
 	else if (m->config->method == DISK_WRITE)
-		ret->outcome = check_write(m, ret);
+		ret->outcome = check_directory_writable(m, ret);
 	else
-		ret->outcome = check_space(m, ret);
+		ret->outcome = check_free_space(m, ret);
 }
 
-static const struct job disk_job = {.run = check_disk, .waits_for = "the disk did not answer"};
+static const struct check_job disk_job = {.run = run_disk_check, .timeout_text = "the disk did not answer"};
 
 const struct monitor_driver monitor_driver_disk = {.job = &disk_job};

@@ -19,81 +19,81 @@ static struct icmp_socket {
 
 /* The last request. Its cookie counts the checks, from somewhere; its lowest 16 bits are left for
  * the index of the monitor, which has the cookie of its check as its `own`. */
-static struct echo last;
+static struct echo last_request;
 
-static int on_packet(sd_event_source *, int, uint32_t, void *userdata)
+static int on_icmp_readable(sd_event_source *, int, uint32_t, void *userdata)
 {
 	const struct icmp_socket *s = userdata;
 	struct sockaddr_storage from;
 	struct echo echo;
 	int r;
 
-	for (int i = 0; i < PACKETS_MAX && (r = echo_answer(&s->echo, &from, &echo)) != -EAGAIN;
+	for (int i = 0; i < PACKETS_MAX && (r = echo_receive_reply(&s->echo, &from, &echo)) != -EAGAIN;
 	     i++) {
 		struct monitor *m;
 
-		if (r <= 0 || (s->echo.raw && echo.id != last.id) ||
+		if (r <= 0 || (s->echo.raw && echo.id != last_request.id) ||
 		    (uint16_t)echo.cookie >= s->worker->config->n_monitors)
 			continue;
 		m = &s->worker->monitors[(uint16_t)echo.cookie];
-		if (m->config->type == MONITOR_PING && *(const uint64_t *)m->own == echo.cookie)
-			worker_good(m);
+		if (m->config->type == MONITOR_PING && *(const uint64_t *)m->priv == echo.cookie)
+			check_succeed(m);
 	}
 	return 0;
 }
 
-static int open_socket(struct icmp_socket *s, struct worker *w)
+static int open_icmp_socket(struct icmp_socket *s, struct worker *w)
 {
-	int r = echo_open(s == &v6, &s->echo);
+	int r = echo_open_socket(s == &v6, &s->echo);
 
 	s->worker = w;
 	if (r >= 0)
-		r = sd_event_add_io(w->event, &s->source, s->echo.fd, EPOLLIN, on_packet, s);
+		r = sd_event_add_io(w->event, &s->source, s->echo.fd, EPOLLIN, on_icmp_readable, s);
 	if (r < 0)
 		cleanup_closep(&s->echo.fd);
 	return r;
 }
 
-static int ping_address(struct worker *w, const char *address)
+static int send_echo_request(struct worker *w, const char *address)
 {
 	struct sockaddr_storage to;
 	struct icmp_socket *s;
-	int r = worker_address(address, NULL, &to);
+	int r = check_parse_address(address, NULL, &to);
 
 	if (r < 0)
 		return r;
 	s = to.ss_family == AF_INET6 ? &v6 : &v4;
-	r = s->source ? 0 : open_socket(s, w);
-	return r < 0 ? r : echo_ask(&s->echo, &to, &last);
+	r = s->source ? 0 : open_icmp_socket(s, w);
+	return r < 0 ? r : echo_send_request(&s->echo, &to, &last_request);
 }
 
-static void icmp_begin(struct monitor *m)
+static void begin_ping_check(struct monitor *m)
 {
 	const char *first = m->config->addresses[0];
 	size_t n = 0, sent = 0;
 	int r = 0;
 
 	/* Other programs ping too: theirs have other numbers. */
-	if (!last.cookie && getrandom(&last, sizeof last, GRND_NONBLOCK) < 0)
-		last.cookie = (uint64_t)getpid() << 32;
-	last.sequence++;
-	last.cookie = ((last.cookie >> 16) + 1) << 16 | m->index;
-	*(uint64_t *)m->own = last.cookie;
+	if (!last_request.cookie && getrandom(&last_request, sizeof last_request, GRND_NONBLOCK) < 0)
+		last_request.cookie = (uint64_t)getpid() << 32;
+	last_request.sequence++;
+	last_request.cookie = ((last_request.cookie >> 16) + 1) << 16 | m->index;
+	*(uint64_t *)m->priv = last_request.cookie;
 	for (; m->config->addresses[n]; n++) {
-		int k = ping_address(m->worker, m->config->addresses[n]);
+		int k = send_echo_request(m->worker, m->config->addresses[n]);
 
 		sent += k >= 0;
 		r = k < 0 && r == 0 ? k : r;
 	}
 	if (sent == 0)
-		worker_failed(m, "%.60s: %s", n ? first : "no address",
-			      r == -EINVAL ? "not a numeric address" : error_words(-r));
+		check_fail(m, "%.60s: %s", n ? first : "no address",
+			      r == -EINVAL ? "not a numeric address" : lowercase_strerror(-r));
 	else if (n == 1)
-		worker_waits(m, "%.60s: no answer", first);
+		check_set_timeout_text(m, "%.60s: no answer", first);
 	else
-		worker_waits(m, "%.50s and %zu more: no answer", first, n - 1);
+		check_set_timeout_text(m, "%.50s and %zu more: no answer", first, n - 1);
 }
 
 /* An address fails by not answering: that is no time-out. */
 const struct monitor_driver monitor_driver_ping = {
-	.own_size = sizeof(uint64_t), .begin = icmp_begin, .silence_is_failure = true};
+	.priv_size = sizeof(uint64_t), .begin = begin_ping_check, .timeout_is_failure = true};

@@ -16,61 +16,61 @@
 static struct net *net;
 static sd_event_source *source;
 
-static void hurry(struct worker *w, enum monitor_type type)
+static void expedite_monitors_of_type(struct worker *w, enum monitor_type type)
 {
 	for (uint16_t i = 0; i < w->config->n_monitors; i++)
 		if (w->config->monitors[i].type == type)
-			worker_hurry(&w->monitors[i]);
+			check_expedite(&w->monitors[i]);
 }
 
-static void take_news(struct worker *w)
+static void process_net_events(struct worker *w)
 {
 	struct net_event event;
 
-	net_dispatch(net, clock_boot());
+	net_dispatch(net, clock_boottime());
 	while (net_next_event(net, &event) > 0) {
-		hurry(w, MONITOR_FIP);
+		expedite_monitors_of_type(w, MONITOR_FIP);
 		if (event.type == NET_EVENT_LINKS_CHANGED)
-			hurry(w, MONITOR_LINK);
+			expedite_monitors_of_type(w, MONITOR_LINK);
 	}
 }
 
-static int on_news(sd_event_source *, int, uint32_t, void *userdata)
+static int on_netlink_readable(sd_event_source *, int, uint32_t, void *userdata)
 {
-	take_news(userdata);
+	process_net_events(userdata);
 	return 0;
 }
 
 /* False: the check has failed. */
-static bool look(struct monitor *m)
+static bool refresh_net_state(struct monitor *m)
 {
 	struct worker *w = m->worker;
 	int r = net ? 0 : net_new(&net);
 
 	if (r >= 0 && !source)
-		r = sd_event_add_io(w->event, &source, net_fd(net), EPOLLIN, on_news, w);
+		r = sd_event_add_io(w->event, &source, net_fd(net), EPOLLIN, on_netlink_readable, w);
 	if (r < 0) {
-		worker_failed(m, "cannot ask the kernel: %s", error_words(-r));
+		check_fail(m, "cannot ask the kernel: %s", lowercase_strerror(-r));
 		return false;
 	}
-	take_news(w);
+	process_net_events(w);
 	return true;
 }
 
-static void link_begin(struct monitor *m)
+static void run_link_check(struct monitor *m)
 {
 	const char *fault;
 
-	if (!look(m))
+	if (!refresh_net_state(m))
 		return;
-	fault = net_link_fault(net, m->config->interface);
+	fault = net_describe_link_fault(net, m->config->interface);
 	if (fault)
-		worker_failed(m, "%s: %s", m->config->interface, fault);
+		check_fail(m, "%s: %s", m->config->interface, fault);
 	else
-		worker_good(m);
+		check_succeed(m);
 }
 
-static void fip_begin(struct monitor *m)
+static void run_fip_check(struct monitor *m)
 {
 	const struct config *config = m->worker->config;
 	const struct net_fip_config *fip = config->resources[m->config->resource].fip;
@@ -78,27 +78,27 @@ static void fip_begin(struct monitor *m)
 	const char *fault = NULL;
 	bool foreign = false;
 
-	if (!look(m))
+	if (!refresh_net_state(m))
 		return;
 	(void)inet_ntop(fip->family, &fip->address, text, sizeof text);
 	if (fip->interface[0] && !net_has_interface(net, fip->interface)) {
-		worker_failed(m, "%s: no interface %s", text, fip->interface);
+		check_fail(m, "%s: no interface %s", text, fip->interface);
 		return;
 	}
-	if (!net_has_address(net, fip, interface, &foreign)) {
-		worker_failed(m, "%s is not on %s", text,
+	if (!net_is_fip_assigned(net, fip, interface, &foreign)) {
+		check_fail(m, "%s is not on %s", text,
 			      fip->interface[0] ? fip->interface : "any interface");
 		return;
 	}
 	if (foreign)
 		fault = "another host has the address";
 	else if (m->config->check_link)
-		fault = net_link_fault(net, interface);
+		fault = net_describe_link_fault(net, interface);
 	if (fault)
-		worker_failed(m, "%s on %s: %s", text, interface, fault);
+		check_fail(m, "%s on %s: %s", text, interface, fault);
 	else
-		worker_good(m);
+		check_succeed(m);
 }
 
-const struct monitor_driver monitor_driver_link = {.begin = link_begin};
-const struct monitor_driver monitor_driver_fip = {.begin = fip_begin};
+const struct monitor_driver monitor_driver_link = {.begin = run_link_check};
+const struct monitor_driver monitor_driver_fip = {.begin = run_fip_check};

@@ -20,22 +20,22 @@
 #define STARTS_WINDOW_US (60 * USEC_PER_SEC)
 #define START_PAUSE_US	 (30 * USEC_PER_SEC)
 /* How often the worker is asked for figures; it must answer within the limit. */
-#define ASK_US	    (5 * USEC_PER_SEC)
-#define ANSWER_US   (60 * USEC_PER_SEC)
-#define REPORTS_MAX (MONITOR_VERDICTS_MAX / MONITOR_REPORT_MAX) /* taken in one turn */
+#define STATS_INTERVAL_US	    (5 * USEC_PER_SEC)
+#define STATS_TIMEOUT_US   (60 * USEC_PER_SEC)
+#define REPORTS_MAX (MONITOR_RESULTS_MAX / MONITOR_REPORT_MAX) /* taken in one turn */
 
 /* What one monitor was ordered; verdicts of earlier turns are stale. */
-struct ordered {
-	struct monitor_order order;
+struct monitor_slot {
+	struct monitor_command cmd;
 	struct monitor_stats stats;
 };
 
 struct monitors {
 	struct monitors_config config;
 	uint16_t n;
-	struct ordered *ordered;
+	struct monitor_slot *slots;
 	uint16_t ratio;
-	uint32_t turn;
+	uint32_t seq;
 	bool unsent; /* something has changed */
 	bool full;   /* the socket has no room */
 	/* the process */
@@ -46,14 +46,14 @@ struct monitors {
 	ha_time starts_since;
 	ha_time start_at; /* another one; NEVER: it runs */
 	/* figures */
-	ha_time ask_at, answer_by;
-	uint32_t asked; /* turn; 0: answered */
+	ha_time stats_request_at, stats_reply_by;
+	uint32_t stats_seq; /* turn; 0: answered */
 };
 
 /* ---- the process ---- */
 
 /* Closes what leads to the process, which ends by itself when its socket is closed. */
-static void let_go(struct monitors *m)
+static void release_process(struct monitors *m)
 {
 	m->source = sd_event_source_disable_unref(m->source);
 	cleanup_closep(&m->socket);
@@ -62,20 +62,20 @@ static void let_go(struct monitors *m)
 }
 
 /* All that is in force has to be said again. */
-static void begin_anew(struct monitors *m)
+static void mark_commands_unsent(struct monitors *m)
 {
 	for (uint16_t i = 0; i < m->n; i++) {
-		struct monitor_order *o = &m->ordered[i].order;
+		struct monitor_command *o = &m->slots[i].cmd;
 
 		o->resumed = o->run && !m->unsent;
 	}
 	m->unsent = true;
 	m->full = false;
-	m->asked = 0;
+	m->stats_seq = 0;
 }
 
 /* The next one may have to wait: it may die again and again. */
-static void died(struct monitors *m, const char *text, ha_time now)
+static void schedule_restart(struct monitors *m, const char *text, ha_time now)
 {
 	uint64_t wait_us;
 
@@ -84,13 +84,13 @@ static void died(struct monitors *m, const char *text, ha_time now)
 		m->starts = 0;
 	}
 	wait_us = ++m->starts <= STARTS_MAX ? 0 : START_PAUSE_US;
-	let_go(m);
-	begin_anew(m);
+	release_process(m);
+	mark_commands_unsent(m);
 	m->start_at = ha_time_add(now, wait_us);
-	m->config.died(text, wait_us, m->config.userdata);
+	m->config.on_process_died(text, wait_us, m->config.userdata);
 }
 
-static void on_end(uint32_t job, const struct proc_end *end, void *userdata)
+static void on_process_exit(uint32_t job, const struct proc_result *end, void *userdata)
 {
 	struct monitors *m = userdata;
 	char text[EVENT_TEXT_SIZE];
@@ -100,26 +100,26 @@ static void on_end(uint32_t job, const struct proc_end *end, void *userdata)
 	(void)snprintf(text, sizeof text, "the monitor process has ended (%.60s)",
 		       end->text[0] ? end->text : "exit status 0");
 	/* Its orders may not have arrived: then first waits are still to come. */
-	m->unsent |= end->how == PROC_NOT_RUN;
-	died(m, end->how == PROC_NOT_RUN ? end->text : text, clock_boot());
-	m->config.settled(m->config.userdata);
+	m->unsent |= end->outcome == PROC_NOT_RUN;
+	schedule_restart(m, end->outcome == PROC_NOT_RUN ? end->text : text, clock_boottime());
+	m->config.on_batch_end(m->config.userdata);
 }
 
 /* ---- orders ---- */
 
-static void send_orders(struct monitors *m, bool end)
+static void send_commands(struct monitors *m, bool end)
 {
-	static struct monitor_orders orders;
+	static struct monitor_commands commands;
 
-	assert(m->ordered);
+	assert(m->slots);
 	if (m->socket < 0 || m->full)
 		return;
-	orders.end = end;
-	orders.ratio = m->ratio;
-	orders.asked = m->asked;
+	commands.shutdown = end;
+	commands.ratio = m->ratio;
+	commands.stats_seq = m->stats_seq;
 	for (uint16_t i = 0; i < m->n; i++)
-		orders.of[i] = m->ordered[i].order;
-	if (send(m->socket, &orders, MONITOR_ORDERS_SIZE(m->n), MSG_DONTWAIT | MSG_NOSIGNAL) >= 0)
+		commands.entries[i] = m->slots[i].cmd;
+	if (send(m->socket, &commands, MONITOR_COMMANDS_SIZE(m->n), MSG_DONTWAIT | MSG_NOSIGNAL) >= 0)
 		m->unsent = false;
 	/* Any other failure: it has died, and the end of the socket says so. */
 	else if ((errno == EAGAIN || errno == ENOBUFS) &&
@@ -127,56 +127,56 @@ static void send_orders(struct monitors *m, bool end)
 		m->full = true;
 }
 
-static void changed(struct monitors *m)
+static void flush_changed_commands(struct monitors *m)
 {
 	m->unsent = true;
-	send_orders(m, false);
+	send_commands(m, false);
 }
 
-void monitor_order(struct monitors *monitors, uint16_t monitor, bool run, bool failing)
+void monitor_set_running(struct monitors *monitors, uint16_t monitor, bool run, bool failing)
 {
-	struct monitor_order *o;
+	struct monitor_command *o;
 
 	if (monitor >= monitors->n)
 		return;
-	o = &monitors->ordered[monitor].order;
+	o = &monitors->slots[monitor].cmd;
 	if (o->run == run && o->failing == failing)
 		return;
 	if (o->run != run) {
-		o->turn = ++monitors->turn;
+		o->seq = ++monitors->seq;
 		o->resumed = false;
 	}
 	o->run = run;
 	o->failing = failing;
-	changed(monitors);
+	flush_changed_commands(monitors);
 }
 
-void monitor_ratio(struct monitors *monitors, uint16_t ratio)
+void monitor_set_timeout_ratio(struct monitors *monitors, uint16_t ratio)
 {
 	if (ratio == 0)
 		ratio = 1;
 	if (monitors->ratio == ratio)
 		return;
 	monitors->ratio = ratio;
-	changed(monitors);
+	flush_changed_commands(monitors);
 }
 
 /* ---- reports ---- */
 
-static void take_news(struct monitors *m, struct monitor_news *news)
+static void apply_monitor_update(struct monitors *m, struct monitor_update *update)
 {
-	struct ordered *o = &m->ordered[news->monitor];
+	struct monitor_slot *o = &m->slots[update->monitor];
 
-	o->stats = news->stats;
-	if (!news->has_verdict || !o->order.run || o->order.turn != news->turn)
+	o->stats = update->stats;
+	if (!update->has_result || !o->cmd.run || o->cmd.seq != update->seq)
 		return; /* a verdict may have been on its way when the monitor was stopped */
-	news->text[sizeof news->text - 1] = '\0';
-	if (news->status == MONITOR_NORMAL || news->status == MONITOR_CAUTION ||
-	    news->status == MONITOR_ERROR)
-		m->config.verdict(news->monitor, news->status, news->text, m->config.userdata);
+	update->text[sizeof update->text - 1] = '\0';
+	if (update->status == MONITOR_NORMAL || update->status == MONITOR_CAUTION ||
+	    update->status == MONITOR_ERROR)
+		m->config.on_result(update->monitor, update->status, update->text, m->config.userdata);
 }
 
-static int on_socket(sd_event_source *source, int fd, uint32_t events, void *userdata)
+static int on_process_socket(sd_event_source *source, int fd, uint32_t events, void *userdata)
 {
 	static struct monitor_report report;
 	struct monitors *m = userdata;
@@ -186,7 +186,7 @@ static int on_socket(sd_event_source *source, int fd, uint32_t events, void *use
 		if (sd_event_source_set_io_events(source, EPOLLIN) < 0)
 			log_err("cannot wait for the monitor process");
 		if (m->unsent)
-			send_orders(m, false);
+			send_commands(m, false);
 	}
 	for (unsigned int i = 0; i < REPORTS_MAX; i++) {
 		ssize_t n = recv(fd, &report, sizeof report, MSG_DONTWAIT);
@@ -200,99 +200,99 @@ static int on_socket(sd_event_source *source, int fd, uint32_t events, void *use
 		if (n != (ssize_t)sizeof report || report.n > MONITOR_REPORT_MAX)
 			continue;
 		for (uint32_t k = 0; k < report.n; k++)
-			if (report.of[k].monitor < m->n)
-				take_news(m, &report.of[k]);
-		if (report.answered == m->asked)
-			m->asked = 0;
+			if (report.updates[k].monitor < m->n)
+				apply_monitor_update(m, &report.updates[k]);
+		if (report.stats_seq == m->stats_seq)
+			m->stats_seq = 0;
 	}
-	m->config.settled(m->config.userdata);
+	m->config.on_batch_end(m->config.userdata);
 	return 0;
 }
 
 /* ---- figures, which also show that the process does not hang ---- */
 
-void monitor_stats(const struct monitors *monitors, uint16_t monitor, struct monitor_stats *ret)
+void monitor_get_stats(const struct monitors *monitors, uint16_t monitor, struct monitor_stats *ret)
 {
 	if (monitor < monitors->n)
-		*ret = monitors->ordered[monitor].stats;
+		*ret = monitors->slots[monitor].stats;
 	else
 		*ret = (struct monitor_stats){0};
 }
 
-static void ask(struct monitors *m, ha_time now)
+static void request_stats(struct monitors *m, ha_time now)
 {
-	uint32_t turn = ++m->turn ? m->turn : ++m->turn;
+	uint32_t seq = ++m->seq ? m->seq : ++m->seq;
 
-	m->ask_at = ha_time_add(now, ASK_US);
-	if (m->asked)
+	m->stats_request_at = ha_time_add(now, STATS_INTERVAL_US);
+	if (m->stats_seq)
 		return;
-	m->asked = turn;
-	m->answer_by = ha_time_add(now, ANSWER_US);
-	changed(m);
+	m->stats_seq = seq;
+	m->stats_reply_by = ha_time_add(now, STATS_TIMEOUT_US);
+	flush_changed_commands(m);
 }
 
 void monitor_stats_refresh(struct monitors *monitors)
 {
 	if (monitors->job)
-		ask(monitors, clock_boot());
+		request_stats(monitors, clock_boottime());
 }
 
 /* ---- life ---- */
 
 /* Returns the number of the job. */
-static int run(struct monitors *m)
+static int spawn_monitor_job(struct monitors *m)
 {
-	_cleanup_close_ int text = -1, theirs = -1;
+	_cleanup_close_ int text = -1, child_fd = -1;
 	char hash[24], *argv[] = {(char[]){"monitor"}, hash, NULL};
 	struct proc_program program = {.name = "monitor",
 				       .argv = argv,
 				       .env = environ,
-				       .outlives_us = true}; /* to stop a watchdog in good order */
+				       .survives_shutdown = true}; /* to stop a watchdog in good order */
 	int fds[2];
 
 	(void)snprintf(hash, sizeof hash, "%" PRIx64, m->config.config->objects_hash);
 	program.input = text =
-		file_in_memory("holdfast-config", m->config.text, strlen(m->config.text));
+		file_create_memfd("holdfast-config", m->config.text, strlen(m->config.text));
 	if (text < 0)
 		return text;
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
 		return -errno;
 	m->socket = fds[0];
-	theirs = fds[1];
-	program.output = theirs;
-	return proc_job_run(m->config.jobs, &program, on_end, m);
+	child_fd = fds[1];
+	program.output = child_fd;
+	return proc_job_start(m->config.jobs, &program, on_process_exit, m);
 }
 
-static int start(struct monitors *m, ha_time now)
+static int start_monitor_process(struct monitors *m, ha_time now)
 {
-	int r = run(m);
+	int r = spawn_monitor_job(m);
 
 	if (r >= 0) {
 		m->job = (uint32_t)r;
-		r = sd_event_add_io(m->config.event, &m->source, m->socket, EPOLLIN, on_socket, m);
+		r = sd_event_add_io(m->config.event, &m->source, m->socket, EPOLLIN, on_process_socket, m);
 	}
 	if (r >= 0)
 		r = sd_event_source_set_priority(m->source, m->config.priority);
 	if (r < 0) {
-		let_go(m);
+		release_process(m);
 		return r;
 	}
 	m->start_at = HA_TIME_NEVER;
-	m->ask_at = ha_time_add(now, ASK_US);
-	changed(m);
+	m->stats_request_at = ha_time_add(now, STATS_INTERVAL_US);
+	flush_changed_commands(m);
 	return 0;
 }
 
 /* If there is something to check. After a failure the loop tries again, and says why not. */
-static void start_if_needed(struct monitors *m)
+static void start_process_if_needed(struct monitors *m)
 {
 	const struct config *config = m->config.config;
 	bool needed = config->n_monitors > 0;
 
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		needed |= config->resources[i].type && config->resources[i].type->asked;
+		needed |= config->resources[i].type && config->resources[i].type->has_monitor;
 	m->start_at = HA_TIME_NEVER;
-	if (needed && start(m, clock_boot()) < 0)
+	if (needed && start_monitor_process(m, clock_boottime()) < 0)
 		m->start_at = HA_TIME_ZERO;
 }
 
@@ -300,21 +300,21 @@ ha_time monitor_deadline(const struct monitors *m)
 {
 	if (!m->job)
 		return m->start_at;
-	return m->asked ? ha_time_min(m->ask_at, m->answer_by) : m->ask_at;
+	return m->stats_seq ? ha_time_min(m->stats_request_at, m->stats_reply_by) : m->stats_request_at;
 }
 
-void monitor_dispatch(struct monitors *m, ha_time now)
+void monitor_run_timers(struct monitors *m, ha_time now)
 {
 	if (!ha_time_reached(monitor_deadline(m), now))
 		return;
 	if (!m->job) {
-		if (start(m, now) < 0)
-			died(m, "the monitor process cannot be started", now);
-	} else if (m->asked && ha_time_reached(m->answer_by, now)) {
-		proc_job_end(m->config.jobs, m->job);
-		died(m, "the monitor process hung and was killed", now);
+		if (start_monitor_process(m, now) < 0)
+			schedule_restart(m, "the monitor process cannot be started", now);
+	} else if (m->stats_seq && ha_time_reached(m->stats_reply_by, now)) {
+		proc_job_abort(m->config.jobs, m->job);
+		schedule_restart(m, "the monitor process hung and was killed", now);
 	} else {
-		ask(m, now);
+		request_stats(m, now);
 	}
 }
 
@@ -326,72 +326,72 @@ int monitor_new(const struct monitors_config *config, struct monitors **ret)
 		return -ENOMEM;
 	m->config = *config;
 	m->socket = -1;
-	m->n = monitor_count(config->config);
+	m->n = monitor_count_checks(config->config);
 	m->ratio = 1;
-	m->ordered = calloc(m->n + 1U, sizeof *m->ordered);
-	if (!m->ordered) {
+	m->slots = calloc(m->n + 1U, sizeof *m->slots);
+	if (!m->slots) {
 		free(m);
 		return -ENOMEM;
 	}
-	start_if_needed(m);
+	start_process_if_needed(m);
 	*ret = m;
 	return 0;
 }
 
-static void end_process(struct monitors *m)
+static void stop_monitor_process(struct monitors *m)
 {
 	bool unsent = m->unsent;
 
 	m->full = false;
 	/* Without room for this order the process ends with its socket, but less politely. */
-	send_orders(m, true);
+	send_commands(m, true);
 	m->unsent = unsent; /* that was no order for any monitor */
-	let_go(m);
+	release_process(m);
 }
 
 struct monitors *monitor_free(struct monitors *monitors)
 {
 	if (!monitors)
 		return NULL;
-	end_process(monitors);
-	free(monitors->ordered);
+	stop_monitor_process(monitors);
+	free(monitors->slots);
 	free(monitors);
 	return NULL;
 }
 
 /* What was ordered before of check `i`; NULL: nothing, it is new. */
-static const struct ordered *find_ordered(const struct monitors *m, const struct config *config,
+static const struct monitor_slot *find_previous_slot(const struct monitors *m, const struct config *config,
 					  uint16_t i)
 {
 	const struct config *old = m->config.config;
-	bool own = i >= config->n_monitors;
-	int k = own ? config_find_resource(old, config->resources[i - config->n_monitors].name)
+	bool builtin = i >= config->n_monitors;
+	int k = builtin ? config_find_resource(old, config->resources[i - config->n_monitors].name)
 		    : config_find_monitor(old, config->monitors[i].name);
 
-	return k < 0 ? NULL : &m->ordered[own ? monitor_of_resource(old, (uint16_t)k) : k];
+	return k < 0 ? NULL : &m->slots[builtin ? monitor_index_of_resource(old, (uint16_t)k) : k];
 }
 
 int monitor_reconfigure(struct monitors *monitors, const struct config *config, const char *text)
 {
-	struct ordered *ordered = calloc(monitor_count(config) + 1U, sizeof *ordered);
+	struct monitor_slot *slots = calloc(monitor_count_checks(config) + 1U, sizeof *slots);
 
-	if (!ordered)
+	if (!slots)
 		return -ENOMEM;
-	for (uint16_t i = 0; i < monitor_count(config); i++) {
-		const struct ordered *old = find_ordered(monitors, config, i);
+	for (uint16_t i = 0; i < monitor_count_checks(config); i++) {
+		const struct monitor_slot *old = find_previous_slot(monitors, config, i);
 
 		if (!old)
 			continue;
-		ordered[i] = *old;
-		ordered[i].order.turn = ++monitors->turn;
+		slots[i] = *old;
+		slots[i].cmd.seq = ++monitors->seq;
 	}
-	end_process(monitors);
-	free(monitors->ordered);
-	monitors->ordered = ordered;
-	monitors->n = monitor_count(config);
+	stop_monitor_process(monitors);
+	free(monitors->slots);
+	monitors->slots = slots;
+	monitors->n = monitor_count_checks(config);
 	monitors->config.config = config;
 	monitors->config.text = text;
-	begin_anew(monitors);
-	start_if_needed(monitors);
+	mark_commands_unsent(monitors);
+	start_process_if_needed(monitors);
 	return 0;
 }

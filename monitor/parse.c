@@ -40,7 +40,7 @@ static bool is_digit(char c)
 }
 
 /* "HTTP/1.x NNN", and a space or nothing. */
-static int status_line(struct http_reply *reply)
+static int parse_status_line(struct http_reply *reply)
 {
 	static const char version[] = "HTTP/1.";
 	const char *s = reply->line;
@@ -56,13 +56,13 @@ static int status_line(struct http_reply *reply)
 }
 
 /* One line without its end. 1: the header is complete. */
-static int header_line(struct http_reply *reply)
+static int parse_header_line(struct http_reply *reply)
 {
 	bool empty = reply->line_n == 0;
 
 	if (!reply->in_header) {
 		reply->in_header = true;
-		return status_line(reply);
+		return parse_status_line(reply);
 	}
 	if (!empty)
 		return 0;
@@ -81,7 +81,7 @@ int http_reply_feed(struct http_reply *reply, const char *data, size_t n)
 		if (++reply->bytes > HTTP_HEADER_MAX)
 			return -EMSGSIZE;
 		if (data[i] == '\n') {
-			r = header_line(reply);
+			r = parse_header_line(reply);
 			reply->line_n = 0;
 		} else if (data[i] != '\r' && reply->line_n < sizeof reply->line) {
 			reply->line[reply->line_n++] = data[i];
@@ -96,12 +96,12 @@ int http_reply_feed(struct http_reply *reply, const char *data, size_t n)
 /* The first line is a number and nothing else. */
 int pid_file_parse(const char *text, size_t n, int32_t *ret_pid)
 {
-	char line[64], word[16], more;
+	char line[64], token[16], more;
 	uint64_t pid;
 
 	(void)snprintf(line, sizeof line, "%.*s", (int)n, text);
 	line[strcspn(line, "\n")] = '\0';
-	if (sscanf(line, "%15s %c", word, &more) != 1 || parse_u64(word, 1, PID_MAX, &pid) < 0)
+	if (sscanf(line, "%15s %c", token, &more) != 1 || parse_u64(token, 1, PID_MAX, &pid) < 0)
 		return -EINVAL;
 	*ret_pid = (int32_t)pid;
 	return 0;
@@ -135,27 +135,27 @@ int proc_stat_parse(const char *text, size_t n, struct proc_stat *ret)
 
 /* ---- output of programs ---- */
 
-bool lines_end(struct lines *lines)
+bool line_buffer_flush(struct line_buffer *lines)
 {
 	size_t n = lines->n;
 
-	while (n > 0 && (lines->now[n - 1] == '\r' || lines->now[n - 1] == ' '))
+	while (n > 0 && (lines->current[n - 1] == '\r' || lines->current[n - 1] == ' '))
 		n--;
 	lines->n = 0;
 	if (n == 0)
 		return false;
-	memcpy(lines->last, lines->now, n);
+	memcpy(lines->last, lines->current, n);
 	lines->last[n] = '\0';
 	return true;
 }
 
-size_t lines_feed(struct lines *lines, const char *data, size_t n, bool *ret_line)
+size_t line_buffer_feed(struct line_buffer *lines, const char *data, size_t n, bool *ret_line)
 {
 	const char *end = memchr(data, '\n', n);
-	size_t all = end ? (size_t)(end - data) : n, room = sizeof lines->now - 1 - lines->n;
+	size_t all = end ? (size_t)(end - data) : n, space = sizeof lines->current - 1 - lines->n;
 
-	for (size_t i = 0; i < all && i < room; i++)
-		lines->now[lines->n++] = data[i] ? data[i] : '?'; /* it is text from here on */
-	*ret_line = end && lines_end(lines);
+	for (size_t i = 0; i < all && i < space; i++)
+		lines->current[lines->n++] = data[i] ? data[i] : '?'; /* it is text from here on */
+	*ret_line = end && line_buffer_flush(lines);
 	return end ? all + 1 : all;
 }

@@ -58,14 +58,14 @@ _must_check_ int proc_stat_parse(const char *text, size_t n, struct proc_stat *r
 #define LINE_MAX_BYTES 192
 
 /* The line that is being written, and the last whole one that was not empty. */
-struct lines {
+struct line_buffer {
 	size_t n;
-	char now[LINE_MAX_BYTES], last[LINE_MAX_BYTES];
+	char current[LINE_MAX_BYTES], last[LINE_MAX_BYTES];
 };
 /* Takes in bytes up to the end of the next line; returns how many. *ret_line: it is complete and
  * stands in `last`. Of a long line the end is left out. */
-size_t lines_feed(struct lines *lines, const char *data, size_t n, bool *ret_line);
+size_t line_buffer_feed(struct line_buffer *lines, const char *data, size_t n, bool *ret_line);
 /* There is no more: what was not ended counts as a line. */
-bool lines_end(struct lines *lines);
+bool line_buffer_flush(struct line_buffer *lines);
 
 #endif

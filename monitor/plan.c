@@ -13,12 +13,12 @@
 
 /* The bits of `place` in reverse order: however many monitors there are, their places in the
  * interval are spread evenly. In 1/65536. */
-static uint32_t spread(uint16_t place)
+static uint32_t slot_to_offset(uint16_t slot)
 {
 	uint32_t r = 0;
 
 	for (unsigned int i = 0; i < 16; i++)
-		if (place & (1U << i))
+		if (slot & (1U << i))
 			r |= 1U << (15 - i);
 	return r;
 }
@@ -32,7 +32,7 @@ void monitor_plan_init(struct monitor_plan *plan, const struct monitor_plan_conf
 				      .due = HA_TIME_NEVER};
 }
 
-void monitor_plan_run(struct monitor_plan *plan, bool wait, ha_time now)
+void monitor_plan_start(struct monitor_plan *plan, bool wait, ha_time now)
 {
 	uint64_t over_us = plan->config.interval_us;
 
@@ -43,8 +43,8 @@ void monitor_plan_run(struct monitor_plan *plan, bool wait, ha_time now)
 	plan->failures = 0;
 	plan->good = 0;
 	plan->status = MONITOR_OFFLINE;
-	plan->patient_until = ha_time_add(now, wait ? plan->config.first_wait_us : 0);
-	plan->due = ha_time_add(now, over_us * spread(plan->config.place) / 65536);
+	plan->grace_until = ha_time_add(now, wait ? plan->config.first_wait_us : 0);
+	plan->due = ha_time_add(now, over_us * slot_to_offset(plan->config.slot) / 65536);
 }
 
 void monitor_plan_stop(struct monitor_plan *plan)
@@ -54,14 +54,14 @@ void monitor_plan_stop(struct monitor_plan *plan)
 	plan->due = HA_TIME_NEVER;
 }
 
-void monitor_plan_ratio(struct monitor_plan *plan, uint16_t ratio)
+void monitor_plan_set_timeout_ratio(struct monitor_plan *plan, uint16_t ratio)
 {
 	plan->ratio = ratio ? ratio : 1;
 }
 
-void monitor_plan_hurry(struct monitor_plan *plan, ha_time now)
+void monitor_plan_expedite(struct monitor_plan *plan, ha_time now)
 {
-	uint64_t apart_us = MONITOR_HURRY_US;
+	uint64_t apart_us = MONITOR_EXPEDITE_US;
 	ha_time at;
 
 	if (plan->phase != MONITOR_WAITING || plan->first)
@@ -72,7 +72,7 @@ void monitor_plan_hurry(struct monitor_plan *plan, ha_time now)
 	plan->due = ha_time_min(plan->due, at);
 }
 
-uint64_t monitor_plan_limit_us(const struct monitor_plan *plan)
+uint64_t monitor_plan_timeout_us(const struct monitor_plan *plan)
 {
 	uint64_t us = plan->config.timeout_us;
 
@@ -85,14 +85,14 @@ ha_time monitor_plan_deadline(const struct monitor_plan *plan)
 	case MONITOR_WAITING:
 		return plan->due;
 	case MONITOR_CHECKING:
-		return ha_time_add(plan->started, monitor_plan_limit_us(plan));
+		return ha_time_add(plan->started, monitor_plan_timeout_us(plan));
 	case MONITOR_STOPPED:
 	default:
 		return HA_TIME_NEVER;
 	}
 }
 
-uint64_t monitor_plan_begin(struct monitor_plan *plan, ha_time now)
+uint64_t monitor_plan_begin_check(struct monitor_plan *plan, ha_time now)
 {
 	uint64_t late_us = ha_time_since(now, plan->due);
 
@@ -104,7 +104,7 @@ uint64_t monitor_plan_begin(struct monitor_plan *plan, ha_time now)
 
 /* From start to start, by the schedule, so that lateness does not add up; a start that was missed
  * is not made up for. */
-static void schedule_next(struct monitor_plan *plan, ha_time now)
+static void schedule_next_check(struct monitor_plan *plan, ha_time now)
 {
 	plan->phase = MONITOR_WAITING;
 	plan->due = ha_time_max(ha_time_add(plan->due, plan->config.interval_us), now);
@@ -112,21 +112,21 @@ static void schedule_next(struct monitor_plan *plan, ha_time now)
 
 /* ---- verdict ---- */
 
-static bool tell(struct monitor_plan *plan, enum monitor_status status, bool again)
+static bool update_status(struct monitor_plan *plan, enum monitor_status status, bool force)
 {
-	bool news = plan->status != status || again;
+	bool must_report = plan->status != status || force;
 
 	plan->status = status;
-	return news;
+	return must_report;
 }
 
 /* The service may still be starting (M3): a failed check does not count, and is repeated soon. */
-static bool is_patient(const struct monitor_plan *plan, ha_time now)
+static bool is_in_grace_period(const struct monitor_plan *plan, ha_time now)
 {
-	return plan->status == MONITOR_OFFLINE && ha_time_before(now, plan->patient_until);
+	return plan->status == MONITOR_OFFLINE && ha_time_before(now, plan->grace_until);
 }
 
-static void look_again(struct monitor_plan *plan, ha_time now)
+static void schedule_startup_recheck(struct monitor_plan *plan, ha_time now)
 {
 	ha_time soon = ha_time_max(now, ha_time_add(plan->started, MONITOR_START_US));
 
@@ -134,7 +134,7 @@ static void look_again(struct monitor_plan *plan, ha_time now)
 }
 
 /* A failed check: another one of this round, or its end. */
-static bool failed(struct monitor_plan *plan, enum monitor_outcome outcome)
+static bool record_failed_check(struct monitor_plan *plan, enum monitor_outcome outcome)
 {
 	bool timed_out = outcome == MONITOR_TIMED_OUT;
 	bool at_once =
@@ -144,57 +144,57 @@ static bool failed(struct monitor_plan *plan, enum monitor_outcome outcome)
 	plan->good = 0;
 	if (!at_once && plan->failures <= plan->config.retries)
 		/* An error stays one until a check is good. */
-		return plan->status != MONITOR_ERROR && tell(plan, MONITOR_CAUTION, false);
+		return plan->status != MONITOR_ERROR && update_status(plan, MONITOR_CAUTION, false);
 	plan->failures = 0;
 	if (timed_out && !plan->config.recover_on_timeout)
-		return plan->status != MONITOR_ERROR && tell(plan, MONITOR_CAUTION, true);
+		return plan->status != MONITOR_ERROR && update_status(plan, MONITOR_CAUTION, true);
 	plan->failed = true;
-	return tell(plan, MONITOR_ERROR, true);
+	return update_status(plan, MONITOR_ERROR, true);
 }
 
-bool monitor_plan_end(struct monitor_plan *plan, enum monitor_outcome outcome, ha_time now)
+bool monitor_plan_end_check(struct monitor_plan *plan, enum monitor_outcome outcome, ha_time now)
 {
-	schedule_next(plan, now);
-	if (outcome != MONITOR_GOOD && outcome != MONITOR_IMPOSSIBLE && is_patient(plan, now)) {
-		look_again(plan, now);
+	schedule_next_check(plan, now);
+	if (outcome != MONITOR_GOOD && outcome != MONITOR_IMPOSSIBLE && is_in_grace_period(plan, now)) {
+		schedule_startup_recheck(plan, now);
 		return false;
 	}
 	if (outcome != MONITOR_GOOD)
-		return failed(plan, outcome);
+		return record_failed_check(plan, outcome);
 	plan->failures = 0;
 	if (plan->failed && ++plan->good < plan->config.rise)
 		return false;
 	plan->good = 0;
 	plan->failed = false;
-	return tell(plan, MONITOR_NORMAL, false);
+	return update_status(plan, MONITOR_NORMAL, false);
 }
 
 /* ---- figures ---- */
 
 /* 0 to 7 as they are, then eight steps for each power of two. */
-static unsigned int place_of(uint64_t us)
+static unsigned int duration_to_bucket(uint64_t us)
 {
-	unsigned int bits, place;
+	unsigned int bits, bucket;
 
 	if (us < STEPS)
 		return (unsigned int)us;
 	bits = 63 - (unsigned int)__builtin_clzll(us);
-	place = (bits - STEP_BITS + 1) * STEPS +
+	bucket = (bits - STEP_BITS + 1) * STEPS +
 		((unsigned int)(us >> (bits - STEP_BITS)) & (STEPS - 1));
-	return place < MONITOR_DURATIONS ? place : MONITOR_DURATIONS - 1;
+	return bucket < MONITOR_DURATIONS ? bucket : MONITOR_DURATIONS - 1;
 }
 
 /* The largest duration of a place. */
-static uint64_t end_of(unsigned int place)
+static uint64_t bucket_upper_bound(unsigned int bucket)
 {
-	unsigned int octave = place / STEPS;
+	unsigned int octave = bucket / STEPS;
 
 	if (octave == 0)
-		return place;
-	return (((uint64_t)STEPS + place % STEPS + 1) << (octave - 1)) - 1;
+		return bucket;
+	return (((uint64_t)STEPS + bucket % STEPS + 1) << (octave - 1)) - 1;
 }
 
-static void halve(struct monitor_durations *d)
+static void halve_histogram(struct monitor_durations *d)
 {
 	d->n = 0;
 	for (unsigned int i = 0; i < MONITOR_DURATIONS; i++) {
@@ -203,7 +203,7 @@ static void halve(struct monitor_durations *d)
 	}
 }
 
-void monitor_stats_add(struct monitor_durations *d, enum monitor_outcome outcome, uint64_t us)
+void monitor_stats_add_check(struct monitor_durations *d, enum monitor_outcome outcome, uint64_t us)
 {
 	struct monitor_stats *s = &d->stats;
 
@@ -217,12 +217,12 @@ void monitor_stats_add(struct monitor_durations *d, enum monitor_outcome outcome
 	s->timeouts += outcome == MONITOR_TIMED_OUT;
 	d->sum_us += us;
 	if (d->n >= KEEP_MAX)
-		halve(d);
-	d->count[place_of(us)]++;
+		halve_histogram(d);
+	d->count[duration_to_bucket(us)]++;
 	d->n++;
 }
 
-void monitor_stats_late(struct monitor_durations *d, uint64_t late_us, uint64_t interval_us)
+void monitor_stats_add_lateness(struct monitor_durations *d, uint64_t late_us, uint64_t interval_us)
 {
 	if (late_us > d->stats.late_max_us)
 		d->stats.late_max_us = late_us;
@@ -230,7 +230,7 @@ void monitor_stats_late(struct monitor_durations *d, uint64_t late_us, uint64_t 
 		d->stats.late++;
 }
 
-static uint64_t p99(const struct monitor_durations *d)
+static uint64_t compute_p99(const struct monitor_durations *d)
 {
 	uint32_t above = d->n / 100; /* so many are longer */
 	uint32_t seen = 0;
@@ -238,18 +238,18 @@ static uint64_t p99(const struct monitor_durations *d)
 	for (unsigned int i = MONITOR_DURATIONS; i-- > 0;) {
 		seen += d->count[i];
 		if (seen > above)
-			return end_of(i);
+			return bucket_upper_bound(i);
 	}
 	return 0;
 }
 
-void monitor_stats_get(const struct monitor_durations *d, struct monitor_stats *ret)
+void monitor_stats_summarize(const struct monitor_durations *d, struct monitor_stats *ret)
 {
 	*ret = d->stats;
 	if (ret->checks == 0)
 		return;
 	ret->mean_us = d->sum_us / ret->checks;
-	ret->p99_us = p99(d);
+	ret->p99_us = compute_p99(d);
 	if (ret->p99_us > ret->max_us)
 		ret->p99_us = ret->max_us;
 }

@@ -13,7 +13,7 @@
 /* The first checks of many monitors that begin at once are spread over so much at most. */
 #define MONITOR_SPREAD_US USEC_PER_SEC
 /* News of the kernel make a check come at once, but not more often than this. */
-#define MONITOR_HURRY_US (100 * USEC_PER_MSEC)
+#define MONITOR_EXPEDITE_US (100 * USEC_PER_MSEC)
 /* So often it is looked whether a service that may still be starting is there. */
 #define MONITOR_START_US USEC_PER_SEC
 
@@ -23,7 +23,7 @@ struct monitor_plan_config {
 	uint64_t first_wait_us;
 	uint8_t retries, rise;
 	bool retry_on_timeout, recover_on_timeout;
-	uint16_t place; /* among all monitors: where in the interval it checks */
+	uint16_t slot; /* among all monitors: where in the interval it checks */
 };
 
 enum monitor_outcome {
@@ -45,7 +45,7 @@ struct monitor_plan {
 	uint16_t ratio;	       /* of the time limit */
 	ha_time due;	       /* of the next check; of the one in progress, by the schedule */
 	ha_time started;       /* the check in progress, or the last one */
-	ha_time patient_until; /* the first wait */
+	ha_time grace_until; /* the first wait */
 	bool first;	       /* waits for its first check */
 	uint16_t failures;     /* of this round of retries */
 	uint8_t good;	       /* checks in a row since an error */
@@ -55,20 +55,20 @@ struct monitor_plan {
 
 void monitor_plan_init(struct monitor_plan *plan, const struct monitor_plan_config *config);
 /* Begins anew, with the first wait or without it. */
-void monitor_plan_run(struct monitor_plan *plan, bool wait, ha_time now);
+void monitor_plan_start(struct monitor_plan *plan, bool wait, ha_time now);
 void monitor_plan_stop(struct monitor_plan *plan);
-void monitor_plan_ratio(struct monitor_plan *plan, uint16_t ratio);
+void monitor_plan_set_timeout_ratio(struct monitor_plan *plan, uint16_t ratio);
 /* Something has changed: check soon. Not before the first check. */
-void monitor_plan_hurry(struct monitor_plan *plan, ha_time now);
+void monitor_plan_expedite(struct monitor_plan *plan, ha_time now);
 
 /* When there is something to do: begin a check, or end one that takes too long. */
 ha_time monitor_plan_deadline(const struct monitor_plan *plan);
 /* The time limit of one check. */
-uint64_t monitor_plan_limit_us(const struct monitor_plan *plan);
+uint64_t monitor_plan_timeout_us(const struct monitor_plan *plan);
 /* A check starts. Returns how late it is. */
-uint64_t monitor_plan_begin(struct monitor_plan *plan, ha_time now);
+uint64_t monitor_plan_begin_check(struct monitor_plan *plan, ha_time now);
 /* A check ended. True: `plan->status` is to be told, with the reason of this check. */
-bool monitor_plan_end(struct monitor_plan *plan, enum monitor_outcome outcome, ha_time now);
+bool monitor_plan_end_check(struct monitor_plan *plan, enum monitor_outcome outcome, ha_time now);
 
 #define MONITOR_DURATIONS 256
 struct monitor_durations {
@@ -78,9 +78,9 @@ struct monitor_durations {
 	uint16_t count[MONITOR_DURATIONS];
 };
 
-void monitor_stats_add(struct monitor_durations *d, enum monitor_outcome outcome, uint64_t us);
+void monitor_stats_add_check(struct monitor_durations *d, enum monitor_outcome outcome, uint64_t us);
 /* `late_us` of a check with this interval. */
-void monitor_stats_late(struct monitor_durations *d, uint64_t late_us, uint64_t interval_us);
-void monitor_stats_get(const struct monitor_durations *d, struct monitor_stats *ret);
+void monitor_stats_add_lateness(struct monitor_durations *d, uint64_t late_us, uint64_t interval_us);
+void monitor_stats_summarize(const struct monitor_durations *d, struct monitor_stats *ret);
 
 #endif

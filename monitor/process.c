@@ -20,13 +20,13 @@
 #define COMM_SIZE     16 /* the kernel keeps that much of a name, with its NUL */
 #define PROCESSES_MAX (1U << 20)
 #define PID_FILE_SIZE 64
-#define LOOK_MAX_US   USEC_PER_SEC /* oldest look that a check may use; a part of its interval */
-#define LOOK_PARTS    4
+#define SCAN_MAX_AGE_US   USEC_PER_SEC /* oldest look that a check may use; a part of its interval */
+#define SCAN_AGE_DIVISOR    4
 
 /* ---- /proc ---- */
 
 /* Reads a small file of a process. Returns its length, -errno. */
-static ssize_t read_small(int32_t pid, const char *name, char *ret, size_t size)
+static ssize_t read_proc_file(int32_t pid, const char *name, char *ret, size_t size)
 {
 	_cleanup_close_ int fd = -1;
 	char path[32];
@@ -39,22 +39,22 @@ static ssize_t read_small(int32_t pid, const char *name, char *ret, size_t size)
 }
 
 /* False: there is no such process. */
-static bool read_stat(int32_t pid, struct proc_stat *ret)
+static bool read_proc_stat(int32_t pid, struct proc_stat *ret)
 {
 	char text[PROC_STAT_SIZE];
-	ssize_t n = read_small(pid, "stat", text, sizeof text);
+	ssize_t n = read_proc_file(pid, "stat", text, sizeof text);
 
 	return n >= 0 && proc_stat_parse(text, (size_t)n, ret) >= 0;
 }
 
 /* A zombie does nothing any more. */
-static bool lives(int32_t pid, struct proc_stat *ret)
+static bool is_process_alive(int32_t pid, struct proc_stat *ret)
 {
-	return read_stat(pid, ret) && !strchr("ZXx", ret->state);
+	return read_proc_stat(pid, ret) && !strchr("ZXx", ret->state);
 }
 
 /* The next process of /proc; 0: there is none. */
-static int32_t next_process(DIR *proc)
+static int32_t read_next_pid(DIR *proc)
 {
 	const struct dirent *entry;
 	uint64_t pid;
@@ -72,69 +72,69 @@ static struct {
 	ha_time at; /* ZERO: there was none */
 	size_t n, size;
 	char (*names)[COMM_SIZE];
-} seen;
+} process_cache;
 
-static bool add_name(const char *name)
+static bool cache_process_name(const char *name)
 {
-	if (seen.n == seen.size) {
-		size_t size = seen.size ? 2 * seen.size : 512;
+	if (process_cache.n == process_cache.size) {
+		size_t size = process_cache.size ? 2 * process_cache.size : 512;
 		void *names =
-			size <= PROCESSES_MAX ? reallocarray(seen.names, size, COMM_SIZE) : NULL;
+			size <= PROCESSES_MAX ? reallocarray(process_cache.names, size, COMM_SIZE) : NULL;
 
 		if (!names)
 			return false;
-		seen.names = names;
-		seen.size = size;
+		process_cache.names = names;
+		process_cache.size = size;
 	}
-	(void)snprintf(seen.names[seen.n++], COMM_SIZE, "%.15s", name);
+	(void)snprintf(process_cache.names[process_cache.n++], COMM_SIZE, "%.15s", name);
 	return true;
 }
 
-static int look(const struct monitor *m)
+static int refresh_process_cache(const struct monitor *m)
 {
-	uint64_t age_us = ha_time_since(clock_boot(), seen.at);
+	uint64_t age_us = ha_time_since(clock_boottime(), process_cache.at);
 	struct proc_stat stat;
 	bool fits = true;
 	DIR *proc;
 
-	if (seen.at.us && age_us < LOOK_MAX_US && age_us < m->config->interval_us / LOOK_PARTS)
+	if (process_cache.at.us && age_us < SCAN_MAX_AGE_US && age_us < m->config->interval_us / SCAN_AGE_DIVISOR)
 		return 0;
 	proc = opendir("/proc");
 	if (!proc)
 		return -errno;
-	seen.n = 0;
-	for (int32_t pid; fits && (pid = next_process(proc));)
-		fits = !lives(pid, &stat) || add_name(stat.name);
+	process_cache.n = 0;
+	for (int32_t pid; fits && (pid = read_next_pid(proc));)
+		fits = !is_process_alive(pid, &stat) || cache_process_name(stat.name);
 	(void)closedir(proc); /* was only read */
-	seen.at = fits ? clock_boot() : HA_TIME_ZERO;
+	process_cache.at = fits ? clock_boottime() : HA_TIME_ZERO;
 	return fits ? 0 : -ENOMEM;
 }
 
-static void judge_count(struct monitor *m, uint64_t count)
+static void evaluate_process_count(struct monitor *m, uint64_t count)
 {
 	uint32_t minimum = m->config->minimum ? m->config->minimum : 1;
 
 	if (count >= minimum)
-		worker_good(m);
+		check_succeed(m);
 	else if (count == 0)
-		worker_failed(m, "no process %.60s is running", m->config->process);
+		check_fail(m, "no process %.60s is running", m->config->process);
 	else
-		worker_failed(m, "%llu processes %.40s are running, at least %u should",
+		check_fail(m, "%llu processes %.40s are running, at least %u should",
 			      (unsigned long long)count, m->config->process, minimum);
 }
 
-static void check_name(struct monitor *m)
+static void check_process_by_name(struct monitor *m)
 {
 	uint64_t count = 0;
-	int r = look(m);
+	int r = refresh_process_cache(m);
 
 	if (r < 0) {
-		worker_failed(m, "cannot read /proc: %s", error_words(-r));
+		check_fail(m, "cannot read /proc: %s", lowercase_strerror(-r));
 		return;
 	}
-	for (size_t i = 0; i < seen.n; i++)
-		count += strncmp(seen.names[i], m->config->process, COMM_SIZE - 1) == 0;
-	judge_count(m, count);
+	for (size_t i = 0; i < process_cache.n; i++)
+		count += strncmp(process_cache.names[i], m->config->process, COMM_SIZE - 1) == 0;
+	evaluate_process_count(m, count);
 }
 
 /* ---- or of a whole path, in a child: to read the arguments of a process may hang ---- */
@@ -142,33 +142,33 @@ static void check_name(struct monitor *m)
 /* The program that is looked for. A link may lead to it, as /bin does on many systems. */
 struct program {
 	const char *path;	  /* as configured */
-	char in_folder[PATH_MAX]; /* the same name in the folder that its path leads to */
+	char in_real_dir[PATH_MAX]; /* the same name in the folder that its path leads to */
 	char target[PATH_MAX];	  /* what its path leads to */
 };
 
-static void resolve(const char *path, struct program *ret)
+static void resolve_program_path(const char *path, struct program *ret)
 {
 	const char *name = strrchr(path, '/');
-	char folder[PATH_MAX], real[PATH_MAX];
+	char directory[PATH_MAX], real[PATH_MAX];
 
 	*ret = (struct program){.path = path};
-	(void)snprintf(folder, sizeof folder, "%.*s/", (int)(name - path), path);
+	(void)snprintf(directory, sizeof directory, "%.*s/", (int)(name - path), path);
 	if (!realpath(path, ret->target))
 		ret->target[0] = '\0';
-	if (!realpath(folder, real) ||
-	    snprintf(ret->in_folder, sizeof ret->in_folder, "%s%s",
-		     strcmp(real, "/") == 0 ? "" : real, name) >= (int)sizeof ret->in_folder)
-		ret->in_folder[0] = '\0';
+	if (!realpath(directory, real) ||
+	    snprintf(ret->in_real_dir, sizeof ret->in_real_dir, "%s%s",
+		     strcmp(real, "/") == 0 ? "" : real, name) >= (int)sizeof ret->in_real_dir)
+		ret->in_real_dir[0] = '\0';
 }
 
-static bool same_name(const char *a, const char *b)
+static bool has_same_basename(const char *a, const char *b)
 {
 	const char *in_a = strrchr(a, '/'), *in_b = strrchr(b, '/');
 
 	return strcmp(in_a ? in_a + 1 : a, in_b ? in_b + 1 : b) == 0;
 }
 
-static bool is_program(int32_t pid, const struct program *program)
+static bool process_runs_program(int32_t pid, const struct program *program)
 {
 	static const char deleted[] = " (deleted)";
 	char path[32], file[PATH_MAX + sizeof deleted] = "", called[PATH_MAX];
@@ -180,50 +180,50 @@ static bool is_program(int32_t pid, const struct program *program)
 	/* Replaced on disk by an update, it still is that program. */
 	if (n >= (ssize_t)sizeof deleted && strcmp(file + n - (sizeof deleted - 1), deleted) == 0)
 		file[n - (ssize_t)(sizeof deleted - 1)] = '\0';
-	if (file[0] && (strcmp(file, program->path) == 0 || strcmp(file, program->in_folder) == 0))
+	if (file[0] && (strcmp(file, program->path) == 0 || strcmp(file, program->in_real_dir) == 0))
 		return true;
-	n = read_small(pid, "cmdline", called, sizeof called - 1);
+	n = read_proc_file(pid, "cmdline", called, sizeof called - 1);
 	if (n <= 0)
 		return false;
 	called[n] = '\0';
 	/* One file may be many programs, by the name that it is called. */
 	return strcmp(called, program->path) == 0 ||
-	       (file[0] && strcmp(file, program->target) == 0 && same_name(called, program->path));
+	       (file[0] && strcmp(file, program->target) == 0 && has_same_basename(called, program->path));
 }
 
-static void count_program(const struct monitor *m, struct job_result *ret)
+static void count_program_processes(const struct monitor *m, struct job_result *ret)
 {
 	DIR *directory = opendir("/proc");
 	struct program program;
 	struct proc_stat stat;
 
 	if (!directory) {
-		job_failed(ret, "cannot read /proc: %s", error_words(errno));
+		job_failed(ret, "cannot read /proc: %s", lowercase_strerror(errno));
 		return;
 	}
-	resolve(m->config->process, &program);
-	for (int32_t pid; (pid = next_process(directory));)
-		ret->value[0] += is_program(pid, &program) && lives(pid, &stat);
+	resolve_program_path(m->config->process, &program);
+	for (int32_t pid; (pid = read_next_pid(directory));)
+		ret->value[0] += process_runs_program(pid, &program) && is_process_alive(pid, &stat);
 	(void)closedir(directory); /* was only read */
 }
 
-static void program_counted(struct monitor *m, const struct job_result *result)
+static void on_processes_counted(struct monitor *m, const struct job_result *result)
 {
-	judge_count(m, result->value[0]);
+	evaluate_process_count(m, result->value[0]);
 }
 
-static const struct job count_job = {
-	.run = count_program, .done = program_counted, .waits_for = "not finished"};
+static const struct check_job count_job = {
+	.run = count_program_processes, .done = on_processes_counted, .timeout_text = "not finished"};
 
-static void process_begin(struct monitor *m)
+static void begin_process_check(struct monitor *m)
 {
 	if (strchr(m->config->process, '/'))
-		worker_start_job(m, &count_job);
+		child_pool_start_job(m, &count_job);
 	else
-		check_name(m);
+		check_process_by_name(m);
 }
 
-const struct monitor_driver monitor_driver_process = {.begin = process_begin};
+const struct monitor_driver monitor_driver_process = {.begin = begin_process_check};
 
 /* ---- pid: the process that a pid file names lives ---- */
 
@@ -238,7 +238,7 @@ struct pid_file {
  * noticed at once. A number that the kernel has given to another process meanwhile is told by its
  * start time: with the file unchanged, it must be the one that was there before.
  */
-struct watched {
+struct watched_process {
 	struct pid_file file;
 	uint64_t start_ticks;
 	sd_event_source *source; /* closes the pidfd; NULL: it has ended, or is not watched */
@@ -246,79 +246,79 @@ struct watched {
 
 /* What is known of the process stays: after the next start, another process that has got its number
  * is still recognized. */
-static void let_go(struct monitor *m)
+static void unwatch_process(struct monitor *m)
 {
-	struct watched *watched = m->own;
+	struct watched_process *watched = m->priv;
 
 	watched->source = sd_event_source_disable_unref(watched->source);
 }
 
-static bool has_ended(int pidfd)
+static bool has_process_exited(int pidfd)
 {
 	struct pollfd p = {.fd = pidfd, .events = POLLIN};
 
 	return poll(&p, 1, 0) != 0;
 }
 
-static int on_end(sd_event_source *, int, uint32_t, void *userdata)
+static int on_process_exit(sd_event_source *, int, uint32_t, void *userdata)
 {
 	struct monitor *m = userdata;
 
-	let_go(m);
-	worker_hurry(m);
+	unwatch_process(m);
+	check_expedite(m);
 	return 0;
 }
 
-static bool same_file(const struct pid_file *a, const struct pid_file *b)
+static bool is_same_pid_file(const struct pid_file *a, const struct pid_file *b)
 {
 	return a->pid == b->pid && a->inode == b->inode && a->changed_ns == b->changed_ns;
 }
 
 /* Takes the process that the file names. A text says why not. */
-static const char *take_process(struct monitor *m, const struct pid_file *file)
+static const char *watch_pid_file_process(struct monitor *m, const struct pid_file *file)
 {
-	struct watched *watched = m->own;
+	struct watched_process *watched = m->priv;
 	_cleanup_close_ int pidfd = pidfd_open(file->pid, 0);
 	struct proc_stat stat;
 	int r;
 
 	if (pidfd < 0)
-		return errno == ESRCH || errno == EINVAL ? "is not running" : error_words(errno);
+		return errno == ESRCH || errno == EINVAL ? "is not running" : lowercase_strerror(errno);
 	/* The descriptor says that the number meant the same process until after the reading. */
-	if (!read_stat(file->pid, &stat) || has_ended(pidfd))
+	if (!read_proc_stat(file->pid, &stat) || has_process_exited(pidfd))
 		return "is not running";
-	if (watched->start_ticks && same_file(&watched->file, file) &&
+	if (watched->start_ticks && is_same_pid_file(&watched->file, file) &&
 	    watched->start_ticks != stat.start_ticks)
 		return "has ended; another process has its number now";
-	let_go(m);
+	unwatch_process(m);
 	watched->file = *file;
 	watched->start_ticks = stat.start_ticks;
-	r = sd_event_add_io(m->worker->event, &watched->source, pidfd, EPOLLIN, on_end, m);
+	r = sd_event_add_io(m->worker->event, &watched->source, pidfd, EPOLLIN, on_process_exit, m);
 	if (r >= 0 && sd_event_source_set_io_fd_own(watched->source, true) >= 0)
 		(void)TAKE_FD(pidfd);
-	return r < 0 ? error_words(-r) : NULL;
+	return r < 0 ? lowercase_strerror(-r) : NULL;
 }
 
-static void judge_process(struct monitor *m, const struct job_result *result)
+static void evaluate_pid_file(struct monitor *m, const struct job_result *result)
 {
 	const struct pid_file *file =
 		&(struct pid_file){(int32_t)result->value[0], result->value[1], result->value[2]};
-	struct watched *watched = m->own;
+	struct watched_process *watched = m->priv;
 	const char *fault = NULL;
 
 	if (watched->source && watched->file.pid == file->pid &&
-	    !has_ended(sd_event_source_get_io_fd(watched->source)))
+	    !has_process_exited(sd_event_source_get_io_fd(watched->source)))
 		watched->file = *file; /* perhaps written anew */
 	else
-		fault = take_process(m, file);
+		fault = watch_pid_file_process(m, file);
 	if (fault)
-		worker_failed(m, "process %d of %.40s %s", file->pid, m->config->pid_file, fault);
+		check_fail(m, "process %d of %.40s %s", file->pid, m->config->pid_file, fault);
 	else
-		worker_good(m);
+		check_succeed(m);
 }
 
 /* In another process. */
-static void read_file(const struct monitor *m, struct job_result *ret)
+static void read_pid_file(const struct monitor *m, struct job_result *ret)
 {
 	const char *path = m->config->pid_file;
 	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
@@ -330,7 +330,7 @@ static void read_file(const struct monitor *m, struct job_result *ret)
 	if (n == 0 && S_ISREG(st.st_mode))
 		n = read(fd, text, sizeof text);
 	if (n < 0)
-		job_failed(ret, "%.50s: %s", path, error_words(errno));
+		job_failed(ret, "%.50s: %s", path, lowercase_strerror(errno));
 	else if (pid_file_parse(text, (size_t)n, &pid) < 0)
 		job_failed(ret, "%.60s has no process number", path);
 	ret->value[0] = (uint64_t)pid;
@@ -338,8 +338,8 @@ static void read_file(const struct monitor *m, struct job_result *ret)
 	ret->value[2] = (uint64_t)st.st_mtim.tv_sec * 1000000000ULL + (uint64_t)st.st_mtim.tv_nsec;
 }
 
-static const struct job read_job = {
-	.run = read_file, .done = judge_process, .waits_for = "the pid file could not be read"};
+static const struct check_job read_job = {
+	.run = read_pid_file, .done = evaluate_pid_file, .timeout_text = "the pid file could not be read"};
 
 const struct monitor_driver monitor_driver_pid = {
-	.own_size = sizeof(struct watched), .job = &read_job, .stop = let_go};
+	.priv_size = sizeof(struct watched_process), .job = &read_job, .stop = unwatch_process};

@@ -14,89 +14,89 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PATIENCE_US (10 * USEC_PER_SEC) /* an agent may say too early that it has started */
+#define STARTUP_GRACE_US (10 * USEC_PER_SEC) /* an agent may say too early that it has started */
 
-struct looks {
+struct check_schedule {
 	unsigned int n;	  /* 0: its agent has not said yet how to look */
-	unsigned int now; /* which one is in progress */
-	struct resource_look of[RESOURCE_LOOKS_MAX];
-	ha_time due[RESOURCE_LOOKS_MAX];
-	bool good[RESOURCE_LOOKS_MAX]; /* once, since the start */
-	bool asked;		       /* the last check asked the agent; else it does not count */
+	unsigned int current; /* which one is in progress */
+	struct resource_check checks[RESOURCE_CHECKS_MAX];
+	ha_time due[RESOURCE_CHECKS_MAX];
+	bool good[RESOURCE_CHECKS_MAX]; /* once, since the start */
+	bool agent_ran;		       /* the last check asked the agent; else it does not count */
 	uint16_t failures;	       /* the count of the plan before that check */
 };
 
-static const struct resource_config *resource_of(const struct monitor *m)
+static const struct resource_config *get_monitored_resource(const struct monitor *m)
 {
 	return &m->worker->config->resources[m->config->resource];
 }
 
 /* ---- in a process for jobs ---- */
 
-static void look(const struct monitor *m, struct job_result *ret)
+static void run_resource_check(const struct monitor *m, struct job_result *ret)
 {
 	const struct resource_runner runner = {
 		.config = m->worker->config, .run = job_run_program, .userdata = ret};
-	const struct resource_config *r = resource_of(m);
-	const struct resource_look how = ret->looks[0];
+	const struct resource_config *r = get_monitored_resource(m);
+	const struct resource_check check = ret->checks[0];
 
-	ret->value[0] = resource_watcher(r->type)->look_now(r, &how, &runner, ret->text);
+	ret->value[0] = resource_get_monitor_ops(r->type)->run_check(r, &check, &runner, ret->text);
 }
 
-static void ask_how(const struct monitor *m, struct job_result *ret)
+static void query_advised_checks(const struct monitor *m, struct job_result *ret)
 {
-	const struct resource_config *r = resource_of(m);
-	int n = resource_watcher(r->type)->looks(r, ret->looks, ret->text);
+	const struct resource_config *r = get_monitored_resource(m);
+	int n = resource_get_monitor_ops(r->type)->list_checks(r, ret->checks, ret->text);
 
-	for (int i = n > 0 ? n : 0; i < RESOURCE_LOOKS_MAX; i++)
-		ret->looks[i] = (struct resource_look){0};
+	for (int i = n > 0 ? n : 0; i < RESOURCE_CHECKS_MAX; i++)
+		ret->checks[i] = (struct resource_check){0};
 }
 
 /* ---- the check ---- */
 
-static void begin(struct monitor *m);
+static void begin_resource_check(struct monitor *m);
 
 /* A failure of this check is reported, but causes no recovery. */
-static void count_nothing(struct monitor *m)
+static void disable_recovery(struct monitor *m)
 {
-	struct looks *looks = m->own;
+	struct check_schedule *schedule = m->priv;
 
 	m->plan.config.retries = UINT8_MAX;
 	m->plan.config.recover_on_timeout = false;
-	looks->asked = false;
+	schedule->agent_ran = false;
 }
 
-static void unsure(struct monitor *m, const char *text)
+static void finish_inconclusive(struct monitor *m, const char *text)
 {
-	count_nothing(m);
-	worker_timed_out(m, "%s", text);
+	disable_recovery(m);
+	check_time_out(m, "%s", text);
 }
 
-static void asked(struct monitor *m)
+static void on_check_job_started(struct monitor *m)
 {
-	struct looks *looks = m->own;
+	struct check_schedule *schedule = m->priv;
 
 	m->plan.config.retries = 1;
 	m->plan.config.recover_on_timeout = true;
-	looks->asked = true;
+	schedule->agent_ran = true;
 }
 
-static void looked(struct monitor *m, const struct job_result *result)
+static void on_check_job_done(struct monitor *m, const struct job_result *result)
 {
-	struct looks *looks = m->own;
-	unsigned int now = looks->now;
+	struct check_schedule *schedule = m->priv;
+	unsigned int current = schedule->current;
 
-	if (result->value[0] == RESOURCE_RUNS) {
-		looks->good[now] = true;
-		worker_good(m);
-	} else if (result->value[0] != RESOURCE_GONE) {
-		unsure(m, result->text);
-	} else if (now > 0 && !looks->good[now]) {
-		looks->n = now;
-		unsure(m, result->text);
+	if (result->value[0] == RESOURCE_PROBE_RUNNING) {
+		schedule->good[current] = true;
+		check_succeed(m);
+	} else if (result->value[0] != RESOURCE_PROBE_STOPPED) {
+		finish_inconclusive(m, result->text);
+	} else if (current > 0 && !schedule->good[current]) {
+		schedule->n = current;
+		finish_inconclusive(m, result->text);
 	} else {
 		m->plan.config.retries = 0;
-		worker_failed(m, "%s", result->text);
+		check_fail(m, "%s", result->text);
 	}
 }
 
@@ -105,74 +105,74 @@ static void looked(struct monitor *m, const struct job_result *result)
  * load. So the first interval of each is shorter by another part; in multiples of the golden ratio,
  * which come close together never.
  */
-static ha_time spread_out(const struct monitor *m, ha_time now)
+static ha_time stagger_first_interval(const struct monitor *m, ha_time now)
 {
 	uint64_t earlier_us = m->plan.config.interval_us / 65536 * (uint16_t)(m->index * 40503U);
 
 	return (ha_time){now.us > earlier_us ? now.us - earlier_us : now.us};
 }
 
-static void told_how(struct monitor *m, const struct job_result *result)
+static void on_advised_checks(struct monitor *m, const struct job_result *result)
 {
-	struct looks *looks = m->own;
-	ha_time now = clock_boot();
+	struct check_schedule *schedule = m->priv;
+	ha_time now = clock_boottime();
 
-	if (!result->looks[0].interval_s) {
-		unsure(m, result->text);
+	if (!result->checks[0].interval_s) {
+		finish_inconclusive(m, result->text);
 		return;
 	}
-	m->plan.patient_until = ha_time_add(now, PATIENCE_US);
+	m->plan.grace_until = ha_time_add(now, STARTUP_GRACE_US);
 	m->plan.config.interval_us = UINT64_MAX;
-	while (looks->n < RESOURCE_LOOKS_MAX && result->looks[looks->n].interval_s) {
-		uint64_t interval_us = result->looks[looks->n].interval_s * USEC_PER_SEC;
+	while (schedule->n < RESOURCE_CHECKS_MAX && result->checks[schedule->n].interval_s) {
+		uint64_t interval_us = result->checks[schedule->n].interval_s * USEC_PER_SEC;
 
-		looks->of[looks->n] = result->looks[looks->n];
-		looks->due[looks->n] = looks->n ? ha_time_add(now, interval_us) : now;
+		schedule->checks[schedule->n] = result->checks[schedule->n];
+		schedule->due[schedule->n] = schedule->n ? ha_time_add(now, interval_us) : now;
 		if (interval_us < m->plan.config.interval_us)
 			m->plan.config.interval_us = interval_us;
-		looks->n++;
+		schedule->n++;
 	}
-	m->plan.due = spread_out(m, now);
-	begin(m);
+	m->plan.due = stagger_first_interval(m, now);
+	begin_resource_check(m);
 }
 
-static const struct job how_job = {
-	.run = ask_how, .done = told_how, .waits_for = "its resource agent gives no metadata"};
-static const struct job look_job = {
-	.run = look, .done = looked, .begun = asked, .waits_for = "no answer"};
+static const struct check_job metadata_job = {
+	.run = query_advised_checks, .done = on_advised_checks, .timeout_text = "its resource agent gives no metadata"};
+static const struct check_job check_job = {
+	.run = run_resource_check, .done = on_check_job_done, .begun = on_check_job_started, .timeout_text = "no answer"};
 
 /* The deepest one that is due, which looks at all that the others do. */
-static void begin(struct monitor *m)
+static void begin_resource_check(struct monitor *m)
 {
-	struct looks *looks = m->own;
-	ha_time now = clock_boot();
+	struct check_schedule *schedule = m->priv;
+	ha_time now = clock_boottime();
 
-	if (looks->n && !looks->asked)
-		m->plan.failures = looks->failures;
-	count_nothing(m);
-	if (!looks->n) {
-		worker_start_job(m, &how_job);
+	if (schedule->n && !schedule->agent_ran)
+		m->plan.failures = schedule->failures;
+	disable_recovery(m);
+	if (!schedule->n) {
+		child_pool_start_job(m, &metadata_job);
 		return;
 	}
-	looks->failures = m->plan.failures;
-	looks->now = looks->n - 1;
-	while (looks->now > 0 && !ha_time_reached(looks->due[looks->now], now))
-		looks->now--;
-	for (unsigned int i = 0; i <= looks->now; i++)
-		looks->due[i] = ha_time_add(now, looks->of[i].interval_s * USEC_PER_SEC);
-	m->look = looks->of[looks->now];
-	if (m->look.timeout_s)
-		m->plan.config.timeout_us = m->look.timeout_s * USEC_PER_SEC;
-	worker_set_timer(m);
-	worker_start_job(m, &look_job);
+	schedule->failures = m->plan.failures;
+	schedule->current = schedule->n - 1;
+	while (schedule->current > 0 && !ha_time_reached(schedule->due[schedule->current], now))
+		schedule->current--;
+	for (unsigned int i = 0; i <= schedule->current; i++)
+		schedule->due[i] = ha_time_add(now, schedule->checks[i].interval_s * USEC_PER_SEC);
+	m->resource_check = schedule->checks[schedule->current];
+	if (m->resource_check.timeout_s)
+		m->plan.config.timeout_us = m->resource_check.timeout_s * USEC_PER_SEC;
+	check_update_timer(m);
+	child_pool_start_job(m, &check_job);
 }
 
-static void stop(struct monitor *m)
+static void reset_resource_monitor(struct monitor *m)
 {
-	memset(m->own, 0, sizeof(struct looks));
+	memset(m->priv, 0, sizeof(struct check_schedule));
 	m->plan.config.interval_us = m->config->interval_us;
 	m->plan.config.timeout_us = m->config->timeout_us;
 }
 
 const struct monitor_driver monitor_driver_resource = {
-	.own_size = sizeof(struct looks), .begin = begin, .stop = stop};
+	.priv_size = sizeof(struct check_schedule), .begin = begin_resource_check, .stop = reset_resource_monitor};

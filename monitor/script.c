@@ -17,47 +17,47 @@
 /* Lines of one run that are handed on; of the others only the last one counts. */
 #define LINES_OF_RUN 10
 
-struct run {
-	struct lines lines;
+struct program_run {
+	struct line_buffer lines;
 	const char *mark;
 	char *reason;
-	unsigned int said; /* lines */
+	unsigned int n_lines; /* lines */
 };
 
 static volatile sig_atomic_t terminated;
 
 /* The whole group got the signal: the program may clean up, its parent waits for that. */
-static void on_terminate(int)
+static void on_sigterm(int)
 {
 	terminated = 1;
 }
 
-static void take_line(struct run *run)
+static void process_output_line(struct program_run *run)
 {
 	size_t n = strlen(run->mark);
 
 	if (strncmp(run->lines.last, run->mark, n) == 0)
 		(void)snprintf(run->reason, EVENT_TEXT_SIZE, "%.*s", EVENT_TEXT_SIZE - 1,
 			       run->lines.last + n);
-	if (run->said++ < LINES_OF_RUN)
-		job_say_line(run->lines.last);
+	if (run->n_lines++ < LINES_OF_RUN)
+		job_log_line(run->lines.last);
 }
 
-static void take_output(const char *data, size_t n, void *userdata)
+static void on_program_output(const char *data, size_t n, void *userdata)
 {
-	struct run *run = userdata;
+	struct program_run *run = userdata;
 
 	for (size_t at = 0; at < n;) {
 		bool line;
 
-		at += lines_feed(&run->lines, data + at, n - at, &line);
+		at += line_buffer_feed(&run->lines, data + at, n - at, &line);
 		if (line)
-			take_line(run);
+			process_output_line(run);
 	}
 }
 
 /* Orphans of the program came to us. True: some go on, so this process has to go with them. */
-static bool orphans_are_left(void)
+static bool reap_and_check_orphans(void)
 {
 	siginfo_t si;
 
@@ -70,27 +70,27 @@ static bool orphans_are_left(void)
 	}
 }
 
-void job_run_program(struct proc_program *program, const char *mark, struct proc_end *ret,
+void job_run_program(struct proc_program *program, const char *mark, struct proc_result *ret,
 		     char ret_reason[static EVENT_TEXT_SIZE], void *userdata)
 {
-	struct run run = {.mark = mark, .reason = ret_reason};
+	struct program_run run = {.mark = mark, .reason = ret_reason};
 	struct job_result *result = userdata;
 
-	program->ends_with_us = program->in_our_group = true;
+	program->dies_with_parent = program->shares_process_group = true;
 	ret_reason[0] = '\0';
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
-	(void)sigaction(SIGTERM, &(struct sigaction){.sa_handler = on_terminate}, NULL);
-	*ret = proc_complete(program, &(struct proc_output){.take = take_output, .userdata = &run});
-	if (lines_end(&run.lines))
-		take_line(&run);
+	(void)sigaction(SIGTERM, &(struct sigaction){.sa_handler = on_sigterm}, NULL);
+	*ret = proc_run_and_wait(program, &(struct proc_output){.on_data = on_program_output, .userdata = &run});
+	if (line_buffer_flush(&run.lines))
+		process_output_line(&run);
 	if (terminated)
 		_exit(0);
 	(void)signal(SIGTERM, SIG_DFL);
-	result->omitted = run.said > LINES_OF_RUN ? run.said - LINES_OF_RUN : 0;
-	result->spent = orphans_are_left();
+	result->omitted = run.n_lines > LINES_OF_RUN ? run.n_lines - LINES_OF_RUN : 0;
+	result->must_exit = reap_and_check_orphans();
 }
 
-static void run_script(const struct monitor *m, struct job_result *ret)
+static void run_script_check(const struct monitor *m, struct job_result *ret)
 {
 	const struct monitor_config *config = m->config;
 	const char *user = config->user ? config->user : "root";
@@ -99,22 +99,22 @@ static void run_script(const struct monitor *m, struct job_result *ret)
 				       .env = (char *[]){path, user_variable, logname, name, NULL},
 				       .user = config->user};
 	char last[EVENT_TEXT_SIZE];
-	struct proc_end end;
+	struct proc_result end;
 
 	(void)snprintf(user_variable, sizeof user_variable, "USER=%s", user);
 	(void)snprintf(logname, sizeof logname, "LOGNAME=%s", user);
 	(void)snprintf(name, sizeof name, "HOLDFAST_MONITOR=%s", config->name);
 	job_run_program(&program, "", &end, last, ret);
-	if (proc_is_good(&end))
+	if (proc_succeeded(&end))
 		return;
 	if (last[0])
 		job_failed(ret, "%.22s: %.70s", end.text, last);
 	else
 		job_failed(ret, "%s", end.text);
-	if (end.how == PROC_NOT_RUN && access(config->command[0], X_OK) < 0)
+	if (end.outcome == PROC_NOT_RUN && access(config->command[0], X_OK) < 0)
 		ret->outcome = MONITOR_IMPOSSIBLE;
 }
 
-static const struct job script_job = {.run = run_script, .waits_for = "not finished"};
+static const struct check_job script_job = {.run = run_script_check, .timeout_text = "not finished"};
 
 const struct monitor_driver monitor_driver_script = {.job = &script_job};

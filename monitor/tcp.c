@@ -15,7 +15,7 @@
 #define READ_SIZE     4096
 
 /* One connection. */
-struct tcp {
+struct tcp_check {
 	sd_event_source *source;      /* closes its socket */
 	char endpoint[ENDPOINT_SIZE]; /* "10.0.0.9:80" */
 	bool connected;
@@ -25,66 +25,66 @@ struct tcp {
 	struct http_reply reply;
 };
 
-static void fail(struct monitor *m, const char *why)
+static void fail_endpoint(struct monitor *m, const char *reason)
 {
-	worker_failed(m, "%.60s: %s", ((const struct tcp *)m->own)->endpoint, why);
+	check_fail(m, "%.60s: %s", ((const struct tcp_check *)m->priv)->endpoint, reason);
 }
 
 /* ---- http ---- */
 
-static void judge_status(struct monitor *m, unsigned int status)
+static void evaluate_http_status(struct monitor *m, unsigned int status)
 {
-	const struct tcp *tcp = m->own;
+	const struct tcp_check *tcp = m->priv;
 	unsigned int want = m->config->http_status;
 
 	if (want ? status == want : status < 400)
-		worker_good(m);
+		check_succeed(m);
 	else if (want)
-		worker_failed(m, "%.60s: HTTP status %u, not %u", tcp->endpoint, status, want);
+		check_fail(m, "%.60s: HTTP status %u, not %u", tcp->endpoint, status, want);
 	else
-		worker_failed(m, "%.60s: HTTP status %u", tcp->endpoint, status);
+		check_fail(m, "%.60s: HTTP status %u", tcp->endpoint, status);
 }
 
-static void read_reply(struct monitor *m, int fd)
+static void read_http_reply(struct monitor *m, int fd)
 {
-	struct tcp *tcp = m->own;
+	struct tcp_check *tcp = m->priv;
 	char data[READ_SIZE];
 	ssize_t n = recv(fd, data, sizeof data, MSG_DONTWAIT);
 	int r = n > 0 ? http_reply_feed(&tcp->reply, data, (size_t)n) : 0;
 
 	if (n < 0 && errno != EAGAIN && errno != EINTR)
-		fail(m, error_words(errno));
+		fail_endpoint(m, lowercase_strerror(errno));
 	else if (n == 0)
-		fail(m, "closed before its answer was complete");
+		fail_endpoint(m, "closed before its answer was complete");
 	else if (r < 0)
-		fail(m, r == -EMSGSIZE ? "the header of its answer is too long"
+		fail_endpoint(m, r == -EMSGSIZE ? "the header of its answer is too long"
 				       : "its answer is not HTTP");
 	else if (r > 0)
-		judge_status(m, tcp->reply.status);
+		evaluate_http_status(m, tcp->reply.status);
 }
 
-static void send_request(struct monitor *m, int fd)
+static void send_http_request(struct monitor *m, int fd)
 {
-	struct tcp *tcp = m->own;
+	struct tcp_check *tcp = m->priv;
 	ssize_t n = send(fd, tcp->request + tcp->sent, tcp->request_n - tcp->sent,
 			 MSG_DONTWAIT | MSG_NOSIGNAL);
 
 	if (n < 0 && errno != EAGAIN && errno != EINTR)
-		fail(m, error_words(errno));
+		fail_endpoint(m, lowercase_strerror(errno));
 	if (n < 0)
 		return;
 	tcp->sent += (size_t)n;
 	if (tcp->sent < tcp->request_n)
 		return;
-	worker_waits(m, "%.60s: no complete answer", tcp->endpoint);
+	check_set_timeout_text(m, "%.60s: no complete answer", tcp->endpoint);
 	if (sd_event_source_set_io_events(tcp->source, EPOLLIN) < 0)
-		worker_failed(m, "no memory");
+		check_fail(m, "no memory");
 }
 
 /* ---- connections ---- */
 
 /* A port of our own range that nobody listens on may connect to itself. */
-static bool is_own_end(int fd)
+static bool is_self_connection(int fd)
 {
 	struct sockaddr_storage here = {0}, there = {0};
 	socklen_t n = sizeof here, k = sizeof there;
@@ -94,64 +94,64 @@ static bool is_own_end(int fd)
 	       memcmp(&here, &there, n) == 0;
 }
 
-static void connected(struct monitor *m, int fd)
+static void on_connect_done(struct monitor *m, int fd)
 {
-	struct tcp *tcp = m->own;
+	struct tcp_check *tcp = m->priv;
 	int error = 0;
 	socklen_t size = sizeof error;
 
 	if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) < 0)
 		error = errno;
-	if (error == 0 && is_own_end(fd))
+	if (error == 0 && is_self_connection(fd))
 		error = ECONNREFUSED;
 	tcp->connected = true;
 	if (error)
-		fail(m, error_words(error));
+		fail_endpoint(m, lowercase_strerror(error));
 	else if (tcp->request_n)
-		send_request(m, fd);
+		send_http_request(m, fd);
 	else
-		worker_good(m);
+		check_succeed(m);
 }
 
-static int on_socket(sd_event_source *, int fd, uint32_t, void *userdata)
+static int on_socket_ready(sd_event_source *, int fd, uint32_t, void *userdata)
 {
 	struct monitor *m = userdata;
-	struct tcp *tcp = m->own;
+	struct tcp_check *tcp = m->priv;
 
 	if (!tcp->connected)
-		connected(m, fd);
+		on_connect_done(m, fd);
 	else if (tcp->sent < tcp->request_n)
-		send_request(m, fd);
+		send_http_request(m, fd);
 	else
-		read_reply(m, fd);
+		read_http_reply(m, fd);
 	return 0;
 }
 
-static int connect_to(struct monitor *m, const struct sockaddr_storage *to)
+static int start_connect(struct monitor *m, const struct sockaddr_storage *to)
 {
 	_cleanup_close_ int fd =
 		socket(to->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	struct tcp *tcp = m->own;
+	struct tcp_check *tcp = m->priv;
 	int r;
 
 	if (fd < 0 || (connect(fd, (const struct sockaddr *)to, address_size(to)) < 0 &&
 		       errno != EINPROGRESS))
 		return -errno;
-	r = sd_event_add_io(m->worker->event, &tcp->source, fd, EPOLLOUT, on_socket, m);
+	r = sd_event_add_io(m->worker->event, &tcp->source, fd, EPOLLOUT, on_socket_ready, m);
 	if (r >= 0 && sd_event_source_set_io_fd_own(tcp->source, true) >= 0)
 		(void)TAKE_FD(fd);
 	return r;
 }
 
 /* `path`: what a web server is asked for; NULL: nothing is sent. */
-static void begin(struct monitor *m, const char *host, const char *port, const char *path)
+static void begin_connection_check(struct monitor *m, const char *host, const char *port, const char *path)
 {
-	struct tcp *tcp = m->own;
+	struct tcp_check *tcp = m->priv;
 	struct sockaddr_storage to;
 	int r;
 
-	if (worker_address(host, port, &to) < 0) {
-		worker_failed(m, "%.60s: not a numeric address", host);
+	if (check_parse_address(host, port, &to) < 0) {
+		check_fail(m, "%.60s: not a numeric address", host);
 		return;
 	}
 	(void)snprintf(tcp->endpoint, sizeof tcp->endpoint,
@@ -162,39 +162,39 @@ static void begin(struct monitor *m, const char *host, const char *port, const c
 			"GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: holdfast/%s\r\n"
 			"Accept: */*\r\nConnection: close\r\n\r\n",
 			path, tcp->endpoint, HOLDFAST_VERSION);
-	worker_waits(m, "%.60s: no answer", tcp->endpoint);
-	r = connect_to(m, &to);
+	check_set_timeout_text(m, "%.60s: no answer", tcp->endpoint);
+	r = start_connect(m, &to);
 	if (r < 0)
-		fail(m, error_words(-r));
+		fail_endpoint(m, lowercase_strerror(-r));
 }
 
-static void tcp_begin(struct monitor *m)
+static void begin_tcp_check(struct monitor *m)
 {
 	char port[8];
 
 	(void)snprintf(port, sizeof port, "%u", m->config->port);
-	begin(m, m->config->address, port, NULL);
+	begin_connection_check(m, m->config->address, port, NULL);
 }
 
-static void http_begin(struct monitor *m)
+static void begin_http_check(struct monitor *m)
 {
 	struct http_url url;
 
 	if (http_url_parse(m->config->url, &url) < 0)
-		worker_failed(m, "its url must have the form http://ADDRESS:PORT/PATH");
+		check_fail(m, "its url must have the form http://ADDRESS:PORT/PATH");
 	else
-		begin(m, url.host, url.port, url.path);
+		begin_connection_check(m, url.host, url.port, url.path);
 }
 
-static void tcp_end(struct monitor *m)
+static void close_check_connection(struct monitor *m)
 {
-	struct tcp *tcp = m->own;
+	struct tcp_check *tcp = m->priv;
 
 	sd_event_source_disable_unref(tcp->source);
-	*tcp = (struct tcp){0};
+	*tcp = (struct tcp_check){0};
 }
 
 const struct monitor_driver monitor_driver_tcp = {
-	.own_size = sizeof(struct tcp), .begin = tcp_begin, .end = tcp_end};
+	.priv_size = sizeof(struct tcp_check), .begin = begin_tcp_check, .end = close_check_connection};
 const struct monitor_driver monitor_driver_http = {
-	.own_size = sizeof(struct tcp), .begin = http_begin, .end = tcp_end};
+	.priv_size = sizeof(struct tcp_check), .begin = begin_http_check, .end = close_check_connection};

@@ -12,13 +12,13 @@
 
 enum property { ACTIVE_STATE, SUB_STATE, LOAD_STATE, PROPERTY_COUNT_ };
 
-struct unit {
+struct unit_query {
 	sd_bus *bus;
 	sd_bus_error error;
 	char *path, *state[PROPERTY_COUNT_];
 };
 
-static void unit_done(struct unit *unit)
+static void free_unit_query(struct unit_query *unit)
 {
 	for (int i = 0; i < PROPERTY_COUNT_; i++)
 		free(unit->state[i]);
@@ -27,7 +27,7 @@ static void unit_done(struct unit *unit)
 	sd_bus_close_unref(unit->bus);
 }
 
-static int ask_systemd(const char *name, struct unit *unit)
+static int query_unit_state(const char *name, struct unit_query *unit)
 {
 	static const char *const properties[PROPERTY_COUNT_] = {"ActiveState", "SubState",
 								"LoadState"};
@@ -44,19 +44,19 @@ static int ask_systemd(const char *name, struct unit *unit)
 }
 
 /* A unit that reloads its configuration still serves. */
-static bool is_good(const char *active)
+static bool is_active_state(const char *active)
 {
 	return strcmp(active, "active") == 0 || strcmp(active, "reloading") == 0 ||
 	       strcmp(active, "refreshing") == 0;
 }
 
-static void check_unit(const struct monitor *m, struct job_result *ret)
+static void check_unit_active(const struct monitor *m, struct job_result *ret)
 {
-	_cleanup_(unit_done) struct unit unit = {.bus = NULL};
+	_cleanup_(free_unit_query) struct unit_query unit = {.bus = NULL};
 	const char *name = m->config->unit;
-	int r = ask_systemd(name, &unit);
+	int r = query_unit_state(name, &unit);
 
-	if (r >= 0 && is_good(unit.state[ACTIVE_STATE]))
+	if (r >= 0 && is_active_state(unit.state[ACTIVE_STATE]))
 		return;
 	if (r >= 0)
 		job_failed(ret, "%.40s is %s (%s, %s)", name, unit.state[ACTIVE_STATE],
@@ -64,11 +64,11 @@ static void check_unit(const struct monitor *m, struct job_result *ret)
 	else if (sd_bus_error_is_set(&unit.error) && unit.error.message)
 		job_failed(ret, "%.30s: %.60s", name, unit.error.message);
 	else
-		job_failed(ret, "%.40s: no connection to systemd: %s", name, error_words(-r));
+		job_failed(ret, "%.40s: no connection to systemd: %s", name, lowercase_strerror(-r));
 }
 
-static const struct job unit_job = {.run = check_unit,
-				    .about = offsetof(struct monitor_config, unit),
-				    .waits_for = "no answer from systemd"};
+static const struct check_job unit_job = {.run = check_unit_active,
+				    .subject_offset = offsetof(struct monitor_config, unit),
+				    .timeout_text = "no answer from systemd"};
 
 const struct monitor_driver monitor_driver_systemd = {.job = &unit_job};

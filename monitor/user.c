@@ -22,7 +22,7 @@
 #define BUSY_WAIT_US  (2 * USEC_PER_SEC)
 #define BUSY_PAUSE_US (100 * USEC_PER_MSEC)
 
-struct user {
+struct userspace_check {
 	struct watchdog watchdog;
 	bool open;
 	sd_event_source *retry; /* of opening it */
@@ -31,7 +31,7 @@ struct user {
 
 /* ---- in another process; each returns what could not be done, with the reason in `errno` ---- */
 
-static const char *use_memory(void)
+static const char *test_memory_allocation(void)
 {
 	volatile uint8_t *memory = mmap(NULL, MEMORY_BYTES, PROT_READ | PROT_WRITE,
 					MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -44,7 +44,7 @@ static const char *use_memory(void)
 	return NULL;
 }
 
-static const char *use_fork(void)
+static const char *test_fork(void)
 {
 	pid_t pid = fork();
 
@@ -56,7 +56,7 @@ static const char *use_fork(void)
 }
 
 /* Writes and reads back. */
-static const char *use_open_file(int fd)
+static const char *test_write_and_read_back(int fd)
 {
 	char mark[MARK_SIZE] = "", back[MARK_SIZE] = "";
 
@@ -71,7 +71,7 @@ static const char *use_open_file(int fd)
 		       : "a file in the run directory has the wrong content";
 }
 
-static const char *use_file(const struct monitor *m)
+static const char *test_run_directory_file(const struct monitor *m)
 {
 	_cleanup_close_ int directory = -1, fd = -1;
 	char name[NAME_SIZE + 32];
@@ -85,52 +85,52 @@ static const char *use_file(const struct monitor *m)
 	fd = openat(directory, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return "cannot create a file in the run directory";
-	fault = use_open_file(fd);
+	fault = test_write_and_read_back(fd);
 	if (!fault && unlinkat(directory, name, 0) < 0)
 		fault = "cannot remove a file in the run directory";
 	return fault;
 }
 
-static void use_everything(const struct monitor *m, struct job_result *ret)
+static void run_userspace_tests(const struct monitor *m, struct job_result *ret)
 {
-	const char *fault = use_fork();
+	const char *fault = test_fork();
 
 	if (!fault)
-		fault = use_memory();
+		fault = test_memory_allocation();
 	if (!fault)
-		fault = use_file(m);
+		fault = test_run_directory_file(m);
 	if (fault)
-		job_failed(ret, "%s: %s", fault, error_words(errno));
+		job_failed(ret, "%s: %s", fault, lowercase_strerror(errno));
 }
 
 /* ---- the watchdog ---- */
 
-static unsigned int seconds(uint64_t us)
+static unsigned int to_watchdog_seconds(uint64_t us)
 {
 	uint64_t s = us / USEC_PER_SEC + (us % USEC_PER_SEC != 0);
 
 	return s > 65535 ? 65535 : (unsigned int)s; /* what drivers count in */
 }
 
-static struct watchdog_times times_of(const struct monitor *m)
+static struct watchdog_times get_watchdog_times(const struct monitor *m)
 {
 	/* Two good checks are an interval apart, and a second or so. */
 	return (struct watchdog_times){
-		.timeout_s = seconds(monitor_plan_limit_us(&m->plan)),
-		.least_s = seconds(m->config->interval_us) + 1,
+		.timeout_s = to_watchdog_seconds(monitor_plan_timeout_us(&m->plan)),
+		.min_s = to_watchdog_seconds(m->config->interval_us) + 1,
 	};
 }
 
 static int open_watchdog(struct monitor *m, char error[EVENT_TEXT_SIZE])
 {
-	const struct watchdog_times times = times_of(m);
-	struct user *user = m->own;
+	const struct watchdog_times times = get_watchdog_times(m);
+	struct userspace_check *user = m->priv;
 	int r;
 
-	if (times.timeout_s < times.least_s) {
+	if (times.timeout_s < times.min_s) {
 		(void)snprintf(error, EVENT_TEXT_SIZE,
 			       "a timeout of %u s is too short for the watchdog: at least %u s",
-			       times.timeout_s, times.least_s);
+			       times.timeout_s, times.min_s);
 		return -EINVAL;
 	}
 	r = watchdog_open(&watchdog_io_kernel, m->config->watchdog, times, &user->watchdog, error);
@@ -144,8 +144,8 @@ static int open_watchdog(struct monitor *m, char error[EVENT_TEXT_SIZE])
 
 static int feed_watchdog(struct monitor *m)
 {
-	struct user *user = m->own;
-	int r = watchdog_set_timeout(&user->watchdog, times_of(m).timeout_s);
+	struct userspace_check *user = m->priv;
+	int r = watchdog_set_timeout(&user->watchdog, get_watchdog_times(m).timeout_s);
 
 	if (r < 0)
 		log_warning("monitor %s: cannot change the timeout of the watchdog: %s",
@@ -155,90 +155,90 @@ static int feed_watchdog(struct monitor *m)
 
 /* ---- the check ---- */
 
-static void user_checked(struct monitor *m, const struct job_result *)
+static void on_userspace_tests_passed(struct monitor *m, const struct job_result *)
 {
-	const struct user *user = m->own;
+	const struct userspace_check *user = m->priv;
 	int r = user->open ? feed_watchdog(m) : 0;
 
 	if (r < 0)
-		worker_failed(m, "cannot reset the timer of %.50s: %s", m->config->watchdog,
-			      error_words(-r));
+		check_fail(m, "cannot reset the timer of %.50s: %s", m->config->watchdog,
+			      lowercase_strerror(-r));
 	else
-		worker_good(m);
+		check_succeed(m);
 }
 
-static const struct job user_job = {
-	.run = use_everything, .done = user_checked, .waits_for = "programs made no progress"};
+static const struct check_job user_job = {
+	.run = run_userspace_tests, .done = on_userspace_tests_passed, .timeout_text = "programs made no progress"};
 
-static void try_check(struct monitor *m);
+static void open_watchdog_and_check(struct monitor *m);
 
-static int on_retry(sd_event_source *, uint64_t, void *userdata)
+static int on_watchdog_retry(sd_event_source *, uint64_t, void *userdata)
 {
 	struct monitor *m = userdata;
 
-	if (worker_checking(m))
-		try_check(m);
+	if (check_is_running(m))
+		open_watchdog_and_check(m);
 	return 0;
 }
 
 /* True: it is tried again in a moment. */
-static bool retry(struct monitor *m)
+static bool schedule_watchdog_retry(struct monitor *m)
 {
-	struct user *user = m->own;
+	struct userspace_check *user = m->priv;
 
-	if (!ha_time_before(clock_boot(), ha_time_add(user->busy_since, BUSY_WAIT_US)))
+	if (!ha_time_before(clock_boottime(), ha_time_add(user->busy_since, BUSY_WAIT_US)))
 		return false;
 	user->retry = sd_event_source_disable_unref(user->retry);
 	return sd_event_add_time_relative(m->worker->event, &user->retry, CLOCK_BOOTTIME,
-					  BUSY_PAUSE_US, USEC_PER_MSEC, on_retry, m) >= 0;
+					  BUSY_PAUSE_US, USEC_PER_MSEC, on_watchdog_retry, m) >= 0;
 }
 
-static void try_check(struct monitor *m)
+static void open_watchdog_and_check(struct monitor *m)
 {
-	const struct user *user = m->own;
+	const struct userspace_check *user = m->priv;
 	char error[EVENT_TEXT_SIZE] = "";
 	int r = 0;
 
 	if (m->config->watchdog && !user->open)
 		r = open_watchdog(m, error);
-	if (r == -EBUSY && retry(m))
-		worker_waits(m, "%.60s is busy", m->config->watchdog);
+	if (r == -EBUSY && schedule_watchdog_retry(m))
+		check_set_timeout_text(m, "%.60s is busy", m->config->watchdog);
 	else if (r < 0)
-		worker_failed(m, "%s", error);
+		check_fail(m, "%s", error);
 	else
-		worker_start_job(m, &user_job);
+		child_pool_start_job(m, &user_job);
 }
 
-static void user_begin(struct monitor *m)
+static void begin_userspace_check(struct monitor *m)
 {
-	struct user *user = m->own;
+	struct userspace_check *user = m->priv;
 
-	user->busy_since = clock_boot();
-	try_check(m);
+	user->busy_since = clock_boottime();
+	open_watchdog_and_check(m);
 }
 
-static void user_end(struct monitor *m)
+static void cancel_watchdog_retry(struct monitor *m)
 {
-	struct user *user = m->own;
+	struct userspace_check *user = m->priv;
 
 	user->retry = sd_event_source_disable_unref(user->retry);
 }
 
-static void user_stop(struct monitor *m)
+static void stop_userspace_monitor(struct monitor *m)
 {
-	struct user *user = m->own;
+	struct userspace_check *user = m->priv;
 
 	if (user->open) {
 		watchdog_close(&user->watchdog);
 		log_notice("monitor %s: has stopped the watchdog %s", m->config->name,
 			   m->config->watchdog);
 	}
-	*user = (struct user){0};
+	*user = (struct userspace_check){0};
 }
 
 /* A dummy failure is for the recovery, not for the watchdog, which goes on being fed. */
-const struct monitor_driver monitor_driver_userspace = {.own_size = sizeof(struct user),
-							.begin = user_begin,
-							.end = user_end,
-							.stop = user_stop,
-							.works_failing = true};
+const struct monitor_driver monitor_driver_userspace = {.priv_size = sizeof(struct userspace_check),
+							.begin = begin_userspace_check,
+							.end = cancel_watchdog_retry,
+							.stop = stop_userspace_monitor,
+							.runs_when_failing = true};

@@ -28,7 +28,7 @@
  * a check waits for one to become free, or to turn out to be slow. */
 #define QUICK_MAX     8
 #define SLOW_US	      (100 * USEC_PER_MSEC)
-#define QUEUE_LOOK_US (20 * USEC_PER_MSEC)
+#define QUEUE_POLL_US (20 * USEC_PER_MSEC)
 /* How often it is looked whether a group is gone whose leader has ended; and later. */
 #define REMAINS_US	(20 * USEC_PER_MSEC)
 #define REMAINS_LONG_US (500 * USEC_PER_MSEC)
@@ -61,8 +61,8 @@ struct child {
 /* What a child is told. It is a copy of this process, so a pointer means the same there. */
 struct task {
 	const struct monitor *m;
-	const struct job *job;
-	struct resource_look look;
+	const struct check_job *job;
+	struct resource_check check;
 };
 
 /* What a child says. */
@@ -72,26 +72,26 @@ struct message {
 	char line[LINE_MAX_BYTES];
 };
 
-static void start_job(struct monitor *m);
-static void serve_queue(struct worker *w);
+static void dispatch_or_enqueue_job(struct monitor *m);
+static void dispatch_queued_jobs(struct worker *w);
 
 /* ---- ends ---- */
 
 /* The monitor's child has ended, or is free again. Returns whether that is the end of a check. */
-static bool child_is_gone(struct monitor *m)
+static bool detach_child_from_monitor(struct monitor *m)
 {
-	bool mine = m->child_mine;
+	bool mine = m->child_is_current;
 
 	m->child = NULL;
-	m->child_mine = false;
-	if (!m->child_waits)
-		return mine && worker_checking(m);
-	m->child_waits = false;
-	start_job(m);
+	m->child_is_current = false;
+	if (!m->waits_for_old_child)
+		return mine && check_is_running(m);
+	m->waits_for_old_child = false;
+	dispatch_or_enqueue_job(m);
 	return false;
 }
 
-static void release(struct child *child)
+static void free_child(struct child *child)
 {
 	LIST_REMOVE(child, link);
 	sd_event_source_disable_unref(child->source);
@@ -101,7 +101,7 @@ static void release(struct child *child)
 }
 
 /* Nothing is left of it. */
-static void ended(struct child *child)
+static void on_child_group_gone(struct child *child)
 {
 	struct monitor *m = child->m;
 	int code = child->code, status = child->status;
@@ -109,16 +109,16 @@ static void ended(struct child *child)
 	if (m && child->phase == CHILD_GIVEN_UP)
 		log_notice("monitor %s: the process that could not be killed has ended",
 			   m->config->name);
-	release(child);
-	if (!m || !child_is_gone(m))
+	free_child(child);
+	if (!m || !detach_child_from_monitor(m))
 		return;
 	if (code == CLD_EXITED)
-		worker_failed(m, "the check ended with exit status %d", status);
+		check_fail(m, "the check ended with exit status %d", status);
 	else
-		worker_failed(m, "the check was killed by signal %d", status);
+		check_fail(m, "the check was killed by signal %d", status);
 }
 
-static void give_up(struct child *child)
+static void abandon_stuck_child(struct child *child)
 {
 	struct monitor *m = child->m;
 
@@ -128,73 +128,73 @@ static void give_up(struct child *child)
 	if (!m)
 		return;
 	m->durations.stats.stuck++;
-	m->unseen = true;
+	m->stats_dirty = true;
 	log_err("monitor %s: process %d hangs in the kernel and cannot be killed. No other "
 		"check is started until it ends",
 		m->config->name, (int)child->pid);
 }
 
-static int on_timer(sd_event_source *source, uint64_t usec, void *userdata);
+static int on_child_timer(sd_event_source *source, uint64_t usec, void *userdata);
 
 /* Without memory for a timer there is no grace. */
-static bool set_timer(struct child *child, uint64_t us)
+static bool set_child_timer(struct child *child, uint64_t us)
 {
 	child->timer = sd_event_source_disable_unref(child->timer);
 	return sd_event_add_time_relative(child->worker->event, &child->timer, CLOCK_BOOTTIME, us,
-					  USEC_PER_MSEC, on_timer, child) >= 0;
+					  USEC_PER_MSEC, on_child_timer, child) >= 0;
 }
 
 /* The leader is gone. What was killed with it may take a moment, or hang. */
-static void look_at_remains(struct child *child)
+static void poll_remaining_group(struct child *child)
 {
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 
 	if (kill(-child->pid, 0) < 0) {
-		ended(child);
+		on_child_group_gone(child);
 		return;
 	}
 	if (!child->remains)
 		child->killed = now;
 	child->remains = true;
 	if (ha_time_since(now, child->killed) >= PROC_KILL_GRACE_US)
-		give_up(child);
+		abandon_stuck_child(child);
 	else if (child->phase == CHILD_RUNNING)
 		child->phase = CHILD_KILLED;
-	if (!set_timer(child, child->phase == CHILD_GIVEN_UP ? REMAINS_LONG_US : REMAINS_US))
-		give_up(child);
+	if (!set_child_timer(child, child->phase == CHILD_GIVEN_UP ? REMAINS_LONG_US : REMAINS_US))
+		abandon_stuck_child(child);
 }
 
-static int on_timer(sd_event_source *, uint64_t, void *userdata)
+static int on_child_timer(sd_event_source *, uint64_t, void *userdata)
 {
 	struct child *child = userdata;
 
 	if (child->remains) {
-		look_at_remains(child);
+		poll_remaining_group(child);
 	} else if (child->phase == CHILD_TERMINATING) {
-		(void)child_signal(child->pid, SIGKILL);
+		(void)child_signal_group(child->pid, SIGKILL);
 		child->phase = CHILD_KILLED;
-		if (!set_timer(child, PROC_KILL_GRACE_US))
-			give_up(child);
+		if (!set_child_timer(child, PROC_KILL_GRACE_US))
+			abandon_stuck_child(child);
 	} else {
-		give_up(child);
+		abandon_stuck_child(child);
 	}
 	return 0;
 }
 
-void child_end(struct child *child)
+void child_pool_terminate(struct child *child)
 {
 	if (child->phase != CHILD_RUNNING)
 		return;
 	child->phase = CHILD_TERMINATING;
-	(void)child_signal(child->pid, SIGTERM);
-	if (!set_timer(child, PROC_TERM_GRACE_US))
-		(void)child_signal(child->pid, SIGKILL);
+	(void)child_signal_group(child->pid, SIGTERM);
+	if (!set_child_timer(child, PROC_TERM_GRACE_US))
+		(void)child_signal_group(child->pid, SIGKILL);
 }
 
 /* ---- messages ---- */
 
 /* It waits for the next job; if enough do so already it ends. */
-static void make_idle(struct child *child)
+static void return_child_to_pool(struct child *child)
 {
 	const struct child *other;
 	unsigned int n = 0;
@@ -203,38 +203,38 @@ static void make_idle(struct child *child)
 	LIST_FOREACH (other, &child->worker->children, link)
 		n += other->idle;
 	if (n >= IDLE_MAX)
-		child_end(child);
+		child_pool_terminate(child);
 	else
 		child->idle = true;
 }
 
-static void judge(struct monitor *m, const struct job_result *result)
+static void apply_job_result(struct monitor *m, const struct job_result *result)
 {
 	m->lines.suppressed += result->omitted;
 	if (result->outcome != MONITOR_GOOD)
-		worker_end(m, (enum monitor_outcome)result->outcome, "%s", result->text);
+		check_finish(m, (enum monitor_outcome)result->outcome, "%s", result->text);
 	else if (m->job->done)
 		m->job->done(m, result);
 	else
-		worker_good(m);
+		check_succeed(m);
 }
 
-static void take_result(struct child *child, struct job_result *result)
+static void handle_child_result(struct child *child, struct job_result *result)
 {
 	struct monitor *m = child->m;
 
 	result->text[sizeof result->text - 1] = '\0';
-	if (result->spent)
+	if (result->must_exit)
 		child->m = NULL; /* it ends by itself */
 	else
-		make_idle(child);
-	if (child_is_gone(m))
-		judge(m, result);
-	serve_queue(child->worker);
+		return_child_to_pool(child);
+	if (detach_child_from_monitor(m))
+		apply_job_result(m, result);
+	dispatch_queued_jobs(child->worker);
 }
 
 /* False: there is no message; errno is 0 if the child has closed its socket. */
-static bool take_message(struct child *child)
+static bool receive_child_message(struct child *child)
 {
 	struct message message;
 	ssize_t n = recv(child->fd, &message, sizeof message, MSG_DONTWAIT | MSG_TRUNC);
@@ -246,21 +246,21 @@ static bool take_message(struct child *child)
 		return n > 0;
 	message.line[sizeof message.line - 1] = '\0';
 	if (message.is_line)
-		worker_log_line(child->m, message.line);
+		check_log_output_line(child->m, message.line);
 	else
-		take_result(child, &message.result);
+		handle_child_result(child, &message.result);
 	return true;
 }
 
-static int on_message(sd_event_source *source, int, uint32_t, void *userdata)
+static int on_child_socket(sd_event_source *source, int, uint32_t, void *userdata)
 {
-	if (!take_message(userdata) && errno != EAGAIN && errno != EINTR)
+	if (!receive_child_message(userdata) && errno != EAGAIN && errno != EINTR)
 		(void)sd_event_source_set_enabled(source,
 						  SD_EVENT_OFF); /* a signal tells its end */
 	return 0;
 }
 
-static void take_end(struct worker *w, const siginfo_t *si)
+static void reap_child(struct worker *w, const siginfo_t *si)
 {
 	struct child *child = LIST_FIRST(&w->children);
 	siginfo_t reaped;
@@ -269,26 +269,26 @@ static void take_end(struct worker *w, const siginfo_t *si)
 		child = LIST_NEXT(child, link);
 	/* Still a zombie, so its number means its group: nothing of a check outlives it. */
 	if (child)
-		(void)child_signal(child->pid, SIGKILL);
+		(void)child_signal_group(child->pid, SIGKILL);
 	(void)waitid(P_PID, (id_t)si->si_pid, &reaped, WEXITED | WNOHANG);
 	if (!child)
 		return; /* an orphan of one, or of a start that failed half way */
 	child->code = si->si_code;
 	child->status = si->si_status;
-	while (take_message(child))
+	while (receive_child_message(child))
 		; /* its last words may come after the signal */
-	look_at_remains(child);
+	poll_remaining_group(child);
 }
 
 /* One signal may stand for many ends. */
-static int on_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
+static int on_sigchld(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
 	for (;;) {
 		siginfo_t si = {0};
 
 		if (waitid(P_ALL, 0, &si, WEXITED | WNOHANG | WNOWAIT) < 0 || si.si_pid == 0)
 			return 0;
-		take_end(userdata, &si);
+		reap_child(userdata, &si);
 	}
 }
 
@@ -297,7 +297,7 @@ static int on_signal(sd_event_source *, const struct signalfd_siginfo *, void *u
 static int socket_fd; /* in a helper */
 
 /* The limit of descriptors that this process was started with, which its programs get back. */
-static struct rlimit first_limit;
+static struct rlimit original_nofile_limit;
 
 static void raise_descriptor_limit(void)
 {
@@ -305,13 +305,13 @@ static void raise_descriptor_limit(void)
 
 	if (getrlimit(RLIMIT_NOFILE, &limit) < 0 || limit.rlim_cur >= DESCRIPTORS_NEEDED)
 		return;
-	first_limit = limit;
+	original_nofile_limit = limit;
 	limit.rlim_cur = limit.rlim_max < DESCRIPTORS_NEEDED ? limit.rlim_max : DESCRIPTORS_NEEDED;
 	if (setrlimit(RLIMIT_NOFILE, &limit) < 0)
 		log_debug("the limit of descriptors stays as it is: %s", strerror(errno));
 }
 
-static bool say(const struct message *message)
+static bool send_to_parent(const struct message *message)
 {
 	ssize_t n;
 
@@ -321,19 +321,19 @@ static bool say(const struct message *message)
 	return n == (ssize_t)sizeof *message;
 }
 
-void job_say_line(const char *line)
+void job_log_line(const char *line)
 {
 	struct message message = {.is_line = true};
 
 	(void)snprintf(message.line, sizeof message.line, "%s", line);
-	(void)say(&message); /* a failure ends the process with its next message */
+	(void)send_to_parent(&message); /* a failure ends the process with its next message */
 }
 
-static _Noreturn void serve_jobs(int fd, void *)
+static _Noreturn void run_child_job_loop(int fd, void *)
 {
 	socket_fd = fd;
-	if (first_limit.rlim_cur)
-		(void)setrlimit(RLIMIT_NOFILE, &first_limit); /* lower than now: always allowed */
+	if (original_nofile_limit.rlim_cur)
+		(void)setrlimit(RLIMIT_NOFILE, &original_nofile_limit); /* lower than now: always allowed */
 	for (;;) {
 		struct message message = {.result.outcome = MONITOR_GOOD};
 		struct task task;
@@ -343,16 +343,16 @@ static _Noreturn void serve_jobs(int fd, void *)
 			continue;
 		if (n != (ssize_t)sizeof task)
 			_exit(0); /* the monitor process has no use for it any more */
-		message.result.looks[0] = task.look;
+		message.result.checks[0] = task.check;
 		task.job->run(task.m, &message.result);
-		if (!say(&message) || message.result.spent)
+		if (!send_to_parent(&message) || message.result.must_exit)
 			_exit(0);
 	}
 }
 
 /* ---- processes for jobs ---- */
 
-static int new_child(struct worker *w, struct child **ret)
+static int fork_child(struct worker *w, struct child **ret)
 {
 	struct child *child = calloc(1, sizeof *child);
 	int r;
@@ -362,16 +362,16 @@ static int new_child(struct worker *w, struct child **ret)
 	child->worker = w;
 	child->fd = -1;
 	LIST_INSERT_HEAD(&w->children, child, link);
-	r = proc_fork(&(struct proc_child){.run = serve_jobs, .ends_with_us = true}, &child->fd);
+	r = proc_fork_helper(&(struct proc_child){.run = run_child_job_loop, .dies_with_parent = true}, &child->fd);
 	if (r >= 0) {
 		child->pid = r;
-		r = sd_event_add_io(w->event, &child->source, child->fd, EPOLLIN, on_message,
+		r = sd_event_add_io(w->event, &child->source, child->fd, EPOLLIN, on_child_socket,
 				    child);
 	}
 	if (r < 0) {
 		if (child->pid > 0)
-			(void)child_signal(child->pid, SIGKILL);
-		release(child);
+			(void)child_signal_group(child->pid, SIGKILL);
+		free_child(child);
 		return r;
 	}
 	*ret = child;
@@ -379,9 +379,9 @@ static int new_child(struct worker *w, struct child **ret)
 }
 
 /* -EAGAIN: enough are busy. */
-static int take_child(struct worker *w, struct child **ret)
+static int acquire_child(struct worker *w, struct child **ret)
 {
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 	unsigned int quick = 0;
 	struct child *child = NULL;
 
@@ -393,82 +393,82 @@ static int take_child(struct worker *w, struct child **ret)
 		}
 		quick += child->m && ha_time_since(now, child->since) < SLOW_US;
 	}
-	return quick < QUICK_MAX ? new_child(w, ret) : -EAGAIN;
+	return quick < QUICK_MAX ? fork_child(w, ret) : -EAGAIN;
 }
 
 /* ---- the queue ---- */
 
-static int on_look(sd_event_source *, uint64_t, void *userdata)
+static int on_queue_timer(sd_event_source *, uint64_t, void *userdata)
 {
-	serve_queue(userdata);
+	dispatch_queued_jobs(userdata);
 	return 0;
 }
 
-static void look_later(struct worker *w)
+static void schedule_queue_poll(struct worker *w)
 {
 	w->queue_timer = sd_event_source_disable_unref(w->queue_timer);
-	if (sd_event_add_time_relative(w->event, &w->queue_timer, CLOCK_BOOTTIME, QUEUE_LOOK_US,
-				       USEC_PER_MSEC, on_look, w) < 0)
+	if (sd_event_add_time_relative(w->event, &w->queue_timer, CLOCK_BOOTTIME, QUEUE_POLL_US,
+				       USEC_PER_MSEC, on_queue_timer, w) < 0)
 		log_debug("no memory: checks wait for a process to become free");
 }
 
-void worker_leave_queue(struct monitor *m)
+void child_pool_dequeue(struct monitor *m)
 {
 	TAILQ_REMOVE(&m->worker->queue, m, queue);
 	m->queued = false;
 }
 
 /* -EAGAIN: it has to wait. Else its check goes on, or has failed. */
-static int try_job(struct monitor *m)
+static int try_dispatch_job(struct monitor *m)
 {
-	const struct task task = {.m = m, .job = m->job, .look = m->look};
-	const char *about =
-		m->job->about ? *(char *const *)((const char *)m->config + m->job->about) : "";
+	const struct task task = {.m = m, .job = m->job, .check = m->resource_check};
+	const char *subject =
+		m->job->subject_offset ? *(char *const *)((const char *)m->config + m->job->subject_offset) : "";
 	struct child *child = NULL;
-	int r = take_child(m->worker, &child);
+	int r = acquire_child(m->worker, &child);
 
 	if (r == -EAGAIN)
 		return r;
 	if (r >= 0) {
 		child->m = m;
-		child->since = clock_boot();
+		child->since = clock_boottime();
 		m->child = child;
-		m->child_mine = true;
+		m->child_is_current = true;
 		if (send(child->fd, &task, sizeof task, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
 			r = -errno;
 	}
 	if (r >= 0 && m->job->begun)
 		m->job->begun(m);
-	worker_waits(m, "%.50s%s%s", about, *about ? ": " : "", m->job->waits_for);
+	check_set_timeout_text(m, "%.50s%s%s", subject, *subject ? ": " : "", m->job->timeout_text);
 	if (r < 0) /* one that has just died is taken down by the end of the check */
-		worker_failed(m, "cannot start a process: %s", error_words(-r));
+		check_fail(m, "cannot start a process: %s", lowercase_strerror(-r));
 	return 0;
 }
 
-static void serve_queue(struct worker *w)
+static void dispatch_queued_jobs(struct worker *w)
 {
 	struct monitor *m;
 
 	while ((m = TAILQ_FIRST(&w->queue))) {
-		worker_leave_queue(m);
-		if (try_job(m) != -EAGAIN)
+		child_pool_dequeue(m);
+		if (try_dispatch_job(m) != -EAGAIN)
 			continue;
 		TAILQ_INSERT_HEAD(&w->queue, m, queue);
 		m->queued = true;
-		look_later(w);
+		schedule_queue_poll(w);
 		return;
 	}
 }
 
-static void start_job(struct monitor *m)
+static void dispatch_or_enqueue_job(struct monitor *m)
 {
 	struct worker *w = m->worker;
 
-	worker_waits(m, "no process was free");
+	check_set_timeout_text(m, "no process was free");
 	if (TAILQ_EMPTY(&w->queue)) {
-		if (try_job(m) != -EAGAIN)
+		if (try_dispatch_job(m) != -EAGAIN)
 			return;
-		look_later(w);
+		schedule_queue_poll(w);
 	}
 	TAILQ_INSERT_TAIL(&w->queue, m, queue);
 	m->queued = true;
@@ -476,37 +476,37 @@ static void start_job(struct monitor *m)
 
 /* ---- for the worker ---- */
 
-int jobs_new(struct worker *w)
+int child_pool_init(struct worker *w)
 {
 	raise_descriptor_limit();
 	TAILQ_INIT(&w->queue);
 	/* Orphans of a group come to us: reaped, they no longer count as left. */
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
-	return sd_event_add_signal(w->event, NULL, SIGCHLD, on_signal, w);
+	return sd_event_add_signal(w->event, NULL, SIGCHLD, on_sigchld, w);
 }
 
-void jobs_kill(struct worker *w)
+void child_pool_kill_all(struct worker *w)
 {
 	const struct child *child;
 
 	LIST_FOREACH (child, &w->children, link)
-		(void)child_signal(child->pid, SIGKILL);
+		(void)child_signal_group(child->pid, SIGKILL);
 }
 
-void worker_start_job(struct monitor *m, const struct job *job)
+void child_pool_start_job(struct monitor *m, const struct check_job *job)
 {
 	m->job = job;
 	if (!m->child) {
-		start_job(m);
+		dispatch_or_enqueue_job(m);
 		return;
 	}
 	if (job->begun) /* counts as begun: the child of the last check still hangs */
 		job->begun(m);
 	if (m->child->phase == CHILD_GIVEN_UP) {
-		worker_timed_out(m, "process %d of an earlier check hangs and cannot be killed",
+		check_time_out(m, "process %d of an earlier check hangs and cannot be killed",
 				 (int)m->child->pid);
 	} else {
-		m->child_waits = true;
-		worker_waits(m, "an earlier check did not end");
+		m->waits_for_old_child = true;
+		check_set_timeout_text(m, "an earlier check did not end");
 	}
 }

@@ -17,8 +17,8 @@
 #include <sys/stat.h>
 
 #define TIMER_ACCURACY_US USEC_PER_MSEC
-#define ORDER_PRIORITY	  (-10)
-#define OWN_CHECK_US	  (60 * USEC_PER_SEC) /* until its agent has said how often */
+#define COMMAND_PRIORITY	  (-10)
+#define BUILTIN_CHECK_US	  (60 * USEC_PER_SEC) /* until its agent has said how often */
 
 /* The types: a file each, and a row. */
 static const struct monitor_driver *const drivers[MONITOR_TYPE_COUNT_] = {
@@ -39,38 +39,38 @@ static const struct monitor_driver *const drivers[MONITOR_TYPE_COUNT_] = {
 
 static void begin_check(struct monitor *m, ha_time now)
 {
-	uint64_t late_us = monitor_plan_begin(&m->plan, now);
+	uint64_t late_us = monitor_plan_begin_check(&m->plan, now);
 
-	monitor_stats_late(&m->durations, late_us, m->plan.config.interval_us);
-	worker_waits(m, "not finished");
-	worker_set_timer(m);
-	if (m->failing && !m->driver->works_failing)
-		worker_good(m);
+	monitor_stats_add_lateness(&m->durations, late_us, m->plan.config.interval_us);
+	check_set_timeout_text(m, "not finished");
+	check_update_timer(m);
+	if (m->failing && !m->driver->runs_when_failing)
+		check_succeed(m);
 	else if (m->driver->begin)
 		m->driver->begin(m);
 	else
-		worker_start_job(m, m->driver->job);
+		child_pool_start_job(m, m->driver->job);
 }
 
 /* The time limit has passed. */
-static void cut_check(struct monitor *m)
+static void time_out_check(struct monitor *m)
 {
 	char limit[DURATION_STRLEN];
 
-	(void)format_duration(limit, monitor_plan_limit_us(&m->plan));
-	worker_end(m, m->driver->silence_is_failure ? MONITOR_FAILED : MONITOR_TIMED_OUT,
-		   "%.70s within %s", m->waits_for, limit);
+	(void)format_duration(limit, monitor_plan_timeout_us(&m->plan));
+	check_finish(m, m->driver->timeout_is_failure ? MONITOR_FAILED : MONITOR_TIMED_OUT,
+		   "%.70s within %s", m->timeout_text, limit);
 }
 
-static int on_timer(sd_event_source *, uint64_t, void *userdata)
+static int on_monitor_timer(sd_event_source *, uint64_t, void *userdata)
 {
 	struct monitor *m = userdata;
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 
 	if (!ha_time_reached(monitor_plan_deadline(&m->plan), now))
-		worker_set_timer(m);
-	else if (worker_checking(m))
-		cut_check(m);
+		check_update_timer(m);
+	else if (check_is_running(m))
+		time_out_check(m);
 	else if (m->plan.phase == MONITOR_WAITING)
 		begin_check(m, now);
 	return 0;
@@ -81,51 +81,51 @@ static int on_timer(sd_event_source *, uint64_t, void *userdata)
 static void stop_monitor(struct monitor *m)
 {
 	monitor_plan_stop(&m->plan);
-	worker_clear_check(m);
+	check_clean_up(m);
 	if (m->driver->stop)
 		m->driver->stop(m);
-	worker_set_timer(m);
+	check_update_timer(m);
 }
 
-static void obey(struct monitor *m, const struct monitor_order *order)
+static void apply_monitor_command(struct monitor *m, const struct monitor_command *cmd)
 {
-	m->failing = order->failing;
+	m->failing = cmd->failing;
 	/* Another turn: it was stopped, and perhaps run again, in between. */
-	if (m->plan.phase != MONITOR_STOPPED && (!order->run || order->turn != m->turn)) {
-		m->news.has_verdict = false;
+	if (m->plan.phase != MONITOR_STOPPED && (!cmd->run || cmd->seq != m->seq)) {
+		m->update.has_result = false;
 		stop_monitor(m);
 	}
-	m->turn = order->turn;
-	if (m->plan.phase == MONITOR_STOPPED && order->run) {
-		monitor_plan_run(&m->plan, !order->resumed, clock_boot());
-		worker_set_timer(m);
+	m->seq = cmd->seq;
+	if (m->plan.phase == MONITOR_STOPPED && cmd->run) {
+		monitor_plan_start(&m->plan, !cmd->resumed, clock_boottime());
+		check_update_timer(m);
 	}
 }
 
-static void change_ratio(struct worker *w, uint16_t ratio)
+static void set_timeout_ratio(struct worker *w, uint16_t ratio)
 {
 	w->ratio = ratio;
 	for (uint16_t i = 0; i < w->n; i++) {
-		monitor_plan_ratio(&w->monitors[i].plan, ratio);
-		worker_set_timer(&w->monitors[i]);
+		monitor_plan_set_timeout_ratio(&w->monitors[i].plan, ratio);
+		check_update_timer(&w->monitors[i]);
 	}
 }
 
 /* Nothing of a check goes on without this process; what else is open ends with it. If the agent has
  * died, whoever feeds a watchdog does not say good-bye to it. */
-static _Noreturn void end(struct worker *w, bool in_good_order)
+static _Noreturn void exit_monitor_process(struct worker *w, bool graceful)
 {
-	for (uint16_t i = 0; in_good_order && i < w->n; i++)
+	for (uint16_t i = 0; graceful && i < w->n; i++)
 		if (w->monitors[i].plan.phase != MONITOR_STOPPED)
 			stop_monitor(&w->monitors[i]);
-	jobs_kill(w);
+	child_pool_kill_all(w);
 	_exit(0);
 }
 
-static int on_orders(sd_event_source *, int fd, uint32_t events, void *userdata)
+static int on_daemon_socket(sd_event_source *, int fd, uint32_t events, void *userdata)
 {
 	struct worker *w = userdata;
-	static struct monitor_orders orders;
+	static struct monitor_commands commands;
 	ssize_t n;
 
 	if (events & EPOLLOUT) {
@@ -133,36 +133,36 @@ static int on_orders(sd_event_source *, int fd, uint32_t events, void *userdata)
 		if (sd_event_source_set_io_events(w->socket_source, EPOLLIN) < 0)
 			log_err("cannot wait for holdfastd in the monitor process");
 	}
-	n = recv(fd, &orders, sizeof orders, MSG_DONTWAIT);
+	n = recv(fd, &commands, sizeof commands, MSG_DONTWAIT);
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return 0;
 	if (n <= 0)
-		end(w, false);
-	if (n != (ssize_t)MONITOR_ORDERS_SIZE(w->n))
+		exit_monitor_process(w, false);
+	if (n != (ssize_t)MONITOR_COMMANDS_SIZE(w->n))
 		return 0;
-	if (orders.end)
-		end(w, true);
-	if (orders.ratio != w->ratio) /* first: no check begins with the wrong time limit */
-		change_ratio(w, orders.ratio);
+	if (commands.shutdown)
+		exit_monitor_process(w, true);
+	if (commands.ratio != w->ratio) /* first: no check begins with the wrong time limit */
+		set_timeout_ratio(w, commands.ratio);
 	for (uint16_t i = 0; i < w->n; i++)
-		obey(&w->monitors[i], &orders.of[i]);
-	if (orders.asked != w->asked)
-		w->asked = w->stats_turn = orders.asked;
+		apply_monitor_command(&w->monitors[i], &commands.entries[i]);
+	if (commands.stats_seq != w->last_stats_seq)
+		w->last_stats_seq = w->pending_stats_seq = commands.stats_seq;
 	return 0;
 }
 
 /* ---- start ---- */
 
 /* The monitor that a resource has by itself, without a word in the file. NULL: no memory. */
-static const struct monitor_config *own_check(const struct worker *w, unsigned int resource)
+static const struct monitor_config *new_builtin_monitor_config(const struct worker *w, unsigned int resource)
 {
 	struct monitor_config *config = calloc(1, sizeof *config);
 
 	if (!config)
 		return NULL;
 	*config = (struct monitor_config){.resource = (uint16_t)resource,
-					  .interval_us = OWN_CHECK_US,
-					  .timeout_us = OWN_CHECK_US,
+					  .interval_us = BUILTIN_CHECK_US,
+					  .timeout_us = BUILTIN_CHECK_US,
 					  .retry_on_timeout = true};
 	(void)snprintf(config->name, sizeof config->name, "%s",
 		       w->config->resources[resource].name);
@@ -171,9 +171,9 @@ static const struct monitor_config *own_check(const struct worker *w, unsigned i
 
 static int init_monitor(struct worker *w, uint16_t index)
 {
-	bool own = index >= w->config->n_monitors;
+	bool builtin = index >= w->config->n_monitors;
 	const struct monitor_config *config =
-		own ? own_check(w, index - w->config->n_monitors) : &w->config->monitors[index];
+		builtin ? new_builtin_monitor_config(w, index - w->config->n_monitors) : &w->config->monitors[index];
 	struct monitor *m = &w->monitors[index];
 	struct monitor_plan_config plan;
 	int r;
@@ -190,57 +190,57 @@ static int init_monitor(struct worker *w, uint16_t index)
 		.rise = config->rise,
 		.retry_on_timeout = config->retry_on_timeout,
 		.recover_on_timeout = config->recover_on_timeout,
-		.place = index,
+		.slot = index,
 	};
 	m->worker = w;
 	m->config = config;
-	m->driver = own ? &monitor_driver_resource : drivers[config->type];
-	m->index = m->news.monitor = index;
-	m->own = calloc(1, m->driver->own_size + 1);
-	if (!m->own)
+	m->driver = builtin ? &monitor_driver_resource : drivers[config->type];
+	m->index = m->update.monitor = index;
+	m->priv = calloc(1, m->driver->priv_size + 1);
+	if (!m->priv)
 		return -ENOMEM;
 	monitor_plan_init(&m->plan, &plan);
 	r = sd_event_add_time(w->event, &m->timer, CLOCK_BOOTTIME, UINT64_MAX, TIMER_ACCURACY_US,
-			      on_timer, m);
+			      on_monitor_timer, m);
 	return r < 0 ? r : 0;
 }
 
-static int init(struct worker *w)
+static int init_worker(struct worker *w)
 {
 	int r = sd_event_new(&w->event);
 
 	if (r < 0)
 		return r;
-	w->n = monitor_count(w->config);
+	w->n = monitor_count_checks(w->config);
 	w->monitors = calloc(w->n + 1U, sizeof *w->monitors);
 	if (!w->monitors)
 		return -ENOMEM;
-	r = jobs_new(w);
+	r = child_pool_init(w);
 	for (uint16_t i = 0; r >= 0 && i < w->n; i++)
 		r = init_monitor(w, i);
 	if (r >= 0)
-		r = sd_event_add_io(w->event, &w->socket_source, w->socket, EPOLLIN, on_orders, w);
+		r = sd_event_add_io(w->event, &w->socket_source, w->socket, EPOLLIN, on_daemon_socket, w);
 	if (r >= 0)
-		r = sd_event_source_set_priority(w->socket_source, ORDER_PRIORITY);
+		r = sd_event_source_set_priority(w->socket_source, COMMAND_PRIORITY);
 	if (r >= 0)
-		r = sd_event_add_post(w->event, NULL, worker_report, w);
+		r = sd_event_add_post(w->event, NULL, check_send_pending_reports, w);
 	return r < 0 ? r : 0;
 }
 
-int monitor_work(const struct config *config)
+int monitor_run_event_loop(const struct config *config)
 {
 	static struct worker worker;
 	sigset_t set;
 	int r;
 
-	proc_set_deaf(true);
+	proc_set_signals_ignored(true);
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCHLD);
 	(void)sigprocmask(SIG_SETMASK, &set, NULL);
 	worker.config = config;
 	/* Children keep the standard descriptors, and the agent would not see the socket end. */
 	worker.socket = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
-	r = worker.socket < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0 ? -errno : init(&worker);
+	r = worker.socket < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0 ? -errno : init_worker(&worker);
 	if (r >= 0)
 		r = sd_event_loop(worker.event);
 	log_err("the monitor process cannot continue: %s", strerror(-r));
@@ -248,7 +248,7 @@ int monitor_work(const struct config *config)
 }
 
 /* argv[1]: the agent's objects_hash. With another one, numbers would mean other monitors here. */
-int monitor_main(int argc, char **argv)
+int monitor_process_main(int argc, char **argv)
 {
 	struct config_report *report = calloc(1, sizeof *report);
 	struct config *config = NULL;
@@ -265,7 +265,7 @@ int monitor_main(int argc, char **argv)
 	free(report);
 	free(text);
 	if (r >= 0 && argc == 2 && strtoull(argv[1], NULL, 16) == config->objects_hash)
-		return monitor_work(config);
+		return monitor_run_event_loop(config);
 	log_err("the monitor process cannot read the configuration: %s",
 		r < 0 ? strerror(-r) : "holdfastd finds other monitors in it");
 	return EXIT_FAILURE;

@@ -11,7 +11,7 @@ struct address_list {
 	size_t n;
 };
 
-static int collect(const struct nlmsghdr *message, void *arg)
+static int collect_local_address(const struct nlmsghdr *message, void *arg)
 {
 	struct address_list *all = arg;
 	struct net_local_address *more;
@@ -43,7 +43,7 @@ int net_list_addresses(struct net_local_address **ret_list)
 
 	if (r < 0)
 		return r;
-	r = netlink_dump_addresses(&netlink, AF_UNSPEC, 0, collect, &all);
+	r = netlink_dump_addresses(&netlink, AF_UNSPEC, 0, collect_local_address, &all);
 	netlink_close(&netlink);
 	if (r < 0) {
 		free(all.list);

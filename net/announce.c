@@ -32,7 +32,7 @@ static const uint16_t series_ms[] = {
 /* Unicast copies in one round, shared by all addresses. Each address gets the minimum. */
 #define UNICAST_MAX 32
 #define UNICAST_MIN 2
-#define LETTERS_MAX (3 + UNICAST_MAX)
+#define STEP_PACKETS_MAX (3 + UNICAST_MAX)
 
 /* How long a copy of the kernel's neighbour table is used, early and later in a series. */
 #define NEIGHBOURS_EARLY_US (500 * USEC_PER_MSEC)
@@ -41,85 +41,85 @@ static const uint16_t series_ms[] = {
 static const uint8_t mac_broadcast[NET_MAC_SIZE] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 static const uint8_t mac_all_nodes[NET_MAC_SIZE] = {0x33, 0x33, 0x00, 0x00, 0x00, 0x01};
 
-static struct sock *sock_of(struct net *net, const struct fip *f)
+static struct sock *socket_for_fip(struct net *net, const struct fip *f)
 {
 	return f->address.ip.family == AF_INET ? &net->arp : &net->nd;
 }
 
-static struct sock_letter letter_for(const struct net *net, const struct fip *f,
+static struct sock_packet init_multicast_packet(const struct net *net, const struct fip *f,
 				     const struct net_link *link)
 {
-	struct sock_letter letter = {.link = link->index, .fip = (uint16_t)(f - net->fips)};
+	struct sock_packet pkt = {.link = link->index, .fip = (uint16_t)(f - net->fips)};
 
-	memcpy(letter.to, f->address.ip.family == AF_INET ? mac_broadcast : mac_all_nodes,
-	       sizeof(letter.to));
-	return letter;
+	memcpy(pkt.to, f->address.ip.family == AF_INET ? mac_broadcast : mac_all_nodes,
+	       sizeof(pkt.to));
+	return pkt;
 }
 
-static struct sock_letter arp_letter(const struct net *net, const struct fip *f,
+static struct sock_packet make_arp_packet(const struct net *net, const struct fip *f,
 				     const struct net_link *link, enum packet_arp_form form)
 {
-	struct sock_letter letter = letter_for(net, f, link);
+	struct sock_packet pkt = init_multicast_packet(net, f, link);
 
-	letter.size = PACKET_ARP_SIZE;
-	packet_build_arp(letter.packet, form, &f->address.ip, link->mac);
-	return letter;
+	pkt.size = PACKET_ARP_SIZE;
+	packet_build_arp(pkt.packet, form, &f->address.ip, link->mac);
+	return pkt;
 }
 
 /* Some hosts learn from the one form of ARP, some from the other. Returns how many there are. */
-static size_t write_letters(const struct net *net, const struct fip *f, const struct net_link *link,
-			    struct sock_letter ret[2])
+static size_t build_announcement_packets(const struct net *net, const struct fip *f, const struct net_link *link,
+			    struct sock_packet ret[2])
 {
 	if (f->address.ip.family == AF_INET) {
-		ret[0] = arp_letter(net, f, link, PACKET_ARP_ANNOUNCE_REQUEST);
-		ret[1] = arp_letter(net, f, link, PACKET_ARP_ANNOUNCE_REPLY);
+		ret[0] = make_arp_packet(net, f, link, PACKET_ARP_ANNOUNCE_REQUEST);
+		ret[1] = make_arp_packet(net, f, link, PACKET_ARP_ANNOUNCE_REPLY);
 		return 2;
 	}
-	ret[0] = letter_for(net, f, link);
+	ret[0] = init_multicast_packet(net, f, link);
 	ret[0].size = PACKET_ND_SIZE;
 	packet_build_advertisement(ret[0].packet, &f->address.ip, link->mac, link->router);
 	return 1;
 }
 
-int announce_send(struct net *net, const struct fip *f, const struct net_link *link)
+int announce_send_now(struct net *net, const struct fip *f, const struct net_link *link)
 {
-	struct sock_letter letters[2] = {0};
-	size_t n = write_letters(net, f, link, letters);
+	struct sock_packet packets[2] = {0};
+	size_t n = build_announcement_packets(net, f, link, packets);
 
 	if (!net_has_lease(net))
 		return -ENOLINK;
-	sock_send_all(sock_of(net, f), letters, n);
-	return letters[0].sent || letters[1].sent ? 0 : -EAGAIN;
+	sock_send_batch(socket_for_fip(net, f), packets, n);
+	return packets[0].sent || packets[1].sent ? 0 : -EAGAIN;
 }
 
 /* Sends what waits, and notes who is announced. */
-static void flush(struct net *net, struct sock *s)
+static void flush_socket_queue(struct net *net, struct sock *s)
 {
 	char ip[NET_IP_STRLEN];
 
-	if (s->n_letters > 0 && net_has_lease(net))
-		sock_send_all(s, s->letters, s->n_letters);
-	for (size_t i = 0; i < s->n_letters; i++) {
-		struct fip *f = &net->fips[s->letters[i].fip];
+	if (s->n_queued > 0 && net_has_lease(net))
+		sock_send_batch(s, s->queue, s->n_queued);
+	for (size_t i = 0; i < s->n_queued; i++) {
+		struct fip *f = &net->fips[s->queue[i].fip];
 
-		if (!s->letters[i].sent || f->announced)
+		if (!s->queue[i].sent || f->announced)
 			continue;
 		f->announced = true;
-		snprintf(net_push(net, f, NET_EVENT_ANNOUNCED, 0), NET_TEXT_SIZE,
+		snprintf(net_queue_event(net, f, NET_EVENT_ANNOUNCED, 0), NET_TEXT_SIZE,
 			 "%s announced on %s", net_ip_format(ip, &f->address.ip), f->name);
 	}
-	s->n_letters = 0;
+	s->n_queued = 0;
 }
 
 void announce_flush(struct net *net)
 {
-	flush(net, &net->arp);
-	flush(net, &net->nd);
+	flush_socket_queue(net, &net->arp);
+	flush_socket_queue(net, &net->nd);
 }
 
 /* ---- neighbours that a broadcast announcement does not reach ---- */
 
-static size_t count_held(const struct net *net, int link)
+static size_t count_held_fips_on_link(const struct net *net, int link)
 {
 	size_t n = 0;
 
@@ -144,19 +144,19 @@ static int collect_neighbour(const struct nlmsghdr *message, void *arg)
 		if (net->neighbours[i].link == found.link &&
 		    memcmp(net->neighbours[i].mac, found.mac, NET_MAC_SIZE) == 0)
 			return 0;
-	if (count_held(net, found.link) > 0)
+	if (count_held_fips_on_link(net, found.link) > 0)
 		net->neighbours[net->n_neighbours++] = found;
 	return 0;
 }
 
-static void read_neighbours(struct net *net, const struct fip *f, ha_time now)
+static void refresh_neighbour_cache(struct net *net, const struct fip *f, ha_time now)
 {
 	uint64_t valid_us =
 		f->announce_step < EARLY_STEPS ? NEIGHBOURS_EARLY_US : NEIGHBOURS_LATER_US;
 
 	/* An older copy than the address would lack the neighbours of its interface. */
 	if (ha_time_since(now, net->neighbours_at) < valid_us &&
-	    ha_time_before(f->added, net->neighbours_at))
+	    ha_time_before(f->added_at, net->neighbours_at))
 		return;
 	net->neighbours_at = now;
 	if (netlink_dump_neighbours(&net->netlink, collect_neighbour, net) < 0)
@@ -168,26 +168,26 @@ static void read_neighbours(struct net *net, const struct fip *f, ha_time now)
  * VXLAN port, but forwards them to a known unicast address. The gateway gets a copy in each round;
  * the other neighbours take turns. Returns the number of copies.
  */
-static size_t write_unicast(const struct net *net, struct fip *f, const struct sock_letter *model,
-			    struct sock_letter *ret)
+static size_t build_unicast_copies(const struct net *net, struct fip *f, const struct sock_packet *template_pkt,
+			    struct sock_packet *ret)
 {
-	const uint8_t *gateway = gateway_mac(net, f);
-	size_t share = UNICAST_MAX / (count_held(net, model->link) ?: 1), n = 0;
+	const uint8_t *gateway = gateway_get_mac(net, f);
+	size_t share = UNICAST_MAX / (count_held_fips_on_link(net, template_pkt->link) ?: 1), n = 0;
 
 	if (share < UNICAST_MIN)
 		share = UNICAST_MIN;
 	if (gateway) {
-		ret[n] = *model;
+		ret[n] = *template_pkt;
 		memcpy(ret[n++].to, gateway, NET_MAC_SIZE);
 	}
 	for (size_t i = 0; i < net->n_neighbours && n < share; i++) {
 		const struct neighbour *to =
 			&net->neighbours[f->next_neighbour++ % net->n_neighbours];
 
-		if (to->link != model->link ||
+		if (to->link != template_pkt->link ||
 		    (gateway && memcmp(to->mac, gateway, NET_MAC_SIZE) == 0))
 			continue;
-		ret[n] = *model;
+		ret[n] = *template_pkt;
 		memcpy(ret[n++].to, to->mac, NET_MAC_SIZE);
 	}
 	return n;
@@ -198,14 +198,14 @@ static size_t write_unicast(const struct net *net, struct fip *f, const struct s
  * existing entry from any ARP packet (RFC 826). That reaches hosts that this node has never talked
  * to. IPv6 has no equivalent. Returns the number of packets.
  */
-static size_t write_plain_reply(const struct net *net, const struct fip *f,
-				const struct net_link *link, struct sock_letter *ret)
+static size_t build_plain_arp_reply(const struct net *net, const struct fip *f,
+				const struct net_link *link, struct sock_packet *ret)
 {
-	const struct net_address *own = table_subnet(&net->table, link->index, &f->address.ip);
+	const struct net_address *own = table_find_subnet_address(&net->table, link->index, &f->address.ip);
 
 	if (f->address.ip.family != AF_INET || !own)
 		return 0;
-	*ret = arp_letter(net, f, link, PACKET_ARP_ANNOUNCE_REPLY);
+	*ret = make_arp_packet(net, f, link, PACKET_ARP_ANNOUNCE_REPLY);
 	packet_set_arp_target(ret->packet, &own->ip);
 	return 1;
 }
@@ -214,36 +214,36 @@ static size_t write_plain_reply(const struct net *net, const struct fip *f,
 
 /* Queues the packets of the current step. When many addresses start together, each is announced in
  * one form of ARP before any is announced in the other. Returns the number of packets. */
-static size_t announce_next(struct net *net, struct fip *f, const struct net_link *link)
+static size_t queue_step_packets(struct net *net, struct fip *f, const struct net_link *link)
 {
-	struct sock *s = sock_of(net, f);
-	struct sock_letter *letters;
+	struct sock *s = socket_for_fip(net, f);
+	struct sock_packet *packets;
 	size_t n;
 
-	if (s->n_letters + (f->announce_step > 0 ? LETTERS_MAX : 1) > SOCK_TOGETHER)
-		flush(net, s);
-	letters = &s->letters[s->n_letters];
+	if (s->n_queued + (f->announce_step > 0 ? STEP_PACKETS_MAX : 1) > SOCK_BATCH_MAX)
+		flush_socket_queue(net, s);
+	packets = &s->queue[s->n_queued];
 	if (f->announce_step == 0 && f->address.ip.family == AF_INET) {
-		f->half = !f->half;
-		letters[0] = arp_letter(net, f, link,
-					f->half ? PACKET_ARP_ANNOUNCE_REQUEST
+		f->second_arp_pending = !f->second_arp_pending;
+		packets[0] = make_arp_packet(net, f, link,
+					f->second_arp_pending ? PACKET_ARP_ANNOUNCE_REQUEST
 						: PACKET_ARP_ANNOUNCE_REPLY);
 		n = 1;
 	} else {
-		n = write_letters(net, f, link, letters);
+		n = build_announcement_packets(net, f, link, packets);
 	}
 	if (f->announce_step > 0 && f->announce_step < SERIES_STEPS) {
-		n += write_plain_reply(net, f, link, &letters[n]);
-		n += write_unicast(net, f, &letters[0], &letters[n]);
+		n += build_plain_arp_reply(net, f, link, &packets[n]);
+		n += build_unicast_copies(net, f, &packets[0], &packets[n]);
 	}
-	s->n_letters += n;
+	s->n_queued += n;
 	return n;
 }
 
 /* Counts packets against the rate limit. */
-static void charge(struct net *net, size_t packets, ha_time now)
+static void charge_rate_limit(struct net *net, size_t packets, ha_time now)
 {
-	net->announce_paid = ha_time_add(ha_time_max(net->announce_paid, now), packets * PACKET_US);
+	net->announce_budget_at = ha_time_add(ha_time_max(net->announce_budget_at, now), packets * PACKET_US);
 }
 
 /*
@@ -251,14 +251,14 @@ static void charge(struct net *net, size_t packets, ha_time now)
  * which they became due. The reservation is for as many packets as the previous step had. Returns
  * false if that time is in the future; announce_at is then set to it.
  */
-static bool reserve(struct net *net, struct fip *f, ha_time now)
+static bool reserve_rate_limit_slot(struct net *net, struct fip *f, ha_time now)
 {
-	uint64_t debt_us = ha_time_since(net->announce_paid, now);
+	uint64_t debt_us = ha_time_since(net->announce_budget_at, now);
 
-	if (f->announce_reserved > 0 || f->half || (f->announce_step == 0 && f->announce_urgent))
+	if (f->announce_reserved > 0 || f->second_arp_pending || (f->announce_step == 0 && f->announce_urgent))
 		return true;
 	f->announce_reserved = f->announce_step > 0 ? f->announce_packets : 2;
-	charge(net, f->announce_reserved, now);
+	charge_rate_limit(net, f->announce_reserved, now);
 	if (debt_us <= BURST_US)
 		return true;
 	f->announce_at = ha_time_add(now, debt_us - BURST_US);
@@ -266,47 +266,47 @@ static bool reserve(struct net *net, struct fip *f, ha_time now)
 }
 
 /* Charges what a step has sent beyond its reservation. */
-static void settle(struct net *net, struct fip *f, size_t packets, ha_time now)
+static void charge_excess_packets(struct net *net, struct fip *f, size_t packets, ha_time now)
 {
 	size_t reserved = f->announce_reserved;
 
 	if (f->announce_step > 0 && packets > reserved)
-		charge(net, packets - reserved, now);
+		charge_rate_limit(net, packets - reserved, now);
 	f->announce_packets = (uint8_t)(f->announce_step > 0 ? packets : 2);
 	f->announce_reserved = 0;
 	f->announce_urgent = false;
 }
 
-static void begin_series(struct fip *f, bool check_gateway, ha_time now)
+static void start_announcement_series(struct fip *f, bool check_gateway, ha_time now)
 {
-	f->half = false;
+	f->second_arp_pending = false;
 	f->announce_step = 0;
 	f->check_gateway = check_gateway;
 	if (f->announce_reserved == 0) /* else it keeps its place in the queue */
 		f->announce_at = now;
 }
 
-void announce_restart(struct fip *f, ha_time now)
+void announce_restart_series(struct fip *f, ha_time now)
 {
 	f->announced = false;
-	begin_series(f, true, now);
+	start_announcement_series(f, true, now);
 }
 
-void announce_added(struct fip *f, ha_time now)
+void announce_new_address(struct fip *f, ha_time now)
 {
 	f->announce_urgent = true;
 	f->announce_reserved = 0;
-	announce_restart(f, now);
+	announce_restart_series(f, now);
 }
 
-void announce_again_on(struct net *net, int link, ha_time now)
+void announce_restart_on_link(struct net *net, int link, ha_time now)
 {
 	for (size_t i = 0; i < net->fips_used; i++)
 		if (net->fips[i].state == FIP_HELD && net->fips[i].address.link == link)
-			begin_series(&net->fips[i], false, now);
+			start_announcement_series(&net->fips[i], false, now);
 }
 
-size_t net_announce(struct net *net, ha_time now)
+size_t net_reannounce_all(struct net *net, ha_time now)
 {
 	size_t n = 0;
 
@@ -316,17 +316,17 @@ size_t net_announce(struct net *net, ha_time now)
 		/* A series that has just begun sends its next announcement within 50 ms. */
 		if (f->state != FIP_HELD || !f->running || f->announce_step <= 1)
 			continue;
-		begin_series(f, true, now);
+		start_announcement_series(f, true, now);
 		n++;
 	}
 	return n;
 }
 
-static ha_time next_announcement(struct fip *f, ha_time now)
+static ha_time next_announcement_time(struct fip *f, ha_time now)
 {
 	uint64_t refresh_us = f->config.refresh_s * USEC_PER_SEC, us;
 
-	if (f->half)
+	if (f->second_arp_pending)
 		return now; /* in the next dispatch */
 	if (f->announce_step < SERIES_STEPS) {
 		us = series_ms[f->announce_step++] * USEC_PER_MSEC;
@@ -337,43 +337,43 @@ static ha_time next_announcement(struct fip *f, ha_time now)
 	return refresh_us ? ha_time_add(now, refresh_us) : HA_TIME_NEVER;
 }
 
-void announce_step(struct net *net, struct fip *f, ha_time now)
+void announce_queue_due(struct net *net, struct fip *f, ha_time now)
 {
 	const struct net_link *link;
 
 	if (!ha_time_reached(f->announce_at, now))
 		return;
-	link = table_link(&net->table, f->address.link);
-	if (!link || !net_link_is_running(link) || !net_link_has_neighbours(link)) {
+	link = table_find_link(&net->table, f->address.link);
+	if (!link || !net_link_is_running(link) || !net_link_uses_arp(link)) {
 		f->announce_at = HA_TIME_NEVER; /* until the link comes back */
 		f->announce_reserved = 0;
 		return;
 	}
-	if (!reserve(net, f, now))
+	if (!reserve_rate_limit_slot(net, f, now))
 		return;
 	/* The first announcement ends an outage, so it does not wait for these lookups. */
 	if (f->announce_step == 1 && f->check_gateway)
-		gateway_check(net, f, now);
+		gateway_start_probing(net, f, now);
 	if (f->announce_step > 0 && f->announce_step < SERIES_STEPS)
-		read_neighbours(net, f, now);
-	settle(net, f, announce_next(net, f, link), now);
-	f->announce_at = next_announcement(f, now);
+		refresh_neighbour_cache(net, f, now);
+	charge_excess_packets(net, f, queue_step_packets(net, f, link), now);
+	f->announce_at = next_announcement_time(f, now);
 }
 
 /* ---- probes ---- */
 
-void probe_restart(struct fip *f, ha_time now)
+void dad_restart_probes(struct fip *f, ha_time now)
 {
 	f->probes_left = f->config.check_ms ? PROBES : 0;
 	f->probe_at = now;
 }
 
-int probe_send(struct net *net, const struct fip *f, const struct net_link *link, bool claims)
+int dad_send_probe(struct net *net, const struct fip *f, const struct net_link *link, bool claims)
 {
-	return probe_send_to(net, f, link, claims, NULL);
+	return dad_send_probe_to(net, f, link, claims, NULL);
 }
 
-int probe_send_to(struct net *net, const struct fip *f, const struct net_link *link, bool claims,
+int dad_send_probe_to(struct net *net, const struct fip *f, const struct net_link *link, bool claims,
 		  const uint8_t *mac)
 {
 	const struct net_ip *target = &f->address.ip, *source = NULL;
@@ -382,12 +382,12 @@ int probe_send_to(struct net *net, const struct fip *f, const struct net_link *l
 	size_t size;
 
 	if (target->family == AF_INET) {
-		packet_build_arp(packet, claims ? PACKET_ARP_PROBE : PACKET_ARP_QUESTION, target,
+		packet_build_arp(packet, claims ? PACKET_ARP_PROBE : PACKET_ARP_QUERY, target,
 				 link->mac);
 		return sock_send(&net->arp, link->index, mac ? mac : mac_broadcast, packet,
 				 PACKET_ARP_SIZE);
 	}
-	local = claims ? NULL : table_link_local(&net->table, link->index);
+	local = claims ? NULL : table_find_link_local(&net->table, link->index);
 	/* From :: a holder would answer to all nodes, and turn our clients to it. */
 	if (!local && f->state == FIP_HELD)
 		return -EADDRNOTAVAIL;
@@ -398,18 +398,18 @@ int probe_send_to(struct net *net, const struct fip *f, const struct net_link *l
 	return sock_send(&net->nd, link->index, mac ? mac : group, packet, size);
 }
 
-void probe_step(struct net *net, struct fip *f, ha_time now)
+void dad_send_due_probe(struct net *net, struct fip *f, ha_time now)
 {
 	const struct net_link *link;
 
 	if (f->probes_left == 0 || !ha_time_reached(f->probe_at, now))
 		return;
-	link = table_link(&net->table, f->address.link);
-	if (!link || !net_link_is_running(link) || !net_link_has_neighbours(link)) {
+	link = table_find_link(&net->table, f->address.link);
+	if (!link || !net_link_is_running(link) || !net_link_uses_arp(link)) {
 		f->probes_left = 0;
 		return;
 	}
-	(void)!probe_send(net, f, link, f->state != FIP_HELD); /* one of several probes */
+	(void)!dad_send_probe(net, f, link, f->state != FIP_HELD); /* one of several probes */
 	f->probes_left--;
 	f->probe_at = ha_time_add(now, f->config.check_ms * USEC_PER_MSEC / PROBES);
 }
@@ -424,7 +424,7 @@ struct unanswered {
 	struct net_ip ip[UNANSWERED_MAX];
 };
 
-static int collect(const struct nlmsghdr *message, void *arg)
+static int collect_unresolved_neighbour(const struct nlmsghdr *message, void *arg)
 {
 	struct unanswered *u = arg;
 	int link;
@@ -432,17 +432,17 @@ static int collect(const struct nlmsghdr *message, void *arg)
 	if (!message)
 		u->n = 0;
 	else if (u->n < UNANSWERED_MAX &&
-		 netlink_parse_unanswered(message, &link, &u->ip[u->n]) >= 0 && link == u->link)
+		 netlink_parse_unresolved(message, &link, &u->ip[u->n]) >= 0 && link == u->link)
 		u->n++;
 	return 0;
 }
 
-void neighbours_ask_anew(struct net *net)
+void neighbours_flush_unresolved(struct net *net)
 {
-	struct unanswered u = {.link = net->link_back};
+	struct unanswered u = {.link = net->recovered_link};
 
-	net->link_back = 0;
-	if (count_held(net, u.link) == 0 || netlink_dump_neighbours(&net->netlink, collect, &u) < 0)
+	net->recovered_link = 0;
+	if (count_held_fips_on_link(net, u.link) == 0 || netlink_dump_neighbours(&net->netlink, collect_unresolved_neighbour, &u) < 0)
 		return;
 	for (size_t i = 0; i < u.n; i++) /* one that was answered meanwhile is asked again, too */
 		(void)!netlink_neighbour_delete(&net->netlink, u.link, &u.ip[i]);

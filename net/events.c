@@ -5,15 +5,15 @@
 #include <assert.h>
 #include <stdio.h>
 
-bool net_has_room(const struct net *net)
+bool net_event_queue_has_space(const struct net *net)
 {
 	/* What is to be added tells of its start and of its announcement. */
-	size_t to_come = 2 * net->n_adding + net->arp.n_letters + net->nd.n_letters;
+	size_t to_come = 2 * net->n_adding + net->arp.n_queued + net->nd.n_queued;
 
 	return net->events_n + to_come + FIP_EVENTS_MAX <= EVENTS_SIZE;
 }
 
-static struct net_event *push(struct net *net, const struct fip *f, enum net_event_type type)
+static struct net_event *append_event(struct net *net, const struct fip *f, enum net_event_type type)
 {
 	size_t at = (net->events_at + net->events_n) % EVENTS_SIZE;
 	struct net_event *e = &net->events[at];
@@ -25,19 +25,19 @@ static struct net_event *push(struct net *net, const struct fip *f, enum net_eve
 	return e;
 }
 
-char *net_push(struct net *net, const struct fip *f, enum net_event_type type, int error)
+char *net_queue_event(struct net *net, const struct fip *f, enum net_event_type type, int error)
 {
-	struct net_event *e = push(net, f, type);
+	struct net_event *e = append_event(net, f, type);
 
 	e->error = error;
 	return e->text;
 }
 
-void net_push_asked(struct net *net, const struct fip *f, enum net_asked asked, const char *text)
+void net_queue_query_result(struct net *net, const struct fip *f, enum net_query_result result, const char *text)
 {
-	struct net_event *e = push(net, f, NET_EVENT_ASKED);
+	struct net_event *e = append_event(net, f, NET_EVENT_QUERY_DONE);
 
-	e->asked = (uint8_t)asked;
+	e->query_result = (uint8_t)result;
 	snprintf(e->text, sizeof(e->text), "%s", text);
 }
 
@@ -66,12 +66,12 @@ int net_next_event(struct net *net, struct net_event *ret)
 	return 1;
 }
 
-void net_drop_events(struct net *net, uint16_t fip)
+void net_cancel_fip_events(struct net *net, uint16_t fip)
 {
 	for (size_t i = 0; i < net->events_n; i++) {
 		size_t at = (net->events_at + i) % EVENTS_SIZE;
 
-		if (net->events[at].fip == fip && net->events[at].type != NET_EVENT_ASKED)
+		if (net->events[at].fip == fip && net->events[at].type != NET_EVENT_QUERY_DONE)
 			net->dropped[at] = true;
 	}
 }

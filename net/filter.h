@@ -26,6 +26,6 @@ struct filter {
 /* `family` AF_INET: ARP; AF_INET6: neighbour solicitations and advertisements. `tails` are the
  * last 32 bits (net_ip_tail) of at most FILTER_ADDRESSES_MAX addresses; with none, nothing gets
  * through. */
-void filter_build(struct filter *ret, int family, const uint32_t *tails, size_t n);
+void filter_build_arp_nd(struct filter *ret, int family, const uint32_t *tails, size_t n);
 
 #endif

@@ -17,28 +17,28 @@
 
 /* ---- routes that name a floating IP as their source ---- */
 
-static unsigned int source_class(const uint8_t address[4])
+static unsigned int hash_source_address(const uint8_t address[4])
 {
 	return (address[3] + 31U * address[2] + 127U * address[1]) % (64 * SOURCE_WORDS);
 }
 
 /* Whether the message is a route of others with an IPv4 source address. */
-static bool has_source(const struct nlmsghdr *message, struct net_kernel_route *ret)
+static bool is_foreign_route_with_source(const struct nlmsghdr *message, struct net_kernel_route *ret)
 {
 	return netlink_parse_kernel_route(message, ret) >= 0 && ret->protocol != NET_ROUTE_PROTO &&
 	       ret->route.from.family == AF_INET;
 }
 
-static int save(const struct nlmsghdr *message, void *arg)
+static int save_route_using_source(const struct nlmsghdr *message, void *arg)
 {
 	struct saved_routes *saved = arg;
 	struct net_kernel_route route;
 	struct nlmsghdr **more;
 	unsigned int class;
 
-	if (!has_source(message, &route))
+	if (!is_foreign_route_with_source(message, &route))
 		return 0;
-	class = source_class(route.route.from.bytes);
+	class = hash_source_address(route.route.from.bytes);
 	saved->sources[class / 64] |= 1ULL << class % 64;
 	if (memcmp(route.route.from.bytes, saved->address.bytes, 4) != 0)
 		return 0;
@@ -55,8 +55,8 @@ static int save(const struct nlmsghdr *message, void *arg)
 
 void foreign_routes_save(struct net *net, const struct net_ip *ip, struct saved_routes *ret)
 {
-	const unsigned int class = source_class(ip->bytes);
-	const ha_time began = clock_boot();
+	const unsigned int class = hash_source_address(ip->bytes);
+	const ha_time began = clock_boottime();
 
 	*ret = (struct saved_routes){.address = *ip};
 	/* Of an IPv6 route the kernel only clears the source. */
@@ -64,14 +64,14 @@ void foreign_routes_save(struct net *net, const struct net_ip *ip, struct saved_
 				      !(net->route_sources[class / 64] >> class % 64 & 1)))
 		return;
 	/* After a failure the address is removed all the same: two owners would be worse. */
-	if (netlink_scan_routes(AF_INET, 0, save, ret) < NETLINK_SCAN_SMALL)
+	if (netlink_scan_routes(AF_INET, 0, save_route_using_source, ret) < NETLINK_SCAN_SMALL)
 		return;
 	memcpy(net->route_sources, ret->sources, sizeof ret->sources);
 	net->route_sources_until =
-		ha_time_add(clock_boot(), REUSE_FACTOR * ha_time_since(clock_boot(), began));
+		ha_time_add(clock_boottime(), REUSE_FACTOR * ha_time_since(clock_boottime(), began));
 }
 
-static int drop_survivor(const struct nlmsghdr *message, void *arg)
+static int drop_surviving_route(const struct nlmsghdr *message, void *arg)
 {
 	const struct saved_routes *saved = arg;
 
@@ -84,14 +84,14 @@ static int drop_survivor(const struct nlmsghdr *message, void *arg)
 
 /* A route that the kernel made for a subnet belongs to the node's own address there, and goes if
  * there is none. Any other route leaves the choice of the source to the kernel. */
-static void restore(struct net *net, const struct nlmsghdr *message,
+static void restore_foreign_route(struct net *net, const struct nlmsghdr *message,
 		    const struct net_kernel_route *route, const struct net_ip *removed)
 {
 	const struct net_ip subnet = net_ip_from(AF_INET, route->route.to.bytes);
 	const struct net_address *own = NULL;
 
 	if (route->protocol == RTPROT_KERNEL && route->on_link) {
-		own = table_subnet(&net->table, route->link, &subnet);
+		own = table_find_subnet_address(&net->table, route->link, &subnet);
 		if (!own || own->prefix != route->route.to.length ||
 		    net_ip_equal(&own->ip, removed))
 			return;
@@ -107,14 +107,14 @@ void foreign_routes_restore(struct net *net, struct saved_routes *saved)
 	/* Routes stay in tables other than the interface's, and while the node has the address with
 	 * another prefix. If the scan fails, a duplicate is better than a missing route. */
 	if (saved->n > 0)
-		(void)netlink_scan_routes(AF_INET, 0, drop_survivor, saved);
+		(void)netlink_scan_routes(AF_INET, 0, drop_surviving_route, saved);
 	/* A gateway must be reachable before its route is added. Each route is put in front of its
 	 * equals, so the reverse order keeps their sequence. */
 	for (int on_link = 1; on_link >= 0; on_link--)
 		for (size_t i = saved->n; i-- > 0;)
-			if (saved->list[i] && has_source(saved->list[i], &route) &&
+			if (saved->list[i] && is_foreign_route_with_source(saved->list[i], &route) &&
 			    route.on_link == on_link)
-				restore(net, saved->list[i], &route, &saved->address);
+				restore_foreign_route(net, saved->list[i], &route, &saved->address);
 	for (size_t i = 0; i < saved->n; i++)
 		free(saved->list[i]);
 	free(saved->list);
@@ -122,15 +122,15 @@ void foreign_routes_restore(struct net *net, struct saved_routes *saved)
 
 /* ---- routes that make a floating IP the source ---- */
 
-struct models {
+struct template_routes {
 	const struct fip *fip;
-	struct net_kernel_route subnet, fallback; /* without a family: there is none */
+	struct net_kernel_route subnet, default_route; /* without a family: there is none */
 };
 
-static int choose(const struct nlmsghdr *message, void *arg)
+static int choose_template_route(const struct nlmsghdr *message, void *arg)
 {
-	struct models *models = arg;
-	const struct net_address *address = &models->fip->address;
+	struct template_routes *templates = arg;
+	const struct net_address *address = &templates->fip->address;
 	struct net_kernel_route route, *best;
 	struct net_ip to;
 
@@ -139,11 +139,11 @@ static int choose(const struct nlmsghdr *message, void *arg)
 		return 0;
 	to = net_ip_from(route.route.to.family, route.route.to.bytes);
 	if (route.route.to.length == 0)
-		best = &models->fallback;
+		best = &templates->default_route;
 	else if (route.link == address->link && !route.route.via.family &&
 		 route.route.to.length < net_ip_bits(to.family) &&
 		 net_ip_same_subnet(&to, &address->ip, route.route.to.length))
-		best = &models->subnet;
+		best = &templates->subnet;
 	else
 		return 0;
 	if (!best->route.to.family || route.route.to.length > best->route.to.length ||
@@ -153,13 +153,13 @@ static int choose(const struct nlmsghdr *message, void *arg)
 	return 0;
 }
 
-int foreign_routes_for_source(const struct fip *f, struct net_route ret[static SOURCE_ROUTES])
+int foreign_routes_derive_source(const struct fip *f, struct net_route ret[static SOURCE_ROUTES])
 {
-	struct models models = {.fip = f};
-	const struct net_kernel_route *const all[SOURCE_ROUTES] = {&models.subnet,
-								   &models.fallback};
+	struct template_routes templates = {.fip = f};
+	const struct net_kernel_route *const all[SOURCE_ROUTES] = {&templates.subnet,
+								   &templates.default_route};
 	const bool v6 = f->address.ip.family == AF_INET6;
-	int r = netlink_scan_routes(f->address.ip.family, RT_TABLE_MAIN, choose, &models), n = 0;
+	int r = netlink_scan_routes(f->address.ip.family, RT_TABLE_MAIN, choose_template_route, &templates), n = 0;
 
 	for (size_t i = 0; r >= 0 && i < SOURCE_ROUTES; i++) {
 		const struct net_route *model = &all[i]->route;

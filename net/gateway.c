@@ -9,21 +9,21 @@
 #include <stdio.h>
 
 #define PROBE_US  (500 * USEC_PER_MSEC)
-#define SILENT_US (2 * USEC_PER_SEC)
+#define UNRESPONSIVE_US (2 * USEC_PER_SEC)
 #define LOOKUP_US USEC_PER_SEC /* addresses that are announced together share one route lookup */
 
-static bool is_for(const struct gateway *g, const struct fip *f)
+static bool gateway_serves_fip(const struct gateway *g, const struct fip *f)
 {
 	return g->link && g->link == f->address.link && g->family == f->address.ip.family;
 }
 
 /* Returns the entry of this address, or else the oldest idle one, or NULL. */
-static struct gateway *find_entry(struct net *net, const struct fip *f)
+static struct gateway *find_or_allocate_gateway(struct net *net, const struct fip *f)
 {
 	struct gateway *oldest = NULL;
 
 	for (struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++) {
-		if (is_for(g, f))
+		if (gateway_serves_fip(g, f))
 			return g;
 		if (!g->waiting && (!oldest || ha_time_before(g->looked_up, oldest->looked_up)))
 			oldest = g;
@@ -33,48 +33,48 @@ static struct gateway *find_entry(struct net *net, const struct fip *f)
 	return oldest;
 }
 
-static void stop_waiting(struct net *net, struct gateway *g)
+static void stop_probing_gateway(struct net *net, struct gateway *g)
 {
 	net->filters_stale |= g->waiting;
 	g->waiting = false;
 }
 
 /* The default gateway on the interface of `from`; without a family if there is none. */
-static struct net_ip find_default(struct net *net, const struct net_address *from)
+static struct net_ip find_default_gateway(struct net *net, const struct net_address *from)
 {
 	/* Retired and reserved addresses, which only a default route leads to (RFC 7526, RFC 9637).
 	 * One lookup avoids the dump of a table that may have a million routes. */
-	static const uint8_t far4[4] = {192, 88, 99, 1}, far6[16] = {0x3f, 0xff, [15] = 1};
+	static const uint8_t remote4[4] = {192, 88, 99, 1}, remote6[16] = {0x3f, 0xff, [15] = 1};
 	const int family = from->ip.family;
-	const struct net_ip far = net_ip_from(family, family == AF_INET ? far4 : far6);
+	const struct net_ip remote = net_ip_from(family, family == AF_INET ? remote4 : remote6);
 	struct net_next_hop hop;
 
-	if (netlink_next_hop_get(&net->netlink, &far, from, &hop) < 0 || hop.link != from->link ||
-	    net_ip_equal(&hop.address, &far))
+	if (netlink_next_hop_get(&net->netlink, &remote, from, &hop) < 0 || hop.link != from->link ||
+	    net_ip_equal(&hop.address, &remote))
 		return (struct net_ip){.family = AF_UNSPEC};
 	return hop.address;
 }
 
-static void look_up(struct net *net, struct gateway *g, const struct fip *f, ha_time now)
+static void refresh_gateway_address(struct net *net, struct gateway *g, const struct fip *f, ha_time now)
 {
-	const struct net_ip ip = find_default(net, &f->address);
+	const struct net_ip ip = find_default_gateway(net, &f->address);
 
 	g->looked_up = now;
 	if (net_ip_equal(&ip, &g->ip))
 		return;
-	stop_waiting(net, g);
+	stop_probing_gateway(net, g);
 	g->ip = ip;
 	g->has_mac = false;
 }
 
-void gateway_check(struct net *net, const struct fip *f, ha_time now)
+void gateway_start_probing(struct net *net, const struct fip *f, ha_time now)
 {
-	struct gateway *g = find_entry(net, f);
+	struct gateway *g = find_or_allocate_gateway(net, f);
 
 	if (!g)
 		return;
 	if (!g->looked_up.us || ha_time_since(now, g->looked_up) >= LOOKUP_US)
-		look_up(net, g, f, now);
+		refresh_gateway_address(net, g, f, now);
 	if (g->waiting || g->ip.family == AF_UNSPEC)
 		return;
 	g->waiting = true;
@@ -83,10 +83,10 @@ void gateway_check(struct net *net, const struct fip *f, ha_time now)
 }
 
 /* A floating IP that is in place on the gateway's interface, or NULL. */
-static const struct fip *find_address(const struct net *net, const struct gateway *g)
+static const struct fip *find_fip_on_gateway_link(const struct net *net, const struct gateway *g)
 {
 	for (const struct fip *f = net->fips; f < net->fips + net->fips_used; f++)
-		if (f->state == FIP_HELD && !f->away && is_for(g, f))
+		if (f->state == FIP_HELD && !f->absent_error && gateway_serves_fip(g, f))
 			return f;
 	return NULL;
 }
@@ -95,21 +95,21 @@ static const struct fip *find_address(const struct net *net, const struct gatewa
  * A router ignores an ARP request from outside its subnet. The floating IP is the preferred sender,
  * because a router that ignores gratuitous ARP still learns from a request for its own address.
  */
-static const struct net_ip *choose_sender(const struct net *net, const struct gateway *g,
+static const struct net_ip *choose_probe_source(const struct net *net, const struct gateway *g,
 					  const struct fip *f)
 {
 	const struct net_address *own;
 
 	if (g->family == AF_INET6)
-		own = table_link_local(&net->table, g->link);
+		own = table_find_link_local(&net->table, g->link);
 	else if (net_ip_same_subnet(&f->address.ip, &g->ip, f->address.prefix))
 		return &f->address.ip;
 	else
-		own = table_subnet(&net->table, g->link, &g->ip);
+		own = table_find_subnet_address(&net->table, g->link, &g->ip);
 	return own ? &own->ip : &f->address.ip;
 }
 
-static void send_probe(struct net *net, const struct gateway *g, const struct net_link *link,
+static void send_gateway_probe(struct net *net, const struct gateway *g, const struct net_link *link,
 		       const struct net_ip *sender)
 {
 	uint8_t packet[PACKET_ND_SIZE], to[NET_MAC_SIZE];
@@ -127,17 +127,17 @@ static void send_probe(struct net *net, const struct gateway *g, const struct ne
 	(void)!sock_send(g->family == AF_INET ? &net->arp : &net->nd, g->link, to, packet, size);
 }
 
-static void probe(struct net *net, struct gateway *g, ha_time now)
+static void probe_gateway(struct net *net, struct gateway *g, ha_time now)
 {
-	const struct net_link *link = table_link(&net->table, g->link);
-	const struct fip *f = find_address(net, g);
+	const struct net_link *link = table_find_link(&net->table, g->link);
+	const struct fip *f = find_fip_on_gateway_link(net, g);
 
 	if (!f || !link || !net_link_is_running(link)) {
-		stop_waiting(net, g); /* the return of the link begins a new series */
+		stop_probing_gateway(net, g); /* the return of the link begins a new series */
 		return;
 	}
 	if (ha_time_since(now, g->looked_up) >= 10 * LOOKUP_US) {
-		look_up(net, g, f, now); /* the route may have been corrected */
+		refresh_gateway_address(net, g, f, now); /* the route may have been corrected */
 		if (!g->waiting)
 			return;
 	}
@@ -146,16 +146,16 @@ static void probe(struct net *net, struct gateway *g, ha_time now)
 		return;
 	if (g->probes++ == 0)
 		g->since = now;
-	send_probe(net, g, link, choose_sender(net, g, f));
+	send_gateway_probe(net, g, link, choose_probe_source(net, g, f));
 }
 
-void gateway_step(struct net *net, ha_time now)
+void gateway_send_due_probes(struct net *net, ha_time now)
 {
 	if (net->filters_stale) /* the answer would be dropped; the next dispatch updates them */
 		return;
 	for (struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)
 		if (g->waiting && ha_time_reached(g->probe_at, now))
-			probe(net, g, now);
+			probe_gateway(net, g, now);
 }
 
 ha_time gateway_deadline(const struct net *net)
@@ -170,13 +170,13 @@ ha_time gateway_deadline(const struct net *net)
 	return at;
 }
 
-bool gateway_heard(struct net *net, const struct packet_claim *claim, int link, ha_time now)
+bool gateway_handle_reply(struct net *net, const struct packet_claim *claim, int link, ha_time now)
 {
 	for (struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++) {
 		if (!g->waiting || g->link != link || claim->probe ||
 		    !net_ip_equal(&g->ip, &claim->ip))
 			continue;
-		stop_waiting(net, g);
+		stop_probing_gateway(net, g);
 		g->has_mac = true;
 		memcpy(g->mac, claim->mac, sizeof g->mac);
 		if (g->probes <= 1)
@@ -187,51 +187,51 @@ bool gateway_heard(struct net *net, const struct packet_claim *claim, int link, 
 	return false;
 }
 
-size_t gateway_tails(const struct net *net, int family, uint32_t ret[NET_GATEWAYS_MAX])
+size_t gateway_list_address_tails(const struct net *net, int family, uint32_t ret[NET_GATEWAYS_MAX])
 {
 	size_t n = 0;
 
 	for (const struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)
 		if (g->waiting && g->family == family)
-			ret[n++] = net_ip_tail(&g->ip);
+			ret[n++] = net_ip_last_32_bits(&g->ip);
 	return n;
 }
 
-const uint8_t *gateway_mac(const struct net *net, const struct fip *f)
+const uint8_t *gateway_get_mac(const struct net *net, const struct fip *f)
 {
 	for (const struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)
-		if (is_for(g, f) && g->has_mac)
+		if (gateway_serves_fip(g, f) && g->has_mac)
 			return g->mac;
 	return NULL;
 }
 
-static void describe(const struct net *net, const struct gateway *g, uint64_t silent_us,
+static void fill_gateway_info(const struct net *net, const struct gateway *g, uint64_t unanswered_us,
 		     struct net_gateway *ret)
 {
-	const struct net_link *link = table_link(&net->table, g->link);
+	const struct net_link *link = table_find_link(&net->table, g->link);
 
-	*ret = (struct net_gateway){.silent_us = silent_us};
+	*ret = (struct net_gateway){.unanswered_us = unanswered_us};
 	(void)net_ip_format(ret->address, &g->ip);
 	(void)snprintf(ret->interface, sizeof ret->interface, "%s", link ? link->name : "?");
 }
 
-bool net_find_silent_gateway(const struct net *net, ha_time now, struct net_gateway *ret)
+bool net_find_unresponsive_gateway(const struct net *net, ha_time now, struct net_gateway *ret)
 {
 	for (const struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++) {
-		if (!g->waiting || g->probes <= SILENT_US / PROBE_US)
+		if (!g->waiting || g->probes <= UNRESPONSIVE_US / PROBE_US)
 			continue;
-		describe(net, g, ha_time_since(now, g->since), ret);
+		fill_gateway_info(net, g, ha_time_since(now, g->since), ret);
 		return true;
 	}
 	return false;
 }
 
-bool net_take_recovered_gateway(struct net *net, struct net_gateway *ret)
+bool net_pop_recovered_gateway(struct net *net, struct net_gateway *ret)
 {
 	for (struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++) {
 		if (!g->recovered_us)
 			continue;
-		describe(net, g, g->recovered_us, ret);
+		fill_gateway_info(net, g, g->recovered_us, ret);
 		g->recovered_us = 0;
 		return true;
 	}

@@ -4,7 +4,7 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 
-uint32_t net_ip_tail(const struct net_ip *ip)
+uint32_t net_ip_last_32_bits(const struct net_ip *ip)
 {
 	uint32_t tail;
 
@@ -14,14 +14,14 @@ uint32_t net_ip_tail(const struct net_ip *ip)
 
 bool net_ip_same_subnet(const struct net_ip *a, const struct net_ip *b, uint8_t prefix)
 {
-	size_t whole = prefix / 8;
+	size_t full_bytes = prefix / 8;
 	unsigned int rest = prefix % 8;
 
 	if (a->family != b->family || prefix > net_ip_bits(a->family))
 		return false;
-	if (memcmp(a->bytes, b->bytes, whole) != 0)
+	if (memcmp(a->bytes, b->bytes, full_bytes) != 0)
 		return false;
-	return rest == 0 || (a->bytes[whole] ^ b->bytes[whole]) >> (8 - rest) == 0;
+	return rest == 0 || (a->bytes[full_bytes] ^ b->bytes[full_bytes]) >> (8 - rest) == 0;
 }
 
 bool net_ip_is_link_local(const struct net_ip *ip)

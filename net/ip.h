@@ -45,7 +45,7 @@ static inline bool net_ip_equal(const struct net_ip *a, const struct net_ip *b)
 }
 
 /* The last 32 bits as a number: what the socket filter tells addresses apart by. */
-uint32_t net_ip_tail(const struct net_ip *ip);
+uint32_t net_ip_last_32_bits(const struct net_ip *ip);
 /* The first `prefix` bits of both are the same. */
 bool net_ip_same_subnet(const struct net_ip *a, const struct net_ip *b, uint8_t prefix);
 bool net_ip_is_link_local(const struct net_ip *ip);

@@ -10,20 +10,20 @@
 #define DRAIN_MAX 64
 
 /* Marks the floating IPs that are on this link, or could be now. */
-static void mark_link(struct net *net, int link, bool named)
+static void mark_fips_dirty_on_link(struct net *net, int link, bool named)
 {
 	for (size_t i = 0; i < net->fips_used; i++) {
 		struct fip *f = &net->fips[i];
 
 		if (f->address.link == link)
-			f->ask.disturbed = true;
-		f->dirty |= f->address.link == link || f->away || (named && *f->config.interface);
+			f->query.disturbed = true;
+		f->dirty |= f->address.link == link || f->absent_error || (named && *f->config.interface);
 	}
 }
 
 /* Marks floating IPs with this address, or of its subnet. The order of addresses counts only beside
  * one of ours. */
-static void mark_subnet(struct net *net, const struct net_address *address)
+static void mark_fips_dirty_in_subnet(struct net *net, const struct net_address *address)
 {
 	for (size_t i = 0; i < net->fips_used; i++) {
 		struct fip *f = &net->fips[i];
@@ -36,7 +36,7 @@ static void mark_subnet(struct net *net, const struct net_address *address)
 }
 
 /* Returns how many alternative names the link has. */
-static int take_aliases(struct net_table *table, const struct nlmsghdr *message, int link)
+static int store_link_aliases(struct net_table *table, const struct nlmsghdr *message, int link)
 {
 	const char *name;
 	int n = 0, r;
@@ -50,7 +50,7 @@ static int take_aliases(struct net_table *table, const struct nlmsghdr *message,
 	return n;
 }
 
-static int apply_link(struct net *net, const struct nlmsghdr *message)
+static int apply_link_message(struct net *net, const struct nlmsghdr *message)
 {
 	struct net_link link, *was;
 	bool named = false; /* it has a name that it had not */
@@ -58,7 +58,7 @@ static int apply_link(struct net *net, const struct nlmsghdr *message)
 
 	if (r < 0)
 		return r;
-	was = table_link(&net->table, link.index);
+	was = table_find_link(&net->table, link.index);
 	if (message->nlmsg_type == RTM_DELLINK) {
 		net->links_changed = true;
 		table_drop_link(&net->table, link.index);
@@ -66,21 +66,21 @@ static int apply_link(struct net *net, const struct nlmsghdr *message)
 		int before = (int)table_drop_aliases(&net->table, link.index);
 
 		if (was && !net_link_is_running(was) && net_link_is_running(&link))
-			net->link_back = link.index;
+			net->recovered_link = link.index;
 		named = !was || strcmp(was->name, link.name) != 0;
 		net->links_changed |= !was || was->port != link.port ||
 				      net_link_is_running(was) != net_link_is_running(&link);
 		r = table_put_link(&net->table, &link);
 		if (r >= 0)
-			r = take_aliases(&net->table, message, link.index);
+			r = store_link_aliases(&net->table, message, link.index);
 		named |= r != before;
 		net->links_changed |= named;
 	}
-	mark_link(net, link.index, named);
+	mark_fips_dirty_on_link(net, link.index, named);
 	return r;
 }
 
-static int apply_address(struct net *net, const struct nlmsghdr *message)
+static int apply_address_message(struct net *net, const struct nlmsghdr *message)
 {
 	struct net_address address;
 	int r = netlink_parse_address(message, &address);
@@ -95,11 +95,11 @@ static int apply_address(struct net *net, const struct nlmsghdr *message)
 		if (r > 0) /* not merely a lifetime renewed */
 			net->addresses_changed = true;
 	}
-	mark_subnet(net, &address);
+	mark_fips_dirty_in_subnet(net, &address);
 	return r;
 }
 
-static int apply_forwarding(struct net *net, const struct nlmsghdr *message)
+static int apply_forwarding_message(struct net *net, const struct nlmsghdr *message)
 {
 	struct net_link *link;
 	bool router;
@@ -108,35 +108,35 @@ static int apply_forwarding(struct net *net, const struct nlmsghdr *message)
 	r = netlink_parse_forwarding(message, &index, &router);
 	if (r < 0)
 		return r;
-	link = table_link(&net->table, index);
+	link = table_find_link(&net->table, index);
 	if (link)
 		link->router = router;
 	return 0;
 }
 
-static int apply(const struct nlmsghdr *message, void *arg)
+static int apply_netlink_message(const struct nlmsghdr *message, void *arg)
 {
 	struct net *net = arg;
 	int r = 0;
 
 	if (message->nlmsg_type == RTM_NEWLINK || message->nlmsg_type == RTM_DELLINK)
-		r = apply_link(net, message);
+		r = apply_link_message(net, message);
 	else if (message->nlmsg_type == RTM_NEWADDR || message->nlmsg_type == RTM_DELADDR)
-		r = apply_address(net, message);
+		r = apply_address_message(net, message);
 	else if (message->nlmsg_type == RTM_NEWNETCONF)
-		r = apply_forwarding(net, message);
+		r = apply_forwarding_message(net, message);
 	if (r < 0 && r != -ENOMSG)
 		net->table_stale = true; /* not understood or no memory: a dump tells anew */
 	/* The kernel removes routes with a link or an address, and does not always tell. */
 	if (r != -ENOMSG)
-		routes_look(net, message->nlmsg_type == RTM_NEWADDR);
+		routes_schedule_check(net, message->nlmsg_type == RTM_NEWADDR);
 	return 0;
 }
 
-bool monitor_drain(struct net *net)
+bool net_drain_notifications(struct net *net)
 {
 	for (int i = 0; i < DRAIN_MAX; i++) {
-		int r = netlink_monitor_read(&net->netlink, apply, net);
+		int r = netlink_monitor_read(&net->netlink, apply_netlink_message, net);
 
 		if (r == 0)
 			return true;
@@ -146,7 +146,7 @@ bool monitor_drain(struct net *net)
 	return false;
 }
 
-static int collect_link(const struct nlmsghdr *message, void *arg)
+static int collect_dumped_link(const struct nlmsghdr *message, void *arg)
 {
 	struct net_table *table = arg;
 	struct net_link link;
@@ -159,10 +159,10 @@ static int collect_link(const struct nlmsghdr *message, void *arg)
 	if (netlink_parse_link(message, &link) < 0)
 		return 0;
 	r = table_append_link(table, &link);
-	return r < 0 ? r : take_aliases(table, message, link.index);
+	return r < 0 ? r : store_link_aliases(table, message, link.index);
 }
 
-static int collect_address(const struct nlmsghdr *message, void *arg)
+static int collect_dumped_address(const struct nlmsghdr *message, void *arg)
 {
 	struct net_table *table = arg;
 	struct net_address address;
@@ -176,58 +176,58 @@ static int collect_address(const struct nlmsghdr *message, void *arg)
 	return r < 0 ? 0 : table_append_address(table, &address);
 }
 
-int monitor_addresses(struct net *net, struct net_table *table)
+int net_dump_addresses_to_table(struct net *net, struct net_table *table)
 {
-	return netlink_dump_addresses(&net->netlink, AF_UNSPEC, 0, collect_address, table);
+	return netlink_dump_addresses(&net->netlink, AF_UNSPEC, 0, collect_dumped_address, table);
 }
 
-int monitor_resync(struct net *net)
+int net_resync_table(struct net *net)
 {
-	_cleanup_(table_done) struct net_table fresh = {0};
+	_cleanup_(table_free_entries) struct net_table dumped = {0};
 	struct net_table old;
 	int r;
 
 	/* What waits is older than the dump. What comes meanwhile is read later, and does no harm:
 	 * a repair finds the address there, and the last word is right. */
-	(void)monitor_drain(net);
-	r = netlink_dump_links(&net->netlink, collect_link, &fresh);
+	(void)net_drain_notifications(net);
+	r = netlink_dump_links(&net->netlink, collect_dumped_link, &dumped);
 	if (r >= 0)
-		r = monitor_addresses(net, &fresh);
+		r = net_dump_addresses_to_table(net, &dumped);
 	if (r < 0)
 		return r;
 	old = net->table;
-	net->table = fresh;
-	fresh = old;
+	net->table = dumped;
+	dumped = old;
 	net->table_stale = false;
 	net->addresses_changed = net->links_changed = net->sources_stale = true;
 	for (size_t i = 0; i < net->fips_used; i++)
-		net->fips[i].dirty = net->fips[i].ask.disturbed = true;
-	routes_look(net, false);
+		net->fips[i].dirty = net->fips[i].query.disturbed = true;
+	routes_schedule_check(net, false);
 	return 0;
 }
 
-static int filter_of(const struct net *net, struct sock *s)
+static int update_socket_filter(const struct net *net, struct sock *s)
 {
 	uint32_t tails[FILTER_ADDRESSES_MAX];
-	size_t n = gateway_tails(net, s->family, tails);
+	size_t n = gateway_list_address_tails(net, s->family, tails);
 
 	for (size_t i = 0; i < net->fips_used; i++) {
 		const struct fip *f = &net->fips[i];
 
 		if (f->address.ip.family == s->family &&
 		    (f->state == FIP_CHECKING || f->state == FIP_ADDING || f->state == FIP_HELD ||
-		     f->ask.open))
-			tails[n++] = net_ip_tail(&f->address.ip);
+		     f->query.active))
+			tails[n++] = net_ip_last_32_bits(&f->address.ip);
 	}
-	return sock_listen(s, tails, n);
+	return sock_listen_for_addresses(s, tails, n);
 }
 
-int monitor_filters(struct net *net)
+int net_update_socket_filters(struct net *net)
 {
-	int r = filter_of(net, &net->arp);
+	int r = update_socket_filter(net, &net->arp);
 
 	if (r >= 0)
-		r = filter_of(net, &net->nd);
+		r = update_socket_filter(net, &net->nd);
 	if (r >= 0)
 		net->filters_stale = false;
 	return r;

@@ -15,14 +15,14 @@
 #define STEPS_MAX 64 /* floating IPs looked after in one dispatch */
 #define RETRY_US  (100 * USEC_PER_MSEC)
 
-static int watch(int epoll, int fd)
+static int add_fd_to_epoll(int epoll, int fd)
 {
 	struct epoll_event event = {.events = EPOLLIN, .data.fd = fd};
 
 	return epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event) < 0 ? -errno : 0;
 }
 
-static int open_all(struct net *net)
+static int open_net_sockets(struct net *net)
 {
 	int r;
 
@@ -38,12 +38,12 @@ static int open_all(struct net *net)
 	net->epoll = epoll_create1(EPOLL_CLOEXEC);
 	if (net->epoll < 0)
 		return -errno;
-	r = watch(net->epoll, netlink_monitor_fd(&net->netlink));
+	r = add_fd_to_epoll(net->epoll, netlink_monitor_fd(&net->netlink));
 	if (r >= 0)
-		r = watch(net->epoll, net->arp.fd);
+		r = add_fd_to_epoll(net->epoll, net->arp.fd);
 	if (r >= 0)
-		r = watch(net->epoll, net->nd.fd);
-	return r < 0 ? r : monitor_resync(net);
+		r = add_fd_to_epoll(net->epoll, net->nd.fd);
+	return r < 0 ? r : net_resync_table(net);
 }
 
 int net_new(struct net **ret)
@@ -54,7 +54,7 @@ int net_new(struct net **ret)
 	if (!net)
 		return -ENOMEM;
 	net->epoll = net->arp.fd = net->nd.fd = -1;
-	r = open_all(net);
+	r = open_net_sockets(net);
 	if (r < 0) {
 		net_free(net);
 		return r;
@@ -73,7 +73,7 @@ struct net *net_free(struct net *net)
 	sock_close(&net->nd);
 	sock_close(&net->arp);
 	netlink_close(&net->netlink);
-	table_done(&net->table);
+	table_free_entries(&net->table);
 	for (size_t i = 0; i < net->fips_used; i++)
 		free(net->routes[i].list);
 	free(net);
@@ -109,13 +109,13 @@ ha_time net_deadline(const struct net *net)
 		at = ha_time_min(at, net->sources_at);
 	for (size_t i = 0; i < net->fips_used; i++) {
 		at = ha_time_min(at, fip_deadline(&net->fips[i]));
-		if (rival_is_watched(&net->fips[i]))
+		if (remote_dup_is_watched(&net->fips[i]))
 			at = ha_time_min(at, net->watch_at);
 	}
 	return at;
 }
 
-static bool run_due(struct net *net, ha_time now)
+static bool process_due_fips(struct net *net, ha_time now)
 {
 	int steps = 0;
 
@@ -124,38 +124,38 @@ static bool run_due(struct net *net, ha_time now)
 
 		if (!ha_time_reached(fip_deadline(f), now))
 			continue;
-		if (steps++ == STEPS_MAX || !net_has_room(net))
+		if (steps++ == STEPS_MAX || !net_event_queue_has_space(net))
 			return false;
-		fip_step(net, f, now);
+		fip_run_state_machine(net, f, now);
 	}
 	return true;
 }
 
 void net_dispatch(struct net *net, ha_time now)
 {
-	bool done = monitor_drain(net);
+	bool done = net_drain_notifications(net);
 
 	if (ha_time_reached(net->retry_at, now)) {
-		if (net->table_stale && monitor_resync(net) < 0)
+		if (net->table_stale && net_resync_table(net) < 0)
 			net->retry_at = ha_time_add(now, RETRY_US);
-		if (net->filters_stale && monitor_filters(net) < 0)
+		if (net->filters_stale && net_update_socket_filters(net) < 0)
 			net->retry_at = ha_time_add(now, RETRY_US);
 	}
-	if (net->link_back)
-		neighbours_ask_anew(net);
-	net->claims_wait = !fip_claims(net, &net->arp, now);
-	net->claims_wait |= !fip_claims(net, &net->nd, now);
-	done = run_due(net, now) && done && !net->claims_wait;
+	if (net->recovered_link)
+		neighbours_flush_unresolved(net);
+	net->claims_pending = !fip_receive_claims(net, &net->arp, now);
+	net->claims_pending |= !fip_receive_claims(net, &net->nd, now);
+	done = process_due_fips(net, now) && done && !net->claims_pending;
 	announce_flush(net);
-	rival_watch(net, now);
-	gateway_step(net, now);
+	remote_dup_probe_round(net, now);
+	gateway_send_due_probes(net, now);
 	net->unfinished = !done;
 	if (net->sources_stale && ha_time_reached(net->sources_at, now))
-		source_look(net, now);
+		net_fix_address_order(net, now);
 }
 
-int net_fip_ask(struct net *net, uint16_t fip, const struct net_fip_config *config,
-		const struct net_question *question, ha_time now)
+int net_fip_start_query(struct net *net, uint16_t fip, const struct net_fip_config *config,
+		const struct net_query *query, ha_time now)
 {
 	struct net_ip ip;
 	struct fip *f;
@@ -164,7 +164,7 @@ int net_fip_ask(struct net *net, uint16_t fip, const struct net_fip_config *conf
 	if (fip >= NET_FIPS_MAX)
 		return -EINVAL;
 	f = &net->fips[fip];
-	if (f->ask.open || (f->state != FIP_IDLE && f->state != FIP_HELD))
+	if (f->query.active || (f->state != FIP_IDLE && f->state != FIP_HELD))
 		return -EALREADY;
 	r = fip_check_start(net, fip, config, &ip);
 	if (r < 0)
@@ -173,12 +173,12 @@ int net_fip_ask(struct net *net, uint16_t fip, const struct net_fip_config *conf
 		net->fips_used = fip + 1U;
 	if (f->state == FIP_IDLE)
 		*f = (struct fip){.config = *config, .address = {.ip = ip}};
-	question_begin(net, f, question, now);
+	fip_query_start(net, f, query, now);
 	return 0;
 }
 
 /* The floating IP that is held with this address and this configured interface. */
-static const struct fip *find_held(const struct net *net, const struct net_ip *ip,
+static const struct fip *find_held_fip(const struct net *net, const struct net_ip *ip,
 				   const char *interface)
 {
 	for (size_t i = 0; i < net->fips_used; i++) {
@@ -191,20 +191,20 @@ static const struct fip *find_held(const struct net *net, const struct net_ip *i
 	return NULL;
 }
 
-int net_fip_place(const struct net *net, const struct net_fip_config *config, struct net_place *ret)
+int net_fip_locate(const struct net *net, const struct net_fip_config *config, struct net_fip_location *ret)
 {
 	struct fip f = {.config = *config};
 	int r = fip_check_config(config, &f.address.ip);
-	const struct fip *held = r < 0 ? NULL : find_held(net, &f.address.ip, config->interface);
+	const struct fip *held = r < 0 ? NULL : find_held_fip(net, &f.address.ip, config->interface);
 
-	*ret = (struct net_place){};
+	*ret = (struct net_fip_location){};
 	if (held)
 		f = *held;
-	if (held && held->away) {
-		r = held->away;
-		memcpy(ret->text, held->why, sizeof ret->text);
+	if (held && held->absent_error) {
+		r = held->absent_error;
+		memcpy(ret->text, held->absent_reason, sizeof ret->text);
 	} else if (!held && r >= 0) {
-		r = choose_link(net, &f, ret->text);
+		r = fip_choose_link(net, &f, ret->text);
 	}
 	if (r < 0)
 		return r;
@@ -215,19 +215,19 @@ int net_fip_place(const struct net *net, const struct net_fip_config *config, st
 
 bool net_has_interface(const struct net *net, const char *interface)
 {
-	return table_link_by_name(&net->table, interface) != NULL;
+	return table_find_link_by_name(&net->table, interface) != NULL;
 }
 
-bool net_has_link(const struct net *net, const char *interface)
+bool net_interface_has_carrier(const struct net *net, const char *interface)
 {
-	const struct net_link *link = table_link_by_name(&net->table, interface);
+	const struct net_link *link = table_find_link_by_name(&net->table, interface);
 
 	return link && net_link_is_running(link);
 }
 
-const char *net_link_fault(const struct net *net, const char *interface)
+const char *net_describe_link_fault(const struct net *net, const char *interface)
 {
-	const struct net_link *link = table_link_by_name(&net->table, interface);
+	const struct net_link *link = table_find_link_by_name(&net->table, interface);
 
 	if (!link)
 		return "no such interface";
@@ -236,7 +236,7 @@ const char *net_link_fault(const struct net *net, const char *interface)
 	return link->flags & LOWER_UP ? NULL : "no carrier";
 }
 
-bool net_is_local(const struct net *net, const struct net_fip_config *config)
+bool net_is_local_address(const struct net *net, const struct net_fip_config *config)
 {
 	const struct net_ip ip = net_ip_from(config->family, &config->address);
 
@@ -246,7 +246,7 @@ bool net_is_local(const struct net *net, const struct net_fip_config *config)
 	return false;
 }
 
-bool net_has_address(const struct net *net, const struct net_fip_config *config,
+bool net_is_fip_assigned(const struct net *net, const struct net_fip_config *config,
 		     char ret_interface[NET_IFNAME_MAX], bool *ret_foreign)
 {
 	const struct net_ip ip = net_ip_from(config->family, &config->address);
@@ -254,11 +254,11 @@ bool net_has_address(const struct net *net, const struct net_fip_config *config,
 
 	for (size_t i = 0; i < net->table.n_addresses; i++) {
 		const struct net_address *a = &net->table.addresses[i];
-		const struct net_link *link = table_link(&net->table, a->link);
+		const struct net_link *link = table_find_link(&net->table, a->link);
 
 		if (!net_ip_equal(&a->ip, &ip) || !link ||
-		    (name[0] && link != table_link_by_name(&net->table, name)) ||
-		    choose_ignores(net, config, link))
+		    (name[0] && link != table_find_link_by_name(&net->table, name)) ||
+		    fip_is_ignored_on_link(net, config, link))
 			continue;
 		snprintf(ret_interface, NET_IFNAME_MAX, "%s", name[0] ? name : link->name);
 		*ret_foreign = a->flags & IFA_F_DADFAILED;
@@ -267,8 +267,8 @@ bool net_has_address(const struct net *net, const struct net_fip_config *config,
 	return false;
 }
 
-void net_confirm(struct net *net, ha_time now)
+void net_renew_lifetimes(struct net *net, ha_time now)
 {
 	for (size_t i = 0; i < net->fips_used; i++)
-		fip_confirm(net, &net->fips[i], now);
+		fip_renew_lifetime(net, &net->fips[i], now);
 }

@@ -19,7 +19,7 @@
 #define BUFFER_SIZE	    65536
 #define MONITOR_BUFFER_SIZE (1 << 20)
 /* The kernel answers while it takes the request. This bounds what must not happen. */
-#define ANSWER_TIMEOUT_S 2
+#define REPLY_TIMEOUT_S 2
 /* A dump during which the table changed is taken again. */
 #define DUMP_TRIES 8
 
@@ -29,7 +29,7 @@ static void msg_freep(struct nl_msg **msg)
 }
 #define _cleanup_msg_ _cleanup_(msg_freep)
 
-static int socket_open(struct nl_sock **ret)
+static int open_route_socket(struct nl_sock **ret)
 {
 	struct nl_sock *s = nl_socket_alloc();
 
@@ -46,12 +46,12 @@ static int socket_open(struct nl_sock **ret)
 	return 0;
 }
 
-static int request_open(struct nl_sock **ret)
+static int open_request_socket(struct nl_sock **ret)
 {
-	struct timeval limit = {.tv_sec = ANSWER_TIMEOUT_S};
+	struct timeval limit = {.tv_sec = REPLY_TIMEOUT_S};
 	int one = 1, r, fd;
 
-	r = socket_open(ret);
+	r = open_route_socket(ret);
 	if (r < 0)
 		return r;
 	fd = nl_socket_get_fd(*ret);
@@ -63,18 +63,18 @@ static int request_open(struct nl_sock **ret)
 	return 0;
 }
 
-static int monitor_open(struct nl_sock **ret)
+static int open_notification_socket(struct nl_sock **ret)
 {
 	int size = MONITOR_BUFFER_SIZE, r;
 
-	r = socket_open(ret);
+	r = open_route_socket(ret);
 	if (r < 0)
 		return r;
 	/* Best effort: with a small buffer we only fall back to dumps earlier. */
 	(void)setsockopt(nl_socket_get_fd(*ret), SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size));
 	if (nl_socket_set_nonblocking(*ret) < 0)
 		return -EIO;
-	r = netlink_filter_routes(nl_socket_get_fd(*ret)); /* first: there may be very many */
+	r = netlink_attach_route_filter(nl_socket_get_fd(*ret)); /* first: there may be very many */
 	if (r < 0)
 		return r;
 	errno = 0;
@@ -85,15 +85,15 @@ static int monitor_open(struct nl_sock **ret)
 	return 0;
 }
 
-static int open_sockets(bool listen, struct netlink *ret)
+static int open_netlink_sockets(bool listen, struct netlink *ret)
 {
 	struct netlink n = {0};
 	int r;
 
 	n.buffer = malloc(BUFFER_SIZE);
-	r = n.buffer ? request_open(&n.request) : -ENOMEM;
+	r = n.buffer ? open_request_socket(&n.request) : -ENOMEM;
 	if (r >= 0 && listen)
-		r = monitor_open(&n.monitor);
+		r = open_notification_socket(&n.monitor);
 	if (r < 0) {
 		netlink_close(&n);
 		return r;
@@ -104,12 +104,12 @@ static int open_sockets(bool listen, struct netlink *ret)
 
 int netlink_open(struct netlink *ret)
 {
-	return open_sockets(true, ret);
+	return open_netlink_sockets(true, ret);
 }
 
 int netlink_open_requests(struct netlink *ret)
 {
-	return open_sockets(false, ret);
+	return open_netlink_sockets(false, ret);
 }
 
 void netlink_close(struct netlink *n)
@@ -125,7 +125,7 @@ int netlink_monitor_fd(const struct netlink *n)
 	return nl_socket_get_fd(n->monitor);
 }
 
-struct answer {
+struct reply_state {
 	netlink_fn fn; /* may be NULL */
 	void *arg;
 	int result; /* first failure; reading goes on to the end, as a dump in progress blocks
@@ -133,26 +133,26 @@ struct answer {
 	bool done;
 };
 
-static void take_message(struct answer *answer, const struct nlmsghdr *h)
+static void process_reply_message(struct reply_state *reply, const struct nlmsghdr *h)
 {
 	int r = 0;
 
-	if (h->nlmsg_flags & NLM_F_DUMP_INTR && answer->result == 0)
-		answer->result = -EINTR;
+	if (h->nlmsg_flags & NLM_F_DUMP_INTR && reply->result == 0)
+		reply->result = -EINTR;
 	if (h->nlmsg_type == NLMSG_ERROR || h->nlmsg_type == NLMSG_DONE) {
-		answer->done = true;
+		reply->done = true;
 		if (nlmsg_datalen(h) >= (int)sizeof(r))
 			memcpy(&r, nlmsg_data(h), sizeof(r));
 		r = r > 0 ? -EBADMSG : r;
-	} else if (answer->fn && answer->result == 0) {
-		r = answer->fn(h, answer->arg);
+	} else if (reply->fn && reply->result == 0) {
+		r = reply->fn(h, reply->arg);
 	}
-	if (r < 0 && answer->result == 0)
-		answer->result = r;
+	if (r < 0 && reply->result == 0)
+		reply->result = r;
 }
 
 /* One datagram of answers into the buffer. Returns its size. */
-static int take_datagram(struct netlink *n)
+static int receive_reply_datagram(struct netlink *n)
 {
 	ssize_t got;
 
@@ -167,24 +167,24 @@ static int take_datagram(struct netlink *n)
 /* Sends `msg` and takes the whole answer. */
 static int netlink_request(struct netlink *n, struct nl_msg *msg, netlink_fn fn, void *arg)
 {
-	struct answer answer = {.fn = fn, .arg = arg};
+	struct reply_state reply = {.fn = fn, .arg = arg};
 	struct nlmsghdr *h = nlmsg_hdr(msg);
 
 	h->nlmsg_seq = ++n->sequence;
 	h->nlmsg_flags |= NLM_F_REQUEST;
 	if (send(nl_socket_get_fd(n->request), h, h->nlmsg_len, 0) < 0)
 		return -errno;
-	while (!answer.done) {
-		int size = take_datagram(n);
+	while (!reply.done) {
+		int size = receive_reply_datagram(n);
 
 		if (size < 0)
 			return size;
 		h = (struct nlmsghdr *)n->buffer;
 		for (; nlmsg_ok(h, size); h = nlmsg_next(h, &size))
 			if (h->nlmsg_seq == n->sequence) /* else to a request given up */
-				take_message(&answer, h);
+				process_reply_message(&reply, h);
 	}
-	return answer.result;
+	return reply.result;
 }
 
 static int netlink_dump(struct netlink *n, struct nl_msg *msg, netlink_fn fn, void *arg)
@@ -200,15 +200,15 @@ static int netlink_dump(struct netlink *n, struct nl_msg *msg, netlink_fn fn, vo
 }
 
 /* With the head of its family. NULL: no memory. */
-static struct nl_msg *new_message(int type, int flags, void *head, size_t size)
+static struct nl_msg *alloc_message(int type, int flags, void *header, size_t size)
 {
 	_cleanup_msg_ struct nl_msg *msg = nlmsg_alloc_simple(type, flags);
 
-	return msg && nlmsg_append(msg, head, size, NLMSG_ALIGNTO) >= 0 ? TAKE_PTR(msg) : NULL;
+	return msg && nlmsg_append(msg, header, size, NLMSG_ALIGNTO) >= 0 ? TAKE_PTR(msg) : NULL;
 }
 
 /* Sends what has no answer but whether it is done, and frees it. NULL: there was no memory. */
-static int order(struct netlink *n, struct nl_msg *msg)
+static int send_request_and_free(struct netlink *n, struct nl_msg *msg)
 {
 	int r = msg ? netlink_request(n, msg, NULL, NULL) : -ENOMEM;
 
@@ -216,12 +216,12 @@ static int order(struct netlink *n, struct nl_msg *msg)
 	return r;
 }
 
-static int put_bytes(struct nl_msg *msg, int type, const void *bytes, size_t size)
+static int put_attribute(struct nl_msg *msg, int type, const void *bytes, size_t size)
 {
 	return nla_put(msg, type, (int)size, bytes) < 0 ? -EMSGSIZE : 0;
 }
 
-static int put_broadcast(struct nl_msg *msg, const struct net_address *a)
+static int put_broadcast_attribute(struct nl_msg *msg, const struct net_address *a)
 {
 	uint32_t ip, host;
 
@@ -230,28 +230,28 @@ static int put_broadcast(struct nl_msg *msg, const struct net_address *a)
 	host = a->prefix ? UINT32_MAX >> a->prefix : UINT32_MAX;
 	memcpy(&ip, a->ip.bytes, sizeof(ip));
 	ip |= htonl(host);
-	return put_bytes(msg, IFA_BROADCAST, &ip, sizeof(ip));
+	return put_attribute(msg, IFA_BROADCAST, &ip, sizeof(ip));
 }
 
 /* Without IFA_ADDRESS the kernel would remove the first with this address, whatever its prefix. */
-static struct nl_msg *address_message(int type, int flags, const struct net_address *a)
+static struct nl_msg *build_address_message(int type, int flags, const struct net_address *a)
 {
 	struct ifaddrmsg body = {.ifa_family = a->ip.family,
 				 .ifa_prefixlen = a->prefix,
 				 .ifa_flags = a->lifetime_s ? 0 : IFA_F_PERMANENT,
 				 .ifa_index = (unsigned int)a->link};
-	_cleanup_msg_ struct nl_msg *msg = new_message(type, flags | NLM_F_ACK, &body, sizeof body);
+	_cleanup_msg_ struct nl_msg *msg = alloc_message(type, flags | NLM_F_ACK, &body, sizeof body);
 
-	if (!msg || put_bytes(msg, IFA_LOCAL, a->ip.bytes, net_ip_size(a->ip.family)) < 0 ||
-	    put_bytes(msg, IFA_ADDRESS, a->subnet.bytes, net_ip_size(a->ip.family)) < 0)
+	if (!msg || put_attribute(msg, IFA_LOCAL, a->ip.bytes, net_ip_size(a->ip.family)) < 0 ||
+	    put_attribute(msg, IFA_ADDRESS, a->subnet.bytes, net_ip_size(a->ip.family)) < 0)
 		return NULL;
 	return TAKE_PTR(msg);
 }
 
-static struct nl_msg *add_message(const struct net_address *a, bool replace)
+static struct nl_msg *build_add_address_message(const struct net_address *a, bool replace)
 {
 	const int flags = NLM_F_CREATE | (replace ? NLM_F_REPLACE : NLM_F_EXCL);
-	_cleanup_msg_ struct nl_msg *msg = address_message(RTM_NEWADDR, flags, a);
+	_cleanup_msg_ struct nl_msg *msg = build_address_message(RTM_NEWADDR, flags, a);
 	const uint32_t valid = a->lifetime_s ? a->lifetime_s : UINT32_MAX;
 	/* IPv6: never chosen as the source of this node's own connections */
 	const uint32_t preferred = a->ip.family == AF_INET6 ? 0 : valid;
@@ -261,27 +261,27 @@ static struct nl_msg *add_message(const struct net_address *a, bool replace)
 			     (a->ip.family == AF_INET6 ? IFA_F_NODAD : 0);
 	uint8_t proto = NET_ADDRESS_PROTO;
 
-	if (!msg || put_broadcast(msg, a) < 0 ||
-	    put_bytes(msg, IFA_PROTO, &proto, sizeof(proto)) < 0 ||
-	    put_bytes(msg, IFA_CACHEINFO, &life, sizeof(life)) < 0 ||
-	    put_bytes(msg, IFA_FLAGS, &ifa_flags, sizeof(ifa_flags)) < 0)
+	if (!msg || put_broadcast_attribute(msg, a) < 0 ||
+	    put_attribute(msg, IFA_PROTO, &proto, sizeof(proto)) < 0 ||
+	    put_attribute(msg, IFA_CACHEINFO, &life, sizeof(life)) < 0 ||
+	    put_attribute(msg, IFA_FLAGS, &ifa_flags, sizeof(ifa_flags)) < 0)
 		return NULL;
 	return TAKE_PTR(msg);
 }
 
 int netlink_address_add(struct netlink *n, const struct net_address *a, bool replace)
 {
-	return order(n, add_message(a, replace));
+	return send_request_and_free(n, build_add_address_message(a, replace));
 }
 
 /* Writes the requests behind each other into the buffer. Only the last asks for an answer: of the
  * others the kernel tells only what it refuses. Returns the size. */
-static int write_all(struct netlink *n, const struct net_address *const *addresses, size_t count)
+static int serialize_add_batch(struct netlink *n, const struct net_address *const *addresses, size_t count)
 {
 	size_t size = 0;
 
 	for (size_t i = 0; i < count; i++) {
-		_cleanup_msg_ struct nl_msg *msg = add_message(addresses[i], false);
+		_cleanup_msg_ struct nl_msg *msg = build_add_address_message(addresses[i], false);
 		struct nlmsghdr *h = msg ? nlmsg_hdr(msg) : NULL;
 
 		if (!h || size + NLMSG_ALIGN(h->nlmsg_len) > BUFFER_SIZE)
@@ -297,7 +297,7 @@ static int write_all(struct netlink *n, const struct net_address *const *address
 }
 
 /* The kernel works on all of them before send() returns, and answers in their order. */
-static int request_all(struct netlink *n, size_t size, size_t count, int *ret)
+static int send_batch_request(struct netlink *n, size_t size, size_t count, int *ret)
 {
 	const uint32_t first = n->sequence + 1;
 	bool done = false;
@@ -307,7 +307,7 @@ static int request_all(struct netlink *n, size_t size, size_t count, int *ret)
 		return -errno;
 	while (!done) {
 		const struct nlmsghdr *h = (const struct nlmsghdr *)n->buffer;
-		int left = take_datagram(n);
+		int left = receive_reply_datagram(n);
 
 		if (left < 0)
 			return left;
@@ -324,13 +324,13 @@ static int request_all(struct netlink *n, size_t size, size_t count, int *ret)
 	return 0;
 }
 
-void netlink_address_add_all(struct netlink *n, const struct net_address *const *addresses,
+void netlink_address_add_batch(struct netlink *n, const struct net_address *const *addresses,
 			     size_t count, int *ret)
 {
-	int size = count > 1 ? write_all(n, addresses, count) : -EINVAL;
+	int size = count > 1 ? serialize_add_batch(n, addresses, count) : -EINVAL;
 
 	memset(ret, 0, count * sizeof(*ret));
-	if (size >= 0 && request_all(n, (size_t)size, count, ret) >= 0)
+	if (size >= 0 && send_batch_request(n, (size_t)size, count, ret) >= 0)
 		return;
 	/* One by one; if answers were lost, an address that is there by now gives -EEXIST. */
 	for (size_t i = 0; i < count; i++)
@@ -339,30 +339,30 @@ void netlink_address_add_all(struct netlink *n, const struct net_address *const 
 
 int netlink_address_delete(struct netlink *n, const struct net_address *a)
 {
-	return order(n, address_message(RTM_DELADDR, 0, a));
+	return send_request_and_free(n, build_address_message(RTM_DELADDR, 0, a));
 }
 
 int netlink_dump_addresses(struct netlink *n, int family, int link, netlink_fn fn, void *arg)
 {
 	struct ifaddrmsg body = {.ifa_family = (uint8_t)family, .ifa_index = (unsigned int)link};
-	_cleanup_msg_ struct nl_msg *msg = new_message(RTM_GETADDR, NLM_F_DUMP, &body, sizeof body);
+	_cleanup_msg_ struct nl_msg *msg = alloc_message(RTM_GETADDR, NLM_F_DUMP, &body, sizeof body);
 
 	return msg ? netlink_dump(n, msg, fn, arg) : -ENOMEM;
 }
 
-static struct nl_msg *link_message(int type, int flags, int index)
+static struct nl_msg *build_link_message(int type, int flags, int index)
 {
 	struct ifinfomsg body = {.ifi_family = AF_UNSPEC, .ifi_index = index};
 
-	return new_message(type, flags, &body, sizeof body);
+	return alloc_message(type, flags, &body, sizeof body);
 }
 
 int netlink_dump_links(struct netlink *n, netlink_fn fn, void *arg)
 {
-	_cleanup_msg_ struct nl_msg *msg = link_message(RTM_GETLINK, NLM_F_DUMP, 0);
+	_cleanup_msg_ struct nl_msg *msg = build_link_message(RTM_GETLINK, NLM_F_DUMP, 0);
 	uint32_t mask = RTEXT_FILTER_SKIP_STATS;
 
-	if (!msg || put_bytes(msg, IFLA_EXT_MASK, &mask, sizeof(mask)) < 0)
+	if (!msg || put_attribute(msg, IFLA_EXT_MASK, &mask, sizeof(mask)) < 0)
 		return -ENOMEM;
 	return netlink_dump(n, msg, fn, arg);
 }
@@ -371,7 +371,7 @@ int netlink_dump_neighbours(struct netlink *n, netlink_fn fn, void *arg)
 {
 	struct ndmsg body = {.ndm_family = AF_UNSPEC};
 	_cleanup_msg_ struct nl_msg *msg =
-		new_message(RTM_GETNEIGH, NLM_F_DUMP, &body, sizeof body);
+		alloc_message(RTM_GETNEIGH, NLM_F_DUMP, &body, sizeof body);
 
 	return msg ? netlink_dump(n, msg, fn, arg) : -ENOMEM;
 }
@@ -379,14 +379,14 @@ int netlink_dump_neighbours(struct netlink *n, netlink_fn fn, void *arg)
 int netlink_neighbour_delete(struct netlink *n, int link, const struct net_ip *ip)
 {
 	struct ndmsg body = {.ndm_family = ip->family, .ndm_ifindex = link};
-	_cleanup_msg_ struct nl_msg *msg = new_message(RTM_DELNEIGH, NLM_F_ACK, &body, sizeof body);
+	_cleanup_msg_ struct nl_msg *msg = alloc_message(RTM_DELNEIGH, NLM_F_ACK, &body, sizeof body);
 
-	if (!msg || put_bytes(msg, NDA_DST, ip->bytes, net_ip_size(ip->family)) < 0)
+	if (!msg || put_attribute(msg, NDA_DST, ip->bytes, net_ip_size(ip->family)) < 0)
 		return -ENOMEM;
 	return netlink_request(n, msg, NULL, NULL);
 }
 
-static int take_route(const struct nlmsghdr *message, void *arg)
+static int on_next_hop_reply(const struct nlmsghdr *message, void *arg)
 {
 	return message->nlmsg_type == RTM_NEWROUTE ? netlink_parse_next_hop(message, arg) : 0;
 }
@@ -398,34 +398,34 @@ int netlink_next_hop_get(struct netlink *n, const struct net_ip *destination,
 	struct rtmsg body = {.rtm_family = destination->family,
 			     .rtm_dst_len = net_ip_bits(destination->family),
 			     .rtm_src_len = from ? net_ip_bits(destination->family) : 0};
-	_cleanup_msg_ struct nl_msg *msg = new_message(RTM_GETROUTE, NLM_F_ACK, &body, sizeof body);
+	_cleanup_msg_ struct nl_msg *msg = alloc_message(RTM_GETROUTE, NLM_F_ACK, &body, sizeof body);
 	int r;
 
-	if (!msg || put_bytes(msg, RTA_DST, destination->bytes, size) < 0)
+	if (!msg || put_attribute(msg, RTA_DST, destination->bytes, size) < 0)
 		return -ENOMEM;
-	if (from && (put_bytes(msg, RTA_SRC, from->ip.bytes, size) < 0 ||
-		     put_bytes(msg, RTA_OIF, &from->link, sizeof from->link) < 0))
+	if (from && (put_attribute(msg, RTA_SRC, from->ip.bytes, size) < 0 ||
+		     put_attribute(msg, RTA_OIF, &from->link, sizeof from->link) < 0))
 		return -ENOMEM;
 	*ret = (struct net_next_hop){0};
-	r = netlink_request(n, msg, take_route, ret);
+	r = netlink_request(n, msg, on_next_hop_reply, ret);
 	return r >= 0 && !ret->link ? -ENETUNREACH : r;
 }
 
-static int take_link(const struct nlmsghdr *message, void *arg)
+static int on_link_reply(const struct nlmsghdr *message, void *arg)
 {
 	return message->nlmsg_type == RTM_NEWLINK ? netlink_parse_link(message, arg) : 0;
 }
 
 int netlink_link_get(struct netlink *n, int index, struct net_link *ret)
 {
-	_cleanup_msg_ struct nl_msg *msg = link_message(RTM_GETLINK, NLM_F_ACK, index);
+	_cleanup_msg_ struct nl_msg *msg = build_link_message(RTM_GETLINK, NLM_F_ACK, index);
 	uint32_t mask = RTEXT_FILTER_SKIP_STATS;
 	struct net_link link = {0};
 	int r;
 
-	if (!msg || put_bytes(msg, IFLA_EXT_MASK, &mask, sizeof(mask)) < 0)
+	if (!msg || put_attribute(msg, IFLA_EXT_MASK, &mask, sizeof(mask)) < 0)
 		return -ENOMEM;
-	r = netlink_request(n, msg, take_link, &link);
+	r = netlink_request(n, msg, on_link_reply, &link);
 	if (r < 0)
 		return r;
 	if (link.index != index)
@@ -436,7 +436,7 @@ int netlink_link_get(struct netlink *n, int index, struct net_link *ret)
 
 int netlink_link_set_promote(struct netlink *n, int index, bool on)
 {
-	_cleanup_msg_ struct nl_msg *msg = link_message(RTM_SETLINK, NLM_F_ACK, index);
+	_cleanup_msg_ struct nl_msg *msg = build_link_message(RTM_SETLINK, NLM_F_ACK, index);
 	struct nlattr *spec = NULL, *family = NULL, *conf = NULL;
 	uint32_t value = on;
 
@@ -446,7 +446,7 @@ int netlink_link_set_promote(struct netlink *n, int index, bool on)
 		family = nla_nest_start(msg, AF_INET);
 	if (family)
 		conf = nla_nest_start(msg, IFLA_INET_CONF);
-	if (!conf || put_bytes(msg, IPV4_DEVCONF_PROMOTE_SECONDARIES, &value, sizeof(value)) < 0)
+	if (!conf || put_attribute(msg, IPV4_DEVCONF_PROMOTE_SECONDARIES, &value, sizeof(value)) < 0)
 		return -ENOMEM;
 	nla_nest_end(msg, conf);
 	nla_nest_end(msg, family);
@@ -487,27 +487,27 @@ _Static_assert(sizeof(struct rtmsg) == sizeof(struct fib_rule_hdr) &&
 		       (int)RTN_UNICAST == (int)FR_ACT_TO_TBL,
 	       "rules are like routes");
 
-static int put_u32(struct nl_msg *msg, int type, uint32_t value)
+static int put_u32_if_set(struct nl_msg *msg, int type, uint32_t value)
 {
 	return value ? nla_put(msg, type, sizeof value, &value) : 0;
 }
 
 /* Nothing if it has no bits. */
-static int put_prefix(struct nl_msg *msg, int type, const struct net_prefix *prefix)
+static int put_prefix_attribute(struct nl_msg *msg, int type, const struct net_prefix *prefix)
 {
 	return prefix->length ? nla_put(msg, type, (int)net_ip_size(prefix->family), prefix->bytes)
 			      : 0;
 }
 
-static int put_rule(struct nl_msg *msg, const struct net_route *r)
+static int put_rule_attributes(struct nl_msg *msg, const struct net_route *r)
 {
 	const uint8_t proto = NET_ROUTE_PROTO;
 	const uint32_t suppress = r->suppress - 1U;
 	int k = nla_put(msg, FRA_PROTOCOL, sizeof proto, &proto);
 
-	k |= put_prefix(msg, FRA_SRC, &r->from);
-	k |= put_u32(msg, FRA_FWMARK, r->mark);
-	k |= put_u32(msg, FRA_FWMASK, r->mark ? r->mark_mask : 0);
+	k |= put_prefix_attribute(msg, FRA_SRC, &r->from);
+	k |= put_u32_if_set(msg, FRA_FWMARK, r->mark);
+	k |= put_u32_if_set(msg, FRA_FWMASK, r->mark ? r->mark_mask : 0);
 	if (r->suppress)
 		k |= nla_put(msg, FRA_SUPPRESS_PREFIXLEN, sizeof suppress, &suppress);
 	if (r->interface[0])
@@ -515,23 +515,23 @@ static int put_rule(struct nl_msg *msg, const struct net_route *r)
 	return k;
 }
 
-static int put_route(struct nl_msg *msg, const struct net_route *r, int link)
+static int put_route_attributes(struct nl_msg *msg, const struct net_route *r, int link)
 {
-	int k = put_prefix(msg, RTA_PREFSRC, &r->from);
+	int k = put_prefix_attribute(msg, RTA_PREFSRC, &r->from);
 	struct nlattr *metrics;
 
-	k |= put_prefix(msg, RTA_GATEWAY, &r->via);
-	k |= put_u32(msg, RTA_OIF, (uint32_t)link);
+	k |= put_prefix_attribute(msg, RTA_GATEWAY, &r->via);
+	k |= put_u32_if_set(msg, RTA_OIF, (uint32_t)link);
 	if (!r->mtu)
 		return k;
 	metrics = nla_nest_start(msg, RTA_METRICS);
-	k |= metrics ? put_u32(msg, RTAX_MTU, r->mtu) : -1;
+	k |= metrics ? put_u32_if_set(msg, RTAX_MTU, r->mtu) : -1;
 	if (metrics)
 		nla_nest_end(msg, metrics);
 	return k;
 }
 
-static struct nl_msg *route_message(int type, int flags, const struct net_route *r, int link)
+static struct nl_msg *build_route_message(int type, int flags, const struct net_route *r, int link)
 {
 	struct rtmsg body = {.rtm_family = r->to.family,
 			     .rtm_dst_len = r->to.length,
@@ -541,38 +541,38 @@ static struct nl_msg *route_message(int type, int flags, const struct net_route 
 				     r->rule || r->via.family ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK,
 			     .rtm_type = RTN_UNICAST,
 			     .rtm_flags = r->onlink ? RTNH_F_ONLINK : 0};
-	_cleanup_msg_ struct nl_msg *msg = new_message(type, flags | NLM_F_ACK, &body, sizeof body);
+	_cleanup_msg_ struct nl_msg *msg = alloc_message(type, flags | NLM_F_ACK, &body, sizeof body);
 	int k;
 
 	if (!msg)
 		return NULL;
-	k = put_prefix(msg, RTA_DST, &r->to);
-	k |= put_u32(msg, RTA_TABLE, r->table);
-	k |= put_u32(msg, RTA_PRIORITY, r->metric);
-	k |= r->rule ? put_rule(msg, r) : put_route(msg, r, link);
+	k = put_prefix_attribute(msg, RTA_DST, &r->to);
+	k |= put_u32_if_set(msg, RTA_TABLE, r->table);
+	k |= put_u32_if_set(msg, RTA_PRIORITY, r->metric);
+	k |= r->rule ? put_rule_attributes(msg, r) : put_route_attributes(msg, r, link);
 	return k < 0 ? NULL : TAKE_PTR(msg);
 }
 
 int netlink_route_add(struct netlink *n, const struct net_route *route, int link, int flags)
 {
-	return order(n, route_message(route->rule ? RTM_NEWRULE : RTM_NEWROUTE,
+	return send_request_and_free(n, build_route_message(route->rule ? RTM_NEWRULE : RTM_NEWROUTE,
 				      NLM_F_CREATE | flags, route, link));
 }
 
 int netlink_route_delete(struct netlink *n, const struct net_route *route)
 {
-	return order(n, route_message(route->rule ? RTM_DELRULE : RTM_DELROUTE, 0, route, 0));
+	return send_request_and_free(n, build_route_message(route->rule ? RTM_DELRULE : RTM_DELROUTE, 0, route, 0));
 }
 
 int netlink_dump_routes(struct netlink *n, const struct net_route *like, netlink_fn fn, void *arg)
 {
 	struct rtmsg body = {.rtm_family = like->to.family,
 			     .rtm_protocol = like->rule ? 0 : NET_ROUTE_PROTO};
-	_cleanup_msg_ struct nl_msg *msg = new_message(like->rule ? RTM_GETRULE : RTM_GETROUTE,
+	_cleanup_msg_ struct nl_msg *msg = alloc_message(like->rule ? RTM_GETRULE : RTM_GETROUTE,
 						       NLM_F_DUMP, &body, sizeof body);
 	int r;
 
-	if (!msg || (!like->rule && put_u32(msg, RTA_TABLE, like->table) < 0))
+	if (!msg || (!like->rule && put_u32_if_set(msg, RTA_TABLE, like->table) < 0))
 		return -ENOMEM;
 	r = netlink_dump(n, msg, fn, arg);
 	/* There is no such table; or no such family, as with ipv6.disable=1. */
@@ -584,32 +584,32 @@ int netlink_scan_routes(int family, uint32_t table, netlink_fn fn, void *arg)
 {
 	struct rtmsg body = {.rtm_family = (uint8_t)family, .rtm_type = RTN_UNICAST};
 	_cleanup_msg_ struct nl_msg *msg =
-		new_message(RTM_GETROUTE, NLM_F_REQUEST | NLM_F_DUMP, &body, sizeof body);
+		alloc_message(RTM_GETROUTE, NLM_F_REQUEST | NLM_F_DUMP, &body, sizeof body);
 	_cleanup_(netlink_close) struct netlink n = {0};
-	struct answer answer = {.fn = fn, .arg = arg};
-	int r = msg && put_u32(msg, RTA_TABLE, table) >= 0 ? netlink_open_requests(&n) : -ENOMEM;
+	struct reply_state reply = {.fn = fn, .arg = arg};
+	int r = msg && put_u32_if_set(msg, RTA_TABLE, table) >= 0 ? netlink_open_requests(&n) : -ENOMEM;
 	int count = 0;
 
 	if (r < 0)
 		return r;
 	if (send(nl_socket_get_fd(n.request), nlmsg_hdr(msg), nlmsg_hdr(msg)->nlmsg_len, 0) < 0)
 		return -errno;
-	while (!answer.done && answer.result == 0 && count < NETLINK_SCAN_MAX) {
+	while (!reply.done && reply.result == 0 && count < NETLINK_SCAN_MAX) {
 		struct nlmsghdr *h = (struct nlmsghdr *)n.buffer;
-		int size = take_datagram(&n);
+		int size = receive_reply_datagram(&n);
 
 		if (size < 0)
 			return size;
 		for (; nlmsg_ok(h, size); h = nlmsg_next(h, &size), count++) {
 			h->nlmsg_flags &= (uint16_t)~NLM_F_DUMP_INTR; /* tables keep changing */
-			take_message(&answer, h);
+			process_reply_message(&reply, h);
 		}
 	}
-	return answer.result < 0 && answer.result != -ENOENT ? answer.result : count;
+	return reply.result < 0 && reply.result != -ENOENT ? reply.result : count;
 }
 
 /* The kernel reports flags such as RTNH_F_LINKDOWN, and refuses them in a request. */
-static void clear_state(struct nlattr *multipath)
+static void clear_nexthop_state_flags(struct nlattr *multipath)
 {
 	struct rtnexthop *hop = nla_data(multipath);
 
@@ -621,7 +621,7 @@ static void clear_state(struct nlattr *multipath)
 }
 
 /* A route that uses a nexthop object is reported with the contents of that object as well. */
-static bool is_next_hop(int type)
+static bool is_next_hop_attribute(int type)
 {
 	return type == RTA_OIF || type == RTA_GATEWAY || type == RTA_VIA || type == RTA_MULTIPATH ||
 	       type == RTA_ENCAP || type == RTA_ENCAP_TYPE;
@@ -639,24 +639,24 @@ int netlink_route_copy(struct netlink *n, const struct nlmsghdr *message,
 
 	memcpy(&body, nlmsg_data(message), sizeof body);
 	body.rtm_flags &= object ? 0 : RTNH_F_ONLINK;
-	msg = new_message(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_ACK, &body, sizeof body);
-	if (!msg || (source && put_bytes(msg, RTA_PREFSRC, source->bytes, 4) < 0))
+	msg = alloc_message(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_ACK, &body, sizeof body);
+	if (!msg || (source && put_attribute(msg, RTA_PREFSRC, source->bytes, 4) < 0))
 		return -ENOMEM;
 	nlmsg_for_each_attr(attribute, message, sizeof body, left)
 	{
 		int type = nla_type(attribute);
 
-		if (type != RTA_PREFSRC && !(object && is_next_hop(type)) &&
+		if (type != RTA_PREFSRC && !(object && is_next_hop_attribute(type)) &&
 		    nla_put(msg, attribute->nla_type, nla_len(attribute), nla_data(attribute)) < 0)
 			return -EMSGSIZE;
 	}
 	attribute = nlmsg_find_attr(nlmsg_hdr(msg), sizeof body, RTA_MULTIPATH);
 	if (attribute)
-		clear_state(attribute);
+		clear_nexthop_state_flags(attribute);
 	return netlink_request(n, msg, NULL, NULL);
 }
 
-int netlink_filter_routes(int fd)
+int netlink_attach_route_filter(int fd)
 {
 	enum { DROP = 0, ALL = UINT32_MAX };
 	/* Loads take what they read for big-endian, which the type of a message is not. */

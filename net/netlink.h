@@ -15,7 +15,7 @@
 
 struct nl_sock;
 
-#define NETLINK_TOGETHER 64
+#define NETLINK_BATCH_MAX 64
 
 struct netlink {
 	struct nl_sock *request;
@@ -43,7 +43,7 @@ int netlink_monitor_fd(const struct netlink *n);
 _must_check_ int netlink_address_add(struct netlink *n, const struct net_address *address,
 				     bool replace);
 /* Many at once, none of which may be there; at most NETLINK_TOGETHER. ret[i]: as above. */
-void netlink_address_add_all(struct netlink *n, const struct net_address *const *addresses,
+void netlink_address_add_batch(struct netlink *n, const struct net_address *const *addresses,
 			     size_t count, int *ret);
 /* -EADDRNOTAVAIL or -ENODEV: it was not there. */
 _must_check_ int netlink_address_delete(struct netlink *n, const struct net_address *address);
@@ -97,7 +97,7 @@ _must_check_ int netlink_route_copy(struct netlink *n, const struct nlmsghdr *me
 				    const struct net_ip *source);
 /* Of all that is said about routes the listening socket only hears that one of ours is gone: a
  * router may have a million, and they change all the time. */
-_must_check_ int netlink_filter_routes(int fd);
+_must_check_ int netlink_attach_route_filter(int fd);
 
 /* Where the kernel sends packets for one destination. */
 struct net_next_hop {
@@ -125,7 +125,7 @@ _must_check_ int netlink_parse_neighbour(const struct nlmsghdr *message,
 					 struct sockaddr_storage *ret_address,
 					 uint8_t ret_mac[NET_MAC_SIZE]);
 /* A neighbour that the kernel has asked for, in vain so far. -ENOMSG: it is no such. */
-_must_check_ int netlink_parse_unanswered(const struct nlmsghdr *message, int *ret_link,
+_must_check_ int netlink_parse_unresolved(const struct nlmsghdr *message, int *ret_link,
 					  struct net_ip *ret_ip);
 /* IPv6 forwarding of one link changed. */
 _must_check_ int netlink_parse_forwarding(const struct nlmsghdr *message, int *ret_link,

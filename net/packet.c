@@ -37,7 +37,7 @@ void packet_build_arp(uint8_t ret[PACKET_ARP_SIZE], enum packet_arp_form form,
 {
 	struct codec w = codec_writer(ret, PACKET_ARP_SIZE);
 	bool reply = form == PACKET_ARP_ANNOUNCE_REPLY;
-	const uint8_t *target = form == PACKET_ARP_QUESTION ? mac
+	const uint8_t *target = form == PACKET_ARP_QUERY ? mac
 				: reply			    ? mac_broadcast
 							    : mac_zero;
 
@@ -47,7 +47,7 @@ void packet_build_arp(uint8_t ret[PACKET_ARP_SIZE], enum packet_arp_form form,
 	codec_put_u8(&w, 4);
 	codec_put_u16(&w, reply ? ARP_REPLY : ARP_REQUEST);
 	codec_put_bytes(&w, mac, NET_MAC_SIZE);
-	codec_put_bytes(&w, form <= PACKET_ARP_QUESTION ? ip6_any : ip->bytes, 4);
+	codec_put_bytes(&w, form <= PACKET_ARP_QUERY ? ip6_any : ip->bytes, 4);
 	codec_put_bytes(&w, target, NET_MAC_SIZE);
 	codec_put_bytes(&w, ip->bytes, 4);
 }
@@ -79,7 +79,7 @@ static uint16_t nd_checksum(const uint8_t *packet, size_t size)
 
 static void put_ipv6_header(struct codec *w, const uint8_t source[16], const uint8_t dest[16])
 {
-	size_t payload = codec_left(w) - IPV6_HEADER_SIZE;
+	size_t payload = codec_bytes_left(w) - IPV6_HEADER_SIZE;
 
 	codec_put_u32(w, 6U << 28);
 	codec_put_u16(w, (uint16_t)payload);
@@ -89,7 +89,7 @@ static void put_ipv6_header(struct codec *w, const uint8_t source[16], const uin
 	codec_put_bytes(w, dest, 16);
 }
 
-static void put_checksum(uint8_t *packet, size_t size)
+static void put_nd_checksum(uint8_t *packet, size_t size)
 {
 	uint16_t sum = nd_checksum(packet, size);
 
@@ -97,7 +97,7 @@ static void put_checksum(uint8_t *packet, size_t size)
 	packet[ND_CHECKSUM_AT + 1] = (uint8_t)sum;
 }
 
-static void put_nd(struct codec *w, uint8_t type, uint32_t flags, const struct net_ip *target)
+static void put_nd_body(struct codec *w, uint8_t type, uint32_t flags, const struct net_ip *target)
 {
 	codec_put_u8(w, type);
 	codec_put_u8(w, 0);
@@ -106,7 +106,7 @@ static void put_nd(struct codec *w, uint8_t type, uint32_t flags, const struct n
 	codec_put_bytes(w, target->bytes, 16);
 }
 
-static void put_option(struct codec *w, uint8_t type, const uint8_t mac[NET_MAC_SIZE])
+static void put_link_address_option(struct codec *w, uint8_t type, const uint8_t mac[NET_MAC_SIZE])
 {
 	codec_put_u8(w, type);
 	codec_put_u8(w, 1);
@@ -123,10 +123,10 @@ size_t packet_build_solicitation(uint8_t ret[PACKET_ND_SIZE], const struct net_i
 	memcpy(group, ip6_solicited, sizeof(ip6_solicited));
 	memcpy(group + 13, target->bytes + 13, 3);
 	put_ipv6_header(&w, source ? source->bytes : ip6_any, group);
-	put_nd(&w, ND_SOLICITATION, 0, target);
+	put_nd_body(&w, ND_SOLICITATION, 0, target);
 	if (source) /* must not be there when the source is :: (RFC 4861 section 4.3) */
-		put_option(&w, ND_OPTION_SOURCE, mac);
-	put_checksum(ret, size);
+		put_link_address_option(&w, ND_OPTION_SOURCE, mac);
+	put_nd_checksum(ret, size);
 	return size;
 }
 
@@ -136,20 +136,20 @@ void packet_build_advertisement(uint8_t ret[PACKET_ND_SIZE], const struct net_ip
 	struct codec w = codec_writer(ret, PACKET_ND_SIZE);
 
 	put_ipv6_header(&w, target->bytes, ip6_all_nodes);
-	put_nd(&w, ND_ADVERTISEMENT, ND_FLAG_OVERRIDE | (router ? ND_FLAG_ROUTER : 0), target);
-	put_option(&w, ND_OPTION_TARGET, mac);
-	put_checksum(ret, PACKET_ND_SIZE);
+	put_nd_body(&w, ND_ADVERTISEMENT, ND_FLAG_OVERRIDE | (router ? ND_FLAG_ROUTER : 0), target);
+	put_link_address_option(&w, ND_OPTION_TARGET, mac);
+	put_nd_checksum(ret, PACKET_ND_SIZE);
 }
 
 void packet_solicited_mac(uint8_t ret[NET_MAC_SIZE], const struct net_ip *target)
 {
-	static const uint8_t head[3] = {0x33, 0x33, 0xff};
+	static const uint8_t prefix[3] = {0x33, 0x33, 0xff};
 
-	memcpy(ret, head, sizeof(head));
-	memcpy(ret + sizeof(head), target->bytes + 13, 3);
+	memcpy(ret, prefix, sizeof(prefix));
+	memcpy(ret + sizeof(prefix), target->bytes + 13, 3);
 }
 
-static bool mac_is_host(const uint8_t mac[NET_MAC_SIZE])
+static bool is_unicast_mac(const uint8_t mac[NET_MAC_SIZE])
 {
 	return !(mac[0] & 1) && memcmp(mac, mac_zero, NET_MAC_SIZE) != 0;
 }
@@ -169,7 +169,7 @@ int packet_parse_arp(const uint8_t *data, size_t size, struct packet_claim *ret)
 	codec_bytes(&r, sender, 4);
 	codec_bytes(&r, target_mac, NET_MAC_SIZE);
 	codec_bytes(&r, target, 4);
-	if (r.bad || (op != ARP_REQUEST && op != ARP_REPLY) || !mac_is_host(claim.mac))
+	if (r.failed || (op != ARP_REQUEST && op != ARP_REPLY) || !is_unicast_mac(claim.mac))
 		return -EBADMSG;
 
 	claim.probe = !memcmp(sender, ip6_any, 4);
@@ -182,24 +182,24 @@ int packet_parse_arp(const uint8_t *data, size_t size, struct packet_claim *ret)
 }
 
 /* Looks for a link address option of `type`. -EBADMSG if the options do not add up. */
-static int parse_options(struct codec *r, uint8_t type, struct packet_claim *claim)
+static int parse_nd_options(struct codec *r, uint8_t type, struct packet_claim *claim)
 {
-	while (codec_left(r) > 0) {
+	while (codec_bytes_left(r) > 0) {
 		uint8_t option = codec_get_u8(r);
 		size_t length = (size_t)codec_get_u8(r) * ND_OPTION_UNIT;
 		struct codec body;
 
 		if (length == 0)
 			return -EBADMSG;
-		body = codec_part(r, length - 2);
-		if (r->bad)
+		body = codec_slice(r, length - 2);
+		if (r->failed)
 			return -EBADMSG;
 		if (option != type || claim->has_mac || length != ND_OPTION_UNIT)
 			continue;
 		codec_bytes(&body, claim->mac, NET_MAC_SIZE);
-		claim->has_mac = mac_is_host(claim->mac);
+		claim->has_mac = is_unicast_mac(claim->mac);
 	}
-	return r->bad ? -EBADMSG : 0;
+	return r->failed ? -EBADMSG : 0;
 }
 
 static int parse_nd_body(struct codec *r, const uint8_t source[16], const uint8_t dest[16],
@@ -212,18 +212,18 @@ static int parse_nd_body(struct codec *r, const uint8_t source[16], const uint8_
 	(void)codec_get_u16(r); /* checksum: verified over the whole */
 	flags = codec_get_u32(r);
 	codec_bytes(r, target, 16);
-	if (r->bad || code != 0 || target[0] == 0xff)
+	if (r->failed || code != 0 || target[0] == 0xff)
 		return -EBADMSG;
 	claim->ip = net_ip_from(AF_INET6, target);
 
 	if (type == ND_ADVERTISEMENT) {
 		if (dest[0] == 0xff && flags & ND_FLAG_SOLICIT)
 			return -EBADMSG;
-		return parse_options(r, ND_OPTION_TARGET, claim);
+		return parse_nd_options(r, ND_OPTION_TARGET, claim);
 	}
 	if (type != ND_SOLICITATION)
 		return -ENOMSG;
-	result = parse_options(r, ND_OPTION_SOURCE, claim);
+	result = parse_nd_options(r, ND_OPTION_SOURCE, claim);
 	if (result < 0)
 		return result;
 	if (memcmp(source, ip6_any, 16) != 0)
@@ -247,8 +247,8 @@ int packet_parse_nd(const uint8_t *data, size_t size, struct packet_claim *ret)
 	hops = codec_get_u8(&r);
 	codec_bytes(&r, source, 16);
 	codec_bytes(&r, dest, 16);
-	body = codec_part(&r, length); /* what follows is padding of the link */
-	if (r.bad || version != 6)
+	body = codec_slice(&r, length); /* what follows is padding of the link */
+	if (r.failed || version != 6)
 		return -EBADMSG;
 	if (next != IPV6_NEXT_ICMP) /* extension headers have no place in these messages */
 		return -ENOMSG;

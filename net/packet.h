@@ -17,7 +17,7 @@
 
 enum packet_arp_form {
 	PACKET_ARP_PROBE,	     /* "who has it?": it is about to be claimed */
-	PACKET_ARP_QUESTION,	     /* the same, and nobody is about to */
+	PACKET_ARP_QUERY,	     /* the same, and nobody is about to */
 	PACKET_ARP_ANNOUNCE_REQUEST, /* gratuitous, both forms: some hosts heed only one */
 	PACKET_ARP_ANNOUNCE_REPLY,
 };

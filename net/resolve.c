@@ -11,7 +11,7 @@
 
 #include <errno.h>
 
-static int solicit_v4(struct net *net, const struct net_link *link, const struct net_next_hop *hop)
+static int send_next_hop_arp(struct net *net, const struct net_link *link, const struct net_next_hop *hop)
 {
 	static const uint8_t broadcast[NET_MAC_SIZE] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 	uint8_t packet[PACKET_ARP_SIZE];
@@ -20,15 +20,15 @@ static int solicit_v4(struct net *net, const struct net_link *link, const struct
 	return sock_send(&net->arp, link->index, broadcast, packet, sizeof packet);
 }
 
-static int solicit_v6(struct net *net, const struct net_link *link, const struct net_next_hop *hop)
+static int send_next_hop_solicitation(struct net *net, const struct net_link *link, const struct net_next_hop *hop)
 {
-	const struct net_address *local = table_link_local(&net->table, link->index);
+	const struct net_address *local = table_find_link_local(&net->table, link->index);
 	const struct net_ip *source = &hop->source;
 	uint8_t packet[PACKET_ND_SIZE], group[NET_MAC_SIZE];
 	size_t size;
 
 	/* The source must belong to the sending interface (RFC 4861, section 7.2.2). */
-	if (local && !table_address(&net->table, link->index, source))
+	if (local && !table_find_address(&net->table, link->index, source))
 		source = &local->ip;
 	size = packet_build_solicitation(packet, &hop->address, source, link->mac);
 	packet_solicited_mac(group, &hop->address);
@@ -46,10 +46,10 @@ int net_resolve_next_hop(struct net *net, const struct net_fip_config *destinati
 		return r;
 	if (hop.source.family == AF_UNSPEC)
 		return -EADDRNOTAVAIL;
-	link = table_link(&net->table, hop.link);
+	link = table_find_link(&net->table, hop.link);
 	if (!link || !net_link_is_running(link))
 		return -ENETDOWN;
-	if (!net_link_has_neighbours(link))
+	if (!net_link_uses_arp(link))
 		return -EOPNOTSUPP;
-	return ip.family == AF_INET ? solicit_v4(net, link, &hop) : solicit_v6(net, link, &hop);
+	return ip.family == AF_INET ? send_next_hop_arp(net, link, &hop) : send_next_hop_solicitation(net, link, &hop);
 }

@@ -13,101 +13,101 @@
 #define WATCH_MAX 10
 /* Anybody can claim the address without end: our answers are this far apart, but for the first
  * ones, since each claim turns clients away from here until it is answered. */
-#define APART_US (250 * USEC_PER_MSEC)
-#define FIRST_US (8 * APART_US)
+#define DEFEND_GAP_US (250 * USEC_PER_MSEC)
+#define DEFEND_BURST_US (8 * DEFEND_GAP_US)
 /* How long a rival counts after it was last heard. */
-#define SHOWN_US (5 * USEC_PER_SEC)
+#define REMEMBER_US (5 * USEC_PER_SEC)
 
-static bool rival_is_there(const struct fip *f, ha_time now)
+static bool has_recent_remote_dup(const struct fip *f, ha_time now)
 {
-	return f->state == FIP_HELD && f->rival.last.us &&
-	       ha_time_since(now, f->rival.last) < SHOWN_US;
+	return f->state == FIP_HELD && f->remote_dup.last_seen.us &&
+	       ha_time_since(now, f->remote_dup.last_seen) < REMEMBER_US;
 }
 
-bool rival_heard(struct fip *f, const struct packet_claim *claim, ha_time now)
+bool remote_dup_record_claim(struct fip *f, const struct packet_claim *claim, ha_time now)
 {
-	struct rival *r = &f->rival;
-	bool known = rival_is_there(f, now);
-	uint64_t ahead = ha_time_since(r->paid, now);
+	struct remote_dup_state *r = &f->remote_dup;
+	bool known = has_recent_remote_dup(f, now);
+	uint64_t ahead = ha_time_since(r->rate_limit_until, now);
 
-	r->last = now;
+	r->last_seen = now;
 	memcpy(r->mac, claim->mac, sizeof(r->mac));
-	r->heard = true;
-	r->told = r->told && known;
-	if (!r->us || !r->asked) { /* it has announced itself anew: clients go there again */
-		ha_time at = ha_time_add(now, ahead > FIRST_US ? ahead - FIRST_US : RIVAL_LEAST_US);
+	r->replied = true;
+	r->reported = r->reported && known;
+	if (!r->interval_us || !r->probed) { /* it has announced itself anew: clients go there again */
+		ha_time at = ha_time_add(now, ahead > DEFEND_BURST_US ? ahead - DEFEND_BURST_US : REMOTE_DUP_MIN_US);
 
-		r->at = r->us ? ha_time_min(at, r->at) : at;
-		r->us = RIVAL_LEAST_US;
+		r->at = r->interval_us ? ha_time_min(at, r->at) : at;
+		r->interval_us = REMOTE_DUP_MIN_US;
 	}
-	return !r->told;
+	return !r->reported;
 }
 
-static void ask(struct net *net, struct fip *f, const struct net_link *link, ha_time now)
+static void probe_remote_dup(struct net *net, struct fip *f, const struct net_link *link, ha_time now)
 {
-	f->rival.heard = probe_send(net, f, link, false) < 0;
-	f->rival.asked = true;
-	f->rival.at = ha_time_add(now, RIVAL_ANSWER_US);
+	f->remote_dup.replied = dad_send_probe(net, f, link, false) < 0;
+	f->remote_dup.probed = true;
+	f->remote_dup.at = ha_time_add(now, REMOTE_DUP_REPLY_US);
 }
 
 /* Whatever the rival announced last, clients come back as soon as it has let go. */
-void rival_step(struct net *net, struct fip *f, const struct net_link *link, ha_time now)
+void remote_dup_probe_and_defend(struct net *net, struct fip *f, const struct net_link *link, ha_time now)
 {
-	struct rival *r = &f->rival;
+	struct remote_dup_state *r = &f->remote_dup;
 
 	r->watched =
-		f->config.check_ms && net_link_is_running(link) && net_link_has_neighbours(link);
-	if (!r->us || !ha_time_reached(r->at, now))
+		f->config.check_ms && net_link_is_running(link) && net_link_uses_arp(link);
+	if (!r->interval_us || !ha_time_reached(r->at, now))
 		return;
-	if (!r->asked) {
-		ask(net, f, link, now);
-		return;
-	}
-	r->asked = false;
-	if (r->heard || announce_send(net, f, link) < 0) {
-		r->us = r->us < RIVAL_MOST_US / 2 ? 2 * r->us : RIVAL_MOST_US;
-		r->at = ha_time_add(now, r->us);
+	if (!r->probed) {
+		probe_remote_dup(net, f, link, now);
 		return;
 	}
-	r->us = 0;
-	r->paid = ha_time_add(ha_time_max(r->paid, now), APART_US);
+	r->probed = false;
+	if (r->replied || announce_send_now(net, f, link) < 0) {
+		r->interval_us = r->interval_us < REMOTE_DUP_MAX_US / 2 ? 2 * r->interval_us : REMOTE_DUP_MAX_US;
+		r->at = ha_time_add(now, r->interval_us);
+		return;
+	}
+	r->interval_us = 0;
+	r->rate_limit_until = ha_time_add(ha_time_max(r->rate_limit_until, now), DEFEND_GAP_US);
 }
 
 /* Addresses that have a rival are asked for anyway. */
-bool rival_is_watched(const struct fip *f)
+bool remote_dup_is_watched(const struct fip *f)
 {
-	return f->state == FIP_HELD && f->rival.watched && !f->rival.us;
+	return f->state == FIP_HELD && f->remote_dup.watched && !f->remote_dup.interval_us;
 }
 
-void rival_watch(struct net *net, ha_time now)
+void remote_dup_probe_round(struct net *net, ha_time now)
 {
-	size_t asked = 0;
+	size_t probed = 0;
 
 	if (!ha_time_reached(net->watch_at, now))
 		return;
 	net->watch_at = ha_time_add(now, WATCH_US);
-	for (size_t i = 0; i < net->fips_used && asked < WATCH_MAX; i++) {
+	for (size_t i = 0; i < net->fips_used && probed < WATCH_MAX; i++) {
 		struct fip *f = &net->fips[net->watch_next++ % net->fips_used];
-		const struct net_link *link = table_link(&net->table, f->address.link);
+		const struct net_link *link = table_find_link(&net->table, f->address.link);
 
-		if (!link || !rival_is_watched(f))
+		if (!link || !remote_dup_is_watched(f))
 			continue;
-		(void)!probe_send(net, f, link, false); /* one of many questions */
-		asked++;
+		(void)!dad_send_probe(net, f, link, false); /* one of many questions */
+		probed++;
 	}
 }
 
-bool net_find_rival(const struct net *net, const struct net_fip_config *config, ha_time now,
-		    struct net_rival *ret)
+bool net_find_remote_dup(const struct net *net, const struct net_fip_config *config, ha_time now,
+		    struct net_remote_dup *ret)
 {
 	const struct net_ip ip = net_ip_from(config->family, &config->address);
 
 	for (size_t i = 0; i < net->fips_used; i++) {
 		const struct fip *f = &net->fips[i];
 
-		if (!net_ip_equal(&f->address.ip, &ip) || !rival_is_there(f, now))
+		if (!net_ip_equal(&f->address.ip, &ip) || !has_recent_remote_dup(f, now))
 			continue;
-		net_mac_format(ret->mac, f->rival.mac);
+		net_mac_format(ret->mac, f->remote_dup.mac);
 		return true;
 	}
 	return false;
@@ -117,12 +117,12 @@ bool net_find_rival(const struct net *net, const struct net_fip_config *config, 
 
 struct search {
 	const char *mac;
-	net_host_fn is_it;
+	net_host_fn match;
 	void *userdata;
 	bool found;
 };
 
-static int look_at(const struct nlmsghdr *message, void *arg)
+static int match_neighbour_by_mac(const struct nlmsghdr *message, void *arg)
 {
 	struct search *s = arg;
 	struct sockaddr_storage address;
@@ -131,127 +131,127 @@ static int look_at(const struct nlmsghdr *message, void *arg)
 
 	if (message && !s->found && netlink_parse_neighbour(message, &address, bytes) >= 0 &&
 	    !strcmp(net_mac_format(mac, bytes), s->mac))
-		s->found = s->is_it(&address, s->userdata);
+		s->found = s->match(&address, s->userdata);
 	return 0;
 }
 
-void net_find_host(struct net *net, const struct net_rival *rival, net_host_fn is_it,
+void net_identify_remote_dup(struct net *net, const struct net_remote_dup *dup, net_host_fn match,
 		   void *userdata)
 {
-	struct search s = {.mac = rival->mac, .is_it = is_it, .userdata = userdata};
-	int r = netlink_dump_neighbours(&net->netlink, look_at, &s);
+	struct search s = {.mac = dup->mac, .match = match, .userdata = userdata};
+	int r = netlink_dump_neighbours(&net->netlink, match_neighbour_by_mac, &s);
 
 	(void)r; /* nobody is known then */
 }
 
 /* ---- whether another host has an address, be it here or not ---- */
 
-void question_end(struct net *net, struct fip *f, enum net_asked result, const char *text)
+void fip_query_finish(struct net *net, struct fip *f, enum net_query_result result, const char *text)
 {
-	if (!f->ask.open)
+	if (!f->query.active)
 		return;
-	net_push_asked(net, f, result, text);
-	f->ask = (struct ask){.open = false};
+	net_queue_query_result(net, f, result, text);
+	f->query = (struct query_state){.active = false};
 	if (f->state == FIP_IDLE)
 		f->address.link = 0; /* so that a stop has nothing to do */
 	net->filters_stale = true;
 }
 
-static void fail(struct net *net, struct fip *f, const char *why)
+static void fail_query(struct net *net, struct fip *f, const char *reason)
 {
 	char ip[NET_IP_STRLEN], text[NET_TEXT_SIZE];
 
-	snprintf(text, sizeof(text), "%s: %s on %s", net_ip_format(ip, &f->address.ip), why,
+	snprintf(text, sizeof(text), "%s: %s on %s", net_ip_format(ip, &f->address.ip), reason,
 		 f->name);
-	question_end(net, f, NET_ASKED_UNCONFIRMED, text);
+	fip_query_finish(net, f, NET_QUERY_UNCONFIRMED, text);
 }
 
 /* It is not known which of the peer's interfaces is on this link, so each one gets a probe. */
-static void probe_peer(struct net *net, const struct fip *f)
+static void probe_all_peer_macs(struct net *net, const struct fip *f)
 {
-	const struct net_link *link = table_link(&net->table, f->address.link);
+	const struct net_link *link = table_find_link(&net->table, f->address.link);
 
-	for (uint8_t i = 0; link && i < f->ask.peer.n; i++)
-		(void)!probe_send_to(net, f, link, false, f->ask.peer.mac[i]);
+	for (uint8_t i = 0; link && i < f->query.peer.n; i++)
+		(void)!dad_send_probe_to(net, f, link, false, f->query.peer.mac[i]);
 }
 
-void question_begin(struct net *net, struct fip *f, const struct net_question *question,
+void fip_query_start(struct net *net, struct fip *f, const struct net_query *query,
 		    ha_time now)
 {
-	unsigned int n = question->claim ? PROBES : 1;
+	unsigned int n = query->claim ? PROBES : 1;
 	char text[NET_TEXT_SIZE];
 
-	(void)monitor_drain(net);
-	f->ask = (struct ask){.open = true,
-			      .claims = question->claim,
-			      .left = question->listen ? 0 : n,
-			      .gap_us = question->wait_us / n,
-			      .at = ha_time_add(now, question->listen ? question->wait_us : 0),
-			      .peer = question->peer,
-			      .turn = question->turn};
-	if (f->state == FIP_IDLE && choose_link(net, f, text) < 0)
-		question_end(net, f, NET_ASKED_UNCONFIRMED, text);
-	else if (monitor_filters(net) < 0) /* before the answers come */
-		fail(net, f, "answers cannot be received");
-	else if (question->listen && question->unicast)
-		probe_peer(net, f);
+	(void)net_drain_notifications(net);
+	f->query = (struct query_state){.active = true,
+			      .claims = query->claim,
+			      .probes_left = query->listen ? 0 : n,
+			      .gap_us = query->wait_us / n,
+			      .at = ha_time_add(now, query->listen ? query->wait_us : 0),
+			      .peer = query->peer,
+			      .peer_index = query->peer_index};
+	if (f->state == FIP_IDLE && fip_choose_link(net, f, text) < 0)
+		fip_query_finish(net, f, NET_QUERY_UNCONFIRMED, text);
+	else if (net_update_socket_filters(net) < 0) /* before the answers come */
+		fail_query(net, f, "answers cannot be received");
+	else if (query->listen && query->unicast)
+		probe_all_peer_macs(net, f);
 	else
-		question_step(net, f, now);
+		fip_query_advance(net, f, now);
 }
 
 /* Nobody has it if each question was sent, and the answers to the last one had their time too. */
-void question_step(struct net *net, struct fip *f, ha_time now)
+void fip_query_advance(struct net *net, struct fip *f, ha_time now)
 {
-	const struct net_link *link = table_link(&net->table, f->address.link);
-	struct ask *ask = &f->ask;
+	const struct net_link *link = table_find_link(&net->table, f->address.link);
+	struct query_state *query = &f->query;
 
-	if (!ask->open || !(ask->disturbed || ha_time_reached(ask->at, now)))
+	if (!query->active || !(query->disturbed || ha_time_reached(query->at, now)))
 		return;
 	if (!link || !net_link_is_running(link))
-		fail(net, f, "there is no link");
-	else if (!net_link_has_neighbours(link))
-		fail(net, f, "nobody can be asked");
-	else if (ask->disturbed)
-		fail(net, f, "the link has changed");
-	else if (ask->left > 0 && probe_send(net, f, link, ask->claims) < 0)
-		fail(net, f, "the question could not be sent");
-	else if (ask->left > 0) {
-		if (ask->peer.n > 0) /* in addition to the broadcast, so it may fail */
-			(void)!probe_send_to(net, f, link, ask->claims,
-					     ask->peer.mac[(ask->turn + ask->left) % ask->peer.n]);
-		ask->left--;
-		ask->at = ha_time_add(now, ask->gap_us);
-	} else if (net->claims_wait)
+		fail_query(net, f, "there is no link");
+	else if (!net_link_uses_arp(link))
+		fail_query(net, f, "nobody can be asked");
+	else if (query->disturbed)
+		fail_query(net, f, "the link has changed");
+	else if (query->probes_left > 0 && dad_send_probe(net, f, link, query->claims) < 0)
+		fail_query(net, f, "the question could not be sent");
+	else if (query->probes_left > 0) {
+		if (query->peer.n > 0) /* in addition to the broadcast, so it may fail */
+			(void)!dad_send_probe_to(net, f, link, query->claims,
+					     query->peer.mac[(query->peer_index + query->probes_left) % query->peer.n]);
+		query->probes_left--;
+		query->at = ha_time_add(now, query->gap_us);
+	} else if (net->claims_pending)
 		return;
-	else if (ask->foreign[0])
-		question_end(net, f, NET_ASKED_FOREIGN, ask->foreign);
+	else if (query->foreign[0])
+		fip_query_finish(net, f, NET_QUERY_FOREIGN, query->foreign);
 	else
-		question_end(net, f, ask->contender[0] ? NET_ASKED_CLAIMED : NET_ASKED_NOBODY,
-			     ask->contender);
+		fip_query_finish(net, f, query->contender[0] ? NET_QUERY_CLAIMED : NET_QUERY_FREE,
+			     query->contender);
 }
 
-ha_time question_deadline(const struct fip *f)
+ha_time fip_query_deadline(const struct fip *f)
 {
-	if (!f->ask.open)
+	if (!f->query.active)
 		return HA_TIME_NEVER;
-	return f->ask.disturbed ? HA_TIME_ZERO : f->ask.at;
+	return f->query.disturbed ? HA_TIME_ZERO : f->query.at;
 }
 
-void question_claimed(struct net *net, struct fip *f, const struct packet_claim *claim)
+void fip_query_handle_claim(struct net *net, struct fip *f, const struct packet_claim *claim)
 {
 	char mac[NET_MAC_STRLEN];
 
 	net_mac_format(mac, claim->mac);
 	if (claim->probe) /* who holds it may still answer */
-		memcpy(f->ask.contender, mac, sizeof(mac));
-	else if (f->ask.peer.n > 0 && !mac_list_has(&f->ask.peer, claim->mac))
-		memcpy(f->ask.foreign, mac, sizeof(mac));
+		memcpy(f->query.contender, mac, sizeof(mac));
+	else if (f->query.peer.n > 0 && !mac_list_has(&f->query.peer, claim->mac))
+		memcpy(f->query.foreign, mac, sizeof(mac));
 	else
-		question_end(net, f, NET_ASKED_ANSWERED, mac);
+		fip_query_finish(net, f, NET_QUERY_IN_USE, mac);
 }
 
 /* The link where this floating IP is or would go, if that link uses ARP or ND. */
-static const struct net_link *link_with_neighbours(const struct net *net,
+static const struct net_link *find_probeable_link(const struct net *net,
 						   const struct net_fip_config *config)
 {
 	struct fip f = {.config = *config,
@@ -263,23 +263,23 @@ static const struct net_link *link_with_neighbours(const struct net *net,
 		if (net->fips[i].state == FIP_HELD &&
 		    net_ip_equal(&net->fips[i].address.ip, &f.address.ip))
 			f.address.link = net->fips[i].address.link;
-	if (choose_link(net, &f, text) < 0)
+	if (fip_choose_link(net, &f, text) < 0)
 		return NULL;
-	link = table_link(&net->table, f.address.link);
-	return link && net_link_has_neighbours(link) ? link : NULL;
+	link = table_find_link(&net->table, f.address.link);
+	return link && net_link_uses_arp(link) ? link : NULL;
 }
 
-bool net_fip_can_ask(const struct net *net, const struct net_fip_config *config)
+bool net_fip_can_probe(const struct net *net, const struct net_fip_config *config)
 {
-	const struct net_link *link = link_with_neighbours(net, config);
+	const struct net_link *link = find_probeable_link(net, config);
 
 	return link && net_link_is_running(link);
 }
 
-bool net_fip_add_mac(const struct net *net, const struct net_fip_config *config,
+bool net_fip_collect_mac(const struct net *net, const struct net_fip_config *config,
 		     struct mac_list *list)
 {
-	const struct net_link *link = link_with_neighbours(net, config);
+	const struct net_link *link = find_probeable_link(net, config);
 
 	return !link || mac_list_add(list, link->mac);
 }

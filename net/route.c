@@ -15,13 +15,13 @@
 
 #define METRIC_V6     128	   /* better than what the kernel and others add by themselves */
 #define RULE_PRIORITY 30000	   /* before the main table */
-#define PACE_US	      USEC_PER_SEC /* who keeps removing one keeps us no busier than that */
-#define SOURCE_US     (5 * USEC_PER_SEC) /* changes of the routes of others are not reported */
+#define REPAIR_INTERVAL_US	      USEC_PER_SEC /* who keeps removing one keeps us no busier than that */
+#define SOURCE_REFRESH_US     (5 * USEC_PER_SEC) /* changes of the routes of others are not reported */
 #define TEXT_SHOWN    50
 
 /* ---- what the kernel is told ---- */
 
-static struct net_prefix prefix_of(const struct net_ip *ip)
+static struct net_prefix host_prefix_from_ip(const struct net_ip *ip)
 {
 	struct net_prefix prefix = {.family = ip->family, .length = net_ip_bits(ip->family)};
 
@@ -30,17 +30,17 @@ static struct net_prefix prefix_of(const struct net_ip *ip)
 }
 
 /* The route, with all filled in that the configuration leaves out. */
-static struct net_route complete(const struct net *net, const struct fip *f,
+static struct net_route fill_route_defaults(const struct net *net, const struct fip *f,
 				 const struct net_route *route)
 {
 	const bool v6 = f->address.ip.family == AF_INET6;
-	const struct net_link *link = table_link_by_name(&net->table, route->interface);
+	const struct net_link *link = table_find_link_by_name(&net->table, route->interface);
 	struct net_route r = *route;
 
 	if (!r.to.family)
 		r.to.family = f->address.ip.family;
 	if (!r.from.family && !r.any_source)
-		r.from = prefix_of(&f->address.ip);
+		r.from = host_prefix_from_ip(&f->address.ip);
 	if (!r.table)
 		r.table = RT_TABLE_MAIN;
 	if (!r.metric && v6)
@@ -51,7 +51,7 @@ static struct net_route complete(const struct net *net, const struct fip *f,
 }
 
 /* The interface that it leads through; 0: the kernel finds it by the gateway. */
-static int link_of(const struct net *net, const struct fip *f, const struct net_route *r)
+static int route_output_link(const struct net *net, const struct fip *f, const struct net_route *r)
 {
 	const struct net_ip gateway = net_ip_from(r->to.family, r->via.bytes);
 	const struct net_link *link;
@@ -59,30 +59,30 @@ static int link_of(const struct net *net, const struct fip *f, const struct net_
 	if (r->rule)
 		return 0;
 	if (r->interface[0]) {
-		link = table_link_by_name(&net->table, r->interface);
+		link = table_find_link_by_name(&net->table, r->interface);
 		return link ? link->index : -ENODEV;
 	}
 	return !r->via.family || r->onlink || net_ip_is_link_local(&gateway) ||
-			       table_subnet(&net->table, f->address.link, &gateway)
+			       table_find_subnet_address(&net->table, f->address.link, &gateway)
 		       ? f->address.link
 		       : 0;
 }
 
-static bool same_prefix(const struct net_prefix *a, const struct net_prefix *b)
+static bool prefixes_equal(const struct net_prefix *a, const struct net_prefix *b)
 {
 	return a->family == b->family && a->length == b->length &&
 	       memcmp(a->bytes, b->bytes, sizeof a->bytes) == 0;
 }
 
 /* The kernel takes both for the same one. */
-static bool is_same(const struct net_route *a, const struct net_route *b)
+static bool is_same_kernel_route(const struct net_route *a, const struct net_route *b)
 {
 	if (a->rule != b->rule || a->table != b->table || a->metric != b->metric ||
-	    !same_prefix(&a->to, &b->to))
+	    !prefixes_equal(&a->to, &b->to))
 		return false;
 	if (!a->rule && a->to.family == AF_INET6)
 		return true;
-	return same_prefix(&a->from, &b->from) && same_prefix(&a->via, &b->via) &&
+	return prefixes_equal(&a->from, &b->from) && prefixes_equal(&a->via, &b->via) &&
 	       a->mtu == b->mtu && a->suppress == b->suppress && a->mark == b->mark &&
 	       a->mark_mask == b->mark_mask &&
 	       (!a->rule || strcmp(a->interface, b->interface) == 0);
@@ -95,24 +95,24 @@ static bool is_same(const struct net_route *a, const struct net_route *b)
 				    *r##_end = r + (net)->routes[(f) - (net)->fips].n; \
 	     r < r##_end; r++)
 
-static bool has(const struct net *net, const struct fip *f, const struct net_route *wanted)
+static bool fip_has_route(const struct net *net, const struct fip *f, const struct net_route *route)
 {
 	for_each_route(r, net, f)
 	{
-		struct net_route own = complete(net, f, r);
+		struct net_route own = fill_route_defaults(net, f, r);
 
-		if (is_same(&own, wanted))
+		if (is_same_kernel_route(&own, route))
 			return true;
 	}
 	return false;
 }
 
 /* Another floating IP that is held here has it too. */
-static struct fip *find_sharer(struct net *net, const struct fip *f, const struct net_route *r)
+static struct fip *find_fip_sharing_route(struct net *net, const struct fip *f, const struct net_route *r)
 {
 	for (size_t i = 0; i < net->fips_used; i++)
 		if (&net->fips[i] != f && net->fips[i].state == FIP_HELD &&
-		    has(net, &net->fips[i], r))
+		    fip_has_route(net, &net->fips[i], r))
 			return &net->fips[i];
 	return NULL;
 }
@@ -122,55 +122,55 @@ struct search {
 	bool found;
 };
 
-static int look_at(const struct nlmsghdr *message, void *arg)
+static int match_dumped_route(const struct nlmsghdr *message, void *arg)
 {
 	struct search *search = arg;
 	struct net_route r;
 
 	if (!message)
 		search->found = false;
-	else if (netlink_parse_route(message, &r) >= 0 && is_same(&r, &search->like))
+	else if (netlink_parse_route(message, &r) >= 0 && is_same_kernel_route(&r, &search->like))
 		search->found = true;
 	return 0;
 }
 
 /* The kernel has this route with our mark: a former agent has left it, or it has lost its source
  * together with the address. */
-static bool is_ours(struct net *net, const struct net_route *r)
+static bool kernel_has_our_route(struct net *net, const struct net_route *r)
 {
 	struct search search = {.like = *r};
 
-	return netlink_dump_routes(&net->netlink, r, look_at, &search) >= 0 && search.found;
+	return netlink_dump_routes(&net->netlink, r, match_dumped_route, &search) >= 0 && search.found;
 }
 
 /* ---- one route or rule ---- */
 
 /* 1: it was not there; 0: it was. `renew`: it may be there in another form. */
-static int put(struct net *net, const struct fip *f, const struct net_route *route, bool renew)
+static int install_route(struct net *net, const struct fip *f, const struct net_route *route, bool renew)
 {
-	const struct net_route r = complete(net, f, route);
+	const struct net_route r = fill_route_defaults(net, f, route);
 	const bool first = !r.rule && r.to.family == AF_INET;
-	int link = link_of(net, f, &r), k;
+	int link = route_output_link(net, f, &r), k;
 
 	if (link < 0)
 		return link;
 	k = netlink_route_add(&net->netlink, &r, link, first ? 0 : NLM_F_EXCL);
 	if (k != -EEXIST)
 		return k < 0 ? k : 1;
-	if (first || r.rule || !renew || find_sharer(net, f, &r))
+	if (first || r.rule || !renew || find_fip_sharing_route(net, f, &r))
 		return 0;
-	return is_ours(net, &r) ? netlink_route_add(&net->netlink, &r, link, NLM_F_REPLACE)
+	return kernel_has_our_route(net, &r) ? netlink_route_add(&net->netlink, &r, link, NLM_F_REPLACE)
 				: -EEXIST;
 }
 
-static void take_away(struct net *net, const struct fip *f, const struct net_route *route)
+static void remove_route_unless_shared(struct net *net, const struct fip *f, const struct net_route *route)
 {
-	const struct net_route r = complete(net, f, route);
-	struct fip *sharer = find_sharer(net, f, &r);
+	const struct net_route r = fill_route_defaults(net, f, route);
+	struct fip *other_fip = find_fip_sharing_route(net, f, &r);
 	int k;
 
-	if (sharer) {
-		routes_renew(sharer);
+	if (other_fip) {
+		routes_schedule_reinstall(other_fip);
 		return;
 	}
 	k = netlink_route_delete(&net->netlink, &r);
@@ -179,18 +179,18 @@ static void take_away(struct net *net, const struct fip *f, const struct net_rou
 }
 
 /* "route 10.9.0.0/16 via 10.0.0.9" and what there is to say. Returns `ret_text`. */
-static char *describe(const struct net_route *route, const char *what, char ret_text[NET_TEXT_SIZE])
+static char *format_route_message(const struct net_route *route, const char *suffix, char ret_text[NET_TEXT_SIZE])
 {
 	char text[NET_ROUTE_STRLEN];
 
 	(void)snprintf(ret_text, NET_TEXT_SIZE, "%s %.*s%s", route->rule ? "rule" : "route",
-		       TEXT_SHOWN, net_route_format(text, route), what);
+		       TEXT_SHOWN, net_route_format(text, route), suffix);
 	return ret_text;
 }
 
-static void describe_failure(const struct net_route *route, int error, char ret_text[NET_TEXT_SIZE])
+static void format_route_error(const struct net_route *route, int error, char ret_text[NET_TEXT_SIZE])
 {
-	size_t n = strlen(describe(route, ": ", ret_text));
+	size_t n = strlen(format_route_message(route, ": ", ret_text));
 
 	(void)snprintf(ret_text + n, NET_TEXT_SIZE - n, "%s",
 		       error == -EEXIST ? "the node has one with this metric"
@@ -199,7 +199,7 @@ static void describe_failure(const struct net_route *route, int error, char ret_
 
 /* ---- all of a floating IP ---- */
 
-int routes_keep(struct net *net, const struct fip *f, const struct net_fip_config *config)
+int routes_copy_from_config(struct net *net, const struct fip *f, const struct net_fip_config *config)
 {
 	struct routes *routes = &net->routes[f - net->fips];
 	struct net_route *list = NULL;
@@ -223,67 +223,67 @@ int routes_keep(struct net *net, const struct fip *f, const struct net_fip_confi
 
 /* Rule G36: derives the routes of the key `source` from those of the node, and removes the ones
  * that no longer follow from them. Returns whether there is a new one. */
-static bool derive_source(struct net *net, struct fip *f)
+static bool update_source_routes(struct net *net, struct fip *f)
 {
 	struct routes *routes = &net->routes[f - net->fips];
-	struct net_route old[SOURCE_ROUTES], fresh[SOURCE_ROUTES];
-	int n = f->config.source ? foreign_routes_for_source(f, fresh) : -ENOENT;
+	struct net_route old[SOURCE_ROUTES], derived[SOURCE_ROUTES];
+	int n = f->config.source ? foreign_routes_derive_source(f, derived) : -ENOENT;
 	int n_old = routes->n - routes->configured;
 	bool added = false;
 
 	if (n < 0)
 		return false;
 	for (int i = 0; i < n; i++) {
-		const struct net_route route = complete(net, f, &fresh[i]);
+		const struct net_route route = fill_route_defaults(net, f, &derived[i]);
 
-		added |= !has(net, f, &route);
+		added |= !fip_has_route(net, f, &route);
 	}
 	memcpy(old, routes->list + routes->configured, sizeof old);
-	memcpy(routes->list + routes->configured, fresh, (size_t)n * sizeof *fresh);
+	memcpy(routes->list + routes->configured, derived, (size_t)n * sizeof *derived);
 	routes->n = (uint8_t)(routes->configured + n);
 	for (int i = 0; i < n_old; i++) {
-		const struct net_route route = complete(net, f, &old[i]);
+		const struct net_route route = fill_route_defaults(net, f, &old[i]);
 		/* is_same() ignores the gateway of an IPv6 route */
-		bool moved = !same_prefix(&old[i].via, &routes->list[routes->configured + i].via);
+		bool moved = !prefixes_equal(&old[i].via, &routes->list[routes->configured + i].via);
 
-		if (moved || !has(net, f, &route))
-			take_away(net, f, &old[i]);
+		if (moved || !fip_has_route(net, f, &route))
+			remove_route_unless_shared(net, f, &old[i]);
 		added |= moved;
 	}
 	return added;
 }
 
-int routes_begin(struct net *net, struct fip *f, char ret_text[NET_TEXT_SIZE])
+int routes_install_all(struct net *net, struct fip *f, char ret_text[NET_TEXT_SIZE])
 {
 	f->routes_due = f->routes_renew = false;
-	(void)derive_source(net, f);
+	(void)update_source_routes(net, f);
 	for_each_route(r, net, f)
 	{
-		int k = put(net, f, r, true);
+		int k = install_route(net, f, r, true);
 
 		if (k >= 0)
 			continue;
-		describe_failure(r, k, ret_text);
-		routes_end(net, f);
+		format_route_error(r, k, ret_text);
+		routes_remove_all(net, f);
 		return k;
 	}
 	return 0;
 }
 
-void routes_end(struct net *net, struct fip *f)
+void routes_remove_all(struct net *net, struct fip *f)
 {
-	for_each_route(r, net, f) take_away(net, f, r);
+	for_each_route(r, net, f) remove_route_unless_shared(net, f, r);
 	f->routes_due = false;
-	f->routes_why[0] = '\0';
+	f->routes_errmsg[0] = '\0';
 }
 
-void routes_renew(struct fip *f)
+void routes_schedule_reinstall(struct fip *f)
 {
 	f->routes_due = f->routes_renew = true;
 	f->routes_at = HA_TIME_ZERO;
 }
 
-void routes_look(struct net *net, bool only_missing)
+void routes_schedule_check(struct net *net, bool only_missing)
 {
 	for (size_t i = 0; i < net->fips_used; i++) {
 		struct fip *f = &net->fips[i];
@@ -291,12 +291,12 @@ void routes_look(struct net *net, bool only_missing)
 		if (!net->routes[i].list || f->state != FIP_HELD)
 			continue;
 		f->routes_due |= !only_missing;
-		if (f->routes_why[0])
+		if (f->routes_errmsg[0])
 			f->routes_at = HA_TIME_ZERO;
 	}
 }
 
-void routes_step(struct net *net, struct fip *f, ha_time now)
+void routes_repair_if_due(struct net *net, struct fip *f, ha_time now)
 {
 	const struct net_route *back = NULL, *missing = NULL;
 	bool known;
@@ -304,102 +304,102 @@ void routes_step(struct net *net, struct fip *f, ha_time now)
 
 	if (f->config.source && (ha_time_reached(f->source_at, now) ||
 				 (f->routes_due && ha_time_reached(f->routes_at, now)))) {
-		f->source_at = ha_time_add(now, SOURCE_US);
-		if (derive_source(net, f))
-			routes_renew(f);
+		f->source_at = ha_time_add(now, SOURCE_REFRESH_US);
+		if (update_source_routes(net, f))
+			routes_schedule_reinstall(f);
 	}
 	if (!f->routes_due || !ha_time_reached(f->routes_at, now))
 		return;
-	known = f->routes_renew && !f->routes_why[0]; /* the address had its event */
+	known = f->routes_renew && !f->routes_errmsg[0]; /* the address had its event */
 	for_each_route(r, net, f)
 	{
-		int k = put(net, f, r, f->routes_renew);
+		int k = install_route(net, f, r, f->routes_renew);
 
 		back = k > 0 ? r : back;
 		missing = k < 0 ? r : missing;
 		error = k < 0 ? k : error;
 	}
-	if (missing && !f->routes_why[0]) {
-		describe_failure(missing, error, f->routes_why);
-		memcpy(net_push(net, f, NET_EVENT_ROUTE_MISSING, error), f->routes_why,
-		       sizeof f->routes_why);
+	if (missing && !f->routes_errmsg[0]) {
+		format_route_error(missing, error, f->routes_errmsg);
+		memcpy(net_queue_event(net, f, NET_EVENT_ROUTE_MISSING, error), f->routes_errmsg,
+		       sizeof f->routes_errmsg);
 	} else if (back && !missing && !known) {
-		describe(back, " was gone, put back", net_push(net, f, NET_EVENT_ROUTE_BACK, 0));
+		format_route_message(back, " was gone, put back", net_queue_event(net, f, NET_EVENT_ROUTE_RESTORED, 0));
 	}
 	if (missing || (back && !known))
-		f->routes_at = ha_time_add(now, PACE_US);
+		f->routes_at = ha_time_add(now, REPAIR_INTERVAL_US);
 	if (!missing)
-		f->routes_why[0] = '\0';
+		f->routes_errmsg[0] = '\0';
 	f->routes_due = missing;
 	f->routes_renew = f->routes_renew && missing;
 }
 
-const char *net_fip_lacks_route(const struct net *net, uint16_t fip)
+const char *net_fip_get_missing_route(const struct net *net, uint16_t fip)
 {
 	const struct fip *f = &net->fips[fip];
 
-	return f->state == FIP_HELD && f->routes_why[0] ? f->routes_why : NULL;
+	return f->state == FIP_HELD && f->routes_errmsg[0] ? f->routes_errmsg : NULL;
 }
 
-static int change_routes(struct net *net, uint16_t fip, const struct net_fip_config *config)
+static int replace_fip_routes(struct net *net, uint16_t fip, const struct net_fip_config *config)
 {
 	struct routes old = net->routes[fip];
 	struct fip *f = &net->fips[fip];
 	int k;
 
 	net->routes[fip] = (struct routes){0};
-	k = routes_keep(net, f, config);
+	k = routes_copy_from_config(net, f, config);
 	if (k < 0) {
 		net->routes[fip] = old;
 		return k;
 	}
 	f->config.source = config->source;
 	if (f->state == FIP_HELD) { /* the new ones first, so that none is missing in between */
-		(void)derive_source(net, f);
-		routes_renew(f);
-		for_each_route(r, net, f) if (put(net, f, r, true) < 0) f->routes_due =
+		(void)update_source_routes(net, f);
+		routes_schedule_reinstall(f);
+		for_each_route(r, net, f) if (install_route(net, f, r, true) < 0) f->routes_due =
 			true; /* and told, when it is tried again */
 		for (uint8_t i = 0; i < old.n; i++) {
-			const struct net_route was = complete(net, f, &old.list[i]);
+			const struct net_route was = fill_route_defaults(net, f, &old.list[i]);
 
-			if (!has(net, f, &was))
-				take_away(net, f, &old.list[i]);
+			if (!fip_has_route(net, f, &was))
+				remove_route_unless_shared(net, f, &old.list[i]);
 		}
 	}
 	free(old.list);
 	return 0;
 }
 
-int net_fip_change(struct net *net, uint16_t fip, const struct net_fip_config *config, ha_time now)
+int net_fip_reconfigure(struct net *net, uint16_t fip, const struct net_fip_config *config, ha_time now)
 {
 	struct fip *f = &net->fips[fip];
 	bool other = f->config.refresh_s != config->refresh_s;
 
-	if (f->state == FIP_IDLE || f->state == FIP_ENDING)
+	if (f->state == FIP_IDLE || f->state == FIP_STOPPING)
 		return 0; /* the next start has it */
 	f->config.check_ms = config->check_ms;
 	f->config.refresh_s = config->refresh_s;
 	if (other && f->state == FIP_HELD)
-		announce_restart(f, now);
-	return change_routes(net, fip, config);
+		announce_restart_series(f, now);
+	return replace_fip_routes(net, fip, config);
 }
 
 /* ---- what a former agent left ---- */
 
-struct leftovers {
+struct orphan_routes {
 	struct net *net;
 	struct net_route *list;
 	size_t n;
 };
 
-static int collect(const struct nlmsghdr *message, void *arg)
+static int collect_orphan_route(const struct nlmsghdr *message, void *arg)
 {
-	struct leftovers *left = arg;
+	struct orphan_routes *left = arg;
 	struct net_route r, *more;
 
 	if (!message)
 		left->n = 0;
-	if (!message || netlink_parse_route(message, &r) < 0 || find_sharer(left->net, NULL, &r))
+	if (!message || netlink_parse_route(message, &r) < 0 || find_fip_sharing_route(left->net, NULL, &r))
 		return 0;
 	more = reallocarray(left->list, left->n + 1, sizeof *more);
 	if (!more)
@@ -409,16 +409,16 @@ static int collect(const struct nlmsghdr *message, void *arg)
 	return 0;
 }
 
-int routes_clean(struct net *net)
+int routes_remove_orphans(struct net *net)
 {
-	struct leftovers left = {.net = net};
+	struct orphan_routes left = {.net = net};
 	int failed = 0, r;
 
 	for (int i = 0; i < 4; i++) {
 		const struct net_route like = {.rule = i & 2,
 					       .to.family = i & 1 ? AF_INET6 : AF_INET};
 
-		r = netlink_dump_routes(&net->netlink, &like, collect, &left);
+		r = netlink_dump_routes(&net->netlink, &like, collect_orphan_route, &left);
 		for (size_t k = 0; r >= 0 && k < left.n; k++) {
 			r = netlink_route_delete(&net->netlink, &left.list[k]);
 			r = r == -ESRCH || r == -ENOENT ? 0 : r;

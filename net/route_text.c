@@ -16,9 +16,9 @@
 
 /* ---- reading ---- */
 
-#define refuse(why, ...) say_why(why, NET_ROUTE_WHY, -EINVAL, __VA_ARGS__)
+#define reject_route(why, ...) set_errmsg(why, NET_ROUTE_ERRMSG_SIZE, -EINVAL, __VA_ARGS__)
 
-static struct net_prefix without_host_part(const struct net_prefix *prefix)
+static struct net_prefix mask_host_bits(const struct net_prefix *prefix)
 {
 	struct net_prefix p = {.family = prefix->family, .length = prefix->length};
 
@@ -38,105 +38,105 @@ static char *format_prefix(char buf[static NET_IP_STRLEN + 4], const struct net_
 	return buf;
 }
 
-static int read_prefix(const char *text, struct net_prefix *ret, char why[static NET_ROUTE_WHY])
+static int parse_prefix(const char *text, struct net_prefix *ret, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	struct net_prefix p = {.family = strchr(text, ':') ? AF_INET6 : AF_INET}, net;
-	char host[WORD_SIZE], right[NET_IP_STRLEN + 4];
+	char host[WORD_SIZE], corrected[NET_IP_STRLEN + 4];
 	size_t n = strcspn(text, "/");
 	uint64_t length = net_ip_bits(p.family);
 
 	(void)snprintf(host, sizeof host, "%.*s", (int)n, text);
 	if (inet_pton(p.family, host, p.bytes) != 1 ||
 	    (text[n] && parse_u64(text + n + 1, 0, length, &length) < 0))
-		return refuse(why, "\"%s\" is not an IPv4 or IPv6 address with or without prefix",
+		return reject_route(errmsg, "\"%s\" is not an IPv4 or IPv6 address with or without prefix",
 			      text);
 	p.length = (uint8_t)length;
-	net = without_host_part(&p);
+	net = mask_host_bits(&p);
 	if (memcmp(net.bytes, p.bytes, sizeof p.bytes) != 0)
-		return refuse(why, "%s is an address within a network. Write %s", text,
-			      format_prefix(right, &net));
+		return reject_route(errmsg, "%s is an address within a network. Write %s", text,
+			      format_prefix(corrected, &net));
 	*ret = p;
 	return 0;
 }
 
-static int read_address(const char *text, struct net_prefix *ret, char why[static NET_ROUTE_WHY])
+static int parse_plain_address(const char *text, struct net_prefix *ret, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
-	return strchr(text, '/') ? refuse(why, "%s must be an address without a prefix", text)
-				 : read_prefix(text, ret, why);
+	return strchr(text, '/') ? reject_route(errmsg, "%s must be an address without a prefix", text)
+				 : parse_prefix(text, ret, errmsg);
 }
 
-static int read_number(const char *text, uint32_t least, uint32_t most, uint32_t *ret,
-		       char why[static NET_ROUTE_WHY])
+static int parse_ranged_number(const char *text, uint32_t min, uint32_t max, uint32_t *ret,
+		       char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	uint64_t n;
 
-	if (parse_u64(text, least, most, &n) < 0)
-		return refuse(why, "\"%s\" must be a number from %u to %u", text, least, most);
+	if (parse_u64(text, min, max, &n) < 0)
+		return reject_route(errmsg, "\"%s\" must be a number from %u to %u", text, min, max);
 	*ret = (uint32_t)n;
 	return 0;
 }
 
-static int read_via(const char *text, struct net_route *r, char why[static NET_ROUTE_WHY])
+static int parse_via_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
-	return read_address(text, &r->via, why);
+	return parse_plain_address(text, &r->via, errmsg);
 }
 
-static int read_source(const char *text, struct net_route *r, char why[static NET_ROUTE_WHY])
+static int parse_src_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	r->any_source = strcmp(text, "none") == 0;
-	return r->any_source ? 0 : read_address(text, &r->from, why);
+	return r->any_source ? 0 : parse_plain_address(text, &r->from, errmsg);
 }
 
-static int read_from(const char *text, struct net_route *r, char why[static NET_ROUTE_WHY])
+static int parse_from_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	r->any_source = strcmp(text, "all") == 0;
-	return r->any_source ? 0 : read_prefix(text, &r->from, why);
+	return r->any_source ? 0 : parse_prefix(text, &r->from, errmsg);
 }
 
-static int read_to(const char *text, struct net_route *r, char why[static NET_ROUTE_WHY])
+static int parse_to_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
-	return read_prefix(text, &r->to, why);
+	return parse_prefix(text, &r->to, errmsg);
 }
 
-static int read_interface(const char *text, struct net_route *r, char why[static NET_ROUTE_WHY])
+static int parse_interface_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	if (strlen(text) >= sizeof r->interface || strchr(text, '/'))
-		return refuse(why, "\"%s\" is not a valid name of an interface", text);
+		return reject_route(errmsg, "\"%s\" is not a valid name of an interface", text);
 	(void)snprintf(r->interface, sizeof r->interface, "%s", text);
 	return 0;
 }
 
-static int read_table(const char *text, struct net_route *r, char why[static NET_ROUTE_WHY])
+static int parse_table_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	int k = 0;
 
 	r->table = TABLE_MAIN;
 	if (strcmp(text, "main") != 0)
-		k = read_number(text, 1, UINT32_MAX, &r->table, why);
-	return r->table == TABLE_LOCAL ? refuse(why, "table 255 belongs to the kernel") : k;
+		k = parse_ranged_number(text, 1, UINT32_MAX, &r->table, errmsg);
+	return r->table == TABLE_LOCAL ? reject_route(errmsg, "table 255 belongs to the kernel") : k;
 }
 
-static int read_metric(const char *text, struct net_route *r, char why[static NET_ROUTE_WHY])
+static int parse_metric_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
-	return read_number(text, 1, UINT32_MAX, &r->metric, why);
+	return parse_ranged_number(text, 1, UINT32_MAX, &r->metric, errmsg);
 }
 
-static int read_mtu(const char *text, struct net_route *r, char why[static NET_ROUTE_WHY])
+static int parse_mtu_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
-	return read_number(text, 68, 65535, &r->mtu, why);
+	return parse_ranged_number(text, 68, 65535, &r->mtu, errmsg);
 }
 
-static int read_suppress(const char *text, struct net_route *r, char why[static NET_ROUTE_WHY])
+static int parse_suppress_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	uint32_t length = 0;
-	int k = read_number(text, 0, 128, &length, why);
+	int k = parse_ranged_number(text, 0, 128, &length, errmsg);
 
 	r->suppress = (uint8_t)(length + 1);
 	return k;
 }
 
 /* "1", "0x10" or "0x10/0xf0" */
-static int read_mark(const char *text, struct net_route *r, char why[static NET_ROUTE_WHY])
+static int parse_fwmark_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	char *end;
 	unsigned long mark = strtoul(text, &end, 0), mask = UINT32_MAX;
@@ -145,7 +145,7 @@ static int read_mark(const char *text, struct net_route *r, char why[static NET_
 		mask = strtoul(end + 1, &end, 0);
 	if (!strchr("0123456789", *text) || *end || mark == 0 || mark > UINT32_MAX || mask == 0 ||
 	    mask > UINT32_MAX)
-		return refuse(why, "\"%s\" is not a mark, such as 1 or 0x10/0xf0", text);
+		return reject_route(errmsg, "\"%s\" is not a mark, such as 1 or 0x10/0xf0", text);
 	r->mark = (uint32_t)mark;
 	r->mark_mask = (uint32_t)mask;
 	return 0;
@@ -153,23 +153,23 @@ static int read_mark(const char *text, struct net_route *r, char why[static NET_
 
 enum { ROUTE = 1, RULE = 2 };
 
-static const struct word {
+static const struct keyword {
 	const char *name;
-	unsigned int of;
-	int (*read)(const char *text, struct net_route *r, char why[static NET_ROUTE_WHY]);
-} words[] = {
-	{"via", ROUTE, read_via},	 {"src", ROUTE, read_source},
-	{"dev", ROUTE, read_interface},	 {"metric", ROUTE, read_metric},
-	{"mtu", ROUTE, read_mtu},	 {"from", RULE, read_from},
-	{"to", RULE, read_to},		 {"iif", RULE, read_interface},
-	{"fwmark", RULE, read_mark},	 {"suppress_prefixlength", RULE, read_suppress},
-	{"priority", RULE, read_metric}, {"table", ROUTE | RULE, read_table},
-	{"lookup", RULE, read_table}, /* as `ip rule` shows it */
+	unsigned int applies_to;
+	int (*read)(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE]);
+} keywords[] = {
+	{"via", ROUTE, parse_via_option},	 {"src", ROUTE, parse_src_option},
+	{"dev", ROUTE, parse_interface_option},	 {"metric", ROUTE, parse_metric_option},
+	{"mtu", ROUTE, parse_mtu_option},	 {"from", RULE, parse_from_option},
+	{"to", RULE, parse_to_option},		 {"iif", RULE, parse_interface_option},
+	{"fwmark", RULE, parse_fwmark_option},	 {"suppress_prefixlength", RULE, parse_suppress_option},
+	{"priority", RULE, parse_metric_option}, {"table", ROUTE | RULE, parse_table_option},
+	{"lookup", RULE, parse_table_option}, /* as `ip rule` shows it */
 };
-#define WORDS (sizeof words / sizeof *words)
+#define KEYWORD_COUNT (sizeof keywords / sizeof *keywords)
 
 /* The next word of a text, "" at its end. */
-static const char *take_word(const char **text, char ret[static WORD_SIZE])
+static const char *next_token(const char **text, char ret[static WORD_SIZE])
 {
 	size_t n;
 
@@ -180,22 +180,22 @@ static const char *take_word(const char **text, char ret[static WORD_SIZE])
 	return ret;
 }
 
-static int refuse_word(const char *name, unsigned int of, char why[static NET_ROUTE_WHY])
+static int reject_unknown_keyword(const char *name, unsigned int of, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
-	int n = snprintf(why, NET_ROUTE_WHY, "\"%s\" is not known here. There are", name);
+	int n = snprintf(errmsg, NET_ROUTE_ERRMSG_SIZE, "\"%s\" is not known here. There are", name);
 
-	for (size_t i = 0; i < WORDS && n < NET_ROUTE_WHY; i++)
-		if (words[i].of & of && words[i].read != read_table)
-			n += snprintf(why + n, NET_ROUTE_WHY - (size_t)n, " %s,", words[i].name);
-	if (n < NET_ROUTE_WHY)
-		(void)snprintf(why + n, NET_ROUTE_WHY - (size_t)n, " table%s",
+	for (size_t i = 0; i < KEYWORD_COUNT && n < NET_ROUTE_ERRMSG_SIZE; i++)
+		if (keywords[i].applies_to & of && keywords[i].read != parse_table_option)
+			n += snprintf(errmsg + n, NET_ROUTE_ERRMSG_SIZE - (size_t)n, " %s,", keywords[i].name);
+	if (n < NET_ROUTE_ERRMSG_SIZE)
+		(void)snprintf(errmsg + n, NET_ROUTE_ERRMSG_SIZE - (size_t)n, " table%s",
 			       of == ROUTE ? ", onlink" : "");
 	return -EINVAL;
 }
 
 /* One word and its value. */
-static int read_pair(const char *name, const char **text, struct net_route *r, unsigned int *seen,
-		     char why[static NET_ROUTE_WHY])
+static int parse_keyword_and_value(const char *name, const char **text, struct net_route *r, unsigned int *seen,
+		     char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	unsigned int of = r->rule ? RULE : ROUTE;
 	char value[WORD_SIZE];
@@ -205,16 +205,16 @@ static int read_pair(const char *name, const char **text, struct net_route *r, u
 		r->onlink = true;
 		return 0;
 	}
-	while (i < WORDS && (!(words[i].of & of) || strcmp(words[i].name, name) != 0))
+	while (i < KEYWORD_COUNT && (!(keywords[i].applies_to & of) || strcmp(keywords[i].name, name) != 0))
 		i++;
-	if (i == WORDS)
-		return refuse_word(name, of, why);
+	if (i == KEYWORD_COUNT)
+		return reject_unknown_keyword(name, of, errmsg);
 	if (*seen & 1U << i)
-		return refuse(why, "\"%s\" is there twice", name);
+		return reject_route(errmsg, "\"%s\" is there twice", name);
 	*seen |= 1U << i;
-	if (!*take_word(text, value))
-		return refuse(why, "a value is missing after \"%s\"", name);
-	return words[i].read(value, r, why);
+	if (!*next_token(text, value))
+		return reject_route(errmsg, "a value is missing after \"%s\"", name);
+	return keywords[i].read(value, r, errmsg);
 }
 
 int net_route_family(const struct net_route *r)
@@ -230,34 +230,34 @@ int net_route_family(const struct net_route *r)
 	return family;
 }
 
-static int check_whole(const struct net_route *r, char why[static NET_ROUTE_WHY])
+static int check_route_consistency(const struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	if (net_route_family(r) < 0)
-		return refuse(why, "IPv4 and IPv6 addresses cannot be in one route or rule");
+		return reject_route(errmsg, "IPv4 and IPv6 addresses cannot be in one route or rule");
 	if (r->rule && !r->table)
-		return refuse(why, "a rule needs a table, such as \"table 100\"");
+		return reject_route(errmsg, "a rule needs a table, such as \"table 100\"");
 	if (r->onlink && !r->via.family)
-		return refuse(why, "onlink needs a gateway, such as \"via 10.0.0.1\"");
+		return reject_route(errmsg, "onlink needs a gateway, such as \"via 10.0.0.1\"");
 	return 0;
 }
 
 int net_route_parse(const char *text, bool rule, struct net_route *ret,
-		    char ret_why[static NET_ROUTE_WHY])
+		    char ret_errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	struct net_route r = {.rule = rule};
 	char word[WORD_SIZE];
 	unsigned int seen = 0;
 	int k = 0;
 
-	if (!rule && strcmp(take_word(&text, word), "default") != 0)
+	if (!rule && strcmp(next_token(&text, word), "default") != 0)
 		k = strpbrk(word, ".:")
-			    ? read_prefix(word, &r.to, ret_why)
-			    : refuse(ret_why, "must begin with its destination, such as "
+			    ? parse_prefix(word, &r.to, ret_errmsg)
+			    : reject_route(ret_errmsg, "must begin with its destination, such as "
 					      "default or 10.9.0.0/16");
-	while (k >= 0 && *take_word(&text, word))
-		k = read_pair(word, &text, &r, &seen, ret_why);
+	while (k >= 0 && *next_token(&text, word))
+		k = parse_keyword_and_value(word, &text, &r, &seen, ret_errmsg);
 	if (k >= 0)
-		k = check_whole(&r, ret_why);
+		k = check_route_consistency(&r, ret_errmsg);
 	if (k >= 0)
 		*ret = r;
 	return k;
@@ -265,47 +265,47 @@ int net_route_parse(const char *text, bool rule, struct net_route *ret,
 
 /* ---- writing ---- */
 
-#define add(buf, ...) (void)snprintf(strchr(buf, 0), NET_ROUTE_STRLEN - strlen(buf), __VA_ARGS__)
+#define append_text(buf, ...) (void)snprintf(strchr(buf, 0), NET_ROUTE_STRLEN - strlen(buf), __VA_ARGS__)
 
-static void add_prefix(char buf[static NET_ROUTE_STRLEN], const char *word,
+static void append_prefix_option(char buf[static NET_ROUTE_STRLEN], const char *word,
 		       const struct net_prefix *prefix)
 {
 	char text[NET_IP_STRLEN + 4];
 
 	if (prefix->family)
-		add(buf, " %s %s", word, format_prefix(text, prefix));
+		append_text(buf, " %s %s", word, format_prefix(text, prefix));
 }
 
-static void add_number(char buf[static NET_ROUTE_STRLEN], const char *word, uint32_t n)
+static void append_number_option(char buf[static NET_ROUTE_STRLEN], const char *word, uint32_t n)
 {
 	if (n)
-		add(buf, " %s %u", word, n);
+		append_text(buf, " %s %u", word, n);
 }
 
-static void add_table(char buf[static NET_ROUTE_STRLEN], const struct net_route *r)
+static void append_table_option(char buf[static NET_ROUTE_STRLEN], const struct net_route *r)
 {
 	if (r->table == TABLE_MAIN)
-		add(buf, " table main");
+		append_text(buf, " table main");
 	else
-		add_number(buf, "table", r->table);
+		append_number_option(buf, "table", r->table);
 }
 
-static void add_rule(char buf[static NET_ROUTE_STRLEN], const struct net_route *r)
+static void append_rule_options(char buf[static NET_ROUTE_STRLEN], const struct net_route *r)
 {
 	if (r->any_source)
-		add(buf, " from all");
-	add_prefix(buf, "from", &r->from);
-	add_prefix(buf, "to", &r->to);
+		append_text(buf, " from all");
+	append_prefix_option(buf, "from", &r->from);
+	append_prefix_option(buf, "to", &r->to);
 	if (r->interface[0])
-		add(buf, " iif %s", r->interface);
+		append_text(buf, " iif %s", r->interface);
 	if (r->mark)
-		add(buf, " fwmark 0x%x", r->mark);
+		append_text(buf, " fwmark 0x%x", r->mark);
 	if (r->mark && r->mark_mask != UINT32_MAX)
-		add(buf, "/0x%x", r->mark_mask);
-	add_table(buf, r);
+		append_text(buf, "/0x%x", r->mark_mask);
+	append_table_option(buf, r);
 	if (r->suppress)
-		add(buf, " suppress_prefixlength %u", r->suppress - 1U);
-	add_number(buf, "priority", r->metric);
+		append_text(buf, " suppress_prefixlength %u", r->suppress - 1U);
+	append_number_option(buf, "priority", r->metric);
 }
 
 char *net_route_format(char buf[static NET_ROUTE_STRLEN], const struct net_route *route)
@@ -315,20 +315,20 @@ char *net_route_format(char buf[static NET_ROUTE_STRLEN], const struct net_route
 
 	buf[0] = '\0';
 	if (r->rule) {
-		add_rule(buf, r);
+		append_rule_options(buf, r);
 		return memmove(buf, buf + 1, strlen(buf)); /* without the first blank */
 	}
-	add(buf, "%s", r->to.family ? format_prefix(text, &r->to) : "default");
-	add_prefix(buf, "via", &r->via);
+	append_text(buf, "%s", r->to.family ? format_prefix(text, &r->to) : "default");
+	append_prefix_option(buf, "via", &r->via);
 	if (r->interface[0])
-		add(buf, " dev %s", r->interface);
+		append_text(buf, " dev %s", r->interface);
 	if (r->any_source)
-		add(buf, " src none");
-	add_prefix(buf, "src", &r->from);
-	add_table(buf, r);
-	add_number(buf, "metric", r->metric);
-	add_number(buf, "mtu", r->mtu);
+		append_text(buf, " src none");
+	append_prefix_option(buf, "src", &r->from);
+	append_table_option(buf, r);
+	append_number_option(buf, "metric", r->metric);
+	append_number_option(buf, "mtu", r->mtu);
 	if (r->onlink)
-		add(buf, " onlink");
+		append_text(buf, " onlink");
 	return buf;
 }

@@ -11,18 +11,18 @@
 /* More than any message that packet_parse_nd() has a use for. */
 #define RECEIVE_SIZE 2048
 
-static uint16_t protocol_of(const struct sock *s)
+static uint16_t socket_ethertype(const struct sock *s)
 {
 	return htons(s->family == AF_INET ? ETH_P_ARP : ETH_P_IPV6);
 }
 
-static int attach_filter(int fd, int family, const uint32_t *tails, size_t n)
+static int attach_address_filter(int fd, int family, const uint32_t *tails, size_t n)
 {
 	struct filter filter;
 	struct sock_fprog program;
 	int none = 0;
 
-	filter_build(&filter, family, tails, n);
+	filter_build_arp_nd(&filter, family, tails, n);
 	program = (struct sock_fprog){.len = filter.n, .filter = filter.code};
 	if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program)) >= 0)
 		return 0;
@@ -54,14 +54,14 @@ void sock_close(struct sock *s)
 	s->fd = -1;
 }
 
-int sock_listen(struct sock *s, const uint32_t *tails, size_t n)
+int sock_listen_for_addresses(struct sock *s, const uint32_t *tails, size_t n)
 {
-	struct sockaddr_ll any = {.sll_family = AF_PACKET, .sll_protocol = protocol_of(s)};
+	struct sockaddr_ll any = {.sll_family = AF_PACKET, .sll_protocol = socket_ethertype(s)};
 	int r;
 
 	if (!s->listening && n == 0)
 		return 0;
-	r = attach_filter(s->fd, s->family, tails, n);
+	r = attach_address_filter(s->fd, s->family, tails, n);
 	if (r < 0 || s->listening)
 		return r;
 	if (bind(s->fd, (struct sockaddr *)&any, sizeof(any)) < 0)
@@ -70,11 +70,11 @@ int sock_listen(struct sock *s, const uint32_t *tails, size_t n)
 	return 0;
 }
 
-static struct sockaddr_ll address_of(const struct sock *s, int link,
+static struct sockaddr_ll make_link_sockaddr(const struct sock *s, int link,
 				     const uint8_t mac[NET_MAC_SIZE])
 {
 	struct sockaddr_ll a = {.sll_family = AF_PACKET,
-				.sll_protocol = protocol_of(s),
+				.sll_protocol = socket_ethertype(s),
 				.sll_ifindex = link,
 				.sll_halen = NET_MAC_SIZE};
 
@@ -85,22 +85,22 @@ static struct sockaddr_ll address_of(const struct sock *s, int link,
 int sock_send(struct sock *s, int link, const uint8_t dest[NET_MAC_SIZE], const void *packet,
 	      size_t size)
 {
-	struct sockaddr_ll to = address_of(s, link, dest);
+	struct sockaddr_ll to = make_link_sockaddr(s, link, dest);
 
 	if (sendto(s->fd, packet, size, MSG_DONTWAIT, (struct sockaddr *)&to, sizeof(to)) < 0)
 		return -errno;
 	return 0;
 }
 
-void sock_send_all(struct sock *s, struct sock_letter *letters, size_t n)
+void sock_send_batch(struct sock *s, struct sock_packet *packets, size_t n)
 {
-	struct sockaddr_ll to[SOCK_TOGETHER];
-	struct iovec iov[SOCK_TOGETHER];
-	struct mmsghdr messages[SOCK_TOGETHER];
+	struct sockaddr_ll to[SOCK_BATCH_MAX];
+	struct iovec iov[SOCK_BATCH_MAX];
+	struct mmsghdr messages[SOCK_BATCH_MAX];
 
 	for (size_t i = 0; i < n; i++) {
-		to[i] = address_of(s, letters[i].link, letters[i].to);
-		iov[i] = (struct iovec){letters[i].packet, letters[i].size};
+		to[i] = make_link_sockaddr(s, packets[i].link, packets[i].to);
+		iov[i] = (struct iovec){packets[i].packet, packets[i].size};
 		messages[i] = (struct mmsghdr){.msg_hdr = {.msg_name = &to[i],
 							   .msg_namelen = sizeof(to[i]),
 							   .msg_iov = &iov[i],
@@ -110,13 +110,13 @@ void sock_send_all(struct sock *s, struct sock_letter *letters, size_t n)
 		int sent = sendmmsg(s->fd, messages + i, (unsigned int)(n - i), MSG_DONTWAIT);
 
 		for (int k = 0; k < sent; k++)
-			letters[i++].sent = true;
+			packets[i++].sent = true;
 		if (sent <= 0) /* only this letter fails; the others may have another link */
-			letters[i++].sent = false;
+			packets[i++].sent = false;
 	}
 }
 
-int sock_receive(struct sock *s, struct packet_claim *ret_claim, int *ret_link)
+int sock_receive_claim(struct sock *s, struct packet_claim *ret_claim, int *ret_link)
 {
 	uint8_t buffer[RECEIVE_SIZE];
 	struct sockaddr_ll from = {0};

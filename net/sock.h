@@ -12,7 +12,7 @@
 #include "net/packet.h"
 
 /* One packet for one link address. */
-struct sock_letter {
+struct sock_packet {
 	int link;
 	uint8_t to[NET_MAC_SIZE];
 	bool sent;
@@ -21,27 +21,27 @@ struct sock_letter {
 	uint16_t fip; /* whom it announces */
 };
 
-#define SOCK_TOGETHER 64
+#define SOCK_BATCH_MAX 64
 
 struct sock {
 	int family; /* AF_INET: ARP; AF_INET6: ND */
 	int fd;
 	bool listening;
-	size_t n_letters; /* to be sent together */
-	struct sock_letter letters[SOCK_TOGETHER];
+	size_t n_queued; /* to be sent together */
+	struct sock_packet queue[SOCK_BATCH_MAX];
 };
 
 _must_check_ int sock_open(struct sock *ret, int family);
 void sock_close(struct sock *s);
 /* From now on receives claims and probes of these addresses only (net_ip_tail). */
-_must_check_ int sock_listen(struct sock *s, const uint32_t *tails, size_t n);
+_must_check_ int sock_listen_for_addresses(struct sock *s, const uint32_t *tails, size_t n);
 /* Sends without waiting; -EAGAIN or -ENOBUFS if the link's queue is full. */
 _must_check_ int sock_send(struct sock *s, int link, const uint8_t dest[NET_MAC_SIZE],
 			   const void *packet, size_t size);
 /* As sock_send(), for up to SOCK_TOGETHER letters, with one call if nothing is wrong with any. */
-void sock_send_all(struct sock *s, struct sock_letter *letters, size_t n);
+void sock_send_batch(struct sock *s, struct sock_packet *packets, size_t n);
 /* 1: something was read; *ret_link is the link if *ret_claim is valid, else 0. 0: nothing is
  * there. */
-_must_check_ int sock_receive(struct sock *s, struct packet_claim *ret_claim, int *ret_link);
+_must_check_ int sock_receive_claim(struct sock *s, struct packet_claim *ret_claim, int *ret_link);
 
 #endif

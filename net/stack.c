@@ -13,7 +13,7 @@ struct stack {
 	size_t n;
 };
 
-static void push(struct stack *stack, const struct net_link *link)
+static void push_unique_link(struct stack *stack, const struct net_link *link)
 {
 	if (!link || stack->n == STACK_MAX)
 		return;
@@ -23,22 +23,22 @@ static void push(struct stack *stack, const struct net_link *link)
 	stack->links[stack->n++] = link;
 }
 
-static void collect(const struct net_table *t, int index, struct stack *ret)
+static void collect_lower_devices(const struct net_table *t, int index, struct stack *ret)
 {
 	ret->n = 0;
-	push(ret, table_link(t, index));
+	push_unique_link(ret, table_find_link(t, index));
 	for (size_t i = 0; i < ret->n; i++) {
 		const struct net_link *link = ret->links[i];
 
 		if (link->parent && !link->parent_namespace)
-			push(ret, table_link(t, link->parent));
+			push_unique_link(ret, table_find_link(t, link->parent));
 		for (size_t k = 0; link->kind != LINK_OTHER && k < t->n_links; k++)
 			if (t->links[k].port && t->links[k].master == link->index)
-				push(ret, &t->links[k]);
+				push_unique_link(ret, &t->links[k]);
 	}
 }
 
-static void copy_name(char ret[static NET_DEVICE_SIZE], const char *name)
+static void copy_device_name(char ret[static NET_DEVICE_SIZE], const char *name)
 {
 	(void)snprintf(ret, NET_DEVICE_SIZE, "%s", name);
 }
@@ -54,25 +54,25 @@ bool net_find_shared_device(const struct net *net, int a, int b, char ret[static
 {
 	struct stack first, second;
 
-	collect(&net->table, a, &first);
-	collect(&net->table, b, &second);
+	collect_lower_devices(&net->table, a, &first);
+	collect_lower_devices(&net->table, b, &second);
 	for (size_t i = 0; i < first.n; i++) {
 		for (size_t k = 0; k < second.n; k++) {
 			const struct net_link *x = first.links[i], *y = second.links[k];
 
 			if (x != y && !have_same_foreign_parent(x, y))
 				continue;
-			copy_name(ret, x == y ? x->name : "(on the host)");
+			copy_device_name(ret, x == y ? x->name : "(on the host)");
 			return true;
 		}
 	}
 	return false;
 }
 
-static void read_bond(const struct net_table *t, const struct net_link *bond, struct net_bond *ret)
+static void count_bond_ports(const struct net_table *t, const struct net_link *bond, struct net_bond *ret)
 {
 	*ret = (struct net_bond){0};
-	copy_name(ret->name, bond->name);
+	copy_device_name(ret->name, bond->name);
 	for (const struct net_link *port = t->links; port < t->links + t->n_links; port++) {
 		if (!port->port || port->master != bond->index)
 			continue;
@@ -80,22 +80,22 @@ static void read_bond(const struct net_table *t, const struct net_link *bond, st
 		if (net_link_is_running(port) && !port->port_failed)
 			ret->working++;
 		else if (!ret->failed_port[0])
-			copy_name(ret->failed_port, port->name);
+			copy_device_name(ret->failed_port, port->name);
 	}
 }
 
-bool net_find_weak_bond(const struct net *net, int interface, struct net_bond *ret)
+bool net_find_degraded_bond(const struct net *net, int interface, struct net_bond *ret)
 {
 	struct stack stack;
 	bool found = false;
 
-	collect(&net->table, interface, &stack);
+	collect_lower_devices(&net->table, interface, &stack);
 	for (size_t i = 0; i < stack.n; i++) {
 		struct net_bond bond;
 
 		if (stack.links[i]->kind != LINK_BOND)
 			continue;
-		read_bond(&net->table, stack.links[i], &bond);
+		count_bond_ports(&net->table, stack.links[i], &bond);
 		if (bond.working == bond.ports && bond.ports >= 2)
 			continue;
 		*ret = bond;
@@ -116,7 +116,7 @@ bool net_has_bonds(const struct net *net)
 
 int net_interface_by_name(const struct net *net, const char *name)
 {
-	const struct net_link *link = table_link_by_name(&net->table, name);
+	const struct net_link *link = table_find_link_by_name(&net->table, name);
 
 	return link ? link->index : 0;
 }
@@ -140,9 +140,9 @@ int net_interface_by_address(const struct net *net, const struct sockaddr_storag
 bool net_interface_is_up(const struct net *net, int interface,
 			 char ret_name[static NET_DEVICE_SIZE])
 {
-	const struct net_link *link = table_link(&net->table, interface);
+	const struct net_link *link = table_find_link(&net->table, interface);
 
 	if (link)
-		copy_name(ret_name, link->name);
+		copy_device_name(ret_name, link->name);
 	return link && link->flags & IFF_UP;
 }

@@ -12,48 +12,48 @@
 
 /* The only address of an interface that the configuration does not name may be the node's own,
  * configured by mistake (rule G24). */
-static bool may_be_left(const struct net *net, const struct net_table *now,
-			const struct net_address *row, const struct net_fip_config *config)
+static bool may_be_orphan(const struct net *net, const struct net_table *now,
+			const struct net_address *entry, const struct net_fip_config *config)
 {
-	const struct net_link *link = table_link(&net->table, row->link);
+	const struct net_link *link = table_find_link(&net->table, entry->link);
 
-	return !choose_ignores(net, config, link) &&
-	       (!table_is_lone(now, row) ||
-		link == table_link_by_name(&net->table, config->interface));
+	return !fip_is_ignored_on_link(net, config, link) &&
+	       (!table_is_sole_address(now, entry) ||
+		link == table_find_link_by_name(&net->table, config->interface));
 }
 
-static bool is_in_list(const struct net *net, const struct net_table *now,
-		       const struct net_address *row, const struct net_fip_config *list, size_t n)
+static bool is_configured_orphan(const struct net *net, const struct net_table *now,
+		       const struct net_address *entry, const struct net_fip_config *list, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
 		struct net_ip ip;
 
-		if (list[i].family != row->ip.family)
+		if (list[i].family != entry->ip.family)
 			continue;
 		ip = net_ip_from(list[i].family, &list[i].address);
-		if (net_ip_equal(&ip, &row->ip))
-			return may_be_left(net, now, row, &list[i]);
+		if (net_ip_equal(&ip, &entry->ip))
+			return may_be_orphan(net, now, entry, &list[i]);
 	}
 	return false;
 }
 
-static bool is_in_use(const struct net *net, const struct net_address *row)
+static bool belongs_to_active_fip(const struct net *net, const struct net_address *entry)
 {
 	for (size_t i = 0; i < net->fips_used; i++) {
 		const struct fip *f = &net->fips[i];
 
 		if ((f->state == FIP_ADDING || f->state == FIP_HELD) &&
-		    f->address.link == row->link && net_ip_equal(&f->address.ip, &row->ip))
+		    f->address.link == entry->link && net_ip_equal(&f->address.ip, &entry->ip))
 			return true;
 	}
 	return false;
 }
 
-bool net_keeps_marks(struct net *net)
+bool net_kernel_has_ifa_proto(struct net *net)
 {
-	_cleanup_(table_done) struct net_table now = {0};
+	_cleanup_(table_free_entries) struct net_table now = {0};
 
-	if (monitor_addresses(net, &now) < 0)
+	if (net_dump_addresses_to_table(net, &now) < 0)
 		return false;
 	for (size_t i = 0; i < now.n_addresses; i++)
 		if (now.addresses[i].proto) /* that of loopback has one of the kernel itself */
@@ -61,22 +61,22 @@ bool net_keeps_marks(struct net *net)
 	return false;
 }
 
-int net_clean(struct net *net, const struct net_fip_config *list, size_t n)
+int net_remove_orphans(struct net *net, const struct net_fip_config *list, size_t n)
 {
-	_cleanup_(table_done) struct net_table now = {0};
-	int removed = 0, failed = routes_clean(net), r;
+	_cleanup_(table_free_entries) struct net_table now = {0};
+	int removed = 0, failed = routes_remove_orphans(net), r;
 
-	r = monitor_addresses(net, &now);
+	r = net_dump_addresses_to_table(net, &now);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < now.n_addresses; i++) {
-		const struct net_address *row = &now.addresses[i];
+		const struct net_address *entry = &now.addresses[i];
 
-		if (row->proto != NET_ADDRESS_PROTO && !is_in_list(net, &now, row, list, n))
+		if (entry->proto != NET_ADDRESS_PROTO && !is_configured_orphan(net, &now, entry, list, n))
 			continue;
-		if (is_in_use(net, row))
+		if (belongs_to_active_fip(net, entry))
 			continue;
-		r = remove_address(net, row->link, &row->ip);
+		r = fip_remove_address_verified(net, entry->link, &entry->ip);
 		if (r < 0)
 			failed = r; /* the others go nevertheless */
 		else
@@ -89,10 +89,10 @@ int net_clean(struct net *net, const struct net_fip_config *list, size_t n)
 
 /* How often an address is taken away, then it stays: two programs that never give in help
  * nobody. */
-#define FIGHT_US (3600 * USEC_PER_SEC)
-#define FIGHTS	 5
+#define REMOVAL_WINDOW_US (3600 * USEC_PER_SEC)
+#define REMOVAL_LIMIT	 5
 
-static bool is_looked_after(const struct net *net, const struct net_ip *ip)
+static bool is_started_fip(const struct net *net, const struct net_ip *ip)
 {
 	for (size_t i = 0; i < net->fips_used; i++)
 		if (net->fips[i].state != FIP_IDLE && net_ip_equal(&net->fips[i].address.ip, ip))
@@ -100,92 +100,92 @@ static bool is_looked_after(const struct net *net, const struct net_ip *ip)
 	return false;
 }
 
-static enum net_stray judge(const struct net *net, const struct net_address *row,
+static enum net_local_dup classify_local_dup(const struct net *net, const struct net_address *entry,
 			    const struct net_fip_config *config)
 {
-	const struct net_link *link = table_link(&net->table, row->link);
-	const struct net_link *home = table_link_by_name(&net->table, config->interface);
+	const struct net_link *link = table_find_link(&net->table, entry->link);
+	const struct net_link *configured = table_find_link_by_name(&net->table, config->interface);
 
-	if (!link || row->flags & (IFA_F_TENTATIVE | IFA_F_DADFAILED))
-		return NET_STRAY_NONE; /* it is not in use */
-	if (link == home)
-		return NET_STRAY_FOUND;
-	if (row->ip.family == AF_INET6 && net_ip_is_link_local(&row->ip))
-		return NET_STRAY_NONE; /* each link may have the same link-local address */
-	if (choose_ignores(net, config, link))
-		return NET_STRAY_QUIET;
-	return table_is_lone(&net->table, row) ? NET_STRAY_LONE : NET_STRAY_FOUND;
+	if (!link || entry->flags & (IFA_F_TENTATIVE | IFA_F_DADFAILED))
+		return NET_LOCAL_DUP_NONE; /* it is not in use */
+	if (link == configured)
+		return NET_LOCAL_DUP_REMOVABLE;
+	if (entry->ip.family == AF_INET6 && net_ip_is_link_local(&entry->ip))
+		return NET_LOCAL_DUP_NONE; /* each link may have the same link-local address */
+	if (fip_is_ignored_on_link(net, config, link))
+		return NET_LOCAL_DUP_NOARP;
+	return table_is_sole_address(&net->table, entry) ? NET_LOCAL_DUP_SOLE_ADDRESS : NET_LOCAL_DUP_REMOVABLE;
 }
 
 /* The worst, of several interfaces. */
-static enum net_stray find(const struct net *net, const struct net_fip_config *config,
+static enum net_local_dup find_worst_local_dup(const struct net *net, const struct net_fip_config *config,
 			   const struct net_address **ret)
 {
 	const struct net_ip ip = net_ip_from(config->family, &config->address);
-	enum net_stray worst = NET_STRAY_NONE;
+	enum net_local_dup worst = NET_LOCAL_DUP_NONE;
 
 	for (size_t i = 0; i < net->table.n_addresses; i++) {
-		const struct net_address *row = &net->table.addresses[i];
-		enum net_stray stray =
-			net_ip_equal(&row->ip, &ip) ? judge(net, row, config) : NET_STRAY_NONE;
+		const struct net_address *entry = &net->table.addresses[i];
+		enum net_local_dup dup =
+			net_ip_equal(&entry->ip, &ip) ? classify_local_dup(net, entry, config) : NET_LOCAL_DUP_NONE;
 
-		if (stray <= worst)
+		if (dup <= worst)
 			continue;
-		worst = stray;
-		*ret = row;
+		worst = dup;
+		*ret = entry;
 	}
 	return worst;
 }
 
-static unsigned int count_removals(const struct net *net, const struct net_ip *ip, ha_time now)
+static unsigned int count_recent_removals(const struct net *net, const struct net_ip *ip, ha_time now)
 {
 	unsigned int n = 0;
 
 	for (size_t i = 0; i < REMOVALS_MAX && i < net->n_removals; i++)
 		n += net_ip_equal(&net->removals[i].ip, ip) &&
-		     ha_time_since(now, net->removals[i].at) < FIGHT_US;
+		     ha_time_since(now, net->removals[i].at) < REMOVAL_WINDOW_US;
 	return n;
 }
 
-bool net_is_contended(const struct net *net, const struct net_fip_config *config, ha_time now)
+bool net_is_address_contended(const struct net *net, const struct net_fip_config *config, ha_time now)
 {
 	const struct net_ip ip = net_ip_from(config->family, &config->address);
 
-	if (count_removals(net, &ip, now) == 0)
+	if (count_recent_removals(net, &ip, now) == 0)
 		return false;
 	for (size_t i = 0; i < net->table.n_addresses; i++) {
-		const struct net_address *row = &net->table.addresses[i];
+		const struct net_address *entry = &net->table.addresses[i];
 
-		if (net_ip_equal(&row->ip, &ip) && judge(net, row, config) == NET_STRAY_QUIET)
+		if (net_ip_equal(&entry->ip, &ip) && classify_local_dup(net, entry, config) == NET_LOCAL_DUP_NOARP)
 			return false;
 	}
 	return true;
 }
 
-enum net_stray net_find_stray(const struct net *net, const struct net_fip_config *config,
+enum net_local_dup net_find_local_dup(const struct net *net, const struct net_fip_config *config,
 			      ha_time now, char ret_interface[NET_IFNAME_MAX])
 {
-	const struct net_address *row = NULL;
-	enum net_stray stray = find(net, config, &row);
+	const struct net_address *entry = NULL;
+	enum net_local_dup dup = find_worst_local_dup(net, config, &entry);
 
-	if (stray == NET_STRAY_NONE)
-		return NET_STRAY_NONE;
-	if (stray != NET_STRAY_QUIET && is_looked_after(net, &row->ip))
-		return NET_STRAY_NONE;
-	snprintf(ret_interface, NET_IFNAME_MAX, "%s", table_link(&net->table, row->link)->name);
-	return stray == NET_STRAY_FOUND && count_removals(net, &row->ip, now) >= FIGHTS
-		       ? NET_STRAY_FOUGHT
-		       : stray;
+	if (dup == NET_LOCAL_DUP_NONE)
+		return NET_LOCAL_DUP_NONE;
+	if (dup != NET_LOCAL_DUP_NOARP && is_started_fip(net, &entry->ip))
+		return NET_LOCAL_DUP_NONE;
+	snprintf(ret_interface, NET_IFNAME_MAX, "%s", table_find_link(&net->table, entry->link)->name);
+	return dup == NET_LOCAL_DUP_REMOVABLE && count_recent_removals(net, &entry->ip, now) >= REMOVAL_LIMIT
+		       ? NET_LOCAL_DUP_RECURRING
+		       : dup;
 }
 
-int net_remove_stray(struct net *net, const struct net_fip_config *config, ha_time now)
+int net_remove_local_dup(struct net *net, const struct net_fip_config *config, ha_time now)
 {
-	const struct net_address *row = NULL;
+	const struct net_address *entry = NULL;
 
-	(void)monitor_drain(net); /* one may have come a moment ago */
-	while (find(net, config, &row) == NET_STRAY_FOUND) {
-		struct removal removal = {.ip = row->ip, .at = now};
-		int r = remove_address(net, row->link, &removal.ip);
+	(void)net_drain_notifications(net); /* one may have come a moment ago */
+	while (find_worst_local_dup(net, config, &entry) == NET_LOCAL_DUP_REMOVABLE) {
+		struct removal removal = {.ip = entry->ip, .at = now};
+		int r = fip_remove_address_verified(net, entry->link, &removal.ip);
 
 		if (r < 0)
 			return r;

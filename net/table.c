@@ -11,7 +11,7 @@
 _Static_assert(TABLE_NAME_SIZE == IF_NAMESIZE, "names are as long as the kernel's");
 _Static_assert(TABLE_ALIAS_SIZE == NET_IFNAME_MAX, "and any can be configured");
 
-void table_done(struct net_table *t)
+void table_free_entries(struct net_table *t)
 {
 	free(t->links);
 	free(t->aliases);
@@ -20,20 +20,20 @@ void table_done(struct net_table *t)
 }
 
 /* Makes room for one more item. Returns the array, moved or not, or NULL: it is as it was. */
-static void *grow(void *array, size_t n, size_t *size, size_t item)
+static void *grow_array(void *array, size_t n, size_t *size, size_t item)
 {
-	size_t wanted = *size ? *size * 2 : 32;
+	size_t new_size = *size ? *size * 2 : 32;
 	void *p;
 
 	if (n < *size)
 		return array;
-	p = reallocarray(array, wanted, item);
+	p = reallocarray(array, new_size, item);
 	if (p)
-		*size = wanted;
+		*size = new_size;
 	return p;
 }
 
-struct net_link *table_link(const struct net_table *t, int index)
+struct net_link *table_find_link(const struct net_table *t, int index)
 {
 	for (size_t i = 0; i < t->n_links; i++)
 		if (t->links[i].index == index)
@@ -41,20 +41,20 @@ struct net_link *table_link(const struct net_table *t, int index)
 	return NULL;
 }
 
-struct net_link *table_link_by_name(const struct net_table *t, const char *name)
+struct net_link *table_find_link_by_name(const struct net_table *t, const char *name)
 {
 	for (size_t i = 0; i < t->n_links; i++)
 		if (!strcmp(t->links[i].name, name))
 			return &t->links[i];
 	for (size_t i = 0; i < t->n_aliases; i++)
 		if (!strcmp(t->aliases[i].name, name))
-			return table_link(t, t->aliases[i].link);
+			return table_find_link(t, t->aliases[i].link);
 	return NULL;
 }
 
 int table_append_link(struct net_table *t, const struct net_link *link)
 {
-	struct net_link *p = grow(t->links, t->n_links, &t->links_size, sizeof(*p));
+	struct net_link *p = grow_array(t->links, t->n_links, &t->links_size, sizeof(*p));
 
 	if (!p)
 		return -ENOMEM;
@@ -65,7 +65,7 @@ int table_append_link(struct net_table *t, const struct net_link *link)
 
 int table_put_link(struct net_table *t, const struct net_link *link)
 {
-	struct net_link *old = table_link(t, link->index);
+	struct net_link *old = table_find_link(t, link->index);
 	int r;
 
 	if (old) {
@@ -78,7 +78,7 @@ int table_put_link(struct net_table *t, const struct net_link *link)
 
 int table_append_alias(struct net_table *t, int link, const char *name)
 {
-	struct net_alias *p = grow(t->aliases, t->n_aliases, &t->aliases_size, sizeof(*p));
+	struct net_alias *p = grow_array(t->aliases, t->n_aliases, &t->aliases_size, sizeof(*p));
 
 	if (!p)
 		return -ENOMEM;
@@ -101,13 +101,13 @@ size_t table_drop_aliases(struct net_table *t, int link)
 }
 
 /* The same address may be on one link twice, with different prefixes. */
-static struct net_address *find_row(const struct net_table *t, const struct net_address *row)
+static struct net_address *find_exact_address(const struct net_table *t, const struct net_address *entry)
 {
 	for (size_t i = 0; i < t->n_addresses; i++) {
 		struct net_address *a = &t->addresses[i];
 
-		if (a->link == row->link && a->prefix == row->prefix &&
-		    net_ip_equal(&a->ip, &row->ip))
+		if (a->link == entry->link && a->prefix == entry->prefix &&
+		    net_ip_equal(&a->ip, &entry->ip))
 			return a;
 	}
 	return NULL;
@@ -117,7 +117,7 @@ int table_append_address(struct net_table *t, const struct net_address *address)
 {
 	struct net_address *p;
 
-	p = grow(t->addresses, t->n_addresses, &t->addresses_size, sizeof(*p));
+	p = grow_array(t->addresses, t->n_addresses, &t->addresses_size, sizeof(*p));
 	if (!p)
 		return -ENOMEM;
 	t->addresses = p;
@@ -127,7 +127,7 @@ int table_append_address(struct net_table *t, const struct net_address *address)
 
 int table_put_address(struct net_table *t, const struct net_address *address)
 {
-	struct net_address *old = find_row(t, address);
+	struct net_address *old = find_exact_address(t, address);
 	int r;
 
 	if (old) {
@@ -140,7 +140,7 @@ int table_put_address(struct net_table *t, const struct net_address *address)
 
 void table_drop_address(struct net_table *t, const struct net_address *address)
 {
-	struct net_address *old = find_row(t, address);
+	struct net_address *old = find_exact_address(t, address);
 
 	if (old)
 		*old = t->addresses[--t->n_addresses];
@@ -148,7 +148,7 @@ void table_drop_address(struct net_table *t, const struct net_address *address)
 
 void table_drop_link(struct net_table *t, int index)
 {
-	struct net_link *old = table_link(t, index);
+	struct net_link *old = table_find_link(t, index);
 	size_t kept = 0;
 
 	if (old)
@@ -160,7 +160,7 @@ void table_drop_link(struct net_table *t, int index)
 	t->n_addresses = kept;
 }
 
-const struct net_address *table_address(const struct net_table *t, int link,
+const struct net_address *table_find_address(const struct net_table *t, int link,
 					const struct net_ip *ip)
 {
 	for (size_t i = 0; i < t->n_addresses; i++)
@@ -169,7 +169,7 @@ const struct net_address *table_address(const struct net_table *t, int link,
 	return NULL;
 }
 
-const struct net_address *table_address_elsewhere(const struct net_table *t, int link,
+const struct net_address *table_find_on_other_link(const struct net_table *t, int link,
 						  const struct net_ip *ip)
 {
 	for (size_t i = 0; i < t->n_addresses; i++) {
@@ -178,18 +178,18 @@ const struct net_address *table_address_elsewhere(const struct net_table *t, int
 
 		if (a->link == link || !net_ip_equal(&a->ip, ip))
 			continue;
-		on = table_link(t, a->link);
-		if (a->proto == NET_ADDRESS_PROTO || !on || !net_link_is_quiet(on))
+		on = table_find_link(t, a->link);
+		if (a->proto == NET_ADDRESS_PROTO || !on || !net_link_is_noarp(on))
 			return a;
 	}
 	return NULL;
 }
 
 /* `a` is a better home than `b`; both contain the address. */
-static bool subnet_is_better(const struct net_table *t, const struct net_address *a,
+static bool is_better_subnet_match(const struct net_table *t, const struct net_address *a,
 			     const struct net_address *b)
 {
-	const struct net_link *link_a = table_link(t, a->link), *link_b = table_link(t, b->link);
+	const struct net_link *link_a = table_find_link(t, a->link), *link_b = table_find_link(t, b->link);
 	bool runs_a = link_a && net_link_is_running(link_a);
 	bool runs_b = link_b && net_link_is_running(link_b);
 
@@ -200,7 +200,7 @@ static bool subnet_is_better(const struct net_table *t, const struct net_address
 	return a->link < b->link;
 }
 
-const struct net_address *table_subnet(const struct net_table *t, int link, const struct net_ip *ip)
+const struct net_address *table_find_subnet_address(const struct net_table *t, int link, const struct net_ip *ip)
 {
 	const struct net_address *best = NULL;
 
@@ -213,16 +213,16 @@ const struct net_address *table_subnet(const struct net_table *t, int link, cons
 			continue;
 		if (link && a->link != link)
 			continue;
-		on = table_link(t, a->link);
+		on = table_find_link(t, a->link);
 		if (!link && (!on || !(on->flags & IFF_UP) || on->port))
 			continue;
-		if (!best || subnet_is_better(t, a, best))
+		if (!best || is_better_subnet_match(t, a, best))
 			best = a;
 	}
 	return best;
 }
 
-const struct net_address *table_link_local(const struct net_table *t, int link)
+const struct net_address *table_find_link_local(const struct net_table *t, int link)
 {
 	for (size_t i = 0; i < t->n_addresses; i++) {
 		const struct net_address *a = &t->addresses[i];
@@ -242,7 +242,7 @@ bool table_is_local_mac(const struct net_table *t, const uint8_t mac[NET_MAC_SIZ
 	return false;
 }
 
-bool table_has_dependents(const struct net_table *t, const struct net_address *address)
+bool table_has_secondaries(const struct net_table *t, const struct net_address *address)
 {
 	if (address->ip.family != AF_INET || address->flags & IFA_F_SECONDARY)
 		return false;
@@ -257,7 +257,7 @@ bool table_has_dependents(const struct net_table *t, const struct net_address *a
 	return false;
 }
 
-bool table_is_lone(const struct net_table *t, const struct net_address *address)
+bool table_is_sole_address(const struct net_table *t, const struct net_address *address)
 {
 	for (size_t i = 0; i < t->n_addresses; i++) {
 		const struct net_address *a = &t->addresses[i];
@@ -277,13 +277,13 @@ bool net_link_is_running(const struct net_link *link)
 	return (link->flags & all) == all;
 }
 
-bool net_link_has_neighbours(const struct net_link *link)
+bool net_link_uses_arp(const struct net_link *link)
 {
 	return link->type == ARPHRD_ETHER && link->has_mac &&
 	       !(link->flags & (IFF_NOARP | IFF_LOOPBACK));
 }
 
-bool net_link_is_quiet(const struct net_link *link)
+bool net_link_is_noarp(const struct net_link *link)
 {
 	return link->flags & (IFF_LOOPBACK | IFF_NOARP);
 }

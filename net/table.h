@@ -67,7 +67,7 @@ struct net_table {
 };
 
 /* Frees what it holds; an all-zero table is an empty one. */
-void table_done(struct net_table *t);
+void table_free_entries(struct net_table *t);
 
 /* Add (result 1) or replace (0). -ENOMEM. */
 _must_check_ int table_put_link(struct net_table *t, const struct net_link *link);
@@ -83,33 +83,33 @@ void table_drop_link(struct net_table *t, int index);
 void table_drop_address(struct net_table *t, const struct net_address *address);
 
 /* The results are valid until the table changes. */
-struct net_link *table_link(const struct net_table *t, int index);
+struct net_link *table_find_link(const struct net_table *t, int index);
 /* By any of its names. */
-struct net_link *table_link_by_name(const struct net_table *t, const char *name);
-const struct net_address *table_address(const struct net_table *t, int link,
+struct net_link *table_find_link_by_name(const struct net_table *t, const char *name);
+const struct net_address *table_find_address(const struct net_table *t, int link,
 					const struct net_ip *ip);
 /* The same address on any link but `link`, or NULL. One of somebody else on a quiet link does not
  * count (net_link_is_quiet()). */
-const struct net_address *table_address_elsewhere(const struct net_table *t, int link,
+const struct net_address *table_find_on_other_link(const struct net_table *t, int link,
 						  const struct net_ip *ip);
 /* The address of somebody else (neither `ip` itself nor marked as ours) whose subnet contains
  * `ip`, on `link` (0: on any link that is up and no port): longest prefix, then a running link,
  * then the lowest index. NULL if there is none. */
-const struct net_address *table_subnet(const struct net_table *t, int link,
+const struct net_address *table_find_subnet_address(const struct net_table *t, int link,
 				       const struct net_ip *ip);
-const struct net_address *table_link_local(const struct net_table *t, int link);
+const struct net_address *table_find_link_local(const struct net_table *t, int link);
 bool table_is_local_mac(const struct net_table *t, const uint8_t mac[NET_MAC_SIZE]);
 /* The link of this address has no other one of this family, but for link-local ones and ours: it is
  * the node's own, in all likelihood. */
-bool table_is_lone(const struct net_table *t, const struct net_address *address);
+bool table_is_sole_address(const struct net_table *t, const struct net_address *address);
 /* Other IPv4 addresses hang on this one: without promotion the kernel removes them with it. */
-bool table_has_dependents(const struct net_table *t, const struct net_address *address);
+bool table_has_secondaries(const struct net_table *t, const struct net_address *address);
 
 bool net_link_is_running(const struct net_link *link);
 /* Has neighbours that ARP or ND can reach: Ethernet and what looks like it. */
-bool net_link_has_neighbours(const struct net_link *link);
+bool net_link_uses_arp(const struct net_link *link);
 /* Answers nobody for its addresses: loopback, dummy interfaces, tunnels. Servers behind a load
  * balancer (LVS, direct routing) have the address that it serves there. */
-bool net_link_is_quiet(const struct net_link *link);
+bool net_link_is_noarp(const struct net_link *link);
 
 #endif

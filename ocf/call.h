@@ -6,22 +6,22 @@
 
 #include "ocf/values.h"
 
-enum call_tool { CALL_ATTRIBUTE, CALL_MASTER, CALL_UPDATER };
-enum call_verb { CALL_QUERY, CALL_SET, CALL_DELETE };
+enum attr_tool { TOOL_CRM_ATTRIBUTE, TOOL_CRM_MASTER, TOOL_ATTRD_UPDATER };
+enum attr_action { CALL_QUERY, CALL_SET, CALL_DELETE };
 
 /* Texts are those of the arguments. */
-struct call {
-	enum call_verb verb;
-	enum lifetime lifetime;
+struct attr_call {
+	enum attr_action action;
+	enum attr_lifetime lifetime;
 	const char *node;     /* NULL: this one; "": the cluster */
 	const char *name;     /* NULL: the score */
 	const char *resource; /* whose score; NULL: its own */
-	const char *value, *fallback;
+	const char *value, *default_value;
 	bool quiet;
 	bool all; /* nodes */
 };
 
 /* -EINVAL: the real tool would refuse it, or does something that ours cannot. */
-_must_check_ int call_parse(enum call_tool tool, int argc, char **argv, struct call *ret);
+_must_check_ int attr_args_parse(enum attr_tool tool, int argc, char **argv, struct attr_call *ret);
 
 #endif

@@ -8,99 +8,99 @@
 
 /* ---- the status ---- */
 
-static const json_t *row_of(const struct scene *s)
+static const json_t *get_resource_status(const struct ocf_context *s)
 {
-	return field_find(s->status, "resources", s->resource);
+	return field_find_by_name(s->status, "resources", s->resource);
 }
 
-json_int_t scene_epoch(const struct scene *s)
+json_int_t ocf_view_epoch(const struct ocf_context *s)
 {
-	return field_bool(s->status, "lease_valid")
-		       ? field_integer(field_object(s->status, "view"), "epoch")
+	return field_get_bool(s->status, "lease_valid")
+		       ? field_get_int(field_get_object(s->status, "view"), "epoch")
 		       : 0;
 }
 
-bool scene_is_member(const struct scene *s, const char *node)
+bool ocf_is_member(const struct ocf_context *s, const char *node)
 {
-	return names_have(field_array(field_object(s->status, "view"), "members"), node);
+	return string_array_contains(field_get_array(field_get_object(s->status, "view"), "members"), node);
 }
 
-const json_t *scene_group(const struct scene *s)
+const json_t *ocf_group_status(const struct ocf_context *s)
 {
-	return field_find(s->status, "groups", field_string(row_of(s), "group"));
+	return field_find_by_name(s->status, "groups", field_get_string(get_resource_status(s), "group"));
 }
 
-const char *scene_promoted(const struct scene *s)
+const char *ocf_promoted_node(const struct ocf_context *s)
 {
-	return field_is(row_of(s), "status", "Online") ? field_string(row_of(s), "current") : "";
+	return field_equals(get_resource_status(s), "status", "Online") ? field_get_string(get_resource_status(s), "current") : "";
 }
 
-bool scene_is_demoting(const struct scene *s, const char *node)
+bool ocf_is_demoting(const struct ocf_context *s, const char *node)
 {
-	return field_is(row_of(s), "status", "Offline Pending") &&
-	       field_is(row_of(s), "current", node);
+	return field_equals(get_resource_status(s), "status", "Offline Pending") &&
+	       field_equals(get_resource_status(s), "current", node);
 }
 
-bool scene_is_active(const struct scene *s, const char *node)
+bool ocf_is_instance_active(const struct ocf_context *s, const char *node)
 {
-	const json_t *row = row_of(s);
+	const json_t *entry = get_resource_status(s);
 	bool has_group =
-		field_is(row, "current", node) &&
-		(field_is(row, "status", "Online") || field_is(row, "status", "Online Pending") ||
-		 field_is(row, "status", "Offline Pending"));
+		field_equals(entry, "current", node) &&
+		(field_equals(entry, "status", "Online") || field_equals(entry, "status", "Online Pending") ||
+		 field_equals(entry, "status", "Offline Pending"));
 
-	return scene_is_member(s, node) &&
-	       (has_group || names_have(field_array(row, "standby"), node));
+	return ocf_is_member(s, node) &&
+	       (has_group || string_array_contains(field_get_array(entry, "standby"), node));
 }
 
 /* ---- rule G72 ---- */
 
 /* With an arbiter both nodes can have a view of their own, each with the next epoch. */
-static bool follows_directly(const struct scene *s, const json_t *server)
+static bool has_no_intervening_view(const struct ocf_context *s, const json_t *server)
 {
-	const json_t *known = field_object(s->values, "known");
-	json_int_t step = scene_epoch(s) - field_integer(known, "epoch");
+	const json_t *known = field_get_object(s->values, "known");
+	json_int_t step = ocf_view_epoch(s) - field_get_int(known, "epoch");
 	const json_t *disk = json_object_get(s->status, "disk_epoch");
 	bool by_disk =
-		json_is_integer(disk) && json_integer_value(disk) <= field_integer(known, "epoch");
+		json_is_integer(disk) && json_integer_value(disk) <= field_get_int(known, "epoch");
 
-	return (step == 0 || (step == 1 && !field_bool(s->status, "alone")) || by_disk) &&
-	       field_integer(field_object(known, "lives"), field_string(server, "name")) ==
-		       field_integer(server, "incarnation");
+	return (step == 0 || (step == 1 && !field_get_bool(s->status, "alone")) || by_disk) &&
+	       field_get_int(field_get_object(known, "lives"), field_get_string(server, "name")) ==
+		       field_get_int(server, "incarnation");
 }
 
-bool judge_current(const struct scene *s, const json_t *knowing)
+bool ocf_attrs_are_current(const struct ocf_context *s, const json_t *informed)
 {
-	const json_t *lives = field_object(field_object(s->values, "known"), "lives"), *server;
+	const json_t *incarnations = field_get_object(field_get_object(s->values, "known"), "lives"), *server;
 	json_int_t votes = 0, total = 0;
 	bool all = true, last = true, direct = false, any = false;
 
 	field_each (server, s->status, "servers") {
-		const char *name = field_string(server, "name");
-		bool member = scene_is_member(s, name), knows = member && names_have(knowing, name);
-		bool was_there = json_object_get(lives, name);
+		const char *name = field_get_string(server, "name");
+		bool member = ocf_is_member(s, name), knows = member && string_array_contains(informed, name);
+		bool was_there = json_object_get(incarnations, name);
 
-		total += field_integer(server, "votes");
-		votes += knows ? field_integer(server, "votes") : 0;
+		total += field_get_int(server, "votes");
+		votes += knows ? field_get_int(server, "votes") : 0;
 		all &= member;
 		any |= was_there;
 		last &= knows || !was_there;
-		direct |= knows && was_there && follows_directly(s, server);
+		direct |= knows && was_there && has_no_intervening_view(s, server);
 	}
-	return scene_epoch(s) && (all || 2 * votes > total || (any && last) || direct);
+	return ocf_view_epoch(s) && (all || 2 * votes > total || (any && last) || direct);
 }
 
-bool judge_still_current(const struct scene *s)
+bool ocf_attrs_still_current(const struct ocf_context *s)
 {
-	const json_t *known = field_object(s->values, "known"), *server;
-	bool same = scene_epoch(s) && scene_epoch(s) == field_integer(known, "epoch");
+	const json_t *known = field_get_object(s->values, "known"), *server;
+	bool same = ocf_view_epoch(s) && ocf_view_epoch(s) == field_get_int(known, "epoch");
 
 	/* two halves that never met may have used the same number */
 	field_each (server, s->status, "servers") {
-		const char *name = field_string(server, "name");
+		const char *name = field_get_string(server, "name");
 
-		same &= field_integer(field_object(known, "lives"), name) ==
-			(scene_is_member(s, name) ? field_integer(server, "incarnation") : 0);
+		same &= field_get_int(field_get_object(known, "lives"), name) ==
+			(ocf_is_member(s, name) ? field_get_int(server, "incarnation") : 0);
 	}
 	return same;
 }
@@ -108,15 +108,15 @@ bool judge_still_current(const struct scene *s)
 /* ---- rules G76 and G77 ---- */
 
 /* False: it has none. What is no number counts as 0. */
-static bool score_of(const struct scene *s, const char *node, long *ret)
+static bool get_promotion_score(const struct ocf_context *s, const char *node, long *ret)
 {
-	char name[VALUE_NAME_MAX];
+	char name[ATTR_NAME_MAX];
 	const char *text;
 
 	(void)snprintf(name, sizeof name, SCORE_PREFIX "%s", s->resource);
-	text = values_get(s->values, REBOOT(node, name));
+	text = attrs_get(s->values, TRANSIENT_ATTR(node, name));
 	if (!text)
-		text = values_get(s->values, FOREVER(node, name));
+		text = attrs_get(s->values, PERMANENT_ATTR(node, name));
 	if (!text)
 		return false;
 	*ret = strcasecmp(text + (*text == '+'), "INFINITY") == 0 ? SCORE_MAX
@@ -124,70 +124,70 @@ static bool score_of(const struct scene *s, const char *node, long *ret)
 	return true;
 }
 
-bool judge_has_word(const struct scene *s, const char *node)
+bool ocf_has_admin_override(const struct ocf_context *s, const char *node)
 {
-	const char *word = values_get(s->values, FOREVER(node, VALUE_WORD));
+	const char *override = attrs_get(s->values, PERMANENT_ATTR(node, ATTR_OVERRIDE));
 
-	return word && scene_epoch(s) && strtoll(word, NULL, 10) == scene_epoch(s);
+	return override && ocf_view_epoch(s) && strtoll(override, NULL, 10) == ocf_view_epoch(s);
 }
 
-enum fitness judge_fitness(const struct scene *s, const char *node)
+enum promotability ocf_check_promotability(const struct ocf_context *s, const char *node)
 {
 	long score = 0;
 
-	if (values_get(s->values, FOREVER(node, VALUE_BANNED)))
-		return UNFIT_BANNED;
-	if (!values_get(s->values, FOREVER(node, VALUE_UP)))
-		return UNFIT_STOPPED;
-	if (judge_has_word(s, node))
-		return FIT;
-	if (values_get(s->values, FOREVER(node, VALUE_BEHIND)))
-		return UNFIT_BEHIND;
-	if (!score_of(s, node, &score))
-		return UNFIT_NO_SCORE;
-	return score > 0 ? FIT : UNFIT_SCORE;
+	if (attrs_get(s->values, PERMANENT_ATTR(node, ATTR_BANNED)))
+		return UNPROMOTABLE_BANNED;
+	if (!attrs_get(s->values, PERMANENT_ATTR(node, ATTR_UP)))
+		return UNPROMOTABLE_STOPPED;
+	if (ocf_has_admin_override(s, node))
+		return PROMOTABLE;
+	if (attrs_get(s->values, PERMANENT_ATTR(node, ATTR_BEHIND)))
+		return UNPROMOTABLE_BEHIND;
+	if (!get_promotion_score(s, node, &score))
+		return UNPROMOTABLE_NO_SCORE;
+	return score > 0 ? PROMOTABLE : UNPROMOTABLE_LOW_SCORE;
 }
 
-static bool has_obstacle(const struct scene *s, const char *node)
+static bool has_unmet_prerequisite(const struct ocf_context *s, const char *node)
 {
 	const json_t *obstacle;
 
-	field_each (obstacle, scene_group(s), "obstacles")
-		if (field_is(obstacle, "server", node) &&
-		    (field_is(obstacle, "what", "missing") || field_is(obstacle, "what", "gate")))
+	field_each (obstacle, ocf_group_status(s), "obstacles")
+		if (field_equals(obstacle, "server", node) &&
+		    (field_equals(obstacle, "what", "missing") || field_equals(obstacle, "what", "gate")))
 			return true;
 	return false;
 }
 
 /* To wait for one that the cluster would not choose were to wait for ever. */
-static bool could_have_it(const struct scene *s, const char *node, bool patient)
+static bool is_promotion_candidate(const struct ocf_context *s, const char *node, bool include_blocked)
 {
-	const json_t *server = field_find(s->status, "servers", node);
+	const json_t *server = field_find_by_name(s->status, "servers", node);
 
-	return scene_is_active(s, node) && field_is(server, "mode", "online") &&
-	       !field_bool(server, "unfit") &&
-	       !names_have(field_array(scene_group(s), "failed_on"), node) &&
-	       (patient || !has_obstacle(s, node)) && judge_fitness(s, node) == FIT;
+	return ocf_is_instance_active(s, node) && field_equals(server, "mode", "online") &&
+	       !field_get_bool(server, "unfit") &&
+	       !string_array_contains(field_get_array(ocf_group_status(s), "failed_on"), node) &&
+	       (include_blocked || !has_unmet_prerequisite(s, node)) && ocf_check_promotability(s, node) == PROMOTABLE;
 }
 
-const char *judge_better(const struct scene *s, const char *node, bool fell, bool patient)
+const char *ocf_find_better_candidate(const struct ocf_context *s, const char *node, bool failed, bool include_blocked)
 {
 	const char *best = NULL;
 	const json_t *name;
-	long most = 0;
+	long best_score = 0;
 
-	if (judge_has_word(s, node))
+	if (ocf_has_admin_override(s, node))
 		return NULL;
-	if (!fell)
-		(void)score_of(s, node, &most);
-	field_each (name, scene_group(s), "servers") {
+	if (!failed)
+		(void)get_promotion_score(s, node, &best_score);
+	field_each (name, ocf_group_status(s), "servers") {
 		const char *other = json_string_value(name);
 		long score = 0;
 
-		if (other && strcmp(other, node) != 0 && could_have_it(s, other, patient) &&
-		    score_of(s, other, &score) && score > most) {
+		if (other && strcmp(other, node) != 0 && is_promotion_candidate(s, other, include_blocked) &&
+		    get_promotion_score(s, other, &score) && score > best_score) {
 			best = other;
-			most = score;
+			best_score = score;
 		}
 	}
 	return best;

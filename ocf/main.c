@@ -20,9 +20,9 @@
 	"data may be old\n"                                                                    \
 	"  unban RESOURCE                       let it run on this node again\n"
 
-static int show(struct ocf *o)
+static int show_attributes(struct ocf *o)
 {
-	int r = cluster_gather(o);
+	int r = attr_sync_gather(o);
 	_cleanup_free_ char *text = NULL;
 	_cleanup_json_ json_t *sorted = NULL;
 	const char *key;
@@ -30,7 +30,7 @@ static int show(struct ocf *o)
 
 	if (r < 0 && r != -ESTALE)
 		return r;
-	text = values_print(json_object_get(o->values, "values"));
+	text = attrs_to_string(json_object_get(o->values, "values"));
 	sorted = text ? json_loads(text, 0, NULL) : NULL;
 	json_object_foreach (sorted, key, entry)
 		if (json_is_string(json_array_get(entry, 2)))
@@ -39,57 +39,57 @@ static int show(struct ocf *o)
 }
 
 /* Rule G78. */
-static int note_word(struct ocf *o, const void *)
+static int record_admin_override(struct ocf *o, const void *)
 {
-	json_int_t epoch = scene_epoch(SCENE(o));
+	json_int_t epoch = ocf_view_epoch(OCF_CONTEXT(o));
 	char text[24];
 
-	if (*scene_promoted(SCENE(o)))
-		return ocf_fail(o, -EBUSY, "it is promoted on %s. Stop its group first",
-				scene_promoted(SCENE(o)));
+	if (*ocf_promoted_node(OCF_CONTEXT(o)))
+		return ocf_set_error(o, -EBUSY, "it is promoted on %s. Stop its group first",
+				ocf_promoted_node(OCF_CONTEXT(o)));
 	(void)snprintf(text, sizeof text, "%" JSON_INTEGER_FORMAT, epoch);
-	values_set(o->values, FOREVER(o->self, VALUE_WORD), text, epoch);
+	attrs_set(o->values, PERMANENT_ATTR(o->self, ATTR_OVERRIDE), text, epoch);
 	return 0;
 }
 
-static int promote(struct ocf *o)
+static int force_promotion(struct ocf *o)
 {
-	int r = cluster_overrule(o, note_word, NULL);
+	int r = attr_sync_force_replicate(o, record_admin_override, NULL);
 
 	if (r >= 0)
 		(void)printf("resource %s may be promoted on %s now. If its group has failed "
 			     "meanwhile: holdfast group start %s\n",
-			     o->resource, o->self, field_string(scene_group(SCENE(o)), "name"));
+			     o->resource, o->self, field_get_string(ocf_group_status(OCF_CONTEXT(o)), "name"));
 	return r;
 }
 
-static int unban(struct ocf *o)
+static int unban_local_node(struct ocf *o)
 {
-	return cluster_agree(o, change_one,
-			     &(struct setting){{LIFETIME_FOREVER, o->self, VALUE_BANNED}, NULL});
+	return attr_sync_replicate(o, attr_change_set,
+			     &(struct attr_setting){{LIFETIME_FOREVER, o->self, ATTR_BANNED}, NULL});
 }
 
-static int run(struct ocf *o, int (*command)(struct ocf *o))
+static int run_admin_command(struct ocf *o, int (*command)(struct ocf *o))
 {
 	_cleanup_free_ char *self = NULL;
 
 	if (geteuid() != 0)
-		return ocf_fail(o, -EPERM, "only root can do this");
-	cluster_look(o);
+		return ocf_set_error(o, -EPERM, "only root can do this");
+	ocf_refresh_status(o);
 	if (!o->status)
-		return ocf_fail(o, -EIO, "holdfastd does not answer at %s", o->socket);
-	if (!field_is(field_find(o->status, "resources", o->resource), "type", "ocf"))
-		return ocf_fail(o, -ENOENT, "there is no such resource of type ocf");
-	o->self = self = strdup(field_string(o->status, "self"));
+		return ocf_set_error(o, -EIO, "holdfastd does not answer at %s", o->socket);
+	if (!field_equals(field_find_by_name(o->status, "resources", o->resource), "type", "ocf"))
+		return ocf_set_error(o, -ENOENT, "there is no such resource of type ocf");
+	o->self = self = strdup(field_get_string(o->status, "self"));
 	if (!self)
-		return ocf_fail(o, -ENOMEM, "no memory");
-	if (command != show && !names_have(field_array(scene_group(SCENE(o)), "servers"), self))
-		return ocf_fail(o, -EINVAL, "its group does not run on %s", self);
+		return ocf_set_error(o, -ENOMEM, "no memory");
+	if (command != show_attributes && !string_array_contains(field_get_array(ocf_group_status(OCF_CONTEXT(o)), "servers"), self))
+		return ocf_set_error(o, -EINVAL, "its group does not run on %s", self);
 	o->promotable = true;
 	return command(o);
 }
 
-static int person_main(struct ocf *o, int argc, char **argv)
+static int parse_and_run_admin_command(struct ocf *o, int argc, char **argv)
 {
 	int (*command)(struct ocf * o) = NULL;
 
@@ -101,27 +101,27 @@ static int person_main(struct ocf *o, int argc, char **argv)
 		argv += 2;
 	}
 	if (argc == 3)
-		command = strcmp(argv[1], "show") == 0	  ? show
-			  : strcmp(argv[1], "unban") == 0 ? unban
+		command = strcmp(argv[1], "show") == 0	  ? show_attributes
+			  : strcmp(argv[1], "unban") == 0 ? unban_local_node
 							  : NULL;
 	if (argc == 4 && strcmp(argv[1], "promote") == 0 &&
 	    strcmp(argv[3], "--accept-data-loss") == 0)
-		command = promote;
+		command = force_promotion;
 	if (!command) {
 		(void)fputs(USAGE, stderr);
 		return EX_USAGE;
 	}
 	o->resource = argv[2];
 	o->state_directory = NULL;
-	if (run(o, command) >= 0)
+	if (run_admin_command(o, command) >= 0)
 		return EXIT_SUCCESS;
-	(void)fprintf(stderr, "holdfast-ocf: resource %s: %s\n", o->resource, o->why);
+	(void)fprintf(stderr, "holdfast-ocf: resource %s: %s\n", o->resource, o->errmsg);
 	return EXIT_FAILURE;
 }
 
 /* ---- the program ---- */
 
-static json_t *words_of(const char *text)
+static json_t *split_at_spaces(const char *text)
 {
 	json_t *words = json_array();
 
@@ -135,57 +135,57 @@ static json_t *words_of(const char *text)
 	return words;
 }
 
-static int keep(struct ocf *o)
+static int merge_attrs_from_stdin(struct ocf *o)
 {
 	_cleanup_free_ char *text = NULL, *all = NULL;
-	_cleanup_json_ json_t *given = NULL;
+	_cleanup_json_ json_t *received = NULL;
 	size_t n;
 
 	if (file_read_all(STDIN_FILENO, OCF_VALUES_MAX + 1, &text, &n) >= 0)
-		given = values_parse(text, n);
-	if (!given || cluster_keep(o, change_merge, given) < 0) {
-		(void)fprintf(stderr, "%s\n", given ? o->why : "these are no values of an agent");
+		received = attrs_parse(text, n);
+	if (!received || attr_sync_update_local(o, attr_change_merge, received) < 0) {
+		(void)fprintf(stderr, "%s\n", received ? o->errmsg : "these are no values of an agent");
 		return EXIT_FAILURE;
 	}
-	all = values_print(o->values);
+	all = attrs_to_string(o->values);
 	return !all || file_write_all(STDOUT_FILENO, all, strlen(all)) < 0;
 }
 
-static int dispatch(struct ocf *o, int argc, char **argv)
+static int dispatch_invocation(struct ocf *o, int argc, char **argv)
 {
 	const char *slash = strrchr(argv[0], '/'), *name = slash ? slash + 1 : argv[0];
 	bool keeps = o->resource && o->state_directory && o->run_directory;
 	int code;
 
 	if (strcmp(name, OCF_ROLES_PROGRAM) != 0) {
-		code = keeps && o->self ? tools_main(o, name, argc, argv) : -1;
+		code = keeps && o->self ? ocf_run_pacemaker_tool(o, name, argc, argv) : -1;
 		if (code < 0)
 			(void)fprintf(stderr, "%s: only for agents that Holdfast runs\n", name);
 		return code < 0 ? EX_USAGE : code;
 	}
 	if (keeps && argc == 2 && strcmp(argv[1], "--keep") == 0)
-		return keep(o);
+		return merge_attrs_from_stdin(o);
 	if (!keeps || !o->self || argc != 4 || strcmp(argv[1], "--step") != 0)
-		return person_main(o, argc, argv);
+		return parse_and_run_admin_command(o, argc, argv);
 	o->agent = argv[3];
-	return steps_main(o, argv[2]);
+	return ocf_run_step(o, argv[2]);
 }
 
 int main(int argc, char **argv)
 {
 	const char *socket = getenv(OCF_ENV_SOCKET), *promotable = getenv(OCF_ENV_PROMOTABLE);
 	struct ocf o = {.resource = getenv(OCF_ENV_RESOURCE),
-			.socket = socket ? socket : CTL_SOCKET_PATH,
+			.socket = socket ? socket : VARLINK_SOCKET_PATH,
 			.state_directory = getenv(OCF_ENV_STATE),
 			.run_directory = getenv(OCF_ENV_RUN),
 			.self = getenv(OCF_ENV_NODE),
 			.promotable = promotable && strcmp(promotable, "true") == 0,
-			.nodes = words_of(getenv(OCF_ENV_NODES))};
-	int code = argc > 0 ? dispatch(&o, argc, argv) : EX_USAGE;
+			.nodes = split_at_spaces(getenv(OCF_ENV_NODES))};
+	int code = argc > 0 ? dispatch_invocation(&o, argc, argv) : EX_USAGE;
 
 	json_decref(o.status);
 	json_decref(o.values);
 	json_decref(o.nodes);
-	json_decref(o.memory);
+	json_decref(o.step_state);
 	return code;
 }

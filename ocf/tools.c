@@ -10,26 +10,26 @@
 #define EXIT_NO_SUCH 105 /* as theirs */
 #define VERSION	     "Pacemaker 2.1.5 (as far as Holdfast stands in for it)"
 
-struct use {
+struct tool_call {
 	const char *name;
 	int argc;
 	char **argv;
 };
 
-static int unsupported(const struct use *use)
+static int reject_unsupported_call(const struct tool_call *invocation)
 {
-	(void)fprintf(stderr, "%s: Holdfast does not support this call:", use->name);
-	for (int i = 1; i < use->argc; i++)
-		(void)fprintf(stderr, " %s", use->argv[i]);
+	(void)fprintf(stderr, "%s: Holdfast does not support this call:", invocation->name);
+	for (int i = 1; i < invocation->argc; i++)
+		(void)fprintf(stderr, " %s", invocation->argv[i]);
 	(void)fputc('\n', stderr);
 	return EX_USAGE;
 }
 
 /* Where an option is; 0: nowhere. */
-static int find(const struct use *use, const char *letter, const char *word)
+static int find_option_index(const struct tool_call *invocation, const char *short_name, const char *long_name)
 {
-	for (int i = 1; i < use->argc; i++)
-		if (strcmp(use->argv[i], letter) == 0 || strcmp(use->argv[i], word) == 0)
+	for (int i = 1; i < invocation->argc; i++)
+		if (strcmp(invocation->argv[i], short_name) == 0 || strcmp(invocation->argv[i], long_name) == 0)
 			return i;
 	return 0;
 }
@@ -37,7 +37,7 @@ static int find(const struct use *use, const char *letter, const char *word)
 /* ---- values ---- */
 
 /* Some agents write names in small letters. NULL: there is no such node. */
-static const char *find_node(const struct ocf *o, const char *name)
+static const char *resolve_node_name(const struct ocf *o, const char *name)
 {
 	const json_t *node;
 	size_t i;
@@ -51,30 +51,30 @@ static const char *find_node(const struct ocf *o, const char *name)
 }
 
 /* Rule G71. */
-static int write_value(struct ocf *o, const struct use *use, const struct setting *setting)
+static int write_attribute(struct ocf *o, const struct tool_call *invocation, const struct attr_setting *setting)
 {
-	bool own = setting->name.lifetime == LIFETIME_REBOOT &&
+	bool is_local = setting->name.lifetime == LIFETIME_REBOOT &&
 		   strcmp(setting->name.node, o->self) == 0;
 
-	if ((own ? cluster_keep : cluster_agree)(o, change_one, setting) >= 0)
+	if ((is_local ? attr_sync_update_local : attr_sync_replicate)(o, attr_change_set, setting) >= 0)
 		return EXIT_SUCCESS;
-	(void)fprintf(stderr, "%s: %s is not changed: %s\n", use->name, setting->name.name, o->why);
+	(void)fprintf(stderr, "%s: %s is not changed: %s\n", invocation->name, setting->name.name, o->errmsg);
 	return EXIT_FAILURE;
 }
 
-static bool print_value(const struct ocf *o, enum call_tool tool, const struct call *call,
-			const struct value_name *name)
+static bool print_attribute(const struct ocf *o, enum attr_tool tool, const struct attr_call *call,
+			const struct attr_name *name)
 {
-	const char *text = values_get(o->values, name);
+	const char *text = attrs_get(o->values, name);
 	const char *scope = !*name->node			? "crm_config"
 			    : name->lifetime == LIFETIME_REBOOT ? "status"
 								: "nodes";
 
 	if (!text)
-		text = call->fallback;
+		text = call->default_value;
 	if (!text)
 		return false;
-	if (tool == CALL_UPDATER)
+	if (tool == TOOL_ATTRD_UPDATER)
 		(void)printf("name=\"%s\" host=\"%s\" value=\"%s\"\n", name->name, name->node,
 			     text);
 	else if (call->quiet)
@@ -84,70 +84,70 @@ static bool print_value(const struct ocf *o, enum call_tool tool, const struct c
 	return true;
 }
 
-static int attribute(struct ocf *o, const struct use *use, enum call_tool tool)
+static int run_attribute_tool(struct ocf *o, const struct tool_call *invocation, enum attr_tool tool)
 {
-	char score[VALUE_NAME_MAX];
-	struct value_name name;
+	char score[ATTR_NAME_MAX];
+	struct attr_name name;
 	const json_t *node;
-	struct call call;
+	struct attr_call call;
 	bool found = false;
 	size_t i;
 
-	if (call_parse(tool, use->argc, use->argv, &call) < 0 ||
+	if (attr_args_parse(tool, invocation->argc, invocation->argv, &call) < 0 ||
 	    (call.resource && strcmp(call.resource, o->resource) != 0))
-		return unsupported(use);
+		return reject_unsupported_call(invocation);
 	(void)snprintf(score, sizeof score, SCORE_PREFIX "%s", o->resource);
-	name = (struct value_name){call.lifetime, find_node(o, call.node),
+	name = (struct attr_name){call.lifetime, resolve_node_name(o, call.node),
 				   call.name ? call.name : score};
 	if (!name.node) {
-		(void)fprintf(stderr, "%s: %s is no node of this group\n", use->name, call.node);
+		(void)fprintf(stderr, "%s: %s is no node of this group\n", invocation->name, call.node);
 		return EXIT_NO_SUCH;
 	}
-	if (call.verb != CALL_QUERY)
-		return write_value(
-			o, use, &(struct setting){name, call.verb == CALL_SET ? call.value : NULL});
-	cluster_load(o);
+	if (call.action != CALL_QUERY)
+		return write_attribute(
+			o, invocation, &(struct attr_setting){name, call.action == CALL_SET ? call.value : NULL});
+	attr_sync_load_local(o);
 	if (!call.all)
-		return print_value(o, tool, &call, &name) ? EXIT_SUCCESS : EXIT_NO_SUCH;
+		return print_attribute(o, tool, &call, &name) ? EXIT_SUCCESS : EXIT_NO_SUCH;
 	json_array_foreach (o->nodes, i, node)
-		found |= print_value(o, tool, &call, REBOOT(json_string_value(node), name.name));
+		found |= print_attribute(o, tool, &call, TRANSIENT_ATTR(json_string_value(node), name.name));
 	return found ? EXIT_SUCCESS : EXIT_NO_SUCH;
 }
 
-static int crm_attribute(struct ocf *o, const struct use *use)
+static int emulate_crm_attribute(struct ocf *o, const struct tool_call *invocation)
 {
-	return attribute(o, use, CALL_ATTRIBUTE);
+	return run_attribute_tool(o, invocation, TOOL_CRM_ATTRIBUTE);
 }
 
-static int crm_master(struct ocf *o, const struct use *use)
+static int emulate_crm_master(struct ocf *o, const struct tool_call *invocation)
 {
-	return attribute(o, use, CALL_MASTER);
+	return run_attribute_tool(o, invocation, TOOL_CRM_MASTER);
 }
 
-static int attrd_updater(struct ocf *o, const struct use *use)
+static int emulate_attrd_updater(struct ocf *o, const struct tool_call *invocation)
 {
-	return attribute(o, use, CALL_UPDATER);
+	return run_attribute_tool(o, invocation, TOOL_ATTRD_UPDATER);
 }
 
 /* ---- nodes, and what runs ---- */
 
-static int crm_node(struct ocf *o, const struct use *use)
+static int emulate_crm_node(struct ocf *o, const struct tool_call *invocation)
 {
-	bool list = find(use, "-l", "--list"), members = find(use, "-p", "--partition");
-	bool id = find(use, "-i", "--cluster-id");
+	bool list = find_option_index(invocation, "-l", "--list"), members = find_option_index(invocation, "-p", "--partition");
+	bool id = find_option_index(invocation, "-i", "--cluster-id");
 	const json_t *name;
 	size_t i;
 
-	if (find(use, "-n", "--name"))
+	if (find_option_index(invocation, "-n", "--name"))
 		return puts(o->self) < 0;
-	cluster_look(o);
-	if (find(use, "-q", "--quorum"))
-		return puts(scene_epoch(SCENE(o)) ? "1" : "0") < 0;
+	ocf_refresh_status(o);
+	if (find_option_index(invocation, "-q", "--quorum"))
+		return puts(ocf_view_epoch(OCF_CONTEXT(o)) ? "1" : "0") < 0;
 	if (!list && !members && !id)
-		return unsupported(use);
+		return reject_unsupported_call(invocation);
 	json_array_foreach (o->nodes, i, name) {
 		const char *node = json_string_value(name);
-		bool member = scene_is_member(SCENE(o), node);
+		bool member = ocf_is_member(OCF_CONTEXT(o), node);
 
 		if (list)
 			(void)printf("%zu %s %s\n", i + 1, node, member ? "member" : "lost");
@@ -159,25 +159,25 @@ static int crm_node(struct ocf *o, const struct use *use)
 	return !list && putchar('\n') < 0;
 }
 
-static bool is_promoted(const struct ocf *o, const char *node)
+static bool is_node_promoted(const struct ocf *o, const char *node)
 {
-	return o->promotable && strcmp(scene_promoted(SCENE(o)), node) == 0;
+	return o->promotable && strcmp(ocf_promoted_node(OCF_CONTEXT(o)), node) == 0;
 }
 
 /* Agents search this line by line, with attributes in this order. It never fails, for they would
  * ask again for ever, also while they are demoted. */
-static int crm_mon(struct ocf *o, const struct use *use)
+static int emulate_crm_mon(struct ocf *o, const struct tool_call *invocation)
 {
 	const json_t *name;
 	size_t i;
 
-	if (!find(use, "--output-as=xml", "--as-xml") && !find(use, "-X", "xml"))
-		return unsupported(use);
-	cluster_look(o);
+	if (!find_option_index(invocation, "--output-as=xml", "--as-xml") && !find_option_index(invocation, "-X", "xml"))
+		return reject_unsupported_call(invocation);
+	ocf_refresh_status(o);
 	(void)puts("<pacemaker-result>\n  <nodes>");
 	json_array_foreach (o->nodes, i, name) {
 		const char *node = json_string_value(name);
-		bool online = scene_is_member(SCENE(o), node) || strcmp(node, o->self) == 0;
+		bool online = ocf_is_member(OCF_CONTEXT(o), node) || strcmp(node, o->self) == 0;
 
 		(void)printf("    <node name=\"%s\" id=\"%zu\" online=\"%s\" standby=\"false\" "
 			     "type=\"member\"/>\n",
@@ -186,11 +186,11 @@ static int crm_mon(struct ocf *o, const struct use *use)
 	(void)puts("  </nodes>\n  <resources>");
 	json_array_foreach (o->nodes, i, name) {
 		const char *node = json_string_value(name);
-		const char *role = is_promoted(o, node) ? "Promoted"
+		const char *role = is_node_promoted(o, node) ? "Promoted"
 				   : o->promotable	? "Unpromoted"
 							: "Started";
 
-		if (scene_is_active(SCENE(o), node))
+		if (ocf_is_instance_active(OCF_CONTEXT(o), node))
 			(void)printf("    <resource id=\"%s\" resource_agent=\"ocf\" role=\"%s\" "
 				     "active=\"true\" orphaned=\"false\" managed=\"true\" "
 				     "failed=\"false\" nodes_running_on=\"1\">\n"
@@ -200,56 +200,56 @@ static int crm_mon(struct ocf *o, const struct use *use)
 	return puts("  </resources>\n</pacemaker-result>") < 0;
 }
 
-static int crm_resource(struct ocf *o, const struct use *use)
+static int emulate_crm_resource(struct ocf *o, const struct tool_call *invocation)
 {
-	int at = find(use, "-N", "--node");
-	const char *node = find_node(o, at ? use->argv[at + 1] : NULL);
+	int at = find_option_index(invocation, "-N", "--node");
+	const char *node = resolve_node_name(o, at ? invocation->argv[at + 1] : NULL);
 	const json_t *name;
 	size_t i;
 
-	if (find(use, "-B", "--ban") && node && *node)
-		return write_value(o, use,
-				   &(struct setting){{LIFETIME_FOREVER, node, VALUE_BANNED}, "1"});
-	if (!find(use, "-W", "--locate"))
-		return unsupported(use);
-	cluster_look(o);
+	if (find_option_index(invocation, "-B", "--ban") && node && *node)
+		return write_attribute(o, invocation,
+				   &(struct attr_setting){{LIFETIME_FOREVER, node, ATTR_BANNED}, "1"});
+	if (!find_option_index(invocation, "-W", "--locate"))
+		return reject_unsupported_call(invocation);
+	ocf_refresh_status(o);
 	json_array_foreach (o->nodes, i, name) {
 		node = json_string_value(name);
-		if (scene_is_active(SCENE(o), node))
+		if (ocf_is_instance_active(OCF_CONTEXT(o), node))
 			(void)printf("resource %s is running on: %s%s\n", o->resource, node,
-				     is_promoted(o, node) ? " Promoted" : "");
+				     is_node_promoted(o, node) ? " Promoted" : "");
 	}
 	return EXIT_SUCCESS;
 }
 
 /* Only to be handed on to crm_mon. */
-static int cibadmin(struct ocf *, const struct use *use)
+static int emulate_cibadmin(struct ocf *, const struct tool_call *invocation)
 {
-	return use->argc == 2 && find(use, "-Q", "--query") ? puts("<cib/>") < 0 : unsupported(use);
+	return invocation->argc == 2 && find_option_index(invocation, "-Q", "--query") ? puts("<cib/>") < 0 : reject_unsupported_call(invocation);
 }
 
 /* Without it agents take the host name for the name of the node. */
-static int pacemakerd(struct ocf *, const struct use *use)
+static int emulate_pacemakerd(struct ocf *, const struct tool_call *invocation)
 {
-	return find(use, "-$", "--version") ? puts(VERSION) < 0 : unsupported(use);
+	return find_option_index(invocation, "-$", "--version") ? puts(VERSION) < 0 : reject_unsupported_call(invocation);
 }
 
-int tools_main(struct ocf *o, const char *name, int argc, char **argv)
+int ocf_run_pacemaker_tool(struct ocf *o, const char *name, int argc, char **argv)
 {
 	static const struct {
 		const char *name;
-		int (*run)(struct ocf *o, const struct use *use);
-	} tools[] = {{"attrd_updater", attrd_updater},
-		     {"cibadmin", cibadmin},
-		     {"crm_attribute", crm_attribute},
-		     {"crm_master", crm_master},
-		     {"crm_mon", crm_mon},
-		     {"crm_node", crm_node},
-		     {"crm_resource", crm_resource},
-		     {"pacemakerd", pacemakerd}};
+		int (*run)(struct ocf *o, const struct tool_call *invocation);
+	} tools[] = {{"attrd_updater", emulate_attrd_updater},
+		     {"cibadmin", emulate_cibadmin},
+		     {"crm_attribute", emulate_crm_attribute},
+		     {"crm_master", emulate_crm_master},
+		     {"crm_mon", emulate_crm_mon},
+		     {"crm_node", emulate_crm_node},
+		     {"crm_resource", emulate_crm_resource},
+		     {"pacemakerd", emulate_pacemakerd}};
 
 	for (size_t i = 0; i < sizeof tools / sizeof *tools; i++)
 		if (strcmp(tools[i].name, name) == 0)
-			return tools[i].run(o, &(struct use){name, argc, argv});
+			return tools[i].run(o, &(struct tool_call){name, argc, argv});
 	return -1;
 }

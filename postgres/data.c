@@ -14,24 +14,24 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#define NOTE	  "%s.holdfast"
-#define NOTE_SIZE 128 /* within a sector: written whole, or not at all */
-#define CONTROL	  "global/pg_control"
-#define SIGNAL	  "standby.signal"
-#define BACKUP	  "backup_label"
-#define OF_INITDB 3 /* template0, template1 and postgres */
+#define STATE_FILE_FORMAT	  "%s.holdfast"
+#define STATE_FILE_SIZE 128 /* within a sector: written whole, or not at all */
+#define CONTROL_FILE	  "global/pg_control"
+#define STANDBY_SIGNAL	  "standby.signal"
+#define BACKUP_LABEL	  "backup_label"
+#define INITDB_DATABASES 3 /* template0, template1 and postgres */
 
-static const char *const words[DATA_STATE_COUNT_] = {"foreign", "copying", "rewound", "copied",
+static const char *const state_names[DATA_STATE_COUNT_] = {"foreign", "copying", "rewound", "copied",
 						     "whole",	"forked",  "ahead"};
 
-static char *inside(const struct data *data, const char *name, char ret[static PATH_MAX])
+static char *format_data_path(const struct pgdata *data, const char *name, char ret[static PATH_MAX])
 {
 	(void)snprintf(ret, PATH_MAX, "%s/%s", data->path, name);
 	return ret;
 }
 
 /* With a NUL behind it; empty if it cannot be read. */
-static void read_start(const char *path, char *ret, size_t size)
+static void read_file_prefix(const char *path, char *ret, size_t size)
 {
 	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
 
@@ -42,146 +42,146 @@ static void read_start(const char *path, char *ret, size_t size)
 
 /* ---- the note ---- */
 
-int data_note_parse(const char *text, struct data_note *ret)
+int pgdata_parse_record(const char *text, struct pgdata_record *ret)
 {
-	struct data_note note = {0};
-	char word[16];
+	struct pgdata_record record = {0};
+	char state_name[16];
 
 	/* NOLINTNEXTLINE(cert-err34-c): a wrong number names other data */
 	if (sscanf(text,
 		   "%15s id=%" SCNu32 " other=%" SCNu32 " chosen=%" SCNu32 " inode=%" SCNu64
 		   " born=%" SCNu64,
-		   word, &note.id, &note.other, &note.chosen, &note.inode, &note.born_s) != 6)
+		   state_name, &record.id, &record.peer, &record.chosen, &record.inode, &record.birth_time_s) != 6)
 		return -EINVAL;
-	while (note.state < DATA_STATE_COUNT_ && strcmp(words[note.state], word) != 0)
-		note.state++;
-	if (note.state == DATA_STATE_COUNT_)
+	while (record.state < DATA_STATE_COUNT_ && strcmp(state_names[record.state], state_name) != 0)
+		record.state++;
+	if (record.state == DATA_STATE_COUNT_)
 		return -EINVAL;
-	*ret = note;
+	*ret = record;
 	return 0;
 }
 
-static void identify(const struct data *data, struct data_note *ret)
+static void fill_record_identity(const struct pgdata *data, struct pgdata_record *ret)
 {
 	char path[PATH_MAX];
 	struct statx st = {0};
 
-	(void)statx(AT_FDCWD, inside(data, CONTROL, path), 0, STATX_INO | STATX_BTIME, &st);
+	(void)statx(AT_FDCWD, format_data_path(data, CONTROL_FILE, path), 0, STATX_INO | STATX_BTIME, &st);
 	ret->id = data->id;
-	ret->other = data->other;
+	ret->peer = data->peer;
 	ret->inode = st.stx_ino;
-	ret->born_s = st.stx_mask & STATX_BTIME ? (uint64_t)st.stx_btime.tv_sec : 0;
+	ret->birth_time_s = st.stx_mask & STATX_BTIME ? (uint64_t)st.stx_btime.tv_sec : 0;
 }
 
-static void check_other(struct data *data)
+static void mark_ahead_if_peer_changed(struct pgdata *data)
 {
-	if (data->other && data->note.other != data->other && data->note.state >= DATA_WHOLE)
-		data->note.state = DATA_AHEAD;
+	if (data->peer && data->record.peer != data->peer && data->record.state >= DATA_CONSISTENT)
+		data->record.state = DATA_AHEAD;
 }
 
 /* pg_basebackup writes the label first, and the control file last. pg_rewind keeps that file. */
-static bool is_our_copy(const struct data *data)
+static bool has_our_backup_label(const struct pgdata *data)
 {
 	char path[PATH_MAX], text[512];
 
-	read_start(inside(data, BACKUP, path), text, sizeof text);
+	read_file_prefix(format_data_path(data, BACKUP_LABEL, path), text, sizeof text);
 	return strstr(text, "\nLABEL: " DATA_LABEL "\n");
 }
 
-void data_look(struct data *data)
+void pgdata_load_state(struct pgdata *data)
 {
-	char path[PATH_MAX], text[NOTE_SIZE + 1];
-	struct data_note *note = &data->note, real;
+	char path[PATH_MAX], text[STATE_FILE_SIZE + 1];
+	struct pgdata_record *record = &data->record, real;
 
-	(void)snprintf(path, sizeof path, NOTE, data->path);
-	read_start(path, text, sizeof text);
-	identify(data, &real);
-	if (data_note_parse(text, note) < 0 || note->id != data->id)
-		*note = (struct data_note){0};
-	if (note->state == DATA_COPYING && (!real.inode || is_our_copy(data)))
+	(void)snprintf(path, sizeof path, STATE_FILE_FORMAT, data->path);
+	read_file_prefix(path, text, sizeof text);
+	fill_record_identity(data, &real);
+	if (pgdata_parse_record(text, record) < 0 || record->id != data->id)
+		*record = (struct pgdata_record){0};
+	if (record->state == DATA_COPYING && (!real.inode || has_our_backup_label(data)))
 		return;
-	if (note->inode != real.inode || note->born_s != real.born_s)
-		note->state = DATA_FOREIGN;
+	if (record->inode != real.inode || record->birth_time_s != real.birth_time_s)
+		record->state = DATA_FOREIGN;
 	/* it was promoted, and not by us */
-	if (note->state == DATA_WHOLE && access(inside(data, SIGNAL, path), F_OK) < 0)
-		note->state = DATA_FOREIGN;
+	if (record->state == DATA_CONSISTENT && access(format_data_path(data, STANDBY_SIGNAL, path), F_OK) < 0)
+		record->state = DATA_FOREIGN;
 	/* a backup was written over it, file by file; one that a person has chosen is ahead */
-	if ((note->state == DATA_WHOLE || note->state == DATA_FORKED) &&
-	    access(inside(data, BACKUP, path), F_OK) == 0)
-		note->state = DATA_FOREIGN;
-	check_other(data);
+	if ((record->state == DATA_CONSISTENT || record->state == DATA_FORKED) &&
+	    access(format_data_path(data, BACKUP_LABEL, path), F_OK) == 0)
+		record->state = DATA_FOREIGN;
+	mark_ahead_if_peer_changed(data);
 }
 
-bool data_is_replaced(const struct data *data)
+bool pgdata_is_replaced(const struct pgdata *data)
 {
 	char path[PATH_MAX];
 	struct stat st;
 
-	if (data->note.state < DATA_WHOLE)
+	if (data->record.state < DATA_CONSISTENT)
 		return false;
-	return stat(inside(data, CONTROL, path), &st) < 0 ? errno == ENOENT
-							  : st.st_ino != data->note.inode;
+	return stat(format_data_path(data, CONTROL_FILE, path), &st) < 0 ? errno == ENOENT
+							  : st.st_ino != data->record.inode;
 }
 
-void data_meet(struct data *data, const char *other)
+void pgdata_set_peer(struct pgdata *data, const char *peer)
 {
-	data->other = crc32c(0, other, strlen(other));
-	check_other(data);
+	data->peer = crc32c(0, peer, strlen(peer));
+	mark_ahead_if_peer_changed(data);
 }
 
-int data_mark(struct data *data, enum data_state state)
+int pgdata_save_state(struct pgdata *data, enum pgdata_state state)
 {
-	char path[PATH_MAX], text[NOTE_SIZE];
-	struct data_note note = {.state = state, .chosen = data->note.chosen};
+	char path[PATH_MAX], text[STATE_FILE_SIZE];
+	struct pgdata_record record = {.state = state, .chosen = data->record.chosen};
 	_cleanup_close_ int fd = -1;
 	int n, r;
 
-	identify(data, &note);
+	fill_record_identity(data, &record);
 	n = snprintf(text, sizeof text,
 		     "%s id=%" PRIu32 " other=%" PRIu32 " chosen=%" PRIu32 " inode=%" PRIu64
 		     " born=%" PRIu64,
-		     words[state], note.id, note.other, note.chosen, note.inode, note.born_s);
+		     state_names[state], record.id, record.peer, record.chosen, record.inode, record.birth_time_s);
 	memset(text + n, ' ', sizeof text - (size_t)n);
 	text[sizeof text - 1] = '\n';
-	(void)snprintf(path, sizeof path, NOTE, data->path);
+	(void)snprintf(path, sizeof path, STATE_FILE_FORMAT, data->path);
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	r = fd < 0 ? -errno : file_write_all(fd, text, sizeof text);
 	if (r >= 0 && fdatasync(fd) < 0)
 		r = -errno;
-	if (r >= 0 && data->note.state == DATA_FOREIGN) /* the file may be new */
-		r = file_sync_folder(path);
+	if (r >= 0 && data->record.state == DATA_FOREIGN) /* the file may be new */
+		r = file_sync_parent_dir(path);
 	if (r >= 0)
-		data->note = note;
+		data->record = record;
 	return r;
 }
 
 /* ---- what is there ---- */
 
-unsigned int data_version(const struct data *data)
+unsigned int pgdata_major_version(const struct pgdata *data)
 {
 	char path[PATH_MAX], text[8];
 
-	read_start(inside(data, "PG_VERSION", path), text, sizeof text);
+	read_file_prefix(format_data_path(data, "PG_VERSION", path), text, sizeof text);
 	return (unsigned int)strtoul(text, NULL, 10);
 }
 
 /* The control file begins with the system identifier, in the byte order of the machine. */
-uint64_t data_identity(const struct data *data)
+uint64_t pgdata_system_identifier(const struct pgdata *data)
 {
 	char path[PATH_MAX], start[sizeof(uint64_t) + 1];
 	uint64_t identity;
 
-	read_start(inside(data, CONTROL, path), start, sizeof start);
+	read_file_prefix(format_data_path(data, CONTROL_FILE, path), start, sizeof start);
 	memcpy(&identity, start, sizeof identity);
 	return identity;
 }
 
 /* Of the files whose name is a number and `suffix`: how many there are, and the greatest. */
-static unsigned int scan(const struct data *data, const char *folder, const char *suffix,
-			 uint32_t *ret_most)
+static unsigned int count_numbered_files(const struct pgdata *data, const char *directory, const char *suffix,
+			 uint32_t *ret_max)
 {
 	char path[PATH_MAX], *end;
-	DIR *dir = opendir(inside(data, folder, path));
+	DIR *dir = opendir(format_data_path(data, directory, path));
 	const struct dirent *entry;
 	unsigned int n = 0;
 
@@ -191,14 +191,14 @@ static unsigned int scan(const struct data *data, const char *folder, const char
 		if (end == entry->d_name || strcmp(end, suffix) != 0)
 			continue;
 		n++;
-		*ret_most = number > *ret_most ? number : *ret_most;
+		*ret_max = number > *ret_max ? number : *ret_max;
 	}
 	if (dir)
 		(void)closedir(dir);
 	return n;
 }
 
-bool data_is_empty(const struct data *data)
+bool pgdata_is_empty(const struct pgdata *data)
 {
 	DIR *dir = opendir(data->path);
 	const struct dirent *entry;
@@ -213,23 +213,23 @@ bool data_is_empty(const struct data *data)
 	return empty;
 }
 
-bool data_has_databases(const struct data *data)
+bool pgdata_has_user_databases(const struct pgdata *data)
 {
 	uint32_t most = 0;
 
-	return scan(data, "base", "", &most) > OF_INITDB;
+	return count_numbered_files(data, "base", "", &most) > INITDB_DATABASES;
 }
 
-uint32_t data_timeline(const struct data *data)
+uint32_t pgdata_newest_timeline(const struct pgdata *data)
 {
 	uint32_t newest = 1; /* which has no history */
 
-	(void)scan(data, "pg_wal", ".history", &newest);
+	(void)count_numbered_files(data, "pg_wal", ".history", &newest);
 	return newest;
 }
 
 /* A line for each ancestor: its number, where it was left, and why. */
-uint64_t data_history_end(const char *history, uint32_t timeline)
+uint64_t pgdata_find_timeline_end(const char *history, uint32_t timeline)
 {
 	uint64_t end = 0;
 
@@ -247,18 +247,18 @@ uint64_t data_history_end(const char *history, uint32_t timeline)
 
 /* ---- changes ---- */
 
-int data_make_standby(const struct data *data)
+int pgdata_create_standby_signal(const struct pgdata *data)
 {
 	char path[PATH_MAX];
 	_cleanup_close_ int fd = -1;
 
-	if (access(inside(data, SIGNAL, path), F_OK) == 0)
+	if (access(format_data_path(data, STANDBY_SIGNAL, path), F_OK) == 0)
 		return 0;
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-	return fd < 0 ? -errno : file_sync_folder(path);
+	return fd < 0 ? -errno : file_sync_parent_dir(path);
 }
 
-int data_put_aside(const struct data *data, char ret[static PATH_MAX])
+int pgdata_rename_aside(const struct pgdata *data, char ret[static PATH_MAX])
 {
 	time_t now = time(NULL);
 	char when[32] = "";
@@ -269,18 +269,18 @@ int data_put_aside(const struct data *data, char ret[static PATH_MAX])
 	(void)snprintf(ret, PATH_MAX, "%s.kept-%s", data->path, when);
 	if (renameat2(AT_FDCWD, data->path, AT_FDCWD, ret, RENAME_NOREPLACE) < 0)
 		return -errno;
-	return file_sync_folder(ret);
+	return file_sync_parent_dir(ret);
 }
 
-static int remove_one(const char *path, const struct stat *, int, struct FTW *where)
+static int remove_tree_entry(const char *path, const struct stat *, int, struct FTW *where)
 {
 	return where->level == 0 || remove(path) == 0 ? 0 : errno;
 }
 
-int data_remove(const struct data *data)
+int pgdata_remove_contents(const struct pgdata *data)
 {
 	char path[PATH_MAX];
-	int r = nftw(inside(data, ".", path), remove_one, 16, FTW_DEPTH | FTW_PHYS);
+	int r = nftw(format_data_path(data, ".", path), remove_tree_entry, 16, FTW_DEPTH | FTW_PHYS);
 
 	return r >= 0 ? -r : errno == ENOENT ? 0 : -errno;
 }

@@ -19,36 +19,36 @@
 
 /* What the job knows: a process of its own has one. */
 static struct {
-	enum job_kind kind;
-	const struct place *place;
-	const struct postgres_clearance *clearance;
-	const struct seen *seen;
-	struct job_result *result;
+	enum pg_job_kind kind;
+	const struct pg_instance *instance;
+	const struct postgres_directive *directive;
+	const struct pg_probe *probe;
+	struct pg_job_result *result;
 	bool starved;
 } task;
 
 /* Of a text from libpq its first line, and of that the end, where the reason is. */
-__attribute__((format(printf, 2, 3))) static int fail(const char *reason, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static int fail_job(const char *reason, const char *format, ...)
 {
-	char *why = task.result->why;
-	int n, length = (int)strcspn(reason, "\n"), room;
+	char *errmsg = task.result->errmsg;
+	int n, length = (int)strcspn(reason, "\n"), space;
 	va_list ap;
 
 	va_start(ap, format);
-	n = vsnprintf(why, POSTGRES_TEXT_SIZE, format, ap);
+	n = vsnprintf(errmsg, POSTGRES_TEXT_SIZE, format, ap);
 	va_end(ap);
-	room = POSTGRES_TEXT_SIZE - 3 - n;
-	for (const char *at; (at = memmem(reason, (size_t)length, ": ", 2)) && length > room;) {
+	space = POSTGRES_TEXT_SIZE - 3 - n;
+	for (const char *at; (at = memmem(reason, (size_t)length, ": ", 2)) && length > space;) {
 		length -= (int)(at + 2 - reason);
 		reason = at + 2;
 	}
-	if (length && room > 0)
-		(void)snprintf(why + n, (size_t)room + 3, ": %.*s", length, reason);
+	if (length && space > 0)
+		(void)snprintf(errmsg + n, (size_t)space + 3, ": %.*s", length, reason);
 	return EXIT_FAILURE;
 }
 
 /* NULL: it has failed. The process ends soon, so no result is freed. */
-static PGresult *sql(PGconn *conn, const char *text)
+static PGresult *exec_sql(PGconn *conn, const char *text)
 {
 	PGresult *result = PQexec(conn, text);
 	ExecStatusType status = PQresultStatus(result);
@@ -58,7 +58,7 @@ static PGresult *sql(PGconn *conn, const char *text)
 		       : NULL;
 }
 
-static uint64_t number(const PGresult *result, int column)
+static uint64_t get_u64_column(const PGresult *result, int column)
 {
 	return strtoull(PQgetvalue(result, 0, column), NULL, 10);
 }
@@ -66,9 +66,9 @@ static uint64_t number(const PGresult *result, int column)
 /* ---- with the server of this node ---- */
 
 /* If a unit of systemd ran the former server, its stop command would hit the one we start next. */
-static void wait_for_unit(const char *cgroup)
+static void wait_for_old_unit(const char *cgroup)
 {
-	ha_time end = ha_time_add(clock_boot(), UNIT_US);
+	ha_time end = ha_time_add(clock_boottime(), UNIT_US);
 	const char *line = strstr(cgroup, "0::/");
 	char path[PATH_MAX];
 
@@ -76,15 +76,15 @@ static void wait_for_unit(const char *cgroup)
 		return;
 	(void)snprintf(path, sizeof path, "/sys/fs/cgroup%.*s", (int)strcspn(line + 3, "\n"),
 		       line + 3);
-	while (access(path, F_OK) == 0 && ha_time_before(clock_boot(), end))
+	while (access(path, F_OK) == 0 && ha_time_before(clock_boottime(), end))
 		(void)poll(NULL, 0, 20);
 }
 
-static int clear(void)
+static int stop_unmanaged_server(void)
 {
 	_cleanup_free_ char *cgroup = NULL;
 	char path[PATH_MAX];
-	pid_t pid = server_find(task.place, path);
+	pid_t pid = pg_server_find_postmaster(task.instance, path);
 	struct pollfd end = {.fd = pid ? pidfd_open(pid, 0) : -1, .events = POLLIN};
 	size_t n;
 
@@ -94,22 +94,22 @@ static int clear(void)
 	if (file_load(path, PATH_MAX, &cgroup, &n, NULL) < 0)
 		cgroup = NULL;
 	if (pidfd_send_signal(end.fd, SIGINT, NULL, 0) < 0 || poll(&end, 1, -1) < 0)
-		return fail(strerror(errno), "cannot stop the PostgreSQL that runs already");
-	wait_for_unit(cgroup ? cgroup : "");
+		return fail_job(strerror(errno), "cannot stop the PostgreSQL that runs already");
+	wait_for_old_unit(cgroup ? cgroup : "");
 	return EXIT_SUCCESS;
 }
 
-static int promote(PGconn *conn)
+static int promote_local_server(PGconn *conn)
 {
-	return sql(conn, "SELECT pg_promote(false)") ? EXIT_SUCCESS
-						     : fail(PQerrorMessage(conn), "not promoted");
+	return exec_sql(conn, "SELECT pg_promote(false)") ? EXIT_SUCCESS
+						     : fail_job(PQerrorMessage(conn), "not promoted");
 }
 
 /* The role may read all data files, as any standby. The server never sees the secret itself. */
-static int make_role(PGconn *conn)
+static int create_replication_role(PGconn *conn)
 {
 	const char *verifier =
-		PQencryptPasswordConn(conn, task.clearance->secret, SERVER_ROLE, "scram-sha-256");
+		PQencryptPasswordConn(conn, task.directive->secret, SERVER_ROLE, "scram-sha-256");
 	_cleanup_free_ char *text = NULL;
 
 	if (!verifier ||
@@ -125,8 +125,8 @@ static int make_role(PGconn *conn)
 		     "pg_read_binary_file(text, bigint, bigint, boolean), pg_control_system(), "
 		     "pg_switch_wal() TO " SERVER_ROLE,
 		     verifier) < 0 ||
-	    !sql(conn, text))
-		return fail(PQerrorMessage(conn), "cannot create the role " SERVER_ROLE);
+	    !exec_sql(conn, text))
+		return fail_job(PQerrorMessage(conn), "cannot create the role " SERVER_ROLE);
 	return EXIT_SUCCESS;
 }
 
@@ -135,26 +135,26 @@ static int make_role(PGconn *conn)
  * settings; pg_stat_replication may say "sync" long before. A new session has the setting when all
  * processes were told of it. The checkpointer then has read it before its second checkpoint.
  */
-static int prove(PGconn *conn)
+static int confirm_sync_commit_active(PGconn *conn)
 {
-	const PGresult *result = sql(conn, "SHOW synchronous_standby_names");
+	const PGresult *result = exec_sql(conn, "SHOW synchronous_standby_names");
 	char names[NAME_SIZE + 32];
 
-	server_standby_names(task.clearance->other, names);
+	pg_server_format_standby_names(task.directive->peer, names);
 	if (!result || strcmp(PQgetvalue(result, 0, 0), names) != 0)
-		return fail("", "synchronous_standby_names is not as Holdfast has set it");
+		return fail_job("", "synchronous_standby_names is not as Holdfast has set it");
 	for (int i = 0; i < 2; i++)
-		if (!sql(conn, "CHECKPOINT"))
-			return fail(PQerrorMessage(conn), "no checkpoint");
+		if (!exec_sql(conn, "CHECKPOINT"))
+			return fail_job(PQerrorMessage(conn), "no checkpoint");
 	return EXIT_SUCCESS;
 }
 
-static int with_own_server(int (*work)(PGconn *conn))
+static int run_on_local_server(int (*work)(PGconn *conn))
 {
-	PGconn *conn = prober_connect(task.place, PQconnectdbParams);
+	PGconn *conn = prober_connect(task.instance, PQconnectdbParams);
 	int status = PQstatus(conn) == CONNECTION_OK
 			     ? work(conn)
-			     : fail(PQerrorMessage(conn), "cannot connect to PostgreSQL");
+			     : fail_job(PQerrorMessage(conn), "cannot connect to PostgreSQL");
 
 	PQfinish(conn);
 	return status;
@@ -162,40 +162,40 @@ static int with_own_server(int (*work)(PGconn *conn))
 
 /* ---- what this copy needs (rule U24) ---- */
 
-enum job_verdict job_verdict_of(const struct comparison *c)
+enum sync_action pg_job_choose_sync_action(const struct replica_comparison *c)
 {
-	bool same = c->timeline == c->their_timeline;
+	bool same = c->timeline == c->primary_timeline;
 
 	if (c->empty || c->state == DATA_COPYING)
-		return VERDICT_COPY;
-	if (c->state == DATA_FOREIGN || c->state == DATA_AHEAD || c->chosen_anew)
-		return VERDICT_KEEP;
+		return SYNC_BASEBACKUP;
+	if (c->state == DATA_FOREIGN || c->state == DATA_AHEAD || c->newly_chosen)
+		return SYNC_RENAME_AND_BASEBACKUP;
 	if (c->state == DATA_FORKED) /* the primary may have given its own the same number */
-		return VERDICT_COPY;
-	if (!c->seen.at_end)
-		return same || c->state != DATA_WHOLE ? VERDICT_STREAM : VERDICT_LATER;
+		return SYNC_BASEBACKUP;
+	if (!c->probe.at_end)
+		return same || c->state != DATA_CONSISTENT ? SYNC_STREAM : SYNC_UNDECIDED;
 	if (!same && !c->fork)
-		return VERDICT_KEEP;
-	if (!same && c->seen.own > c->fork)
-		return VERDICT_REWIND;
-	return c->seen.own < c->their_start ? VERDICT_COPY : VERDICT_STREAM;
+		return SYNC_RENAME_AND_BASEBACKUP;
+	if (!same && c->probe.local_lsn > c->fork)
+		return SYNC_REWIND;
+	return c->probe.local_lsn < c->primary_oldest_lsn ? SYNC_BASEBACKUP : SYNC_STREAM;
 }
 
 /* Connects as for replication: clients may have taken all other connections. */
-static PGconn *connect_other(const char *address)
+static PGconn *connect_to_peer(const char *address)
 {
-	char words[PATH_MAX];
+	char conninfo[PATH_MAX];
 
-	server_address(task.place, address, words, sizeof words - 64);
-	(void)snprintf(words + strlen(words), 64, " replication=database");
-	return PQconnectdb(words);
+	pg_server_format_conninfo(task.instance, address, conninfo, sizeof conninfo - 64);
+	(void)snprintf(conninfo + strlen(conninfo), 64, " replication=database");
+	return PQconnectdb(conninfo);
 }
 
 /* The name of a segment: timeline, upper half of its position, and its number within that. */
-static bool ask_primary(PGconn *conn, struct comparison *c)
+static bool query_primary_timeline(PGconn *conn, struct replica_comparison *c)
 {
 	const PGresult *result =
-		sql(conn,
+		exec_sql(conn,
 		    "SELECT ('x' || left(t, 8))::bit(32)::bigint, "
 		    "('x' || left(s, 8))::bit(32)::bigint * 4294967296 + "
 		    "('x' || right(s, 8))::bit(32)::bigint * "
@@ -207,10 +207,10 @@ static bool ask_primary(PGconn *conn, struct comparison *c)
 
 	if (!result)
 		return false;
-	c->their_timeline = (uint32_t)number(result, 0);
-	c->their_start = number(result, 1);
-	c->fork = data_history_end(PQgetvalue(result, 0, 2), c->timeline);
-	c->their_birth = data_history_end(PQgetvalue(result, 0, 2), DATA_PARENT);
+	c->primary_timeline = (uint32_t)get_u64_column(result, 0);
+	c->primary_oldest_lsn = get_u64_column(result, 1);
+	c->fork = pgdata_find_timeline_end(PQgetvalue(result, 0, 2), c->timeline);
+	c->primary_timeline_start = pgdata_find_timeline_end(PQgetvalue(result, 0, 2), DATA_PARENT);
 	return true;
 }
 
@@ -218,62 +218,62 @@ static bool ask_primary(PGconn *conn, struct comparison *c)
  * A log that ends in the middle of a record makes its server ask for the rest, at a place that the
  * primary may not reach for days. Only what it finds there tells it to give the record up.
  */
-static int pass_half_record(PGconn *conn, const struct comparison *c)
+static int skip_partial_wal_record(PGconn *conn, const struct replica_comparison *c)
 {
-	if (!task.starved || !c->seen.at_end || c->seen.own > c->their_birth ||
-	    (sql(conn, "SELECT pg_switch_wal()") && sql(conn, "SELECT pg_current_xact_id()")))
+	if (!task.starved || !c->probe.at_end || c->probe.local_lsn > c->primary_timeline_start ||
+	    (exec_sql(conn, "SELECT pg_switch_wal()") && exec_sql(conn, "SELECT pg_current_xact_id()")))
 		return EXIT_SUCCESS;
-	return fail(PQerrorMessage(conn), "no new segment of the log on %s", task.clearance->other);
+	return fail_job(PQerrorMessage(conn), "no new segment of the log on %s", task.directive->peer);
 }
 
-static int compare_with(PGconn *conn)
+static int compare_over_connection(PGconn *conn)
 {
-	const struct data *data = &task.place->data;
-	const PGresult *result = sql(conn, "SELECT pg_is_in_recovery(), system_identifier, "
+	const struct pgdata *data = &task.instance->data;
+	const PGresult *result = exec_sql(conn, "SELECT pg_is_in_recovery(), system_identifier, "
 					   "current_setting('server_version_num')::int / 10000, "
 					   "current_setting('holdfast.copy') = 'whole' "
 					   "FROM pg_control_system()");
-	bool related = result && number(result, 1) == data_identity(data);
-	struct comparison c = {.state = related || data->note.state == DATA_COPYING
-						? data->note.state
+	bool related = result && get_u64_column(result, 1) == pgdata_system_identifier(data);
+	struct replica_comparison c = {.state = related || data->record.state == DATA_COPYING
+						? data->record.state
 						: DATA_FOREIGN,
-			       .empty = data_is_empty(data),
-			       .chosen_anew = task.clearance->chosen &&
-					      task.clearance->chosen != data->note.chosen,
-			       .timeline = data_timeline(data),
-			       .seen = *task.seen};
+			       .empty = pgdata_is_empty(data),
+			       .newly_chosen = task.directive->chosen &&
+					      task.directive->chosen != data->record.chosen,
+			       .timeline = pgdata_newest_timeline(data),
+			       .probe = *task.probe};
 
 	if (result && *PQgetvalue(result, 0, 0) == 't') {
 		if (*PQgetvalue(result, 0, 3) == 't' &&
-		    (c.state == DATA_WHOLE || c.state == DATA_FORKED))
-			task.result->verdict = VERDICT_SAME;
+		    (c.state == DATA_CONSISTENT || c.state == DATA_FORKED))
+			task.result->action = SYNC_EQUAL;
 		return EXIT_SUCCESS;
 	}
-	if (!result || !ask_primary(conn, &c))
-		return fail(PQerrorMessage(conn), "cannot ask the server on %s",
-			    task.clearance->other);
-	if (!related && c.state == DATA_FOREIGN && data_has_databases(data))
-		return fail("", "its data directory has other databases. Stop their server, and "
+	if (!result || !query_primary_timeline(conn, &c))
+		return fail_job(PQerrorMessage(conn), "cannot ask the server on %s",
+			    task.directive->peer);
+	if (!related && c.state == DATA_FOREIGN && pgdata_has_user_databases(data))
+		return fail_job("", "its data directory has other databases. Stop their server, and "
 				"move the directory away");
-	task.result->version = (unsigned int)number(result, 2);
-	task.result->verdict = job_verdict_of(&c);
-	return task.result->verdict == VERDICT_STREAM ? pass_half_record(conn, &c) : EXIT_SUCCESS;
+	task.result->version = (unsigned int)get_u64_column(result, 2);
+	task.result->action = pg_job_choose_sync_action(&c);
+	return task.result->action == SYNC_STREAM ? skip_partial_wal_record(conn, &c) : EXIT_SUCCESS;
 }
 
-static int compare(void)
+static int compare_with_peer(void)
 {
 	int status = EXIT_FAILURE;
 
-	*task.result = (struct job_result){.chosen = task.clearance->chosen};
-	for (size_t i = 0; i < LINKS_MAX && task.clearance->theirs[i][0]; i++) {
-		PGconn *conn = connect_other(task.clearance->theirs[i]);
+	*task.result = (struct pg_job_result){.chosen = task.directive->chosen};
+	for (size_t i = 0; i < LINKS_MAX && task.directive->peer_addresses[i][0]; i++) {
+		PGconn *conn = connect_to_peer(task.directive->peer_addresses[i]);
 		bool connected = PQstatus(conn) == CONNECTION_OK;
 
-		memcpy(task.result->address, task.clearance->theirs[i],
+		memcpy(task.result->address, task.directive->peer_addresses[i],
 		       sizeof task.result->address);
-		status = connected ? compare_with(conn)
-				   : fail(PQerrorMessage(conn), "no connection to %s port %u",
-					  task.clearance->other, task.place->port);
+		status = connected ? compare_over_connection(conn)
+				   : fail_job(PQerrorMessage(conn), "no connection to %s port %u",
+					  task.directive->peer, task.instance->port);
 		PQfinish(conn);
 		if (connected)
 			break;
@@ -283,133 +283,133 @@ static int compare(void)
 
 /* ---- getting it ---- */
 
-static int become(const char *name, const char *const words[], size_t n)
+static int exec_pg_program(const char *name, const char *const args[], size_t n)
 {
 	char path[PATH_MAX];
 	const char *argv[12] = {path};
 
-	memcpy(argv + 1, words, n * sizeof *words);
+	memcpy(argv + 1, args, n * sizeof *args);
 	if (task.result->version < VERSION_MIN ||
-	    server_program(task.result->version, name, path) < 0)
-		return fail("", "%s of PostgreSQL %u is not installed, or older than %d", name,
+	    pg_server_find_program(task.result->version, name, path) < 0)
+		return fail_job("", "%s of PostgreSQL %u is not installed, or older than %d", name,
 			    task.result->version, VERSION_MIN);
 	(void)execv(path, (char **)(uintptr_t)argv);
-	return fail(strerror(errno), "cannot run %s", name);
+	return fail_job(strerror(errno), "cannot run %s", name);
 }
 
 /* pg_rewind takes the primary's timeline from its newest checkpoint. */
-static int run_rewind(void)
+static int run_pg_rewind(void)
 {
 	char source[PATH_MAX], file[PATH_MAX];
-	const char *const words[] = {"--target-pgdata", task.place->data.path,
+	const char *const args[] = {"--target-pgdata", task.instance->data.path,
 				     "--source-server", source,
 				     "--config-file",	file,
 				     "--progress"};
-	PGconn *conn = connect_other(task.result->address);
+	PGconn *conn = connect_to_peer(task.result->address);
 
-	if (!sql(conn, "CHECKPOINT"))
-		return fail(PQerrorMessage(conn), "no checkpoint on %s", task.clearance->other);
+	if (!exec_sql(conn, "CHECKPOINT"))
+		return fail_job(PQerrorMessage(conn), "no checkpoint on %s", task.directive->peer);
 	PQfinish(conn);
-	server_address(task.place, task.result->address, source, sizeof source);
-	(void)snprintf(file, sizeof file, "%s/postgresql.conf", task.place->folder);
-	return become("pg_rewind", words, sizeof words / sizeof *words);
+	pg_server_format_conninfo(task.instance, task.result->address, source, sizeof source);
+	(void)snprintf(file, sizeof file, "%s/postgresql.conf", task.instance->runtime_dir);
+	return exec_pg_program("pg_rewind", args, sizeof args / sizeof *args);
 }
 
 /* pg_basebackup streams under another name: it is no standby that commits could count on. */
-static int run_copy(void)
+static int run_pg_basebackup(void)
 {
 	char source[PATH_MAX];
-	const char *const words[] = {"--pgdata",      task.place->data.path, "--dbname",
+	const char *const args[] = {"--pgdata",      task.instance->data.path, "--dbname",
 				     source,	      "--checkpoint=fast",   "--progress",
 				     "--no-password", "--no-manifest",	     "--label",
 				     DATA_LABEL};
-	int r = data_remove(&task.place->data);
+	int r = pgdata_remove_contents(&task.instance->data);
 
 	if (r < 0)
-		return fail(strerror(-r), "cannot empty its data directory");
-	server_address(task.place, task.result->address, source, sizeof source - 64);
+		return fail_job(strerror(-r), "cannot empty its data directory");
+	pg_server_format_conninfo(task.instance, task.result->address, source, sizeof source - 64);
 	(void)snprintf(source + strlen(source), 64, " application_name=pg_basebackup");
-	return become("pg_basebackup", words, sizeof words / sizeof *words);
+	return exec_pg_program("pg_basebackup", args, sizeof args / sizeof *args);
 }
 
 /* ---- the process ---- */
 
-static int run(int, char **)
+static int run_job_in_child(int, char **)
 {
 	switch (task.kind) {
-	case JOB_CLEAR:
-		return clear();
+	case JOB_STOP_UNMANAGED:
+		return stop_unmanaged_server();
 	case JOB_PROMOTE:
-		return with_own_server(promote);
-	case JOB_ROLE:
-		return with_own_server(make_role);
-	case JOB_PROOF:
-		return with_own_server(prove);
+		return run_on_local_server(promote_local_server);
+	case JOB_CREATE_ROLE:
+		return run_on_local_server(create_replication_role);
+	case JOB_CONFIRM_SYNC:
+		return run_on_local_server(confirm_sync_commit_active);
 	case JOB_COMPARE:
-		return compare();
+		return compare_with_peer();
 	case JOB_REWIND:
-		return run_rewind();
-	case JOB_COPY:
-		return run_copy();
+		return run_pg_rewind();
+	case JOB_BASEBACKUP:
+		return run_pg_basebackup();
 	case JOB_NONE:
 	default:
 		return EXIT_FAILURE;
 	}
 }
 
-int job_init(struct job *job)
+int pg_job_init(struct pg_job *job)
 {
-	*job = (struct job){.process = {.pidfd = -1, .output = -1, .due = HA_TIME_NEVER},
+	*job = (struct pg_job){.process = {.pidfd = -1, .output = -1, .deadline = HA_TIME_NEVER},
 			    .result = mmap(NULL, sizeof *job->result, PROT_READ | PROT_WRITE,
 					   MAP_SHARED | MAP_ANONYMOUS, -1, 0)};
 	job->output = (struct proc_output){.data = job->printed, .size = sizeof job->printed - 1};
 	return job->result == MAP_FAILED ? -errno : 0;
 }
 
-void job_start(struct job *job, enum job_kind kind, const struct place *place,
-	       const struct postgres_clearance *clearance, const struct seen *seen)
+void pg_job_start(struct pg_job *job, enum pg_job_kind kind, const struct pg_instance *instance,
+	       const struct postgres_directive *directive, const struct pg_probe *probe)
 {
 	char *argv[] = {(char *)POSTGRES_PROGRAM, NULL};
 
 	task.kind = job->kind = kind;
-	task.place = place;
-	task.clearance = clearance;
-	task.seen = seen;
+	task.instance = instance;
+	task.directive = directive;
+	task.probe = probe;
 	task.result = job->result;
 	task.starved = job->starved;
-	job->result->why[0] = '\0';
+	job->result->errmsg[0] = '\0';
 	proc_watch_start(&job->process,
 			 &(struct proc_program){.name = "pg-job",
 						.argv = argv,
-						.here = run,
-						.limit_us = kind == JOB_COMPARE ? COMPARE_US : 0,
-						.ends_with_us = true},
+						.entry = run_job_in_child,
+						.timeout_us = kind == JOB_COMPARE ? COMPARE_US : 0,
+						.dies_with_parent = true},
 			 &job->output);
 }
 
-enum job_kind job_serve(struct job *job, bool *ret_good)
+enum pg_job_kind pg_job_poll(struct pg_job *job, bool *ret_ok)
 {
-	enum job_kind kind = job->kind;
-	char *why = job->result->why;
+	enum pg_job_kind kind = job->kind;
+	char *errmsg = job->result->errmsg;
 
-	proc_watch_serve(&job->process);
+	proc_watch_process_events(&job->process);
 	job->printed[job->output.n] = '\0';
 	if (!kind || job->process.pid > 0)
 		return JOB_NONE;
 	job->kind = JOB_NONE;
-	*ret_good = proc_is_good(&job->process.end);
-	if (!*ret_good && job->output.n)
+	*ret_ok = proc_succeeded(&job->process.result);
+	if (!*ret_ok && job->output.n)
 		log_warning("%s", job->printed);
-	if (!*ret_good && !*why)
-		proc_find_reason(
+	if (!*ret_ok && !*errmsg)
+		proc_find_failure_reason(
 			job->printed, job->output.n,
-			kind == JOB_COPY ? "pg_basebackup: error: " : "pg_rewind: error: ", why);
-	if (!*ret_good && !*why)
-		memcpy(why, job->process.end.text, POSTGRES_TEXT_SIZE);
+			kind == JOB_BASEBACKUP ? "pg_basebackup: error: " : "pg_rewind: error: ", errmsg);
+	if (!*ret_ok && !*errmsg)
+		memcpy(errmsg, job->process.result.text, POSTGRES_TEXT_SIZE);
 	return kind;
 }
 
-void job_cancel(struct job *job)
+void pg_job_cancel(struct pg_job *job)
 {
 	proc_watch_kill(&job->process);
 	proc_watch_wait(&job->process);
@@ -417,9 +417,9 @@ void job_cancel(struct job *job)
 }
 
 /* Both programs print "1234/5678 kB (21%)". */
-uint8_t job_percent(const struct job *job)
+uint8_t pg_job_percent_done(const struct pg_job *job)
 {
-	const char *at = job->kind == JOB_COPY || job->kind == JOB_REWIND
+	const char *at = job->kind == JOB_BASEBACKUP || job->kind == JOB_REWIND
 				 ? memrchr(job->printed, '%', job->output.n)
 				 : NULL;
 	unsigned long percent;

@@ -22,642 +22,642 @@
 #include <sys/wait.h>
 
 #define CLIENTS_MAX  4
-#define QUICK_US     (10 * USEC_PER_MSEC) /* between looks, while somebody waits for a change */
-#define CALM_US	     (100 * USEC_PER_MSEC)
-#define HURRY_US     (3 * USEC_PER_SEC)	   /* for so long after a change the next one is expected */
-#define SILENT_US    (30 * USEC_PER_SEC)   /* a server that answers nothing for so long hangs */
+#define FAST_POLL_US     (10 * USEC_PER_MSEC) /* between looks, while somebody waits for a change */
+#define SLOW_POLL_US	     (100 * USEC_PER_MSEC)
+#define FAST_POLL_WINDOW_US     (3 * USEC_PER_SEC)	   /* for so long after a change the next one is expected */
+#define HUNG_SERVER_US    (30 * USEC_PER_SEC)   /* a server that answers nothing for so long hangs */
 #define STREAM_US    (3 * USEC_PER_SEC)	   /* for a standby to begin to stream */
 #define STEADY_US    (300 * USEC_PER_MSEC) /* a stream that is refused is there for a moment, too */
-#define TELL_US	     (5 * USEC_PER_SEC)	   /* what fails for less is no problem yet */
+#define REPORT_AFTER_US	     (5 * USEC_PER_SEC)	   /* what fails for less is no problem yet */
 #define PAUSE_MAX_US (60 * USEC_PER_SEC)
 
-enum order { ORDER_NONE, ORDER_PROMOTE, ORDER_DEMOTE, ORDER_STOP };
+enum supervisor_command { COMMAND_NONE, COMMAND_PROMOTE, COMMAND_DEMOTE, COMMAND_STOP };
 enum role { ROLE_STANDBY, ROLE_PROMOTING, ROLE_PRIMARY };
 
 /* Something that is tried again, ever more slowly. */
 struct retry {
 	ha_time at, since; /* the next try; the first failure, ZERO: none */
-	char why[POSTGRES_TEXT_SIZE];
+	char errmsg[POSTGRES_TEXT_SIZE];
 };
 
-struct keeper {
-	struct place *place;
-	struct data *data;
-	struct server server;
+struct supervisor {
+	struct pg_instance *instance;
+	struct pgdata *data;
+	struct pg_server server;
 	struct prober prober;
-	struct job job;
+	struct pg_job job;
 	enum role role;
-	bool ends;
-	ha_time changed; /* when its role, or that of the other copy, last changed */
+	bool exiting;
+	ha_time changed_at; /* when its role, or that of the other copy, last changed */
 
 	int listener, clients[CLIENTS_MAX];
-	int agent, orderer; /* among the clients; -1: none */
-	struct postgres_clearance clearance;
+	int daemon_client, command_client; /* among the clients; -1: none */
+	struct postgres_directive directive;
 	struct postgres_report report;
-	bool has_clearance, reported, prepared;
-	enum order order;
-	bool alone, force, urgent; /* of the order */
+	bool has_directive, reported, prepared;
+	enum supervisor_command command;
+	bool standalone, force, urgent; /* of the order */
 
 	struct retry starts, jobs, files;
 	/* of a standby */
 	char source[INET6_ADDRSTRLEN]; /* that it streams from; "": none */
-	ha_time streamed;	       /* when it was last told to stream, or seen to */
-	ha_time dry;		       /* when it was last seen without a stream */
-	enum job_verdict repair;       /* to be done when the server has ended */
-	bool same;		       /* as VERDICT_SAME */
+	ha_time streamed_at;	       /* when it was last told to stream, or seen to */
+	ha_time no_stream_at;		       /* when it was last seen without a stream */
+	enum sync_action repair;       /* to be done when the server has ended */
+	bool replicas_equal;		       /* as VERDICT_SAME */
 	/* of a primary */
-	struct primary primary;
+	struct primary_state primary;
 	bool has_role;
 };
 
 /* ---- failures ---- */
 
-static void retry_later(struct retry *retry, const char *why)
+static void schedule_retry(struct retry *retry, const char *errmsg)
 {
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 	uint64_t pause_us;
 
 	if (!retry->since.us)
 		retry->since = now;
-	pause_us = QUICK_US + ha_time_since(now, retry->since) / 4;
+	pause_us = FAST_POLL_US + ha_time_since(now, retry->since) / 4;
 	retry->at = ha_time_add(now, pause_us < PAUSE_MAX_US ? pause_us : PAUSE_MAX_US);
-	if (*why && strcmp(retry->why, why) != 0)
-		log_warning("%s", why);
-	(void)snprintf(retry->why, sizeof retry->why, "%s", why);
+	if (*errmsg && strcmp(retry->errmsg, errmsg) != 0)
+		log_warning("%s", errmsg);
+	(void)snprintf(retry->errmsg, sizeof retry->errmsg, "%s", errmsg);
 }
 
 static bool retry_is_due(const struct retry *retry)
 {
-	return ha_time_reached(retry->at, clock_boot());
+	return ha_time_reached(retry->at, clock_boottime());
 }
 
-static bool retry_lasts(const struct retry *retry)
+static bool is_failure_persistent(const struct retry *retry)
 {
-	return retry->why[0] && ha_time_since(clock_boot(), retry->since) >= TELL_US;
+	return retry->errmsg[0] && ha_time_since(clock_boottime(), retry->since) >= REPORT_AFTER_US;
 }
 
 /* True if `r` is no error. */
-static bool check_file(struct keeper *k, int r, const char *what)
+static bool check_write_result(struct supervisor *k, int r, const char *target)
 {
-	char why[POSTGRES_TEXT_SIZE];
+	char errmsg[POSTGRES_TEXT_SIZE];
 
 	if (r >= 0)
 		return true;
-	(void)snprintf(why, sizeof why, "cannot write %s: %s", what, strerror(-r));
-	retry_later(&k->files, why);
+	(void)snprintf(errmsg, sizeof errmsg, "cannot write %s: %s", target, strerror(-r));
+	schedule_retry(&k->files, errmsg);
 	return false;
 }
 
-static bool mark(struct keeper *k, enum data_state state)
+static bool save_data_state(struct supervisor *k, enum pgdata_state state)
 {
-	return (k->data->note.state == state && k->data->note.other == k->data->other) ||
-	       check_file(k, data_mark(k->data, state), "a note beside its data directory");
+	return (k->data->record.state == state && k->data->record.peer == k->data->peer) ||
+	       check_write_result(k, pgdata_save_state(k->data, state), "a note beside its data directory");
 }
 
-static void answer(struct keeper *k, const char *failed)
+static void reply_to_command(struct supervisor *k, const char *failed)
 {
-	if (k->orderer >= 0)
-		(void)postgres_send(k->clients[k->orderer], json_pack("{s:s}", "failed", failed));
-	k->orderer = -1;
-	k->order = ORDER_NONE;
+	if (k->command_client >= 0)
+		(void)postgres_send_message(k->clients[k->command_client], json_pack("{s:s}", "failed", failed));
+	k->command_client = -1;
+	k->command = COMMAND_NONE;
 }
 
 /* ---- the server ---- */
 
-static bool runs(const struct keeper *k)
+static bool is_server_running(const struct supervisor *k)
 {
 	return k->server.process.pid > 0;
 }
 
-static bool is_whole(const struct keeper *k)
+static bool is_data_consistent(const struct supervisor *k)
 {
-	return k->data->note.state >= DATA_WHOLE;
+	return k->data->record.state >= DATA_CONSISTENT;
 }
 
-static void start_job(struct keeper *k, enum job_kind kind)
+static void start_job_if_idle(struct supervisor *k, enum pg_job_kind kind)
 {
 	if (!k->job.kind && retry_is_due(&k->jobs))
-		job_start(&k->job, kind, k->place, &k->clearance, &k->prober.seen);
+		pg_job_start(&k->job, kind, k->instance, &k->directive, &k->prober.last);
 }
 
 /* A standby has its commits wait, too: whoever promotes it, it acknowledges nothing alone. */
-static bool configure(struct keeper *k)
+static bool write_server_config(struct supervisor *k)
 {
-	const struct server_settings settings = {.waits = k->role != ROLE_PRIMARY ||
-							  k->primary.waits,
+	const struct server_settings settings = {.sync_commit = k->role != ROLE_PRIMARY ||
+							  k->primary.sync_commit,
 						 .source = k->source[0] ? k->source : NULL};
 
-	if (!check_file(k, server_configure(&k->server, k->place, &k->clearance, &settings),
+	if (!check_write_result(k, pg_server_write_config(&k->server, k->instance, &k->directive, &settings),
 			"to the run directory"))
 		return false;
-	if ((!k->prepared || server_hba_was_edited(&k->server)) && retry_is_due(&k->files))
-		k->prepared = check_file(k, server_prepare(&k->server, k->place, &k->clearance),
+	if ((!k->prepared || pg_server_hba_was_edited(&k->server)) && retry_is_due(&k->files))
+		k->prepared = check_write_result(k, pg_server_adjust_admin_files(&k->server, k->instance, &k->directive),
 					 "pg_hba.conf, start.conf or postgresql.auto.conf");
 	return true;
 }
 
 /* False while a server runs there that somebody else has started. */
-static bool clear_place(struct keeper *k)
+static bool ensure_no_unmanaged_server(struct supervisor *k)
 {
 	char sockets[PATH_MAX];
 
-	if (server_find(k->place, sockets))
-		start_job(k, JOB_CLEAR);
-	return k->job.kind != JOB_CLEAR && !server_find(k->place, sockets);
+	if (pg_server_find_postmaster(k->instance, sockets))
+		start_job_if_idle(k, JOB_STOP_UNMANAGED);
+	return k->job.kind != JOB_STOP_UNMANAGED && !pg_server_find_postmaster(k->instance, sockets);
 }
 
-static void start_server(struct keeper *k)
+static void start_server_if_due(struct supervisor *k)
 {
-	if (runs(k) || !retry_is_due(&k->starts) || !retry_is_due(&k->files) || !clear_place(k))
+	if (is_server_running(k) || !retry_is_due(&k->starts) || !retry_is_due(&k->files) || !ensure_no_unmanaged_server(k))
 		return;
-	data_look(k->data); /* a person may have replaced them meanwhile */
-	if (k->data->note.state < DATA_REWOUND ||
-	    !check_file(k, data_make_standby(k->data), "to its data directory") ||
-	    !check_file(k, server_find_certificate(&k->server, k->place),
+	pgdata_load_state(k->data); /* a person may have replaced them meanwhile */
+	if (k->data->record.state < DATA_REWOUND ||
+	    !check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") ||
+	    !check_write_result(k, pg_server_ensure_certificate(&k->server, k->instance),
 			"a certificate with openssl") ||
-	    !configure(k))
+	    !write_server_config(k))
 		return;
 	prober_reset(&k->prober);
-	k->changed = clock_boot();
-	server_start(&k->server, k->place);
-	if (!runs(k))
-		retry_later(&k->starts, k->server.process.end.text);
+	k->changed_at = clock_boottime();
+	pg_server_start(&k->server, k->instance);
+	if (!is_server_running(k))
+		schedule_retry(&k->starts, k->server.process.result.text);
 }
 
 /* Processes that the server has left would keep the next one from starting. */
-static void end_the_rest(struct keeper *k)
+static void kill_remaining_children(struct supervisor *k)
 {
-	job_cancel(&k->job);
+	pg_job_cancel(&k->job);
 	proc_kill_tree(getpid());
 	while (waitpid(-1, NULL, 0) > 0)
 		;
 }
 
-static void on_server_ended(struct keeper *k)
+static void on_server_exit(struct supervisor *k)
 {
-	bool told = k->server.signal, answered = k->prober.seen.asked.us;
-	char why[POSTGRES_TEXT_SIZE];
+	bool requested = k->server.signal, answered = k->prober.last.sent_at.us;
+	char errmsg[POSTGRES_TEXT_SIZE];
 
-	end_the_rest(k);
+	kill_remaining_children(k);
 	prober_reset(&k->prober);
 	k->source[0] = '\0';
-	k->same = false;
+	k->replicas_equal = false;
 	if (k->role != ROLE_STANDBY)
-		(void)check_file(k, data_make_standby(k->data), "to its data directory");
-	k->ends |= k->role == ROLE_PRIMARY && k->order != ORDER_DEMOTE; /* so the agent knows */
-	(void)snprintf(why, sizeof why, "PostgreSQL has ended. Why: journalctl -t holdfast-%s",
-		       k->place->name);
-	if (k->order == ORDER_PROMOTE && (!told || k->role == ROLE_PROMOTING))
-		answer(k, why);
+		(void)check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory");
+	k->exiting |= k->role == ROLE_PRIMARY && k->command != COMMAND_DEMOTE; /* so the agent knows */
+	(void)snprintf(errmsg, sizeof errmsg, "PostgreSQL has ended. Why: journalctl -t holdfast-%s",
+		       k->instance->name);
+	if (k->command == COMMAND_PROMOTE && (!requested || k->role == ROLE_PROMOTING))
+		reply_to_command(k, errmsg);
 	k->role = ROLE_STANDBY;
-	if (told)
+	if (requested)
 		return;
-	retry_later(&k->starts, why);
-	if (k->data->note.state == DATA_REWOUND && !answered)
-		(void)mark(k, DATA_COPYING); /* a new copy is what remains */
+	schedule_retry(&k->starts, errmsg);
+	if (k->data->record.state == DATA_REWOUND && !answered)
+		(void)save_data_state(k, DATA_COPYING); /* a new copy is what remains */
 }
 
-static void look_at_server(struct keeper *k)
+static void poll_server(struct supervisor *k)
 {
-	ha_time now = clock_boot();
-	bool hurry = k->order || ha_time_since(now, k->changed) < HURRY_US;
+	ha_time now = clock_boottime();
+	bool poll_fast = k->command || ha_time_since(now, k->changed_at) < FAST_POLL_WINDOW_US;
 
-	if (server_serve(&k->server))
-		on_server_ended(k);
-	if (!runs(k) || k->server.signal)
+	if (pg_server_poll_exit(&k->server))
+		on_server_exit(k);
+	if (!is_server_running(k) || k->server.signal)
 		return;
 	/* the server would confirm what it writes to files that were deleted */
-	if (data_is_replaced(k->data)) {
+	if (pgdata_is_replaced(k->data)) {
 		log_err("its data were removed or replaced while PostgreSQL ran, which is stopped");
-		data_look(k->data);
-		server_stop(&k->server, true);
+		pgdata_load_state(k->data);
+		pg_server_stop(&k->server, true);
 		return;
 	}
-	prober_serve(&k->prober, k->place, k->clearance.other, hurry ? QUICK_US : CALM_US);
-	if (k->prober.seen.asked.us && ha_time_since(now, k->changed) >= TELL_US)
+	prober_advance(&k->prober, k->instance, k->directive.peer, poll_fast ? FAST_POLL_US : SLOW_POLL_US);
+	if (k->prober.last.sent_at.us && ha_time_since(now, k->changed_at) >= REPORT_AFTER_US)
 		k->starts = (struct retry){0};
-	if (k->prober.seen.asked.us && ha_time_since(now, k->prober.open) >= SILENT_US) {
+	if (k->prober.last.sent_at.us && ha_time_since(now, k->prober.pending_since) >= HUNG_SERVER_US) {
 		log_err("PostgreSQL has not answered for 30 s, and is stopped");
-		server_stop(&k->server, true);
+		pg_server_stop(&k->server, true);
 	}
 }
 
 /* ---- a standby (rules U23 to U25) ---- */
 
-static void stream_from(struct keeper *k, const char *address)
+static void set_stream_source(struct supervisor *k, const char *address)
 {
 	(void)snprintf(k->source, sizeof k->source, "%s", address);
-	k->streamed = clock_boot();
+	k->streamed_at = clock_boottime();
 }
 
 /* Rule U25: only a copy that nobody counts on is overwritten. */
-static bool may_repair(const struct keeper *k)
+static bool may_overwrite_replica(const struct supervisor *k)
 {
-	return k->clearance.follow && k->clearance.chosen == k->job.result->chosen &&
-	       (k->clearance.old || !is_whole(k));
+	return k->directive.follow && k->directive.chosen == k->job.result->chosen &&
+	       (k->directive.stale || !is_data_consistent(k));
 }
 
-static void on_compared(struct keeper *k)
+static void on_compare_done(struct supervisor *k)
 {
-	enum job_verdict verdict = k->job.result->verdict;
+	enum sync_action action = k->job.result->action;
 
-	k->same = verdict == VERDICT_SAME;
-	if (verdict == VERDICT_STREAM && k->clearance.follow &&
-	    k->clearance.chosen == k->job.result->chosen)
-		stream_from(k, k->job.result->address);
-	else if (verdict > VERDICT_STREAM && may_repair(k))
-		k->repair = verdict;
+	k->replicas_equal = action == SYNC_EQUAL;
+	if (action == SYNC_STREAM && k->directive.follow &&
+	    k->directive.chosen == k->job.result->chosen)
+		set_stream_source(k, k->job.result->address);
+	else if (action > SYNC_STREAM && may_overwrite_replica(k))
+		k->repair = action;
 	if (!k->repair)
-		retry_later(&k->jobs, verdict == VERDICT_STREAM ? k->jobs.why : "");
+		schedule_retry(&k->jobs, action == SYNC_STREAM ? k->jobs.errmsg : "");
 }
 
-static void repair(struct keeper *k)
+static void start_resync(struct supervisor *k)
 {
-	enum job_verdict verdict = k->repair;
-	enum data_state state = k->data->note.state;
+	enum sync_action action = k->repair;
+	enum pgdata_state state = k->data->record.state;
 	char kept[PATH_MAX];
 
-	server_stop(&k->server, false);
-	if (may_repair(k) && (runs(k) || !clear_place(k) || !retry_is_due(&k->jobs)))
+	pg_server_stop(&k->server, false);
+	if (may_overwrite_replica(k) && (is_server_running(k) || !ensure_no_unmanaged_server(k) || !retry_is_due(&k->jobs)))
 		return;
-	k->repair = VERDICT_LATER;
-	data_look(k->data);
-	if (!may_repair(k) || k->data->note.state != state)
+	k->repair = SYNC_UNDECIDED;
+	pgdata_load_state(k->data);
+	if (!may_overwrite_replica(k) || k->data->record.state != state)
 		return;
-	if (verdict == VERDICT_KEEP) {
-		if (!check_file(k, data_put_aside(k->data, kept), "beside its data directory")) {
-			retry_later(&k->jobs, k->files.why);
+	if (action == SYNC_RENAME_AND_BASEBACKUP) {
+		if (!check_write_result(k, pgdata_rename_aside(k->data, kept), "beside its data directory")) {
+			schedule_retry(&k->jobs, k->files.errmsg);
 			return;
 		}
 		log_warning("the former data are kept in %s", kept);
 	}
-	k->data->note.chosen = k->clearance.chosen;
-	if (!check_file(k, data_mark(k->data, DATA_COPYING), "a note beside its data directory"))
+	k->data->record.chosen = k->directive.chosen;
+	if (!check_write_result(k, pgdata_save_state(k->data, DATA_COPYING), "a note beside its data directory"))
 		return;
-	log_notice("%s from %s", verdict == VERDICT_REWIND ? "pg_rewind" : "a new copy",
-		   k->clearance.other);
+	log_notice("%s from %s", action == SYNC_REWIND ? "pg_rewind" : "a new copy",
+		   k->directive.peer);
 	k->prepared = false;
-	start_job(k, verdict == VERDICT_REWIND ? JOB_REWIND : JOB_COPY);
+	start_job_if_idle(k, action == SYNC_REWIND ? JOB_REWIND : JOB_BASEBACKUP);
 }
 
-static void on_repaired(struct keeper *k, enum job_kind kind)
+static void on_resync_done(struct supervisor *k, enum pg_job_kind kind)
 {
-	if (check_file(k, data_make_standby(k->data), "to its data directory") &&
-	    mark(k, kind == JOB_REWIND ? DATA_REWOUND : DATA_COPIED) && k->clearance.follow)
-		stream_from(k, k->job.result->address);
+	if (check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") &&
+	    save_data_state(k, kind == JOB_REWIND ? DATA_REWOUND : DATA_COPIED) && k->directive.follow)
+		set_stream_source(k, k->job.result->address);
 	k->starts = (struct retry){0};
 }
 
 /* A copy is compared anew before it streams again: the primary may have other data by then. */
-static void watch_stream(struct keeper *k)
+static void check_wal_stream(struct supervisor *k)
 {
-	const struct seen *seen = &k->prober.seen;
+	const struct pg_probe *probe = &k->prober.last;
 
-	if (!seen->theirs) {
-		k->dry = clock_boot();
-	} else if (ha_time_before(k->streamed, seen->asked) &&
-		   ha_time_since(seen->asked, k->dry) >= STEADY_US) {
-		k->streamed = seen->asked;
+	if (!probe->peer_lsn) {
+		k->no_stream_at = clock_boottime();
+	} else if (ha_time_before(k->streamed_at, probe->sent_at) &&
+		   ha_time_since(probe->sent_at, k->no_stream_at) >= STEADY_US) {
+		k->streamed_at = probe->sent_at;
 		k->jobs = (struct retry){0};
 		k->job.starved = false;
 	}
-	if (!k->clearance.follow)
+	if (!k->directive.follow)
 		k->source[0] = '\0';
-	if (!k->source[0] || !seen->at_end || seen->theirs ||
-	    ha_time_since(seen->asked, k->streamed) < (k->jobs.since.us ? STREAM_US : CALM_US))
+	if (!k->source[0] || !probe->at_end || probe->peer_lsn ||
+	    ha_time_since(probe->sent_at, k->streamed_at) < (k->jobs.since.us ? STREAM_US : SLOW_POLL_US))
 		return;
 	k->source[0] = '\0';
-	k->job.starved = ha_time_since(seen->asked, k->streamed) >= STREAM_US;
-	retry_later(&k->jobs, "it gets no log from the primary. Why: its journal");
+	k->job.starved = ha_time_since(probe->sent_at, k->streamed_at) >= STREAM_US;
+	schedule_retry(&k->jobs, "it gets no log from the primary. Why: its journal");
 }
 
-static void be_standby(struct keeper *k)
+static void advance_standby(struct supervisor *k)
 {
-	const struct seen *seen = &k->prober.seen;
+	const struct pg_probe *probe = &k->prober.last;
 
 	if (k->repair) {
-		repair(k);
+		start_resync(k);
 		return;
 	}
-	if (k->job.kind == JOB_REWIND || k->job.kind == JOB_COPY) {
-		if (!k->clearance.there)
-			job_cancel(&k->job); /* it would wait for a dead node */
+	if (k->job.kind == JOB_REWIND || k->job.kind == JOB_BASEBACKUP) {
+		if (!k->directive.peer_is_member)
+			pg_job_cancel(&k->job); /* it would wait for a dead node */
 		return;
 	}
-	if (seen->asked.us && !seen->standby) {
+	if (probe->sent_at.us && !probe->standby) {
 		log_err("somebody else has promoted this standby. It is stopped, and copied anew");
-		(void)mark(k, DATA_FOREIGN);
-		server_stop(&k->server, true);
+		(void)save_data_state(k, DATA_FOREIGN);
+		pg_server_stop(&k->server, true);
 		return;
 	}
-	if (k->data->note.state >= DATA_REWOUND)
-		start_server(k);
-	if (seen->asked.us && !is_whole(k)) /* it takes connections, so it is consistent */
-		(void)mark(k, DATA_WHOLE);
-	watch_stream(k);
-	k->same &= k->clearance.doubt;
-	if (k->job.kind || k->source[0] || k->same || !retry_is_due(&k->jobs) ||
-	    !(k->clearance.follow || k->clearance.doubt) ||
-	    (is_whole(k) && runs(k) && !seen->asked.us))
+	if (k->data->record.state >= DATA_REWOUND)
+		start_server_if_due(k);
+	if (probe->sent_at.us && !is_data_consistent(k)) /* it takes connections, so it is consistent */
+		(void)save_data_state(k, DATA_CONSISTENT);
+	check_wal_stream(k);
+	k->replicas_equal &= k->directive.newest_unknown;
+	if (k->job.kind || k->source[0] || k->replicas_equal || !retry_is_due(&k->jobs) ||
+	    !(k->directive.follow || k->directive.newest_unknown) ||
+	    (is_data_consistent(k) && is_server_running(k) && !probe->sent_at.us))
 		return;
-	if (!runs(k))
-		data_look(k->data);
-	start_job(k, JOB_COMPARE);
+	if (!is_server_running(k))
+		pgdata_load_state(k->data);
+	start_job_if_idle(k, JOB_COMPARE);
 }
 
 /* ---- a primary (rules U21, U22) ---- */
 
 /* By a person's word these data are the database from now on. */
-static void adopt(struct keeper *k)
+static void adopt_foreign_data(struct supervisor *k)
 {
-	if (k->data->note.state != DATA_FOREIGN || !k->force || !data_version(k->data))
-		answer(k, "the copy on this node is not complete");
-	else if (clear_place(k) && !mark(k, DATA_AHEAD))
-		answer(k, k->files.why);
+	if (k->data->record.state != DATA_FOREIGN || !k->force || !pgdata_major_version(k->data))
+		reply_to_command(k, "the copy on this node is not complete");
+	else if (ensure_no_unmanaged_server(k) && !save_data_state(k, DATA_AHEAD))
+		reply_to_command(k, k->files.errmsg);
 }
 
-static void promote(struct keeper *k)
+static void advance_promotion(struct supervisor *k)
 {
-	const struct seen *seen = &k->prober.seen;
-	bool ahead = k->data->note.state == DATA_AHEAD;
+	const struct pg_probe *probe = &k->prober.last;
+	bool ahead = k->data->record.state == DATA_AHEAD;
 
-	if (!is_whole(k)) {
-		adopt(k);
+	if (!is_data_consistent(k)) {
+		adopt_foreign_data(k);
 		return;
 	}
-	start_server(k);
-	if (!seen->asked.us) {
+	start_server_if_due(k);
+	if (!probe->sent_at.us) {
 		if (k->prober.refusal[0]) /* rule U23a */
-			answer(k, k->prober.refusal);
+			reply_to_command(k, k->prober.refusal);
 		return;
 	}
 	if (k->role == ROLE_STANDBY) {
-		if (!mark(k, ahead ? DATA_AHEAD : DATA_FORKED)) {
-			answer(k, k->files.why);
+		if (!save_data_state(k, ahead ? DATA_AHEAD : DATA_FORKED)) {
+			reply_to_command(k, k->files.errmsg);
 			return;
 		}
 		k->role = ROLE_PROMOTING;
-		start_job(k, JOB_PROMOTE);
+		start_job_if_idle(k, JOB_PROMOTE);
 	}
-	if (seen->standby)
+	if (probe->standby)
 		return;
 	k->role = ROLE_PRIMARY;
-	k->changed = clock_boot();
+	k->changed_at = clock_boottime();
 	k->has_role = false;
-	primary_begin(&k->primary, !k->alone && !ahead, seen->asked);
-	answer(k, "");
+	primary_init(&k->primary, !k->standalone && !ahead, probe->sent_at);
+	reply_to_command(k, "");
 }
 
-static void be_primary(struct keeper *k)
+static void advance_primary(struct supervisor *k)
 {
-	const struct seen *seen = &k->prober.seen;
-	struct primary *p = &k->primary;
-	bool waited = p->waits;
+	const struct pg_probe *probe = &k->prober.last;
+	struct primary_state *p = &k->primary;
+	bool waited = p->sync_commit;
 
-	primary_look(
-		p, &(struct primary_facts){.asked = seen->asked,
-					   .own = seen->own,
-					   .theirs = seen->theirs,
-					   .in_force = seen->waits && seen->durable,
-					   .there = k->clearance.there,
-					   .timeout_us = k->clearance.timeout_ms * USEC_PER_MSEC});
-	if (k->job.kind == JOB_PROOF && (!p->waits || !seen->waits))
-		job_cancel(&k->job);
-	if (p->waits != waited)
-		k->changed = clock_boot();
-	if (seen->waits != p->waits && ha_time_since(clock_boot(), k->changed) >= TELL_US) {
+	primary_update_sync_state(
+		p, &(struct primary_input){.probed_at = probe->sent_at,
+					   .local_lsn = probe->local_lsn,
+					   .standby_lsn = probe->peer_lsn,
+					   .sync_configured = probe->sync_commit && probe->durable,
+					   .peer_is_member = k->directive.peer_is_member,
+					   .timeout_us = k->directive.timeout_ms * USEC_PER_MSEC});
+	if (k->job.kind == JOB_CONFIRM_SYNC && (!p->sync_commit || !probe->sync_commit))
+		pg_job_cancel(&k->job);
+	if (p->sync_commit != waited)
+		k->changed_at = clock_boottime();
+	if (probe->sync_commit != p->sync_commit && ha_time_since(clock_boottime(), k->changed_at) >= REPORT_AFTER_US) {
 		k->prepared = false; /* ALTER SYSTEM */
-		k->changed = clock_boot();
+		k->changed_at = clock_boottime();
 	}
-	if (check_file(k, data_make_standby(k->data), "to its data directory") && p->in_sync &&
-	    p->followed)
-		(void)mark(k, DATA_WHOLE);
+	if (check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") && p->in_sync &&
+	    p->standby_on_timeline)
+		(void)save_data_state(k, DATA_CONSISTENT);
 	if (!k->has_role)
-		start_job(k, JOB_ROLE);
-	else if (primary_needs_proof(p) && seen->waits && seen->durable)
-		start_job(k, JOB_PROOF);
+		start_job_if_idle(k, JOB_CREATE_ROLE);
+	else if (primary_needs_sync_confirmation(p) && probe->sync_commit && probe->durable)
+		start_job_if_idle(k, JOB_CONFIRM_SYNC);
 }
 
 /* ---- a turn ---- */
 
-static void on_job_ended(struct keeper *k, enum job_kind kind, bool good)
+static void on_job_ended(struct supervisor *k, enum pg_job_kind kind, bool ok)
 {
-	if (!good) {
-		retry_later(&k->jobs, k->job.result->why);
+	if (!ok) {
+		schedule_retry(&k->jobs, k->job.result->errmsg);
 		if (kind == JOB_PROMOTE && k->role == ROLE_PROMOTING)
-			answer(k, k->job.result->why);
+			reply_to_command(k, k->job.result->errmsg);
 		return;
 	}
 	if (kind == JOB_COMPARE)
-		on_compared(k);
-	else if (kind == JOB_REWIND || kind == JOB_COPY)
-		on_repaired(k, kind);
+		on_compare_done(k);
+	else if (kind == JOB_REWIND || kind == JOB_BASEBACKUP)
+		on_resync_done(k, kind);
 	else
 		k->jobs = (struct retry){0};
-	if (kind == JOB_PROOF)
-		primary_proven(&k->primary, clock_boot());
-	k->has_role |= kind == JOB_ROLE;
+	if (kind == JOB_CONFIRM_SYNC)
+		primary_set_sync_confirmed(&k->primary, clock_boottime());
+	k->has_role |= kind == JOB_CREATE_ROLE;
 }
 
 /* While it shuts down a primary says of its standby what it said before, which stays true. */
-static void wind_down(struct keeper *k)
+static void advance_demote_or_stop(struct supervisor *k)
 {
-	bool stays = k->order == ORDER_DEMOTE && k->role == ROLE_STANDBY;
+	bool stays = k->command == COMMAND_DEMOTE && k->role == ROLE_STANDBY;
 
 	if (!stays)
-		server_stop(&k->server, k->urgent || k->role == ROLE_PROMOTING);
-	if (!stays && runs(k))
+		pg_server_stop(&k->server, k->urgent || k->role == ROLE_PROMOTING);
+	if (!stays && is_server_running(k))
 		return;
-	k->ends |= k->order == ORDER_STOP;
-	answer(k, "");
+	k->exiting |= k->command == COMMAND_STOP;
+	reply_to_command(k, "");
 }
 
-static void turn(struct keeper *k)
+static void advance_state_machine(struct supervisor *k)
 {
-	enum job_kind ended;
-	bool good = false;
+	enum pg_job_kind ended;
+	bool ok = false;
 
-	if (k->files.since.us && ha_time_since(clock_boot(), k->files.at) > TELL_US)
+	if (k->files.since.us && ha_time_since(clock_boottime(), k->files.at) > REPORT_AFTER_US)
 		k->files = (struct retry){0};
-	look_at_server(k);
-	ended = job_serve(&k->job, &good);
+	poll_server(k);
+	ended = pg_job_poll(&k->job, &ok);
 	if (ended)
-		on_job_ended(k, ended, good);
-	if (k->order == ORDER_DEMOTE || k->order == ORDER_STOP)
-		wind_down(k);
-	if (k->ends || !k->has_clearance || (runs(k) && k->server.signal))
+		on_job_ended(k, ended, ok);
+	if (k->command == COMMAND_DEMOTE || k->command == COMMAND_STOP)
+		advance_demote_or_stop(k);
+	if (k->exiting || !k->has_directive || (is_server_running(k) && k->server.signal))
 		return;
 	if (k->role == ROLE_PRIMARY)
-		be_primary(k);
-	else if (k->order == ORDER_PROMOTE)
-		promote(k);
+		advance_primary(k);
+	else if (k->command == COMMAND_PROMOTE)
+		advance_promotion(k);
 	else if (k->role == ROLE_PROMOTING) /* and nobody wants that any more */
-		server_stop(&k->server, true);
+		pg_server_stop(&k->server, true);
 	else
-		be_standby(k);
-	if (runs(k))
-		(void)configure(k);
+		advance_standby(k);
+	if (is_server_running(k))
+		(void)write_server_config(k);
 }
 
 /* ---- what the agent is told ---- */
 
-static uint8_t copy_of(const struct keeper *k)
+static uint8_t get_replica_state(const struct supervisor *k)
 {
-	if (k->data->note.state == DATA_FOREIGN)
-		return data_version(k->data) ? COPY_OLD : COPY_NONE;
-	if (!is_whole(k))
-		return COPY_PARTIAL;
-	return retry_lasts(&k->starts) && !k->prober.seen.asked.us ? COPY_FAILED : COPY_WHOLE;
+	if (k->data->record.state == DATA_FOREIGN)
+		return pgdata_major_version(k->data) ? REPLICA_OUTDATED : REPLICA_NONE;
+	if (!is_data_consistent(k))
+		return REPLICA_PARTIAL;
+	return is_failure_persistent(&k->starts) && !k->prober.last.sent_at.us ? REPLICA_FAILED : REPLICA_CONSISTENT;
 }
 
-static const char *problem_of(const struct keeper *k)
+static const char *get_problem_text(const struct supervisor *k)
 {
 	const struct retry *const retries[] = {&k->files, &k->starts, &k->jobs};
-	const struct seen *seen = &k->prober.seen;
+	const struct pg_probe *probe = &k->prober.last;
 
 	for (size_t i = 0; i < sizeof retries / sizeof(struct retry *); i++)
-		if (retry_lasts(retries[i]) && !(retries[i] == &k->starts && seen->asked.us))
-			return retries[i]->why;
+		if (is_failure_persistent(retries[i]) && !(retries[i] == &k->starts && probe->sent_at.us))
+			return retries[i]->errmsg;
 	if (k->prober.refusal[0])
 		return k->prober.refusal;
-	if (seen->asked.us && !seen->durable)
+	if (probe->sent_at.us && !probe->durable)
 		return "commits would not wait for a standby. Set synchronous_commit = on";
-	return seen->paused ? "it does not replay the log. Is max_connections or the like lower "
+	return probe->paused ? "it does not replay the log. Is max_connections or the like lower "
 			      "than on the primary?"
 			    : "";
 }
 
-static void report(struct keeper *k)
+static void send_report_if_changed(struct supervisor *k)
 {
-	const struct seen *seen = &k->prober.seen;
+	const struct pg_probe *probe = &k->prober.last;
 	const struct postgres_report *last = &k->report;
-	bool promoted = k->role == ROLE_PRIMARY, ahead = k->data->note.state == DATA_AHEAD;
-	uint64_t first = promoted ? seen->own : seen->theirs,
-		 second = seen->own + seen->theirs - first;
-	struct postgres_report r = {.copy = copy_of(k),
-				    .percent = job_percent(&k->job),
+	bool promoted = k->role == ROLE_PRIMARY, ahead = k->data->record.state == DATA_AHEAD;
+	uint64_t first = promoted ? probe->local_lsn : probe->peer_lsn,
+		 second = probe->local_lsn + probe->peer_lsn - first;
+	struct postgres_report r = {.replica_state = get_replica_state(k),
+				    .percent = pg_job_percent_done(&k->job),
 				    .promoted = promoted,
 				    .in_sync = promoted ? k->primary.in_sync && !ahead
-							: k->same && !k->order,
+							: k->replicas_equal && !k->command,
 				    .frozen = promoted && primary_is_frozen(&k->primary),
 				    .ahead = ahead,
-				    .behind_bytes = !seen->theirs    ? -1
+				    .behind_bytes = !probe->peer_lsn    ? -1
 						    : first > second ? (int64_t)(first - second)
 								     : 0};
 	bool changed = r.promoted != last->promoted || r.in_sync != last->in_sync ||
 		       r.frozen != last->frozen || r.ahead != last->ahead ||
-		       strcmp(last->other, k->clearance.other) != 0;
+		       strcmp(last->peer, k->directive.peer) != 0;
 
 	r.change = last->change + changed;
-	memcpy(r.other, k->clearance.other, sizeof r.other);
-	for (const char *at = problem_of(k), *start = at; *at; at++)
+	memcpy(r.peer, k->directive.peer, sizeof r.peer);
+	for (const char *at = get_problem_text(k), *start = at; *at; at++)
 		r.problem[at - start] = (char)(*at & 0x80 ? '?' : *at);
-	if (k->reported && !changed && r.copy == last->copy && r.percent == last->percent &&
+	if (k->reported && !changed && r.replica_state == last->replica_state && r.percent == last->percent &&
 	    r.behind_bytes == last->behind_bytes && strcmp(r.problem, last->problem) == 0)
 		return;
 	k->report = r;
-	k->reported = k->agent >= 0 &&
-		      postgres_send(k->clients[k->agent], postgres_report_to_json(&r)) >= 0;
+	k->reported = k->daemon_client >= 0 &&
+		      postgres_send_message(k->clients[k->daemon_client], postgres_report_to_json(&r)) >= 0;
 }
 
 /* ---- what it is told ---- */
 
 /* Rule U4: the note says that it may be ahead before it is. */
-static void take_clearance(struct keeper *k, const struct postgres_clearance *clearance)
+static void apply_directive(struct supervisor *k, const struct postgres_directive *directive)
 {
-	const struct postgres_clearance last = k->clearance;
-	bool secret = strcmp(last.secret, clearance->secret) != 0;
-	bool other = strcmp(last.other, clearance->other) != 0;
+	const struct postgres_directive last = k->directive;
+	bool secret_changed = strcmp(last.secret, directive->secret) != 0;
+	bool peer_changed = strcmp(last.peer, directive->peer) != 0;
 
-	k->clearance = *clearance;
-	k->has_clearance = true;
-	if (secret &&
-	    check_file(k, server_keep_secret(k->place, clearance), "to the run directory"))
+	k->directive = *directive;
+	k->has_directive = true;
+	if (secret_changed &&
+	    check_write_result(k, pg_server_write_passfile(k->instance, directive), "to the run directory"))
 		k->has_role = false;
-	if (memcmp(last.theirs, clearance->theirs, sizeof last.theirs) != 0 ||
-	    memcmp(last.ours, clearance->ours, sizeof last.ours) != 0)
+	if (memcmp(last.peer_addresses, directive->peer_addresses, sizeof last.peer_addresses) != 0 ||
+	    memcmp(last.local_addresses, directive->local_addresses, sizeof last.local_addresses) != 0)
 		k->prepared = false;
-	if (other || (clearance->chosen && clearance->chosen != last.chosen))
+	if (peer_changed || (directive->chosen && directive->chosen != last.chosen))
 		k->source[0] = '\0';
-	if (other) {
-		data_meet(k->data, clearance->other);
-		primary_forget(&k->primary);
-		k->prober.seen.theirs = 0;
+	if (peer_changed) {
+		pgdata_set_peer(k->data, directive->peer);
+		primary_reset_standby(&k->primary);
+		k->prober.last.peer_lsn = 0;
 	}
-	if (last.follow != clearance->follow || last.there != clearance->there ||
-	    last.old != clearance->old) {
-		k->changed = clock_boot();
+	if (last.follow != directive->follow || last.peer_is_member != directive->peer_is_member ||
+	    last.stale != directive->stale) {
+		k->changed_at = clock_boottime();
 		k->jobs = (struct retry){0};
 	}
 }
 
 /* Rule U4: the clearance is for the state that was reported last, and the note comes first. */
-static void go_on(struct keeper *k)
+static void allow_async_commits(struct supervisor *k)
 {
-	if (k->role == ROLE_PRIMARY && !k->server.signal && k->clearance.go_on &&
-	    k->clearance.change == k->report.change && primary_may_go_on(&k->primary) &&
-	    mark(k, DATA_AHEAD)) {
-		primary_go_on(&k->primary);
-		k->clearance.go_on = false;
-		k->changed = clock_boot();
+	if (k->role == ROLE_PRIMARY && !k->server.signal && k->directive.allow_async &&
+	    k->directive.change == k->report.change && primary_may_go_async(&k->primary) &&
+	    save_data_state(k, DATA_AHEAD)) {
+		primary_switch_to_async(&k->primary);
+		k->directive.allow_async = false;
+		k->changed_at = clock_boottime();
 	}
 }
 
-static void take_order(struct keeper *k, int client, const json_t *json)
+static void accept_command(struct supervisor *k, int client, const json_t *json)
 {
-	const char *word = json_string_value(json_object_get(json, "order"));
+	const char *name = json_string_value(json_object_get(json, "order"));
 
-	answer(k, "another order has taken its place");
-	k->orderer = client;
-	k->order = strcmp(word, "promote") == 0	 ? ORDER_PROMOTE
-		   : strcmp(word, "demote") == 0 ? ORDER_DEMOTE
-						 : ORDER_STOP;
-	k->alone = json_is_true(json_object_get(json, "alone"));
+	reply_to_command(k, "another order has taken its place");
+	k->command_client = client;
+	k->command = strcmp(name, "promote") == 0	 ? COMMAND_PROMOTE
+		   : strcmp(name, "demote") == 0 ? COMMAND_DEMOTE
+						 : COMMAND_STOP;
+	k->standalone = json_is_true(json_object_get(json, "alone"));
 	k->force = json_is_true(json_object_get(json, "force"));
 	k->urgent = json_is_true(json_object_get(json, "urgent"));
-	if (k->order != ORDER_PROMOTE)
+	if (k->command != COMMAND_PROMOTE)
 		return;
 	if (k->role == ROLE_PRIMARY) {
-		answer(k, k->server.signal ? "PostgreSQL is shutting down" : "");
+		reply_to_command(k, k->server.signal ? "PostgreSQL is shutting down" : "");
 		return;
 	}
-	if (is_whole(k) || k->force)
-		job_cancel(&k->job);
-	k->repair = VERDICT_LATER;
+	if (is_data_consistent(k) || k->force)
+		pg_job_cancel(&k->job);
+	k->repair = SYNC_UNDECIDED;
 	k->source[0] = '\0';
-	k->same = false;
+	k->replicas_equal = false;
 	k->jobs = (struct retry){0};
 	k->starts.at = HA_TIME_ZERO;
 }
 
 /* Without an agent it goes on as it is, and begins nothing that needs a clearance. */
-static void drop_client(struct keeper *k, int client)
+static void drop_client(struct supervisor *k, int client)
 {
 	(void)close(TAKE_FD(k->clients[client]));
-	if (client == k->agent) {
-		k->agent = -1;
-		k->clearance.old = k->clearance.doubt = k->clearance.go_on = false;
-		k->clearance.follow &= k->source[0] != '\0';
+	if (client == k->daemon_client) {
+		k->daemon_client = -1;
+		k->directive.stale = k->directive.newest_unknown = k->directive.allow_async = false;
+		k->directive.follow &= k->source[0] != '\0';
 	}
-	if (client == k->orderer) {
-		k->orderer = -1;
-		k->order = k->order == ORDER_PROMOTE ? ORDER_NONE : k->order;
+	if (client == k->command_client) {
+		k->command_client = -1;
+		k->command = k->command == COMMAND_PROMOTE ? COMMAND_NONE : k->command;
 	}
 }
 
-static void serve_client(struct keeper *k, int client)
+static void read_client_messages(struct supervisor *k, int client)
 {
-	struct postgres_clearance clearance;
+	struct postgres_directive directive;
 	json_t *json;
 	int r;
 
-	while ((r = postgres_receive(k->clients[client], &json)) >= 0) {
+	while ((r = postgres_receive_message(k->clients[client], &json)) >= 0) {
 		if (json_is_string(json_object_get(json, "order"))) {
-			take_order(k, client, json);
-		} else if (postgres_clearance_from_json(json, &clearance) >= 0) {
-			k->reported &= k->agent == client;
-			k->agent = client;
-			take_clearance(k, &clearance);
+			accept_command(k, client, json);
+		} else if (postgres_directive_from_json(json, &directive) >= 0) {
+			k->reported &= k->daemon_client == client;
+			k->daemon_client = client;
+			apply_directive(k, &directive);
 		}
 		json_decref(json);
 	}
@@ -665,12 +665,12 @@ static void serve_client(struct keeper *k, int client)
 		drop_client(k, client);
 }
 
-static void wait_and_listen(struct keeper *k)
+static void wait_and_serve_clients(struct supervisor *k)
 {
-	bool busy = k->order || k->repair || ha_time_since(clock_boot(), k->changed) < HURRY_US;
+	bool busy = k->command || k->repair || ha_time_since(clock_boottime(), k->changed_at) < FAST_POLL_WINDOW_US;
 	struct pollfd fds[CLIENTS_MAX + 5] = {
 		[CLIENTS_MAX] = {.fd = k->listener, .events = POLLIN},
-		{.fd = runs(k) ? k->server.process.pidfd : -1, .events = POLLIN},
+		{.fd = is_server_running(k) ? k->server.process.pidfd : -1, .events = POLLIN},
 		{.fd = k->job.process.pidfd, .events = POLLIN},
 		{.fd = k->job.process.output, .events = POLLIN},
 		k->prober.wait};
@@ -680,38 +680,38 @@ static void wait_and_listen(struct keeper *k)
 	for (int i = 0; i < CLIENTS_MAX; i++)
 		fds[i] = (struct pollfd){.fd = k->clients[i], .events = POLLIN};
 	(void)poll(fds, sizeof fds / sizeof *fds,
-		   (int)((busy ? QUICK_US : CALM_US) / USEC_PER_MSEC));
+		   (int)((busy ? FAST_POLL_US : SLOW_POLL_US) / USEC_PER_MSEC));
 	for (int i = 0; i < CLIENTS_MAX; i++) {
 		if (k->clients[i] < 0 && fds[CLIENTS_MAX].revents)
 			k->clients[i] = accept4(k->listener, NULL, NULL, SOCK_CLOEXEC);
 		if (k->clients[i] >= 0)
-			serve_client(k, i);
+			read_client_messages(k, i);
 	}
 }
 
-int keeper_main(struct place *place, int listener)
+int pg_supervisor_main(struct pg_instance *instance, int listener)
 {
-	struct keeper k = {.place = place,
-			   .data = &place->data,
+	struct supervisor k = {.instance = instance,
+			   .data = &instance->data,
 			   .listener = listener,
 			   .clients = {-1, -1, -1, -1},
-			   .agent = -1,
-			   .orderer = -1,
+			   .daemon_client = -1,
+			   .command_client = -1,
 			   /* no clearance for a former keeper fits */
-			   .report.change = (uint32_t)(clock_boot().us / USEC_PER_MSEC)};
+			   .report.change = (uint32_t)(clock_boottime().us / USEC_PER_MSEC)};
 
-	if (job_init(&k.job) < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
+	if (pg_job_init(&k.job) < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
 		return EXIT_FAILURE;
 	prober_reset(&k.prober);
-	data_look(k.data);
-	while (!k.ends) {
-		wait_and_listen(&k);
-		go_on(&k);
-		turn(&k);
-		if (k.has_clearance)
-			report(&k);
+	pgdata_load_state(k.data);
+	while (!k.exiting) {
+		wait_and_serve_clients(&k);
+		allow_async_commits(&k);
+		advance_state_machine(&k);
+		if (k.has_directive)
+			send_report_if_changed(&k);
 	}
-	end_the_rest(&k);
+	kill_remaining_children(&k);
 	free(k.server.settings);
 	return EXIT_SUCCESS;
 }

@@ -12,6 +12,6 @@
 #include "postgres/server.h"
 
 /* Returns its exit status when it was told to stop, or has lost a promoted server. */
-int keeper_main(struct place *place, int listener);
+int pg_supervisor_main(struct pg_instance *instance, int listener);
 
 #endif

@@ -6,103 +6,103 @@
 /* A server that is dying loses its standby first, which then must not count as old. */
 #define GAP_US (250 * USEC_PER_MSEC)
 
-void primary_begin(struct primary *p, bool with, ha_time now)
+void primary_init(struct primary_state *p, bool peer_in_sync, ha_time now)
 {
-	*p = (struct primary){.waits = true,
-			      .in_sync = with,
-			      .proven = now,
-			      .moved = now,
-			      .patient_until = with ? ha_time_add(now, FOLLOW_US) : HA_TIME_ZERO};
+	*p = (struct primary_state){.sync_commit = true,
+			      .in_sync = peer_in_sync,
+			      .sync_confirmed_at = now,
+			      .progress_at = now,
+			      .grace_until = peer_in_sync ? ha_time_add(now, FOLLOW_US) : HA_TIME_ZERO};
 }
 
-static void stop_waiting(struct primary *p)
+static void disable_sync_commit(struct primary_state *p)
 {
-	p->waits = false;
-	p->proven = HA_TIME_NEVER;
+	p->sync_commit = false;
+	p->sync_confirmed_at = HA_TIME_NEVER;
 }
 
 /* Returns whether the standby has what the primary had at the question before. */
-static bool note_progress(struct primary *p, const struct primary_facts *f)
+static bool record_standby_progress(struct primary_state *p, const struct primary_input *f)
 {
-	bool news = ha_time_before(p->asked, f->asked), near = news && f->theirs >= p->own;
+	bool is_new = ha_time_before(p->probed_at, f->probed_at), near = is_new && f->standby_lsn >= p->local_lsn;
 
-	if (!news)
+	if (!is_new)
 		return false;
-	if (f->theirs != p->theirs || f->theirs >= f->own)
-		p->moved = f->asked;
-	p->asked = f->asked;
-	p->own = f->own;
-	p->theirs = f->theirs;
+	if (f->standby_lsn != p->standby_lsn || f->standby_lsn >= f->local_lsn)
+		p->progress_at = f->probed_at;
+	p->probed_at = f->probed_at;
+	p->local_lsn = f->local_lsn;
+	p->standby_lsn = f->standby_lsn;
 	return near;
 }
 
 /* What was acknowledged without the standby was on the disk when the proof was complete. */
-static void catch_up(struct primary *p, const struct primary_facts *f)
+static void check_standby_caught_up(struct primary_state *p, const struct primary_input *f)
 {
-	if (!p->goal && ha_time_reached(p->proven, f->asked))
-		p->goal = f->own;
-	if (!p->goal || f->theirs < p->goal)
+	if (!p->catch_up_lsn && ha_time_reached(p->sync_confirmed_at, f->probed_at))
+		p->catch_up_lsn = f->local_lsn;
+	if (!p->catch_up_lsn || f->standby_lsn < p->catch_up_lsn)
 		return;
-	p->in_sync = p->followed = true;
-	p->allowed = false;
+	p->in_sync = p->standby_on_timeline = true;
+	p->async_allowed = false;
 }
 
-void primary_look(struct primary *p, const struct primary_facts *f)
+void primary_update_sync_state(struct primary_state *p, const struct primary_input *f)
 {
-	bool near = note_progress(p, f);
+	bool near = record_standby_progress(p, f);
 
-	p->good = f->there && f->theirs && ha_time_since(f->asked, p->moved) < f->timeout_us;
-	if (!f->in_force) {
-		p->proven = HA_TIME_NEVER;
-		p->goal = 0;
+	p->standby_healthy = f->peer_is_member && f->standby_lsn && ha_time_since(f->probed_at, p->progress_at) < f->timeout_us;
+	if (!f->sync_configured) {
+		p->sync_confirmed_at = HA_TIME_NEVER;
+		p->catch_up_lsn = 0;
 	}
-	if (p->good)
-		p->patient_until = ha_time_add(f->asked, GAP_US);
-	if (!f->there || !f->in_force || ha_time_reached(p->patient_until, f->asked))
+	if (p->standby_healthy)
+		p->grace_until = ha_time_add(f->probed_at, GAP_US);
+	if (!f->peer_is_member || !f->sync_configured || ha_time_reached(p->grace_until, f->probed_at))
 		p->in_sync = false;
-	if (!p->good) {
-		p->goal = 0;
-		if (p->allowed)
-			stop_waiting(p);
-	} else if (!p->waits) {
-		p->waits = near;
+	if (!p->standby_healthy) {
+		p->catch_up_lsn = 0;
+		if (p->async_allowed)
+			disable_sync_commit(p);
+	} else if (!p->sync_commit) {
+		p->sync_commit = near;
 	} else {
-		catch_up(p, f);
+		check_standby_caught_up(p, f);
 	}
 }
 
-void primary_forget(struct primary *p)
+void primary_reset_standby(struct primary_state *p)
 {
-	p->in_sync = p->good = false;
-	p->goal = 0;
+	p->in_sync = p->standby_healthy = false;
+	p->catch_up_lsn = 0;
 }
 
-bool primary_may_go_on(const struct primary *p)
+bool primary_may_go_async(const struct primary_state *p)
 {
 	return !p->in_sync;
 }
 
 /* A standby that is far behind is not waited for. */
-void primary_go_on(struct primary *p)
+void primary_switch_to_async(struct primary_state *p)
 {
-	if (p->allowed)
+	if (p->async_allowed)
 		return;
-	p->allowed = true;
-	p->goal = 0;
-	stop_waiting(p);
+	p->async_allowed = true;
+	p->catch_up_lsn = 0;
+	disable_sync_commit(p);
 }
 
-bool primary_needs_proof(const struct primary *p)
+bool primary_needs_sync_confirmation(const struct primary_state *p)
 {
-	return p->waits && p->good && p->proven.us == HA_TIME_NEVER.us;
+	return p->sync_commit && p->standby_healthy && p->sync_confirmed_at.us == HA_TIME_NEVER.us;
 }
 
-void primary_proven(struct primary *p, ha_time now)
+void primary_set_sync_confirmed(struct primary_state *p, ha_time now)
 {
-	p->proven = now;
+	p->sync_confirmed_at = now;
 }
 
-bool primary_is_frozen(const struct primary *p)
+bool primary_is_frozen(const struct primary_state *p)
 {
-	return p->waits && !p->in_sync && !p->good;
+	return p->sync_commit && !p->in_sync && !p->standby_healthy;
 }

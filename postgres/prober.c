@@ -8,17 +8,17 @@
 #define REFUSED_US USEC_PER_SEC
 
 /* The standby has asked for the rest of a record and got none: newer servers wait, "streaming". */
-#define IN_VAIN \
+#define SQL_RECEIVER_STARVED \
 	"(receive_start_lsn > pg_last_wal_replay_lsn() AND flushed_lsn <= receive_start_lsn)"
 
 /* The end of the replay is asked for before its position, which is final then. */
-static const char question[] =
+static const char probe_query[] =
 	"SELECT EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup' "
 	"AND wait_event = 'RecoveryRetrieveRetryInterval') "
-	"OR EXISTS (SELECT FROM pg_stat_wal_receiver WHERE " IN_VAIN "), r, "
+	"OR EXISTS (SELECT FROM pg_stat_wal_receiver WHERE " SQL_RECEIVER_STARVED "), r, "
 	"CASE WHEN r THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0', "
 	"CASE WHEN r THEN (SELECT greatest(latest_end_lsn, flushed_lsn) FROM pg_stat_wal_receiver "
-	"WHERE status = 'streaming' AND NOT " IN_VAIN ") "
+	"WHERE status = 'streaming' AND NOT " SQL_RECEIVER_STARVED ") "
 	"ELSE (SELECT max(flush_lsn) FROM pg_stat_replication "
 	"WHERE usename = '" SERVER_ROLE "' AND application_name = 'holdfast-' || $1 "
 	"AND state = 'streaming') END - '0/0', "
@@ -33,41 +33,41 @@ static const char options[] =
 	"-c statement_timeout=0 -c default_transaction_read_only=off "
 	"-c default_transaction_isolation=read\\ committed";
 
-PGconn *prober_connect(const struct place *place,
+PGconn *prober_connect(const struct pg_instance *instance,
 		       PGconn *(*start)(const char *const *, const char *const *, int))
 {
 	static const char *const keys[] = {"host",    "port", "dbname", "user", "application_name",
 					   "options", NULL};
 	char sockets[PATH_MAX], port[8];
-	const char *const values[] = {sockets, port, "postgres", place->user, "holdfast", options};
+	const char *const values[] = {sockets, port, "postgres", instance->user, "holdfast", options};
 
-	(void)snprintf(port, sizeof port, "%u", place->port);
-	return server_find(place, sockets) && sockets[0] ? start(keys, values, 0) : NULL;
+	(void)snprintf(port, sizeof port, "%u", instance->port);
+	return pg_server_find_postmaster(instance, sockets) && sockets[0] ? start(keys, values, 0) : NULL;
 }
 
-static void hang_up(struct prober *prober)
+static void close_connection(struct prober *prober)
 {
 	PQfinish(prober->conn);
 	prober->conn = NULL;
-	prober->open = HA_TIME_NEVER;
+	prober->pending_since = HA_TIME_NEVER;
 	prober->wait = (struct pollfd){.fd = -1};
 }
 
-static void forget_refusals(struct prober *prober)
+static void clear_refusal(struct prober *prober)
 {
-	prober->refused = HA_TIME_ZERO;
+	prober->refused_since = HA_TIME_ZERO;
 	prober->refusal[0] = '\0';
 }
 
 /* Rule U23a. */
-static void note_refusal(struct prober *prober)
+static void record_refusal(struct prober *prober)
 {
 	const char *text = PQerrorMessage(prober->conn), *fatal = strstr(text, "FATAL:  ");
 
 	text = fatal ? fatal + strlen("FATAL:  ") : text;
-	if (!prober->refused.us)
-		prober->refused = clock_boot();
-	if (ha_time_since(clock_boot(), prober->refused) >= REFUSED_US)
+	if (!prober->refused_since.us)
+		prober->refused_since = clock_boottime();
+	if (ha_time_since(clock_boottime(), prober->refused_since) >= REFUSED_US)
 		(void)snprintf(prober->refusal, sizeof prober->refusal,
 			       "PostgreSQL takes no connections: %.*s", (int)strcspn(text, "\n"),
 			       text);
@@ -77,54 +77,54 @@ static void note_refusal(struct prober *prober)
 
 void prober_reset(struct prober *prober)
 {
-	hang_up(prober);
-	forget_refusals(prober);
-	prober->seen = (struct seen){0};
+	close_connection(prober);
+	clear_refusal(prober);
+	prober->last = (struct pg_probe){0};
 	prober->due = HA_TIME_ZERO;
 }
 
-static void await(struct prober *prober, short events)
+static void set_poll_events(struct prober *prober, short events)
 {
 	prober->wait = (struct pollfd){.fd = PQsocket(prober->conn), .events = events};
 }
 
-static bool ask(struct prober *prober, const char *other)
+static bool send_probe_query(struct prober *prober, const char *peer)
 {
 	char names[NAME_SIZE + 32];
-	const char *const values[] = {other, names};
+	const char *const values[] = {peer, names};
 
-	server_standby_names(other, names);
-	prober->open = clock_boot();
-	await(prober, POLLIN);
-	return PQsendQueryParams(prober->conn, question, 2, NULL, values, NULL, NULL, 0);
+	pg_server_format_standby_names(peer, names);
+	prober->pending_since = clock_boottime();
+	set_poll_events(prober, POLLIN);
+	return PQsendQueryParams(prober->conn, probe_query, 2, NULL, values, NULL, NULL, 0);
 }
 
-static bool begin(struct prober *prober, const struct place *place, const char *other)
+static bool begin_probe(struct prober *prober, const struct pg_instance *instance, const char *peer)
 {
 	if (prober->conn)
-		return ask(prober, other);
-	prober->conn = prober_connect(place, PQconnectStartParams);
-	prober->connects = true;
-	prober->open = clock_boot();
-	await(prober, POLLOUT);
+		return send_probe_query(prober, peer);
+	prober->conn = prober_connect(instance, PQconnectStartParams);
+	prober->connecting = true;
+	prober->pending_since = clock_boottime();
+	set_poll_events(prober, POLLOUT);
 	return prober->conn && PQstatus(prober->conn) != CONNECTION_BAD;
 }
 
-static bool go_on_connecting(struct prober *prober, const char *other)
+static bool continue_connecting(struct prober *prober, const char *peer)
 {
 	PostgresPollingStatusType status = PQconnectPoll(prober->conn);
 
-	await(prober, status == PGRES_POLLING_WRITING ? POLLOUT : POLLIN);
-	prober->connects = status != PGRES_POLLING_OK;
-	return prober->connects ? status != PGRES_POLLING_FAILED : ask(prober, other);
+	set_poll_events(prober, status == PGRES_POLLING_WRITING ? POLLOUT : POLLIN);
+	prober->connecting = status != PGRES_POLLING_OK;
+	return prober->connecting ? status != PGRES_POLLING_FAILED : send_probe_query(prober, peer);
 }
 
-static bool is_true(const PGresult *result, int column)
+static bool get_bool_column(const PGresult *result, int column)
 {
 	return *PQgetvalue(result, 0, column) == 't';
 }
 
-static bool take_answer(struct prober *prober)
+static bool read_probe_result(struct prober *prober)
 {
 	if (!PQconsumeInput(prober->conn))
 		return false;
@@ -132,41 +132,41 @@ static bool take_answer(struct prober *prober)
 		PGresult *result = PQgetResult(prober->conn);
 
 		if (!result) {
-			prober->open = HA_TIME_NEVER;
+			prober->pending_since = HA_TIME_NEVER;
 			prober->wait.fd = -1;
 			break;
 		}
 		if (PQntuples(result) == 1 && PQnfields(result) == COLUMNS)
-			prober->seen = (struct seen){
-				.asked = prober->open,
-				.standby = is_true(result, STANDBY),
-				.at_end = is_true(result, AT_END),
-				.paused = is_true(result, PAUSED),
-				.waits = is_true(result, WAITS),
-				.durable = is_true(result, DURABLE),
-				.own = strtoull(PQgetvalue(result, 0, OWN), NULL, 10),
-				.theirs = strtoull(PQgetvalue(result, 0, THEIRS), NULL, 10)};
+			prober->last = (struct pg_probe){
+				.sent_at = prober->pending_since,
+				.standby = get_bool_column(result, STANDBY),
+				.at_end = get_bool_column(result, AT_END),
+				.paused = get_bool_column(result, PAUSED),
+				.sync_commit = get_bool_column(result, WAITS),
+				.durable = get_bool_column(result, DURABLE),
+				.local_lsn = strtoull(PQgetvalue(result, 0, OWN), NULL, 10),
+				.peer_lsn = strtoull(PQgetvalue(result, 0, THEIRS), NULL, 10)};
 		PQclear(result);
 	}
 	return true;
 }
 
-void prober_serve(struct prober *prober, const struct place *place, const char *other,
+void prober_advance(struct prober *prober, const struct pg_instance *instance, const char *peer,
 		  uint64_t pause_us)
 {
-	bool idle = prober->open.us == HA_TIME_NEVER.us, good;
+	bool idle = prober->pending_since.us == HA_TIME_NEVER.us, ok;
 
-	prober->due = ha_time_min(prober->due, ha_time_add(clock_boot(), pause_us));
-	if (idle ? !ha_time_reached(prober->due, clock_boot()) : poll(&prober->wait, 1, 0) <= 0)
+	prober->due = ha_time_min(prober->due, ha_time_add(clock_boottime(), pause_us));
+	if (idle ? !ha_time_reached(prober->due, clock_boottime()) : poll(&prober->wait, 1, 0) <= 0)
 		return;
-	good = idle		  ? begin(prober, place, other)
-	       : prober->connects ? go_on_connecting(prober, other)
-				  : take_answer(prober);
-	if (!prober->connects)
-		forget_refusals(prober);
-	else if (!good && prober->conn && server_is_ready(place))
-		note_refusal(prober);
-	if (!good)
-		hang_up(prober);
-	prober->due = ha_time_add(clock_boot(), pause_us);
+	ok = idle		  ? begin_probe(prober, instance, peer)
+	       : prober->connecting ? continue_connecting(prober, peer)
+				  : read_probe_result(prober);
+	if (!prober->connecting)
+		clear_refusal(prober);
+	else if (!ok && prober->conn && pg_server_is_ready(instance))
+		record_refusal(prober);
+	if (!ok)
+		close_connection(prober);
+	prober->due = ha_time_add(clock_boottime(), pause_us);
 }

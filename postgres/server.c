@@ -12,17 +12,17 @@
 #include <sys/stat.h>
 
 #define FILE_MAX (16 << 20)
-#define ASK_US	 (20 * USEC_PER_SEC)
+#define HELPER_TIMEOUT_US	 (20 * USEC_PER_SEC)
 #define EDIT_S	 2 /* who writes a file in place is done by then */
 /* From a shutdown in good order to an immediate one, which loses nothing that was acknowledged;
  * from there to SIGKILL. */
-#define PRESS_US (5 * USEC_PER_SEC)
-#define BEGIN	 "# Holdfast writes the next lines\n"
-#define END	 "# End of the lines of Holdfast\n"
+#define ESCALATE_US (5 * USEC_PER_SEC)
+#define BLOCK_BEGIN	 "# Holdfast writes the next lines\n"
+#define BLOCK_END	 "# End of the lines of Holdfast\n"
 
 /* ---- where things are ---- */
 
-int server_program(unsigned int version, const char *name, char ret[static PATH_MAX])
+int pg_server_find_program(unsigned int version, const char *name, char ret[static PATH_MAX])
 {
 	(void)snprintf(ret, PATH_MAX, "/usr/lib/postgresql/%u/bin/%s", version, name);
 	if (access(ret, X_OK) < 0)
@@ -33,17 +33,17 @@ int server_program(unsigned int version, const char *name, char ret[static PATH_
 }
 
 /* Debian keeps postgresql.conf apart from the data, by version and name. */
-static void find_config(const struct place *place, char ret[static PATH_MAX])
+static void find_admin_config_file(const struct pg_instance *instance, char ret[static PATH_MAX])
 {
 	(void)snprintf(ret, PATH_MAX, "/etc/postgresql/%u%s/postgresql.conf",
-		       data_version(&place->data), strrchr(place->data.path, '/'));
-	if (place->config_file)
-		(void)snprintf(ret, PATH_MAX, "%s", place->config_file);
+		       pgdata_major_version(&instance->data), strrchr(instance->data.path, '/'));
+	if (instance->config_file)
+		(void)snprintf(ret, PATH_MAX, "%s", instance->config_file);
 	else if (access(ret, F_OK) < 0)
-		(void)snprintf(ret, PATH_MAX, "%s/postgresql.conf", place->data.path);
+		(void)snprintf(ret, PATH_MAX, "%s/postgresql.conf", instance->data.path);
 }
 
-pid_t server_find(const struct place *place, char ret_sockets[static PATH_MAX])
+pid_t pg_server_find_postmaster(const struct pg_instance *instance, char ret_sockets[static PATH_MAX])
 {
 	_cleanup_free_ char *text = NULL;
 	char path[PATH_MAX], *line;
@@ -52,12 +52,12 @@ pid_t server_find(const struct place *place, char ret_sockets[static PATH_MAX])
 	pid_t pid;
 
 	ret_sockets[0] = '\0';
-	(void)snprintf(path, sizeof path, "%s/postmaster.pid", place->data.path);
+	(void)snprintf(path, sizeof path, "%s/postmaster.pid", instance->data.path);
 	if (file_load(path, PATH_MAX, &text, &n, NULL) < 0)
 		return 0;
 	pid = (pid_t)strtol(text, NULL, 10);
 	(void)snprintf(path, sizeof path, "/proc/%d/cwd", (int)pid);
-	if (pid <= 0 || stat(path, &there) < 0 || stat(place->data.path, &here) < 0 ||
+	if (pid <= 0 || stat(path, &there) < 0 || stat(instance->data.path, &here) < 0 ||
 	    here.st_dev != there.st_dev || here.st_ino != there.st_ino)
 		return 0; /* its number is another program's by now */
 	line = text;
@@ -68,111 +68,111 @@ pid_t server_find(const struct place *place, char ret_sockets[static PATH_MAX])
 	return pid;
 }
 
-bool server_is_ready(const struct place *place)
+bool pg_server_is_ready(const struct pg_instance *instance)
 {
 	_cleanup_free_ char *text = NULL;
 	char path[PATH_MAX];
 	size_t n;
 
-	(void)snprintf(path, sizeof path, "%s/postmaster.pid", place->data.path);
+	(void)snprintf(path, sizeof path, "%s/postmaster.pid", instance->data.path);
 	return file_load(path, PATH_MAX, &text, &n, NULL) >= 0 && strstr(text, "\nready");
 }
 
 /* ---- our settings ---- */
 
 /* A connection that has died unnoticed must not be the one that is waited for: so any. */
-void server_standby_names(const char *other, char ret[static NAME_SIZE + 32])
+void pg_server_format_standby_names(const char *peer, char ret[static NAME_SIZE + 32])
 {
-	(void)snprintf(ret, NAME_SIZE + 32, "ANY 1 (\"holdfast-%s\")", other);
+	(void)snprintf(ret, NAME_SIZE + 32, "ANY 1 (\"holdfast-%s\")", peer);
 }
 
 /* Any user can listen at its port while a server is down. Without channel binding libpq would
  * take him for the primary if he asked for no password, or tell it to him if he did. */
-void server_address(const struct place *place, const char *address, char *ret, size_t size)
+void pg_server_format_conninfo(const struct pg_instance *instance, const char *address, char *ret, size_t size)
 {
 	(void)snprintf(
 		ret, size,
 		"host=%s port=%u dbname=postgres user=" SERVER_ROLE " passfile=%s/secret "
 		"application_name=holdfast-%s connect_timeout=2 tcp_user_timeout=10000 "
 		"keepalives_idle=5 keepalives_interval=1 sslmode=require channel_binding=require",
-		address, place->port, place->folder, place->node);
+		address, instance->port, instance->runtime_dir, instance->node);
 }
 
 /* People may overrule what stands before their own file, but not what follows it. */
-static char *make_settings(const struct server *server, const struct place *place,
-			   const struct postgres_clearance *clearance,
+static char *build_postgresql_conf(const struct pg_server *server, const struct pg_instance *instance,
+			   const struct postgres_directive *directive,
 			   const struct server_settings *settings)
 {
-	char theirs[PATH_MAX], names[NAME_SIZE + 32] = "", source[PATH_MAX] = "", *text;
-	enum data_state state = place->data.note.state;
+	char admin_config[PATH_MAX], names[NAME_SIZE + 32] = "", source[PATH_MAX] = "", *text;
+	enum pgdata_state state = instance->data.record.state;
 	char ssl[PATH_MAX + 128] = "";
 
-	find_config(place, theirs);
+	find_admin_config_file(instance, admin_config);
 	if (server->own_certificate)
 		(void)snprintf(ssl, sizeof ssl,
 			       "ssl = on\nssl_cert_file = '%s/server.crt'\n"
 			       "ssl_key_file = '%s/server.key'\n",
-			       place->folder, place->folder);
-	if (settings->waits)
-		server_standby_names(clearance->other, names);
+			       instance->runtime_dir, instance->runtime_dir);
+	if (settings->sync_commit)
+		pg_server_format_standby_names(directive->peer, names);
 	if (settings->source)
-		server_address(place, settings->source, source, sizeof source);
+		pg_server_format_conninfo(instance, settings->source, source, sizeof source);
 	if (asprintf(&text,
 		     "wal_keep_size = 1GB\nwal_sender_timeout = 10s\nwal_receiver_timeout = 10s\n"
 		     "wal_receiver_status_interval = 1s\ninclude '%s'\n"
 		     "synchronous_standby_names = '%s'\nprimary_conninfo = '%s'\n"
 		     "holdfast.copy = '%s'\n%s",
-		     theirs, names, source,
-		     state == DATA_WHOLE || state == DATA_FORKED ? "whole" : "other", ssl) < 0)
+		     admin_config, names, source,
+		     state == DATA_CONSISTENT || state == DATA_FORKED ? "whole" : "other", ssl) < 0)
 		return NULL;
 	return text;
 }
 
-static int put_own(const struct place *place, const char *name, const char *text)
+static int write_runtime_file(const struct pg_instance *instance, const char *name, const char *text)
 {
 	char path[PATH_MAX], next[PATH_MAX];
 	_cleanup_close_ int fd = -1;
 	int r;
 
-	(void)snprintf(path, sizeof path, "%s/%s", place->folder, name);
-	(void)snprintf(next, sizeof next, "%s/%s.new", place->folder, name);
+	(void)snprintf(path, sizeof path, "%s/%s", instance->runtime_dir, name);
+	(void)snprintf(next, sizeof next, "%s/%s.new", instance->runtime_dir, name);
 	fd = open(next, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	r = fd < 0 ? -errno : file_write_all(fd, text, strlen(text));
 	return r >= 0 && rename(next, path) < 0 ? -errno : r;
 }
 
-static void reload(const struct server *server)
+static void signal_config_reload(const struct pg_server *server)
 {
 	if (server->process.pid > 0)
 		(void)kill(server->process.pid, SIGHUP);
 }
 
-int server_configure(struct server *server, const struct place *place,
-		     const struct postgres_clearance *clearance,
+int pg_server_write_config(struct pg_server *server, const struct pg_instance *instance,
+		     const struct postgres_directive *directive,
 		     const struct server_settings *settings)
 {
-	_cleanup_free_ char *text = make_settings(server, place, clearance, settings);
+	_cleanup_free_ char *text = build_postgresql_conf(server, instance, directive, settings);
 	int r;
 
 	if (!text)
 		return -ENOMEM;
 	if (server->settings && strcmp(server->settings, text) == 0)
 		return 0;
-	r = put_own(place, "postgresql.conf", text);
+	r = write_runtime_file(instance, "postgresql.conf", text);
 	if (r < 0)
 		return r;
 	free(server->settings);
 	server->settings = TAKE_PTR(text);
-	reload(server);
+	signal_config_reload(server);
 	return 0;
 }
 
-int server_keep_secret(const struct place *place, const struct postgres_clearance *clearance)
+int pg_server_write_passfile(const struct pg_instance *instance, const struct postgres_directive *directive)
 {
 	char line[64 + POSTGRES_SECRET_SIZE];
 
-	(void)snprintf(line, sizeof line, "*:*:*:" SERVER_ROLE ":%s\n", clearance->secret);
-	return put_own(place, "secret", line);
+	(void)snprintf(line, sizeof line, "*:*:*:" SERVER_ROLE ":%s\n", directive->secret);
+	return write_runtime_file(instance, "secret", line);
 }
 
 /* ---- its process ---- */
@@ -183,11 +183,11 @@ struct command {
 };
 
 /* What stands here no file and no ALTER SYSTEM can change. `ask`: only print this setting. */
-static void make_command(const struct place *place, const char *ask, struct command *ret)
+static void build_postgres_command(const struct pg_instance *instance, const char *query_setting, struct command *ret)
 {
 	const char *const argv[] = {ret->program,
 				    "-D",
-				    place->data.path,
+				    instance->data.path,
 				    ret->file,
 				    ret->port,
 				    "--listen_addresses=*",
@@ -202,38 +202,38 @@ static void make_command(const struct place *place, const char *ask, struct comm
 				    "--recovery_target_time=",
 				    "--recovery_target_xid=",
 				    "--primary_slot_name=",
-				    ask ? "-C" : NULL,
-				    ask,
+				    query_setting ? "-C" : NULL,
+				    query_setting,
 				    NULL};
 
-	if (server_program(data_version(&place->data), "postgres", ret->program) < 0)
+	if (pg_server_find_program(pgdata_major_version(&instance->data), "postgres", ret->program) < 0)
 		(void)snprintf(ret->program, sizeof ret->program, "/usr/bin/postgres");
 	(void)snprintf(ret->file, sizeof ret->file, "--config_file=%s/postgresql.conf",
-		       place->folder);
-	(void)snprintf(ret->port, sizeof ret->port, "--port=%u", place->port);
+		       instance->runtime_dir);
+	(void)snprintf(ret->port, sizeof ret->port, "--port=%u", instance->port);
 	memcpy(ret->argv, argv, sizeof argv);
 }
 
 /* A setting as people have it. "": the server finds their file wrong, and says so at its start. */
-static void ask_setting(const struct place *place, const char *name, char ret[static PATH_MAX])
+static void query_admin_setting(const struct pg_instance *instance, const char *name, char ret[static PATH_MAX])
 {
-	struct proc_output output = {.data = ret, .size = PATH_MAX - 1, .errors_lost = true};
-	char theirs[PATH_MAX];
+	struct proc_output output = {.data = ret, .size = PATH_MAX - 1, .discard_stderr = true};
+	char admin_config[PATH_MAX];
 	struct command command;
 	struct proc_watch watch;
 
-	make_command(place, name, &command);
-	find_config(place, theirs);
-	(void)snprintf(command.file, sizeof command.file, "--config_file=%s", theirs);
-	proc_watch_start(&watch, &(struct proc_program){.argv = command.argv, .limit_us = ASK_US},
+	build_postgres_command(instance, name, &command);
+	find_admin_config_file(instance, admin_config);
+	(void)snprintf(command.file, sizeof command.file, "--config_file=%s", admin_config);
+	proc_watch_start(&watch, &(struct proc_program){.argv = command.argv, .timeout_us = HELPER_TIMEOUT_US},
 			 &output);
 	proc_watch_wait(&watch);
-	ret[proc_is_good(&watch.end) ? output.n : 0] = '\0';
+	ret[proc_succeeded(&watch.result) ? output.n : 0] = '\0';
 	ret[strcspn(ret, "\n")] = '\0';
 }
 
 /* Nobody checks the certificate: channel binding only needs that there is one. */
-int server_find_certificate(struct server *server, const struct place *place)
+int pg_server_ensure_certificate(struct pg_server *server, const struct pg_instance *instance)
 {
 	char ssl[PATH_MAX], key[PATH_MAX], certificate[PATH_MAX];
 	const char *const argv[] = {"openssl",
@@ -255,21 +255,21 @@ int server_find_certificate(struct server *server, const struct place *place)
 				    NULL};
 	struct proc_output output = {.data = ssl, .size = sizeof ssl};
 
-	ask_setting(place, "ssl", ssl);
+	query_admin_setting(instance, "ssl", ssl);
 	server->own_certificate = strcmp(ssl, "off") == 0;
-	(void)snprintf(key, sizeof key, "%s/server.key", place->folder);
-	(void)snprintf(certificate, sizeof certificate, "%s/server.crt", place->folder);
+	(void)snprintf(key, sizeof key, "%s/server.key", instance->runtime_dir);
+	(void)snprintf(certificate, sizeof certificate, "%s/server.crt", instance->runtime_dir);
 	if (!server->own_certificate || access(certificate, F_OK) == 0)
 		return 0;
-	return proc_run(
-		       &(struct proc_program){.argv = (char **)(uintptr_t)argv, .limit_us = ASK_US},
+	return proc_run_command(
+		       &(struct proc_program){.argv = (char **)(uintptr_t)argv, .timeout_us = HELPER_TIMEOUT_US},
 		       &output) == 0
 		       ? 0
 		       : -ENOPKG;
 }
 
 /* Without its keeper nobody would know what the server does: so it quits when he ends. */
-static int become_server(int, char **argv)
+static int exec_postmaster(int, char **argv)
 {
 	(void)prctl(PR_SET_PDEATHSIG, SIGQUIT);
 	(void)setenv("PG_OOM_ADJUST_FILE", "/proc/self/oom_score_adj", 1); /* for its children */
@@ -278,58 +278,58 @@ static int become_server(int, char **argv)
 	return EXIT_FAILURE;
 }
 
-void server_start(struct server *server, const struct place *place)
+void pg_server_start(struct pg_server *server, const struct pg_instance *instance)
 {
 	struct command command;
 
-	make_command(place, NULL, &command);
-	server->end_by = HA_TIME_NEVER;
+	build_postgres_command(instance, NULL, &command);
+	server->escalate_at = HA_TIME_NEVER;
 	server->signal = 0;
 	proc_watch_start(&server->process,
 			 &(struct proc_program){.name = "postgres",
 						.argv = command.argv,
-						.here = become_server,
-						.ends_with_us = true},
+						.entry = exec_postmaster,
+						.dies_with_parent = true},
 			 NULL);
 }
 
-static void press(struct server *server, int signal)
+static void send_shutdown_signal(struct pg_server *server, int signal)
 {
 	(void)kill(server->process.pid, signal);
 	server->signal = signal;
-	server->end_by = ha_time_add(clock_boot(), PRESS_US);
+	server->escalate_at = ha_time_add(clock_boottime(), ESCALATE_US);
 }
 
-void server_stop(struct server *server, bool urgent)
+void pg_server_stop(struct pg_server *server, bool urgent)
 {
 	if (server->process.pid > 0 && (!server->signal || (urgent && server->signal == SIGINT)))
-		press(server, urgent ? SIGQUIT : SIGINT);
+		send_shutdown_signal(server, urgent ? SIGQUIT : SIGINT);
 }
 
-bool server_serve(struct server *server)
+bool pg_server_poll_exit(struct pg_server *server)
 {
 	if (server->process.pid <= 0)
 		return false;
-	if (ha_time_reached(server->end_by, clock_boot()))
-		press(server, server->signal == SIGINT ? SIGQUIT : SIGKILL);
-	proc_watch_serve(&server->process);
+	if (ha_time_reached(server->escalate_at, clock_boottime()))
+		send_shutdown_signal(server, server->signal == SIGINT ? SIGQUIT : SIGKILL);
+	proc_watch_process_events(&server->process);
 	return server->process.pid <= 0;
 }
 
 /* ---- files of people ---- */
 
-char *server_put_block(const char *text, const char *lines)
+char *pg_server_replace_hba_block(const char *text, const char *lines)
 {
-	const char *begin = strstr(text, BEGIN), *end = begin ? strstr(begin, END) : NULL;
+	const char *begin = strstr(text, BLOCK_BEGIN), *end = begin ? strstr(begin, BLOCK_END) : NULL;
 	char *ret;
 
-	if (asprintf(&ret, BEGIN "%s" END "%.*s%s", lines, end ? (int)(begin - text) : 0, text,
-		     end ? end + strlen(END) : text) < 0)
+	if (asprintf(&ret, BLOCK_BEGIN "%s" BLOCK_END "%.*s%s", lines, end ? (int)(begin - text) : 0, text,
+		     end ? end + strlen(BLOCK_END) : text) < 0)
 		return NULL;
 	return ret;
 }
 
-static void put_hosts(FILE *out, const char addresses[LINKS_MAX][INET6_ADDRSTRLEN])
+static void print_hba_host_lines(FILE *out, const char addresses[LINKS_MAX][INET6_ADDRSTRLEN])
 {
 	for (size_t i = 0; i < LINKS_MAX && addresses[i][0]; i++)
 		(void)fprintf(out,
@@ -337,33 +337,33 @@ static void put_hosts(FILE *out, const char addresses[LINKS_MAX][INET6_ADDRSTRLE
 			      addresses[i], strchr(addresses[i], ':') ? 128 : 32);
 }
 
-static int compare_lines(const void *a, const void *b)
+static int compare_addresses(const void *a, const void *b)
 {
 	return strcmp(a, b);
 }
 
 /* Lines of pg_hba.conf for both nodes, since it may be copied with the data; in a fixed order. */
-static char *let_in(const struct place *place, const struct postgres_clearance *clearance,
+static char *add_hba_entries(const struct pg_instance *instance, const struct postgres_directive *directive,
 		    const char *text)
 {
-	struct postgres_clearance sorted = *clearance;
+	struct postgres_directive sorted = *directive;
 	_cleanup_free_ char *lines = NULL;
 	size_t size, n = 0;
 	FILE *out = open_memstream(&lines, &size);
 
 	if (!out)
 		return NULL;
-	while (n < LINKS_MAX && sorted.theirs[n][0])
+	while (n < LINKS_MAX && sorted.peer_addresses[n][0])
 		n++;
-	qsort(sorted.theirs, n, sizeof *sorted.theirs, compare_lines);
-	(void)fprintf(out, "local postgres \"%s\" peer\n", place->user);
-	put_hosts(out, sorted.theirs);
-	put_hosts(out, sorted.ours);
-	return fclose(out) == 0 ? server_put_block(text, lines) : NULL;
+	qsort(sorted.peer_addresses, n, sizeof *sorted.peer_addresses, compare_addresses);
+	(void)fprintf(out, "local postgres \"%s\" peer\n", instance->user);
+	print_hba_host_lines(out, sorted.peer_addresses);
+	print_hba_host_lines(out, sorted.local_addresses);
+	return fclose(out) == 0 ? pg_server_replace_hba_block(text, lines) : NULL;
 }
 
 /* ALTER SYSTEM writes a name at the start of each line. */
-static char *drop_ours(const struct place *, const struct postgres_clearance *, const char *text)
+static char *drop_managed_settings(const struct pg_instance *, const struct postgres_directive *, const char *text)
 {
 	char *ret = calloc(1, strlen(text) + 1);
 
@@ -378,7 +378,7 @@ static char *drop_ours(const struct place *, const struct postgres_clearance *, 
 }
 
 /* start.conf gets "manual": else Debian starts a server of its own at the next boot. */
-static char *no_autostart(const struct place *, const struct postgres_clearance *, const char *text)
+static char *disable_autostart(const struct pg_instance *, const struct postgres_directive *, const char *text)
 {
 	bool automatic = strncmp(text, "auto", 4) == 0 || strstr(text, "\nauto");
 
@@ -386,9 +386,9 @@ static char *no_autostart(const struct place *, const struct postgres_clearance 
 }
 
 /* 1: it was changed. A file that is not there stays so. */
-static int edit(const char *path, const struct place *place,
-		const struct postgres_clearance *clearance,
-		char *(*change)(const struct place *, const struct postgres_clearance *,
+static int rewrite_config_file(const char *path, const struct pg_instance *instance,
+		const struct postgres_directive *directive,
+		char *(*change)(const struct pg_instance *, const struct postgres_directive *,
 				const char *))
 {
 	_cleanup_free_ char *text = NULL, *next = NULL, *real = realpath(path, NULL);
@@ -397,46 +397,46 @@ static int edit(const char *path, const struct place *place,
 
 	if (r < 0 || !text)
 		return r == -ENOENT ? 0 : r;
-	next = n < FILE_MAX ? change(place, clearance, text) : NULL;
+	next = n < FILE_MAX ? change(instance, directive, text) : NULL;
 	if (!next)
 		return -ENOMEM;
 	if (strcmp(text, next) == 0)
 		return 0;
-	r = file_put(real, next, strlen(next), NULL);
+	r = file_write_atomic(real, next, strlen(next), NULL);
 	return r < 0 ? r : 1;
 }
 
-static time_t changed_at(const char *path)
+static time_t get_file_ctime(const char *path)
 {
 	struct stat st;
 
 	return stat(path, &st) < 0 ? 0 : st.st_ctime;
 }
 
-bool server_hba_was_edited(const struct server *server)
+bool pg_server_hba_was_edited(const struct pg_server *server)
 {
-	time_t at = changed_at(server->hba);
+	time_t at = get_file_ctime(server->hba);
 
 	return at != server->hba_at && llabs(time(NULL) - at) >= EDIT_S;
 }
 
-int server_prepare(struct server *server, const struct place *place,
-		   const struct postgres_clearance *clearance)
+int pg_server_adjust_admin_files(struct pg_server *server, const struct pg_instance *instance,
+		   const struct postgres_directive *directive)
 {
 	char path[PATH_MAX], start[PATH_MAX + 16];
-	int hba, own, autostart;
+	int hba, auto_conf, autostart;
 
-	ask_setting(place, "hba_file", server->hba);
-	hba = edit(server->hba, place, clearance, let_in);
-	server->hba_at = changed_at(server->hba);
+	query_admin_setting(instance, "hba_file", server->hba);
+	hba = rewrite_config_file(server->hba, instance, directive, add_hba_entries);
+	server->hba_at = get_file_ctime(server->hba);
 	server->hba_at -= server->hba_at >= time(NULL); /* it may change again in this second */
-	(void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", place->data.path);
-	own = edit(path, place, clearance, drop_ours);
-	find_config(place, path);
+	(void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", instance->data.path);
+	auto_conf = rewrite_config_file(path, instance, directive, drop_managed_settings);
+	find_admin_config_file(instance, path);
 	(void)snprintf(start, sizeof start, "%.*s/start.conf", (int)(strrchr(path, '/') - path),
 		       path);
-	autostart = edit(start, place, clearance, no_autostart);
-	if (hba > 0 || own > 0)
-		reload(server);
-	return hba < 0 ? hba : own < 0 ? own : autostart < 0 ? autostart : 0;
+	autostart = rewrite_config_file(start, instance, directive, disable_autostart);
+	if (hba > 0 || auto_conf > 0)
+		signal_config_reload(server);
+	return hba < 0 ? hba : auto_conf < 0 ? auto_conf : autostart < 0 ? autostart : 0;
 }

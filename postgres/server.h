@@ -11,23 +11,23 @@
 #define SERVER_ROLE "holdfast" /* as whom one copy connects to the other */
 
 /* What the configuration says of it. The texts last. */
-struct place {
+struct pg_instance {
 	const char *name, *node, *user;
 	const char *config_file;   /* NULL: where it usually is */
-	char folder[PATH_MAX / 2]; /* in the run directory, for what we write */
+	char runtime_dir[PATH_MAX / 2]; /* in the run directory, for what we write */
 	uint16_t port;
-	struct data data;
+	struct pgdata data;
 };
 
 /* What we tell a server that runs. */
 struct server_settings {
-	bool waits;	    /* commits, for the standby */
+	bool sync_commit;	    /* commits, for the standby */
 	const char *source; /* address of the primary to stream from; NULL: none */
 };
 
-struct server {
+struct pg_server {
 	struct proc_watch process;
-	ha_time end_by; /* it is told to end, and is pressed then; NEVER: it is not */
+	ha_time escalate_at; /* it is told to end, and is pressed then; NEVER: it is not */
 	int signal;	/* that it was sent last */
 	bool own_certificate;
 	char *settings;	    /* as written last */
@@ -36,40 +36,40 @@ struct server {
 };
 
 /* One of PostgreSQL's programs, of that major version. -ENOENT. */
-_must_check_ int server_program(unsigned int version, const char *name, char ret[static PATH_MAX]);
+_must_check_ int pg_server_find_program(unsigned int version, const char *name, char ret[static PATH_MAX]);
 /* The value of synchronous_standby_names that makes commits wait. */
-void server_standby_names(const char *other, char ret[static NAME_SIZE + 32]);
+void pg_server_format_standby_names(const char *peer, char ret[static NAME_SIZE + 32]);
 /* The words for libpq that lead to the server at this address, without its secret. */
-void server_address(const struct place *place, const char *address, char *ret, size_t size);
+void pg_server_format_conninfo(const struct pg_instance *instance, const char *address, char *ret, size_t size);
 
 /* Writes the settings, and has a server that runs read them if they have changed. -errno. */
-_must_check_ int server_configure(struct server *server, const struct place *place,
-				  const struct postgres_clearance *clearance,
+_must_check_ int pg_server_write_config(struct pg_server *server, const struct pg_instance *instance,
+				  const struct postgres_directive *directive,
 				  const struct server_settings *settings);
 /* The secret, for libpq. -errno. */
-_must_check_ int server_keep_secret(const struct place *place,
-				    const struct postgres_clearance *clearance);
+_must_check_ int pg_server_write_passfile(const struct pg_instance *instance,
+				    const struct postgres_directive *directive);
 /* Lets the other copy in, and takes out of the files of people what would overrule us. -errno. */
-_must_check_ int server_prepare(struct server *server, const struct place *place,
-				const struct postgres_clearance *clearance);
+_must_check_ int pg_server_adjust_admin_files(struct pg_server *server, const struct pg_instance *instance,
+				const struct postgres_directive *directive);
 /* pg_hba.conf was changed since server_prepare(), as by a tool that writes the whole file, and has
  * been left alone for a moment. */
-bool server_hba_was_edited(const struct server *server);
+bool pg_server_hba_was_edited(const struct pg_server *server);
 /* pg_hba.conf with `lines` in the place of our former ones, before all others. NULL: no memory. */
-char *server_put_block(const char *text, const char *lines);
+char *pg_server_replace_hba_block(const char *text, const char *lines);
 
 /* Before a start: makes a certificate if people have not set TLS up. -errno. */
-_must_check_ int server_find_certificate(struct server *server, const struct place *place);
+_must_check_ int pg_server_ensure_certificate(struct pg_server *server, const struct pg_instance *instance);
 /* Starts the server as a standby. A failure is an end like others. */
-void server_start(struct server *server, const struct place *place);
+void pg_server_start(struct pg_server *server, const struct pg_instance *instance);
 /* `urgent`: without a checkpoint, and without waiting for the standby. */
-void server_stop(struct server *server, bool urgent);
+void pg_server_stop(struct pg_server *server, bool urgent);
 /* True: it has just ended. */
-bool server_serve(struct server *server);
+bool pg_server_poll_exit(struct pg_server *server);
 /* The process of a server on these data, whoever has started it; 0: there is none. `ret_sockets`:
  * the folder of its socket, "" while it has none. */
-pid_t server_find(const struct place *place, char ret_sockets[static PATH_MAX]);
+pid_t pg_server_find_postmaster(const struct pg_instance *instance, char ret_sockets[static PATH_MAX]);
 /* It says that it takes connections: its recovery has come far enough. */
-bool server_is_ready(const struct place *place);
+bool pg_server_is_ready(const struct pg_instance *instance);
 
 #endif

@@ -26,7 +26,7 @@
 /* ---- where they are ---- */
 
 /* Where the hierarchy is mounted, and which cgroup is its top there. */
-static bool find_mount(char point[static PATH_MAX], char top[static PATH_MAX])
+static bool find_cgroup2_mount(char point[static PATH_MAX], char top[static PATH_MAX])
 {
 	FILE *mounts = fopen("/proc/self/mountinfo", "re");
 	char line[LINE_SIZE];
@@ -41,7 +41,7 @@ static bool find_mount(char point[static PATH_MAX], char top[static PATH_MAX])
 }
 
 /* `process`: a number, or "self". */
-static bool find_cgroup(const char *process, char path[static PATH_MAX])
+static bool read_process_cgroup(const char *process, char path[static PATH_MAX])
 {
 	char line[LINE_SIZE];
 	FILE *cgroups;
@@ -56,37 +56,37 @@ static bool find_cgroup(const char *process, char path[static PATH_MAX])
 	return found;
 }
 
-bool cgroup_path_of(pid_t pid, char ret[static PATH_MAX])
+bool cgroup_get_process_path(pid_t pid, char ret[static PATH_MAX])
 {
 	char process[16];
 
 	(void)snprintf(process, sizeof process, "%d", (int)pid);
-	return find_cgroup(process, ret);
+	return read_process_cgroup(process, ret);
 }
 
 /* Opens a cgroup by its path as /proc shows it. */
-static int open_path(const char *own)
+static int open_cgroup_by_path(const char *cgroup_path)
 {
 	char point[PATH_MAX], top[PATH_MAX], path[LINE_SIZE];
 	size_t n;
 	int fd;
 
-	if (!find_mount(point, top))
+	if (!find_cgroup2_mount(point, top))
 		return -EOPNOTSUPP;
 	n = strcmp(top, "/") == 0 ? 0 : strlen(top);
-	if (strncmp(own, top, n) != 0) /* it lies outside of what is mounted */
+	if (strncmp(cgroup_path, top, n) != 0) /* it lies outside of what is mounted */
 		return -EXDEV;
-	(void)snprintf(path, sizeof path, "%s%s", point, own + n);
+	(void)snprintf(path, sizeof path, "%s%s", point, cgroup_path + n);
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	return fd < 0 ? -errno : fd;
 }
 
 /* Opens the cgroup of a process. */
-static int open_of(const char *process)
+static int open_process_cgroup(const char *process)
 {
-	char own[PATH_MAX];
+	char cgroup_path[PATH_MAX];
 
-	return find_cgroup(process, own) ? open_path(own) : -EOPNOTSUPP;
+	return read_process_cgroup(process, cgroup_path) ? open_cgroup_by_path(cgroup_path) : -EOPNOTSUPP;
 }
 
 int proc_open_cgroup(pid_t process)
@@ -94,10 +94,10 @@ int proc_open_cgroup(pid_t process)
 	char number[16];
 
 	(void)snprintf(number, sizeof number, "%d", (int)process);
-	return open_of(number);
+	return open_process_cgroup(number);
 }
 
-static int open_folder(int at, const char *name)
+static int create_and_open_dir(int at, const char *name)
 {
 	int fd;
 
@@ -109,54 +109,54 @@ static int open_folder(int at, const char *name)
 
 /* Filters of system calls refuse clone3(), for they cannot see its arguments: those of containers,
  * and of RestrictNamespaces= in units. Where it is allowed, a call without any gives EINVAL. */
-static bool can_fork(void)
+static bool is_clone3_allowed(void)
 {
 	return syscall(SYS_clone3, NULL, 0) >= 0 || errno == EINVAL;
 }
 
 /* "": it cannot be told. */
-static void find_path(int folder, char ret[static PATH_MAX])
+static void get_fd_path(int dir_fd, char ret[static PATH_MAX])
 {
 	char link[32];
 	ssize_t n;
 
-	(void)snprintf(link, sizeof link, "/proc/self/fd/%d", folder);
+	(void)snprintf(link, sizeof link, "/proc/self/fd/%d", dir_fd);
 	n = readlink(link, ret, PATH_MAX - 1);
 	ret[n > 0 ? n : 0] = '\0';
 }
 
-static void bring_along(int home, const char *run_directory);
+static void adopt_previous_cgroups(int home, const char *run_directory);
 
-int cgroup_home(const char *run_directory)
+int cgroup_open_base_dir(const char *run_directory)
 {
-	_cleanup_close_ int own = open_of("self"), home = -1;
+	_cleanup_close_ int cgroup_path = open_process_cgroup("self"), home = -1;
 	char name[CGROUP_NAME_SIZE];
 	struct stat st;
 
-	if (own < 0)
-		return own;
-	if (!can_fork())
+	if (cgroup_path < 0)
+		return cgroup_path;
+	if (!is_clone3_allowed())
 		return -errno;
 	if (stat(run_directory, &st) < 0)
 		return -errno;
 	(void)snprintf(name, sizeof name, "resources-%lx-%lx", (unsigned long)st.st_dev,
 		       (unsigned long)st.st_ino);
-	home = open_folder(own, name);
+	home = create_and_open_dir(cgroup_path, name);
 	if (home >= 0 && faccessat(home, "cgroup.kill", W_OK, 0) < 0) /* before Linux 5.14 */
 		return -EOPNOTSUPP;
 	if (home < 0)
 		return home;
-	bring_along(home, run_directory);
+	adopt_previous_cgroups(home, run_directory);
 	return TAKE_FD(home);
 }
 
-void cgroup_home_close(int home)
+void cgroup_close_base_dir(int home)
 {
 	char path[PATH_MAX];
 
 	if (home < 0)
 		return;
-	find_path(home, path);
+	get_fd_path(home, path);
 	(void)rmdir(path); /* -EBUSY, -ENOTEMPTY */
 	(void)close(home);
 }
@@ -164,7 +164,7 @@ void cgroup_home_close(int home)
 /* ---- one of them ---- */
 
 /* A file in it. */
-static int open_file(int home, const char *name, const char *file, int flags)
+static int open_cgroup_file(int home, const char *name, const char *file, int flags)
 {
 	char path[NAME_MAX + 32];
 	int fd;
@@ -174,20 +174,20 @@ static int open_file(int home, const char *name, const char *file, int flags)
 	return fd < 0 ? -errno : fd;
 }
 
-static int make(int home, const char *name)
+static int create_cgroup(int home, const char *name)
 {
-	char whole[CGROUP_NAME_SIZE];
+	char parent_name[CGROUP_NAME_SIZE];
 	size_t n = strcspn(name, "/");
 
-	(void)snprintf(whole, sizeof whole, "%.*s", (int)n, name);
-	if (name[n] && mkdirat(home, whole, 0755) < 0 && errno != EEXIST)
+	(void)snprintf(parent_name, sizeof parent_name, "%.*s", (int)n, name);
+	if (name[n] && mkdirat(home, parent_name, 0755) < 0 && errno != EEXIST)
 		return -errno;
-	return open_folder(home, name);
+	return create_and_open_dir(home, name);
 }
 
 pid_t cgroup_fork(int home, const char *name)
 {
-	_cleanup_close_ int fd = make(home, name);
+	_cleanup_close_ int fd = create_cgroup(home, name);
 	struct clone_args args = {.flags = CLONE_INTO_CGROUP, .exit_signal = SIGCHLD};
 	long pid;
 
@@ -200,12 +200,12 @@ pid_t cgroup_fork(int home, const char *name)
 	return pid < 0 ? -errno : (pid_t)pid;
 }
 
-int cgroup_events(int home, const char *name)
+int cgroup_open_events(int home, const char *name)
 {
-	return open_file(home, name, "cgroup.events", O_RDONLY);
+	return open_cgroup_file(home, name, "cgroup.events", O_RDONLY);
 }
 
-bool cgroup_is_used(int events)
+bool cgroup_is_populated(int events)
 {
 	char text[128];
 	ssize_t n = pread(events, text, sizeof text - 1, 0);
@@ -216,15 +216,15 @@ bool cgroup_is_used(int events)
 
 void cgroup_kill(int home, const char *name)
 {
-	_cleanup_close_ int fd = open_file(home, name, "cgroup.kill", O_WRONLY);
+	_cleanup_close_ int fd = open_cgroup_file(home, name, "cgroup.kill", O_WRONLY);
 
 	if (fd >= 0 && write(fd, "1", 1) < 0)
 		log_warning("cannot end the processes of %s: %s", name, strerror(errno));
 }
 
-static FILE *open_processes(int home, const char *name)
+static FILE *open_cgroup_procs(int home, const char *name)
 {
-	int fd = open_file(home, name, "cgroup.procs", O_RDONLY);
+	int fd = open_cgroup_file(home, name, "cgroup.procs", O_RDONLY);
 	FILE *processes = fd < 0 ? NULL : fdopen(fd, "r");
 
 	if (!processes)
@@ -232,9 +232,9 @@ static FILE *open_processes(int home, const char *name)
 	return processes;
 }
 
-unsigned int cgroup_processes(int home, const char *name, pid_t *ret, unsigned int n)
+unsigned int cgroup_list_pids(int home, const char *name, pid_t *ret, unsigned int n)
 {
-	FILE *processes = open_processes(home, name);
+	FILE *processes = open_cgroup_procs(home, name);
 	unsigned int k = 0;
 
 	while (processes && k < n &&
@@ -245,11 +245,11 @@ unsigned int cgroup_processes(int home, const char *name, pid_t *ret, unsigned i
 	return k;
 }
 
-void cgroup_each_process(int home, const char *name, void (*visit)(pid_t pid, void *userdata),
+void cgroup_for_each_process(int home, const char *name, void (*visit)(pid_t pid, void *userdata),
 			 void *userdata)
 {
-	FILE *processes = open_processes(home, name);
-	int fd = open_file(home, name, ".", O_RDONLY | O_DIRECTORY), pid;
+	FILE *processes = open_cgroup_procs(home, name);
+	int fd = open_cgroup_file(home, name, ".", O_RDONLY | O_DIRECTORY), pid;
 	DIR *children = fd < 0 ? NULL : fdopendir(fd);
 	const struct dirent *entry;
 
@@ -260,26 +260,26 @@ void cgroup_each_process(int home, const char *name, void (*visit)(pid_t pid, vo
 		(void)fclose(processes);
 	while (children && (entry = readdir(children)))
 		if (entry->d_type == DT_DIR && entry->d_name[0] != '.')
-			cgroup_each_process(fd, entry->d_name, visit, userdata);
+			cgroup_for_each_process(fd, entry->d_name, visit, userdata);
 	if (children)
 		(void)closedir(children);
 	else
 		cleanup_closep(&fd);
 }
 
-bool cgroup_move(int home, const char *name, pid_t pid)
+bool cgroup_move_process(int home, const char *name, pid_t pid)
 {
-	_cleanup_close_ int fd = open_file(home, name, "cgroup.procs", O_WRONLY);
+	_cleanup_close_ int fd = open_cgroup_file(home, name, "cgroup.procs", O_WRONLY);
 
 	return fd >= 0 && dprintf(fd, "%d", (int)pid) > 0;
 }
 
-bool cgroup_has_left(const char *name, pid_t pid)
+bool cgroup_process_has_left(const char *name, pid_t pid)
 {
 	char path[PATH_MAX];
 	size_t n = strlen(name), length;
 
-	if (!cgroup_path_of(pid, path))
+	if (!cgroup_get_process_path(pid, path))
 		return false;
 	length = strlen(path);
 	return length < n || strcmp(path + length - n, name) != 0;
@@ -292,13 +292,13 @@ static bool signal_member(const char *name, pid_t pid, int number)
 
 	if (pidfd < 0 && errno != ESRCH) /* out of descriptors: it must not count as gone */
 		return kill(pid, number) == 0;
-	return pidfd >= 0 && !cgroup_has_left(name, pid) &&
+	return pidfd >= 0 && !cgroup_process_has_left(name, pid) &&
 	       pidfd_send_signal(pidfd, number, NULL, 0) == 0;
 }
 
 unsigned int cgroup_signal(int home, const char *name, int number)
 {
-	FILE *processes = open_processes(home, name);
+	FILE *processes = open_cgroup_procs(home, name);
 	unsigned int n = 0;
 	int pid;
 
@@ -312,19 +312,19 @@ unsigned int cgroup_signal(int home, const char *name, int number)
 
 void cgroup_remove(int home, const char *name)
 {
-	char whole[CGROUP_NAME_SIZE];
+	char parent_name[CGROUP_NAME_SIZE];
 	size_t n = strcspn(name, "/");
 
 	/* what is in use stays: -EBUSY, or -ENOTEMPTY */
 	(void)unlinkat(home, name, AT_REMOVEDIR);
-	(void)snprintf(whole, sizeof whole, "%.*s", (int)n, name);
+	(void)snprintf(parent_name, sizeof parent_name, "%.*s", (int)n, name);
 	if (name[n])
-		(void)unlinkat(home, whole, AT_REMOVEDIR);
+		(void)unlinkat(home, parent_name, AT_REMOVEDIR);
 }
 
 /* ---- the cgroup of a systemd unit ---- */
 
-static void remember_first(pid_t pid, void *userdata)
+static void remember_first_pid(pid_t pid, void *userdata)
 {
 	pid_t *first = userdata;
 
@@ -332,7 +332,7 @@ static void remember_first(pid_t pid, void *userdata)
 		*first = pid;
 }
 
-static bool is_within(const char *path, const char *cgroup)
+static bool is_path_within_cgroup(const char *path, const char *cgroup)
 {
 	size_t n = strcmp(cgroup, "/") == 0 ? 0 : strlen(cgroup);
 
@@ -340,12 +340,12 @@ static bool is_within(const char *path, const char *cgroup)
 }
 
 /* A process that is missed here is killed with the cgroup after the grace period. */
-static void terminate(pid_t pid, void *cgroup)
+static void terminate_member(pid_t pid, void *cgroup)
 {
 	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
 	char path[PATH_MAX];
 
-	if (pidfd < 0 || !cgroup_path_of(pid, path) || !is_within(path, *(const char **)cgroup))
+	if (pidfd < 0 || !cgroup_get_process_path(pid, path) || !is_path_within_cgroup(path, *(const char **)cgroup))
 		return;
 	(void)pidfd_send_signal(pidfd, SIGTERM, NULL, 0);
 	(void)pidfd_send_signal(pidfd, SIGCONT, NULL, 0);
@@ -353,13 +353,13 @@ static void terminate(pid_t pid, void *cgroup)
 
 static bool wait_until_empty(int events, uint64_t limit_us)
 {
-	ha_time until = ha_time_add(clock_boot(), limit_us);
+	ha_time until = ha_time_add(clock_boottime(), limit_us);
 	struct pollfd change = {.fd = events, .events = POLLPRI};
 
-	while (cgroup_is_used(events)) {
-		if (ha_time_reached(until, clock_boot()))
+	while (cgroup_is_populated(events)) {
+		if (ha_time_reached(until, clock_boottime()))
 			return false;
-		(void)poll(&change, 1, ha_time_poll_ms(until, clock_boot()));
+		(void)poll(&change, 1, ha_time_poll_timeout_ms(until, clock_boottime()));
 	}
 	return true;
 }
@@ -367,40 +367,40 @@ static bool wait_until_empty(int events, uint64_t limit_us)
 /* A cgroup that contains the caller is never a resource's: it has holdfastd in it. */
 static bool contains_self(const char *path)
 {
-	char own[PATH_MAX];
+	char cgroup_path[PATH_MAX];
 
-	return !find_cgroup("self", own) || is_within(own, path);
+	return !read_process_cgroup("self", cgroup_path) || is_path_within_cgroup(cgroup_path, path);
 }
 
-int cgroup_open_foreign(const char *path)
+int cgroup_open_by_path(const char *path)
 {
-	return contains_self(path) ? -EINVAL : open_path(path);
+	return contains_self(path) ? -EINVAL : open_cgroup_by_path(path);
 }
 
 bool proc_cgroup_is_populated(const char *path, char ret_process[static PROC_NAME_SIZE])
 {
-	_cleanup_close_ int cgroup = cgroup_open_foreign(path);
-	_cleanup_close_ int events = cgroup < 0 ? cgroup : cgroup_events(cgroup, ".");
+	_cleanup_close_ int cgroup = cgroup_open_by_path(path);
+	_cleanup_close_ int events = cgroup < 0 ? cgroup : cgroup_open_events(cgroup, ".");
 	char file[32], name[16] = "a process";
 	pid_t first = 0;
 
-	if (events < 0 || !cgroup_is_used(events))
+	if (events < 0 || !cgroup_is_populated(events))
 		return false;
-	cgroup_each_process(cgroup, ".", remember_first, &first);
+	cgroup_for_each_process(cgroup, ".", remember_first_pid, &first);
 	(void)snprintf(file, sizeof file, "/proc/%d/comm", (int)first);
-	(void)file_line(file, name, sizeof name);
+	(void)file_read_line(file, name, sizeof name);
 	(void)snprintf(ret_process, PROC_NAME_SIZE, "%s (PID %d)", name, (int)first);
 	return true;
 }
 
 void proc_cgroup_terminate(const char *path, uint64_t grace_us)
 {
-	_cleanup_close_ int cgroup = cgroup_open_foreign(path);
-	_cleanup_close_ int events = cgroup < 0 ? cgroup : cgroup_events(cgroup, ".");
+	_cleanup_close_ int cgroup = cgroup_open_by_path(path);
+	_cleanup_close_ int events = cgroup < 0 ? cgroup : cgroup_open_events(cgroup, ".");
 
 	if (events < 0)
 		return;
-	cgroup_each_process(cgroup, ".", terminate, &path);
+	cgroup_for_each_process(cgroup, ".", terminate_member, &path);
 	if (wait_until_empty(events, grace_us))
 		return;
 	cgroup_kill(cgroup, ".");
@@ -410,15 +410,15 @@ void proc_cgroup_terminate(const char *path, uint64_t grace_us)
 /* ---- what a former agent has left elsewhere ---- */
 
 /* Moves the processes of a cgroup to ours. What they start meanwhile is found in the next round. */
-static void bring(int home, int from, const char *name)
+static void migrate_cgroup(int home, int from, const char *name)
 {
-	_cleanup_close_ int folder = make(home, name);
-	_cleanup_close_ int to = open_file(home, name, "cgroup.procs", O_WRONLY);
+	_cleanup_close_ int dir_fd = create_cgroup(home, name);
+	_cleanup_close_ int to = open_cgroup_file(home, name, "cgroup.procs", O_WRONLY);
 	pid_t processes[MOVED_MAX];
 	unsigned int moved;
 
 	do {
-		unsigned int n = cgroup_processes(from, name, processes, MOVED_MAX);
+		unsigned int n = cgroup_list_pids(from, name, processes, MOVED_MAX);
 
 		moved = 0;
 		for (unsigned int i = 0; i < n; i++) /* 0, of another pid namespace, means us */
@@ -428,39 +428,39 @@ static void bring(int home, int from, const char *name)
 }
 
 /* The same cgroup, by whatever mount each was opened. */
-static bool is_same(int a, int b)
+static bool is_same_cgroup(int a, int b)
 {
 	struct stat st[2];
 
 	return fstat(a, &st[0]) == 0 && fstat(b, &st[1]) == 0 && st[0].st_ino == st[1].st_ino;
 }
 
-static void bring_all(int home, DIR *former)
+static void migrate_all_cgroups(int home, DIR *old_dir)
 {
 	const struct dirent *entry;
 	char path[PATH_MAX];
 
-	while ((entry = readdir(former)))
+	while ((entry = readdir(old_dir)))
 		if (entry->d_type == DT_DIR && entry->d_name[0] != '.')
-			bring(home, dirfd(former), entry->d_name);
-	find_path(dirfd(former), path);
+			migrate_cgroup(home, dirfd(old_dir), entry->d_name);
+	get_fd_path(dirfd(old_dir), path);
 	(void)rmdir(path);
 }
 
 /* An agent that was started in another way, by hand and not by systemd, had its folder below
  * another cgroup: what runs there comes into ours. */
-static void bring_along(int home, const char *run_directory)
+static void adopt_previous_cgroups(int home, const char *run_directory)
 {
 	char link[LINE_SIZE], path[PATH_MAX];
-	DIR *former;
+	DIR *old_dir;
 
 	(void)snprintf(link, sizeof link, "%s/" HOME_LINK, run_directory);
-	former = opendir(link);
-	if (former && !is_same(dirfd(former), home))
-		bring_all(home, former);
-	if (former)
-		(void)closedir(former); /* was only read */
-	find_path(home, path);
+	old_dir = opendir(link);
+	if (old_dir && !is_same_cgroup(dirfd(old_dir), home))
+		migrate_all_cgroups(home, old_dir);
+	if (old_dir)
+		(void)closedir(old_dir); /* was only read */
+	get_fd_path(home, path);
 	(void)unlink(link);
 	if (symlink(path, link) < 0)
 		log_warning("cannot create %s: %s, ignoring", link, strerror(errno));

@@ -23,8 +23,8 @@
 #include <systemd/sd-journal.h>
 
 #define MEMBERS_MAX   8
-#define WORDS_MAX     (256 * 1024) /* of standard error; more is lost */
-#define WORDS_LOOK_MS 50	   /* whether it is so much */
+#define STDERR_MAX     (256 * 1024) /* of standard error; more is lost */
+#define STDERR_POLL_MS 50	   /* whether it is so much */
 
 /* A process that was in a cgroup when it began to be watched. */
 struct member {
@@ -38,27 +38,27 @@ struct process {
 	uint32_t job;
 	pid_t pid; /* also the process group; 0: it has ended */
 	int failure_fd;
-	bool ended_by_us; /* then nothing of its group may stay */
-	bool ends_with_agent, whole, says;
+	bool aborted; /* then nothing of its group may stay */
+	bool dies_with_agent, kill_remaining, reason_on_success;
 	char cgroup[CGROUP_NAME_SIZE]; /* "": none */
 	int events;		       /* of it */
 	struct member members[MEMBERS_MAX];
 	unsigned int n_members;
-	char *name, *mark;   /* of a program whose words are looked through */
-	int words;	     /* its standard error; -1: they are not */
-	struct proc_end end; /* of the program */
+	char *name, *reason_prefix;   /* of a program whose words are looked through */
+	int stderr_fd;	     /* its standard error; -1: they are not */
+	struct proc_result result; /* of the program */
 };
 
 struct helper {
 	int socket, signals;
 	int cgroups; /* below 0: there are none */
-	int emptied; /* epoll: something has happened to a cgroup that is waited for */
-	int (*work)(int argc, char **argv); /* of a resident program; NULL: jobs are programs */
+	int cgroup_epoll; /* epoll: something has happened to a cgroup that is waited for */
+	int (*job_main)(int argc, char **argv); /* of a resident program; NULL: jobs are programs */
 	struct process *processes;
-	char order[PROC_ORDER_MAX];
+	char command[PROC_COMMAND_MAX];
 };
 
-static void report(const struct helper *h, const struct proc_report *report)
+static void send_report(const struct helper *h, const struct proc_report *report)
 {
 	ssize_t n;
 
@@ -68,9 +68,9 @@ static void report(const struct helper *h, const struct proc_report *report)
 	/* Any other failure: the agent has gone, and the end of the socket says so too. */
 }
 
-static void report_end(const struct helper *h, const struct process *p, bool more)
+static void report_job_result(const struct helper *h, const struct process *p, bool more)
 {
-	report(h, &(struct proc_report){.job = p->job, .more = more, .end = p->end});
+	send_report(h, &(struct proc_report){.job = p->job, .more = more, .result = p->result});
 }
 
 /* ---- what a program says on standard error, where the reason of a failure is looked for ---- */
@@ -80,31 +80,31 @@ static void report_end(const struct helper *h, const struct process *p, bool mor
  * when there is none any more, as a daemon that the program leaves would by a pipe. It cannot have
  * its size from the start: gawk makes all who share it append. No memory: it goes to the journal.
  */
-static void listen_to(struct process *p, const struct proc_program *program)
+static void capture_stderr(struct process *p, const struct proc_program *program)
 {
 	_cleanup_close_ int fd = memfd_create("standard-error", MFD_CLOEXEC | MFD_ALLOW_SEALING);
 
-	p->says = program->says;
+	p->reason_on_success = program->reason_on_success;
 	p->name = strdup(program->name);
-	p->mark = strdup(program->mark);
-	if (p->name && p->mark && fd >= 0 && fcntl(fd, F_SETFL, O_APPEND) >= 0)
-		p->words = TAKE_FD(fd);
+	p->reason_prefix = strdup(program->reason_prefix);
+	if (p->name && p->reason_prefix && fd >= 0 && fcntl(fd, F_SETFL, O_APPEND) >= 0)
+		p->stderr_fd = TAKE_FD(fd);
 }
 
 /* Once the file is full, or at the `last` call, it takes no more. */
-static void words_limit(int fd, bool last)
+static void cap_stderr_file(int fd, bool last)
 {
 	struct stat st;
-	bool full = fstat(fd, &st) < 0 || st.st_size > WORDS_MAX;
+	bool full = fstat(fd, &st) < 0 || st.st_size > STDERR_MAX;
 
 	if (full || last)
 		(void)fcntl(fd, F_ADD_SEALS, F_SEAL_GROW);
-	if (full && ftruncate(fd, WORDS_MAX) < 0)
+	if (full && ftruncate(fd, STDERR_MAX) < 0)
 		return; /* it is freed with its last writer */
 }
 
 /* Connects to the journal, which may be slow. Without one: where the agent's own messages go. */
-static int open_journal(const char *name)
+static int open_journal_stream(const char *name)
 {
 	char identifier[64];
 	int fd;
@@ -115,7 +115,7 @@ static int open_journal(const char *name)
 }
 
 /* A grandchild writes to the journal: nobody has to wait for that one. */
-static void hand_on(const char *name, const char *text, size_t n)
+static void forward_to_journal(const char *name, const char *text, size_t n)
 {
 	pid_t pid = fork();
 
@@ -123,41 +123,41 @@ static void hand_on(const char *name, const char *text, size_t n)
 		(void)waitpid(pid, NULL, 0);
 	if (pid != 0)
 		return;
-	if (fork() == 0 && file_write_all(open_journal(name), text, n) < 0)
+	if (fork() == 0 && file_write_all(open_journal_stream(name), text, n) < 0)
 		_exit(1);
 	_exit(0);
 }
 
 /* The program has ended. */
-static void take_words(struct process *p)
+static void collect_stderr(struct process *p)
 {
-	_cleanup_free_ char *text = malloc(WORDS_MAX);
+	_cleanup_free_ char *text = malloc(STDERR_MAX);
 	char reason[PROC_TEXT_SIZE];
 	ssize_t n;
 
-	words_limit(p->words, true);
-	n = text ? pread(p->words, text, WORDS_MAX, 0) : 0;
+	cap_stderr_file(p->stderr_fd, true);
+	n = text ? pread(p->stderr_fd, text, STDERR_MAX, 0) : 0;
 	if (n <= 0)
 		return;
-	proc_find_reason(text, (size_t)n, p->mark, reason);
-	hand_on(p->name, text, (size_t)n);
-	p->end.told = reason[0] && p->end.how == PROC_EXITED && (p->end.code != 0 || p->says);
-	if (p->end.told)
-		memcpy(p->end.text, reason, sizeof reason);
+	proc_find_failure_reason(text, (size_t)n, p->reason_prefix, reason);
+	forward_to_journal(p->name, text, (size_t)n);
+	p->result.has_reason = reason[0] && p->result.outcome == PROC_EXITED && (p->result.code != 0 || p->reason_on_success);
+	if (p->result.has_reason)
+		memcpy(p->result.text, reason, sizeof reason);
 }
 
 /* ---- orders ---- */
 
 /* What it prints goes to the journal, or where the agent's own messages go. */
-static _Noreturn void become(const struct proc_program *program, pid_t parent, int words,
+static _Noreturn void exec_job_program(const struct proc_program *program, pid_t parent, int stderr_fd,
 			     int failure_fd)
 {
-	int journal = program->here ? STDERR_FILENO : open_journal(program->name);
+	int journal = program->entry ? STDERR_FILENO : open_journal_stream(program->name);
 
-	program_become(program, parent,
+	program_exec(program, parent,
 		       (int[3]){program->input > 0 ? program->input : -1,
 				program->output > 0 ? program->output : journal,
-				words >= 0 ? words : journal},
+				stderr_fd >= 0 ? stderr_fd : journal},
 		       failure_fd);
 }
 
@@ -166,18 +166,18 @@ static void process_free(const struct helper *h, struct process *p)
 	if (p->cgroup[0])
 		cgroup_remove(h->cgroups, p->cgroup);
 	if (p->events >= 0) /* a new process may have it open for a while, and keep it ready */
-		(void)epoll_ctl(h->emptied, EPOLL_CTL_DEL, p->events, NULL);
+		(void)epoll_ctl(h->cgroup_epoll, EPOLL_CTL_DEL, p->events, NULL);
 	for (unsigned int i = 0; i < p->n_members; i++)
 		cleanup_closep(&p->members[i].fd);
 	cleanup_closep(&p->events);
 	cleanup_closep(&p->failure_fd);
-	cleanup_closep(&p->words);
+	cleanup_closep(&p->stderr_fd);
 	free(p->name);
-	free(p->mark);
+	free(p->reason_prefix);
 	free(p);
 }
 
-static int start(struct helper *h, struct process *p, const struct proc_program *program)
+static int fork_job_program(struct helper *h, struct process *p, const struct proc_program *program)
 {
 	_cleanup_close_ int write_fd = -1;
 	pid_t parent = getpid();
@@ -187,34 +187,34 @@ static int start(struct helper *h, struct process *p, const struct proc_program 
 		return -errno;
 	p->failure_fd = fds[0];
 	write_fd = fds[1];
-	p->ends_with_agent = program->ends_with_us;
-	p->whole = program->whole;
-	if (program->mark)
-		listen_to(p, program);
+	p->dies_with_agent = program->dies_with_parent;
+	p->kill_remaining = program->kill_remaining;
+	if (program->reason_prefix)
+		capture_stderr(p, program);
 	p->pid = p->cgroup[0] ? cgroup_fork(h->cgroups, p->cgroup) : fork();
 	if (p->pid < 0)
 		return p->cgroup[0] ? p->pid : -errno;
 	if (p->pid > 0)
 		return 1;
 	if (program->tracked && p->cgroup[0])
-		parent = reaper_interpose(parent, program->ends_with_us, write_fd);
-	become(program, parent, p->words, write_fd);
+		parent = reaper_interpose(parent, program->dies_with_parent, write_fd);
+	exec_job_program(program, parent, p->stderr_fd, write_fd);
 }
 
 /* The job of a process ends when its cgroup is empty. False: it is. */
-static bool wait_for_rest(struct helper *h, struct process *p)
+static bool watch_cgroup_until_empty(struct helper *h, struct process *p)
 {
 	struct epoll_event ready = {.events = EPOLLPRI};
 
-	p->events = cgroup_events(h->cgroups, p->cgroup);
-	return p->events >= 0 && cgroup_is_used(p->events) &&
-	       epoll_ctl(h->emptied, EPOLL_CTL_ADD, p->events, &ready) >= 0;
+	p->events = cgroup_open_events(h->cgroups, p->cgroup);
+	return p->events >= 0 && cgroup_is_populated(p->events) &&
+	       epoll_ctl(h->cgroup_epoll, EPOLL_CTL_ADD, p->events, &ready) >= 0;
 }
 
-static void note_members(const struct helper *h, struct process *p)
+static void record_cgroup_members(const struct helper *h, struct process *p)
 {
 	pid_t pids[MEMBERS_MAX];
-	unsigned int n = cgroup_processes(h->cgroups, p->cgroup, pids, MEMBERS_MAX);
+	unsigned int n = cgroup_list_pids(h->cgroups, p->cgroup, pids, MEMBERS_MAX);
 
 	for (unsigned int i = 0; i < n; i++) {
 		int fd = pids[i] > 0 ? pidfd_open(pids[i], 0) : -1;
@@ -226,30 +226,30 @@ static void note_members(const struct helper *h, struct process *p)
 
 /* The cgroup is empty, but not all of its processes have ended: they have moved to another cgroup,
  * and have no reaper because it was killed or because an older version started them. */
-static bool has_moved(const struct process *p)
+static bool has_escaped_member(const struct process *p)
 {
 	for (unsigned int i = 0; i < p->n_members; i++) {
 		struct pollfd ended = {.fd = p->members[i].fd, .events = POLLIN};
 
-		if (cgroup_has_left(p->cgroup, p->members[i].pid) && poll(&ended, 1, 0) == 0)
+		if (cgroup_process_has_left(p->cgroup, p->members[i].pid) && poll(&ended, 1, 0) == 0)
 			return true;
 	}
 	return false;
 }
 
 /* 0: the cgroup is empty, and the job has ended. */
-static int watch(struct helper *h, struct process *p)
+static int start_cgroup_watch(struct helper *h, struct process *p)
 {
-	p->end.how = PROC_EXITED;
-	if (!wait_for_rest(h, p)) {
-		report_end(h, p, false);
+	p->result.outcome = PROC_EXITED;
+	if (!watch_cgroup_until_empty(h, p)) {
+		report_job_result(h, p, false);
 		return 0;
 	}
-	note_members(h, p);
+	record_cgroup_members(h, p);
 	return 1;
 }
 
-static int begin(struct helper *h, uint32_t job, const struct proc_program *program)
+static int start_job(struct helper *h, uint32_t job, const struct proc_program *program)
 {
 	struct process *p = malloc(sizeof *p);
 	int r;
@@ -257,10 +257,10 @@ static int begin(struct helper *h, uint32_t job, const struct proc_program *prog
 	if (!p)
 		return -ENOMEM;
 	*p = (struct process){
-		.next = h->processes, .job = job, .failure_fd = -1, .events = -1, .words = -1};
+		.next = h->processes, .job = job, .failure_fd = -1, .events = -1, .stderr_fd = -1};
 	if (h->cgroups >= 0)
 		(void)snprintf(p->cgroup, sizeof p->cgroup, "%s", program->cgroup);
-	r = program->argv[0] ? start(h, p, program) : watch(h, p);
+	r = program->argv[0] ? fork_job_program(h, p, program) : start_cgroup_watch(h, p);
 	if (r > 0)
 		h->processes = p;
 	else
@@ -269,7 +269,7 @@ static int begin(struct helper *h, uint32_t job, const struct proc_program *prog
 }
 
 /* False: the list is too long, or one of its strings has no end. */
-static bool take_strings(char **at, const char *end, size_t n,
+static bool parse_string_list(char **at, const char *end, size_t n,
 			 char *ret[static PROC_STRINGS_MAX + 1])
 {
 	if (n > PROC_STRINGS_MAX)
@@ -286,81 +286,81 @@ static bool take_strings(char **at, const char *end, size_t n,
 	return true;
 }
 
-static int order_run(struct helper *h, const struct proc_order *order, char *at, const char *end,
-		     const struct file_parcel *passed)
+static int handle_start_command(struct helper *h, const struct proc_command *command, char *at, const char *end,
+		     const struct passed_fds *passed)
 {
-	static char *lists[ORDER_LISTS][PROC_STRINGS_MAX + 1];
-	char *const *words = lists[ORDER_WORDS];
-	struct proc_program program = {.argv = lists[ORDER_ARGV],
-				       .env = lists[ORDER_ENV],
-				       .secrets = lists[ORDER_SECRETS],
-				       .here = h->work ? h->work : order->here,
-				       .whole = order->whole,
-				       .tracked = order->tracked,
-				       .says = order->says,
-				       .ends_with_us = order->ends_with_agent};
+	static char *lists[COMMAND_LISTS][PROC_STRINGS_MAX + 1];
+	char *const *params = lists[COMMAND_PARAMS];
+	struct proc_program program = {.argv = lists[COMMAND_ARGV],
+				       .env = lists[COMMAND_ENV],
+				       .secrets = lists[COMMAND_SECRETS],
+				       .entry = h->job_main ? h->job_main : command->entry,
+				       .kill_remaining = command->kill_remaining,
+				       .tracked = command->tracked,
+				       .reason_on_success = command->reason_on_success,
+				       .dies_with_parent = command->dies_with_agent};
 	unsigned int n = 0;
 
-	for (int i = 0; i < ORDER_LISTS; i++)
-		if (order->n[ORDER_WORDS] != WORDS ||
-		    !take_strings(&at, end, order->n[i], lists[i]))
+	for (int i = 0; i < COMMAND_LISTS; i++)
+		if (command->n[COMMAND_PARAMS] != PARAM_COUNT ||
+		    !parse_string_list(&at, end, command->n[i], lists[i]))
 			return -EBADMSG;
-	program.name = words[WORD_NAME];
-	program.cgroup = words[WORD_CGROUP];
-	program.user = *words[WORD_USER] ? words[WORD_USER] : NULL;
-	program.mark = *words[WORD_MARK] ? words[WORD_MARK] : NULL;
-	if (order->has_input && n < passed->n)
+	program.name = params[PARAM_NAME];
+	program.cgroup = params[PARAM_CGROUP];
+	program.user = *params[PARAM_USER] ? params[PARAM_USER] : NULL;
+	program.reason_prefix = *params[PARAM_REASON_PREFIX] ? params[PARAM_REASON_PREFIX] : NULL;
+	if (command->has_input && n < passed->n)
 		program.input = passed->fd[n++];
-	if (order->has_output && n < passed->n)
+	if (command->has_output && n < passed->n)
 		program.output = passed->fd[n++];
-	return begin(h, order->job, &program);
+	return start_job(h, command->job, &program);
 }
 
-static void order_signal(struct helper *h, const struct proc_order *order)
+static void handle_signal_command(struct helper *h, const struct proc_command *command)
 {
 	for (struct process *p = h->processes; p; p = p->next) {
-		if (p->job != order->job)
+		if (p->job != command->job)
 			continue;
-		p->ended_by_us = true;
+		p->aborted = true;
 		if (!p->cgroup[0]) {
-			(void)program_signal(p->pid, order->signal);
+			(void)program_signal_group(p->pid, command->signal);
 			continue;
 		}
-		(void)reaper_reclaim(h->cgroups, p->cgroup, order->signal);
-		if (order->signal == SIGKILL)
+		(void)reaper_reclaim_escaped(h->cgroups, p->cgroup, command->signal);
+		if (command->signal == SIGKILL)
 			cgroup_kill(h->cgroups, p->cgroup);
 		else
-			(void)cgroup_signal(h->cgroups, p->cgroup, order->signal);
+			(void)cgroup_signal(h->cgroups, p->cgroup, command->signal);
 	}
 }
 
 /* False: the agent has gone. */
-static bool take_order(struct helper *h)
+static bool receive_command(struct helper *h)
 {
-	struct file_parcel passed;
-	ssize_t n = file_receive(h->socket, h->order, sizeof h->order, MSG_TRUNC, &passed);
-	struct proc_order order;
+	struct passed_fds passed;
+	ssize_t n = file_receive_with_fds(h->socket, h->command, sizeof h->command, MSG_TRUNC, &passed);
+	struct proc_command command;
 	int r = 0;
 
 	if (n < 0)
 		return errno == EINTR || errno == EAGAIN;
 	if (n == 0)
 		return false;
-	if ((size_t)n < sizeof order)
+	if ((size_t)n < sizeof command)
 		return true;
-	memcpy(&order, h->order, sizeof order);
-	if ((size_t)n > sizeof h->order)
+	memcpy(&command, h->command, sizeof command);
+	if ((size_t)n > sizeof h->command)
 		r = -EMSGSIZE;
-	else if (order.signal)
-		order_signal(h, &order);
+	else if (command.signal)
+		handle_signal_command(h, &command);
 	else
-		r = order_run(h, &order, h->order + sizeof order, h->order + n, &passed);
+		r = handle_start_command(h, &command, h->command + sizeof command, h->command + n, &passed);
 	if (r < 0) {
-		struct proc_report unstarted = {.job = order.job};
+		struct proc_report unstarted = {.job = command.job};
 
-		(void)snprintf(unstarted.end.text, sizeof unstarted.end.text,
+		(void)snprintf(unstarted.result.text, sizeof unstarted.result.text,
 			       "cannot create a process: %s", strerror(-r));
-		report(h, &unstarted);
+		send_report(h, &unstarted);
 	}
 	for (unsigned int i = 0; i < passed.n; i++)
 		(void)close(passed.fd[i]); /* the program has its own */
@@ -370,47 +370,47 @@ static bool take_order(struct helper *h)
 /* ---- ends ---- */
 
 /* True: what is left in its cgroup is waited for. */
-static bool program_ended(struct helper *h, struct process *p, const siginfo_t *si)
+static bool on_program_exit(struct helper *h, struct process *p, const siginfo_t *si)
 {
 	siginfo_t reaped;
 	bool more = false;
 
 	/* Still a zombie, so its number means its group and nobody else's. */
-	if (p->ended_by_us)
+	if (p->aborted)
 		(void)kill(-p->pid, SIGKILL); /* -ESRCH: nobody else was in it */
 	(void)waitid(P_PID, (id_t)p->pid, &reaped, WEXITED | WNOHANG);
 	p->pid = 0;
-	program_judge(si, p->failure_fd, &p->end);
-	if (p->words >= 0)
-		take_words(p);
-	if (p->cgroup[0] && p->whole && proc_is_good(&p->end))
-		p->end.left = reaper_reclaim(h->cgroups, p->cgroup, 0) > 0;
+	program_decode_exit(si, p->failure_fd, &p->result);
+	if (p->stderr_fd >= 0)
+		collect_stderr(p);
+	if (p->cgroup[0] && p->kill_remaining && proc_succeeded(&p->result))
+		p->result.left_processes = reaper_reclaim_escaped(h->cgroups, p->cgroup, 0) > 0;
 	else if (p->cgroup[0])
-		p->end.left = cgroup_signal(h->cgroups, p->cgroup, 0) > 0;
-	if (p->ended_by_us || (p->whole && proc_is_good(&p->end)))
-		more = p->cgroup[0] && wait_for_rest(h, p);
-	report_end(h, p, more);
+		p->result.left_processes = cgroup_signal(h->cgroups, p->cgroup, 0) > 0;
+	if (p->aborted || (p->kill_remaining && proc_succeeded(&p->result)))
+		more = p->cgroup[0] && watch_cgroup_until_empty(h, p);
+	report_job_result(h, p, more);
 	return more;
 }
 
 /* True: it has ended, and nothing of it is waited for. */
-static bool has_ended(struct helper *h, struct process *p)
+static bool poll_job_finished(struct helper *h, struct process *p)
 {
 	siginfo_t si = {0};
 
 	if (p->pid == 0) {
-		if (cgroup_is_used(p->events))
+		if (cgroup_is_populated(p->events))
 			return false;
-		p->end.left |= has_moved(p);
-		report_end(h, p, false);
+		p->result.left_processes |= has_escaped_member(p);
+		report_job_result(h, p, false);
 		return true;
 	}
 	return waitid(P_PID, (id_t)p->pid, &si, WEXITED | WNOHANG | WNOWAIT) >= 0 &&
-	       si.si_pid == p->pid && !program_ended(h, p, &si);
+	       si.si_pid == p->pid && !on_program_exit(h, p, &si);
 }
 
 /* One signal, or readable descriptor, may stand for many ends: each process is looked at. */
-static void reap(struct helper *h)
+static void reap_finished_jobs(struct helper *h)
 {
 	struct signalfd_siginfo ignored;
 	struct process **at = &h->processes;
@@ -420,7 +420,7 @@ static void reap(struct helper *h)
 	while (*at) {
 		struct process *p = *at;
 
-		if (!has_ended(h, p)) {
+		if (!poll_job_finished(h, p)) {
 			at = &p->next;
 			continue;
 		}
@@ -435,46 +435,46 @@ static void reap(struct helper *h)
  * The agent has gone. The next one stops what was being started, and starts what was being stopped:
  * a program that is still at it would undo that, and a service could run on two nodes.
  */
-static void end_operations(const struct helper *h)
+static void kill_pending_operations(const struct helper *h)
 {
 	for (const struct process *p = h->processes; p; p = p->next)
-		if (p->ends_with_agent && p->pid > 0)
-			(void)program_signal(p->pid, SIGKILL);
+		if (p->dies_with_agent && p->pid > 0)
+			(void)program_signal_group(p->pid, SIGKILL);
 }
 
 /* How long poll may wait. */
-static int limit_words(const struct helper *h, bool last)
+static int cap_all_stderr_files(const struct helper *h, bool last)
 {
 	int wait_ms = -1;
 
 	for (const struct process *p = h->processes; p; p = p->next)
-		if (p->words >= 0 && p->pid > 0) {
-			words_limit(p->words, last);
-			wait_ms = WORDS_LOOK_MS;
+		if (p->stderr_fd >= 0 && p->pid > 0) {
+			cap_stderr_file(p->stderr_fd, last);
+			wait_ms = STDERR_POLL_MS;
 		}
 	return wait_ms;
 }
 
-static _Noreturn void run(struct helper *h)
+static _Noreturn void run_helper_loop(struct helper *h)
 {
 	struct pollfd fds[] = {{.fd = h->socket, .events = POLLIN},
 			       {.fd = h->signals, .events = POLLIN},
-			       {.fd = h->emptied, .events = POLLIN}};
+			       {.fd = h->cgroup_epoll, .events = POLLIN}};
 
 	for (;;) {
-		if (poll(fds, 3, limit_words(h, false)) < 0 && errno != EINTR)
+		if (poll(fds, 3, cap_all_stderr_files(h, false)) < 0 && errno != EINTR)
 			_exit(1);
 		if (fds[1].revents || fds[2].revents)
-			reap(h);
-		if (fds[0].revents && !take_order(h)) {
-			end_operations(h);
-			(void)limit_words(h, true);
+			reap_finished_jobs(h);
+		if (fds[0].revents && !receive_command(h)) {
+			kill_pending_operations(h);
+			(void)cap_all_stderr_files(h, true);
 			_exit(0); /* all else goes on, and ends by itself */
 		}
 	}
 }
 
-static _Noreturn void serve(int socket, int cgroups, int (*work)(int argc, char **argv))
+static _Noreturn void init_and_run_helper(int socket, int cgroups, int (*job_main)(int argc, char **argv))
 {
 	static struct helper helper;
 	sigset_t set;
@@ -484,31 +484,31 @@ static _Noreturn void serve(int socket, int cgroups, int (*work)(int argc, char 
 	(void)sigprocmask(SIG_SETMASK, &set, NULL);
 	helper.socket = socket;
 	helper.cgroups = cgroups;
-	helper.work = work;
+	helper.job_main = job_main;
 	helper.signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-	helper.emptied = epoll_create1(EPOLL_CLOEXEC);
-	if (helper.signals < 0 || helper.emptied < 0)
+	helper.cgroup_epoll = epoll_create1(EPOLL_CLOEXEC);
+	if (helper.signals < 0 || helper.cgroup_epoll < 0)
 		_exit(1);
-	run(&helper);
+	run_helper_loop(&helper);
 }
 
-void proc_serve(int (*work)(int argc, char **argv))
+void proc_run_fork_server(int (*job_main)(int argc, char **argv))
 {
-	serve(STDIN_FILENO, -EOPNOTSUPP, work);
+	init_and_run_helper(STDIN_FILENO, -EOPNOTSUPP, job_main);
 }
 
-static _Noreturn void serve_programs(int socket, void *cgroups)
+static _Noreturn void exec_helper_main(int socket, void *cgroups)
 {
-	serve(socket, *(const int *)cgroups, NULL);
+	init_and_run_helper(socket, *(const int *)cgroups, NULL);
 }
 
 pid_t proc_helper_start(int cgroups, int *ret_fd)
 {
 	const struct proc_child child = {.name = "holdfast-exec",
-					 .run = serve_programs,
+					 .run = exec_helper_main,
 					 .userdata = &cgroups,
-					 .keep = {cgroups < 0 ? 0 : cgroups},
-					 .deaf = true};
+					 .keep_fds = {cgroups < 0 ? 0 : cgroups},
+					 .ignore_signals = true};
 
-	return proc_fork(&child, ret_fd);
+	return proc_fork_helper(&child, ret_fd);
 }

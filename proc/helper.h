@@ -11,7 +11,7 @@
 
 #include "include/proc.h"
 
-#define PROC_ORDER_MAX	 (96 * 1024) /* bytes of one order, program and environment included */
+#define PROC_COMMAND_MAX	 (96 * 1024) /* bytes of one order, program and environment included */
 #define PROC_STRINGS_MAX 512	     /* arguments and variables */
 
 /*
@@ -20,30 +20,30 @@
  * cgroup is empty. Descriptors may come along: standard input and output, in this order, as far as
  * the flags name them.
  */
-enum { ORDER_WORDS, ORDER_ARGV, ORDER_ENV, ORDER_SECRETS, ORDER_LISTS };
-enum { WORD_NAME, WORD_CGROUP, WORD_USER, WORD_MARK, WORDS }; /* "" for none */
-struct proc_order {
+enum { COMMAND_PARAMS, COMMAND_ARGV, COMMAND_ENV, COMMAND_SECRETS, COMMAND_LISTS };
+enum { PARAM_NAME, PARAM_CGROUP, PARAM_USER, PARAM_REASON_PREFIX, PARAM_COUNT }; /* "" for none */
+struct proc_command {
 	uint32_t job;
 	int32_t signal; /* 0: it is a program */
-	uint16_t n[ORDER_LISTS];
+	uint16_t n[COMMAND_LISTS];
 	bool has_input, has_output;
-	bool ends_with_agent, whole, tracked, says;
-	int (*here)(int argc, char **argv); /* valid because the helper is a fork of the agent */
+	bool dies_with_agent, kill_remaining, tracked, reason_on_success;
+	int (*entry)(int argc, char **argv); /* valid because the helper is a fork of the agent */
 };
 
 /* When the process of a program has ended, or could not be made. */
 struct proc_report {
 	uint32_t job;
 	bool more;	     /* its cgroup is not empty yet: another report follows */
-	struct proc_end end; /* without what only the agent knows: `cut`, `took_us` */
+	struct proc_result result; /* without what only the agent knows: `cut`, `took_us` */
 };
 
 /* As proc_fork(). `cgroups`: of cgroup_home(); below 0: there are none. */
 _must_check_ pid_t proc_helper_start(int cgroups, int *ret_fd);
 
 /* The file of a resident program, which stays this one whatever gets its name later. -errno. */
-_must_check_ int proc_resident_open(const struct proc_resident *resident);
+_must_check_ int proc_fork_server_open(const struct proc_fork_server *fork_server);
 /* As proc_fork(). `file`: of proc_resident_open(). */
-_must_check_ pid_t proc_resident_start(const struct proc_resident *resident, int file, int *ret_fd);
+_must_check_ pid_t proc_fork_server_start(const struct proc_fork_server *fork_server, int file, int *ret_fd);
 
 #endif

@@ -37,11 +37,11 @@ struct job {
 	enum phase phase;
 	ha_time started;
 	ha_time due; /* of the next phase */
-	bool whole;
-	bool outlives_us;
-	bool cut;   /* its program was ended by us */
-	bool ended; /* its program has, as `end` says; the rest of the cgroup has not */
-	struct proc_end end;
+	bool kill_remaining;
+	bool survives_shutdown;
+	bool aborted;   /* its program was ended by us */
+	bool exited; /* its program has, as `end` says; the rest of the cgroup has not */
+	struct proc_result result;
 	proc_done_fn *done;
 	void *userdata;
 };
@@ -49,7 +49,7 @@ struct job {
 struct proc_jobs {
 	sd_event *event;
 	int64_t priority;
-	struct proc_resident resident; /* without arguments: the helper is a copy of this process */
+	struct proc_fork_server fork_server; /* without arguments: the helper is a copy of this process */
 	int file;		       /* of the resident program; -errno: there is none */
 	pid_t helper;		       /* 0: none; it may have ended, if there is no socket */
 	int cgroups;		       /* -errno: there are none */
@@ -57,69 +57,69 @@ struct proc_jobs {
 	sd_event_source *source, *timer;
 	struct job *list;
 	size_t n;
-	uint32_t last; /* number */
-	uint8_t order[PROC_ORDER_MAX];
+	uint32_t last_number; /* number */
+	uint8_t command[PROC_COMMAND_MAX];
 };
 
 /* ---- orders ---- */
 
-static void send_signal(struct proc_jobs *jobs, const struct job *job, int number)
+static void send_signal_command(struct proc_jobs *jobs, const struct job *job, int number)
 {
-	const struct proc_order order = {.job = job->number, .signal = number};
+	const struct proc_command command = {.job = job->number, .signal = number};
 	int r = jobs->socket < 0
 			? -EPIPE
-			: file_send(jobs->socket, &order, sizeof order, (struct file_parcel){0});
+			: file_send_with_fds(jobs->socket, &command, sizeof command, (struct passed_fds){0});
 
 	if (r < 0) /* the next phase, or the end of the helper, goes on from here */
 		log_warning("cannot signal a program: %s", strerror(-r));
 }
 
 /* Appends a list to jobs->order. False: it is too long. */
-static bool put_strings(struct proc_jobs *jobs, size_t *at, const char *const *strings, uint16_t *n)
+static bool append_string_list(struct proc_jobs *jobs, size_t *at, const char *const *strings, uint16_t *n)
 {
 	for (; strings && strings[*n]; ++*n) {
 		size_t size = strlen(strings[*n]) + 1;
 
-		if (*n == PROC_STRINGS_MAX || size > sizeof jobs->order - *at)
+		if (*n == PROC_STRINGS_MAX || size > sizeof jobs->command - *at)
 			return false;
-		memcpy(jobs->order + *at, strings[*n], size);
+		memcpy(jobs->command + *at, strings[*n], size);
 		*at += size;
 	}
 	return true;
 }
 
-static int send_program(struct proc_jobs *jobs, uint32_t job, const struct proc_program *program)
+static int send_start_command(struct proc_jobs *jobs, uint32_t job, const struct proc_program *program)
 {
-	struct proc_order order = {.job = job,
+	struct proc_command command = {.job = job,
 				   .has_input = program->input > 0,
 				   .has_output = program->output > 0,
-				   .ends_with_agent = program->ends_with_us,
-				   .whole = program->whole,
+				   .dies_with_agent = program->dies_with_parent,
+				   .kill_remaining = program->kill_remaining,
 				   .tracked = program->tracked,
-				   .here = program->here,
-				   .says = program->says};
-	const char *words[WORDS + 1] = {[WORD_NAME] = program->name,
-					[WORD_CGROUP] = program->cgroup ? program->cgroup : "",
-					[WORD_USER] = program->user ? program->user : "",
-					[WORD_MARK] = program->mark ? program->mark : ""};
-	const void *lists[ORDER_LISTS] = {words, program->argv, program->env, program->secrets};
-	struct file_parcel parcel = {0};
-	size_t n = sizeof order;
+				   .entry = program->entry,
+				   .reason_on_success = program->reason_on_success};
+	const char *params[PARAM_COUNT + 1] = {[PARAM_NAME] = program->name,
+					[PARAM_CGROUP] = program->cgroup ? program->cgroup : "",
+					[PARAM_USER] = program->user ? program->user : "",
+					[PARAM_REASON_PREFIX] = program->reason_prefix ? program->reason_prefix : ""};
+	const void *lists[COMMAND_LISTS] = {params, program->argv, program->env, program->secrets};
+	struct passed_fds fds = {0};
+	size_t n = sizeof command;
 
-	for (int i = 0; i < ORDER_LISTS; i++)
-		if (!put_strings(jobs, &n, lists[i], &order.n[i]))
+	for (int i = 0; i < COMMAND_LISTS; i++)
+		if (!append_string_list(jobs, &n, lists[i], &command.n[i]))
 			return -E2BIG;
-	memcpy(jobs->order, &order, sizeof order);
-	if (order.has_input)
-		parcel.fd[parcel.n++] = program->input;
-	if (order.has_output)
-		parcel.fd[parcel.n++] = program->output;
-	return file_send(jobs->socket, jobs->order, n, parcel);
+	memcpy(jobs->command, &command, sizeof command);
+	if (command.has_input)
+		fds.fd[fds.n++] = program->input;
+	if (command.has_output)
+		fds.fd[fds.n++] = program->output;
+	return file_send_with_fds(jobs->socket, jobs->command, n, fds);
 }
 
 /* ---- time ---- */
 
-static void set_timer(struct proc_jobs *jobs)
+static void arm_job_timer(struct proc_jobs *jobs)
 {
 	ha_time due = HA_TIME_NEVER;
 
@@ -131,32 +131,32 @@ static void set_timer(struct proc_jobs *jobs)
 		log_err("cannot set the timer of programs");
 }
 
-static void terminate(struct proc_jobs *jobs, struct job *job, ha_time now)
+static void terminate_job(struct proc_jobs *jobs, struct job *job, ha_time now)
 {
-	send_signal(jobs, job, SIGTERM);
+	send_signal_command(jobs, job, SIGTERM);
 	job->phase = PHASE_TERMINATING;
-	job->due = ha_time_add(now, job->whole ? PROC_REST_GRACE_US : PROC_TERM_GRACE_US);
+	job->due = ha_time_add(now, job->kill_remaining ? PROC_REMAINING_GRACE_US : PROC_TERM_GRACE_US);
 }
 
-static void kill_all(struct proc_jobs *jobs, struct job *job, ha_time now)
+static void kill_job(struct proc_jobs *jobs, struct job *job, ha_time now)
 {
-	send_signal(jobs, job, SIGKILL);
+	send_signal_command(jobs, job, SIGKILL);
 	job->phase = PHASE_KILLED;
 	job->due = ha_time_add(now, PROC_KILL_GRACE_US);
 }
 
-static void next_phase(struct proc_jobs *jobs, struct job *job, ha_time now)
+static void escalate_job(struct proc_jobs *jobs, struct job *job, ha_time now)
 {
-	const struct proc_end stuck = {.how = PROC_STUCK,
-				       .cut = true,
-				       .took_us = ha_time_since(now, job->started),
+	const struct proc_result stuck = {.outcome = PROC_STUCK,
+				       .aborted = true,
+				       .elapsed_us = ha_time_since(now, job->started),
 				       .text = "the program cannot be killed"};
 
 	if (job->phase == PHASE_RUNNING) {
-		job->cut = true;
-		terminate(jobs, job, now);
+		job->aborted = true;
+		terminate_job(jobs, job, now);
 	} else if (job->phase == PHASE_TERMINATING) {
-		kill_all(jobs, job, now);
+		kill_job(jobs, job, now);
 	} else {
 		job->phase = PHASE_STUCK;
 		job->due = HA_TIME_NEVER;
@@ -164,16 +164,16 @@ static void next_phase(struct proc_jobs *jobs, struct job *job, ha_time now)
 	}
 }
 
-static int on_timer(sd_event_source *, uint64_t, void *userdata)
+static int on_job_timer(sd_event_source *, uint64_t, void *userdata)
 {
 	struct proc_jobs *jobs = userdata;
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 
 	/* An answer may begin others, which are put in front, and takes none away. */
 	for (struct job *job = jobs->list; job; job = job->next)
 		if (ha_time_reached(job->due, now))
-			next_phase(jobs, job, now);
-	set_timer(jobs);
+			escalate_job(jobs, job, now);
+	arm_job_timer(jobs);
 	return 0;
 }
 
@@ -187,24 +187,24 @@ static struct job *find_job(const struct proc_jobs *jobs, uint32_t number)
 	return job;
 }
 
-void proc_job_end(struct proc_jobs *jobs, uint32_t number)
+void proc_job_abort(struct proc_jobs *jobs, uint32_t number)
 {
 	struct job *job = find_job(jobs, number);
 
 	if (!job)
 		return;
 	if (job->phase == PHASE_RUNNING)
-		next_phase(jobs, job, clock_boot());
-	else if (job->phase == PHASE_TERMINATING && job->ended && !job->cut)
-		kill_all(jobs, job, clock_boot()); /* the rest has had its time */
-	set_timer(jobs);
+		escalate_job(jobs, job, clock_boottime());
+	else if (job->phase == PHASE_TERMINATING && job->exited && !job->aborted)
+		kill_job(jobs, job, clock_boottime()); /* the rest has had its time */
+	arm_job_timer(jobs);
 }
 
 /* ---- answers ---- */
 
-static void answer(struct proc_jobs *jobs, struct job *job, const struct proc_report *report)
+static void complete_job(struct proc_jobs *jobs, struct job *job, const struct proc_report *report)
 {
-	struct proc_end end = job->ended ? job->end : report->end;
+	struct proc_result result = job->exited ? job->result : report->result;
 	struct job **at = &jobs->list;
 
 	while (*at && *at != job)
@@ -212,29 +212,29 @@ static void answer(struct proc_jobs *jobs, struct job *job, const struct proc_re
 	assert(*at);
 	*at = job->next;
 	jobs->n--;
-	end.cut = job->cut;
-	end.took_us = ha_time_since(clock_boot(), job->started);
-	if (end.cut && !end.text[0])
-		(void)snprintf(end.text, sizeof end.text, "exit status 0");
+	result.aborted = job->aborted;
+	result.elapsed_us = ha_time_since(clock_boottime(), job->started);
+	if (result.aborted && !result.text[0])
+		(void)snprintf(result.text, sizeof result.text, "exit status 0");
 	if (job->phase != PHASE_STUCK) /* else it was answered when it was given up */
-		job->done(job->number, &end, job->userdata);
+		job->done(job->number, &result, job->userdata);
 	free(job);
 }
 
-static void take_report(struct proc_jobs *jobs, const struct proc_report *report)
+static void handle_job_report(struct proc_jobs *jobs, const struct proc_report *report)
 {
 	struct job *job = find_job(jobs, report->job);
 
 	if (!job)
 		return;
 	if (!report->more) {
-		answer(jobs, job, report);
+		complete_job(jobs, job, report);
 		return;
 	}
-	job->ended = true;
-	job->end = report->end;
+	job->exited = true;
+	job->result = report->result;
 	if (job->phase == PHASE_RUNNING) /* its program has stopped something, but not all */
-		terminate(jobs, job, clock_boot());
+		terminate_job(jobs, job, clock_boottime());
 }
 
 static int start_helper(struct proc_jobs *jobs);
@@ -250,28 +250,28 @@ static void stop_helper(struct proc_jobs *jobs)
 }
 
 /* What it ran may be running still: that is not success, and a stop follows. */
-static void helper_died(struct proc_jobs *jobs)
+static void on_helper_died(struct proc_jobs *jobs)
 {
-	const char *resident = jobs->resident.argv[0];
+	const char *fork_server = jobs->fork_server.argv[0];
 	struct proc_report lost = {0};
 	int r;
 
-	(void)snprintf(lost.end.text, sizeof lost.end.text, "%s has ended",
-		       resident ? resident : "the process that starts programs");
-	log_err("%s unexpectedly. Starting it again", lost.end.text);
+	(void)snprintf(lost.result.text, sizeof lost.result.text, "%s has ended",
+		       fork_server ? fork_server : "the process that starts programs");
+	log_err("%s unexpectedly. Starting it again", lost.result.text);
 	stop_helper(jobs);
 	/* A program may end at once, again and again: the next job starts it. */
-	r = resident ? 0 : start_helper(jobs);
+	r = fork_server ? 0 : start_helper(jobs);
 	if (r < 0)
 		log_err("cannot start the process that starts programs: %s", strerror(-r));
 	/* Answers may bring new jobs, which stand in front. */
 	for (struct job *job = jobs->list, *next; job; job = next) {
 		next = job->next;
-		answer(jobs, job, &lost);
+		complete_job(jobs, job, &lost);
 	}
 }
 
-static int on_report(sd_event_source *, int fd, uint32_t, void *userdata)
+static int on_helper_readable(sd_event_source *, int fd, uint32_t, void *userdata)
 {
 	struct proc_jobs *jobs = userdata;
 
@@ -282,13 +282,13 @@ static int on_report(sd_event_source *, int fd, uint32_t, void *userdata)
 		if (n < 0 && (errno == EAGAIN || errno == EINTR))
 			break;
 		if (n <= 0) {
-			helper_died(jobs);
+			on_helper_died(jobs);
 			break;
 		}
 		if (n == (ssize_t)sizeof report)
-			take_report(jobs, &report);
+			handle_job_report(jobs, &report);
 	}
-	set_timer(jobs);
+	arm_job_timer(jobs);
 	return 0;
 }
 
@@ -299,19 +299,19 @@ static int start_helper(struct proc_jobs *jobs)
 	int r;
 
 	stop_helper(jobs);
-	r = jobs->resident.argv[0] ? proc_resident_start(&jobs->resident, jobs->file, &jobs->socket)
+	r = jobs->fork_server.argv[0] ? proc_fork_server_start(&jobs->fork_server, jobs->file, &jobs->socket)
 				   : proc_helper_start(jobs->cgroups, &jobs->socket);
 	if (r < 0)
 		return r;
 	jobs->helper = r;
-	r = sd_event_add_io(jobs->event, &jobs->source, jobs->socket, EPOLLIN, on_report, jobs);
+	r = sd_event_add_io(jobs->event, &jobs->source, jobs->socket, EPOLLIN, on_helper_readable, jobs);
 	if (r >= 0)
 		r = sd_event_source_set_priority(jobs->source, jobs->priority);
 	return r < 0 ? r : 0;
 }
 
-static int jobs_new(sd_event *event, int64_t priority, const char *run_directory,
-		    const struct proc_resident *resident, struct proc_jobs **ret)
+static int create_job_set(sd_event *event, int64_t priority, const char *run_directory,
+		    const struct proc_fork_server *fork_server, struct proc_jobs **ret)
 {
 	struct proc_jobs *jobs = calloc(1, sizeof *jobs);
 	int r;
@@ -321,14 +321,14 @@ static int jobs_new(sd_event *event, int64_t priority, const char *run_directory
 	jobs->event = event;
 	jobs->priority = priority;
 	jobs->socket = -1;
-	if (resident)
-		jobs->resident = *resident;
-	jobs->file = resident ? proc_resident_open(resident) : -ENOENT;
-	jobs->cgroups = run_directory ? cgroup_home(run_directory) : -EOPNOTSUPP;
+	if (fork_server)
+		jobs->fork_server = *fork_server;
+	jobs->file = fork_server ? proc_fork_server_open(fork_server) : -ENOENT;
+	jobs->cgroups = run_directory ? cgroup_open_base_dir(run_directory) : -EOPNOTSUPP;
 	r = start_helper(jobs);
 	if (r >= 0)
 		r = sd_event_add_time(event, &jobs->timer, CLOCK_BOOTTIME, UINT64_MAX,
-				      TIMER_ACCURACY_US, on_timer, jobs);
+				      TIMER_ACCURACY_US, on_job_timer, jobs);
 	if (r >= 0)
 		r = sd_event_source_set_priority(jobs->timer, priority + 1); /* answers first */
 	if (r < 0) {
@@ -342,13 +342,13 @@ static int jobs_new(sd_event *event, int64_t priority, const char *run_directory
 int proc_jobs_new(sd_event *event, int64_t priority, const char *run_directory,
 		  struct proc_jobs **ret)
 {
-	return jobs_new(event, priority, run_directory, NULL, ret);
+	return create_job_set(event, priority, run_directory, NULL, ret);
 }
 
-int proc_jobs_new_resident(sd_event *event, int64_t priority, const struct proc_resident *resident,
+int proc_jobs_new_fork_server(sd_event *event, int64_t priority, const struct proc_fork_server *fork_server,
 			   struct proc_jobs **ret)
 {
-	return jobs_new(event, priority, NULL, resident, ret);
+	return create_job_set(event, priority, NULL, fork_server, ret);
 }
 
 struct proc_jobs *proc_jobs_free(struct proc_jobs *jobs)
@@ -357,29 +357,29 @@ struct proc_jobs *proc_jobs_free(struct proc_jobs *jobs)
 		return NULL;
 	for (struct job *job = jobs->list, *next; job; job = next) {
 		next = job->next;
-		if (!job->outlives_us)
-			send_signal(jobs, job, SIGKILL);
+		if (!job->survives_shutdown)
+			send_signal_command(jobs, job, SIGKILL);
 		free(job);
 	}
 	stop_helper(jobs);
 	cleanup_closep(&jobs->file);
-	cgroup_home_close(jobs->cgroups);
+	cgroup_close_base_dir(jobs->cgroups);
 	sd_event_source_disable_unref(jobs->timer);
 	free(jobs);
 	return NULL;
 }
 
-size_t proc_jobs_running(const struct proc_jobs *jobs)
+size_t proc_jobs_count_running(const struct proc_jobs *jobs)
 {
 	return jobs->n;
 }
 
-int proc_jobs_cgroups(const struct proc_jobs *jobs)
+int proc_jobs_check_cgroups(const struct proc_jobs *jobs)
 {
 	return jobs->cgroups < 0 ? jobs->cgroups : 0;
 }
 
-int proc_job_run(struct proc_jobs *jobs, const struct proc_program *program, proc_done_fn *done,
+int proc_job_start(struct proc_jobs *jobs, const struct proc_program *program, proc_done_fn *done,
 		 void *userdata)
 {
 	_cleanup_free_ struct job *job = malloc(sizeof *job);
@@ -389,30 +389,30 @@ int proc_job_run(struct proc_jobs *jobs, const struct proc_program *program, pro
 	if (r >= 0 && jobs->socket < 0)
 		r = start_helper(jobs); /* it was not started again when it died */
 	if (r >= 0)
-		r = send_program(jobs, jobs->last % INT32_MAX + 1, program);
+		r = send_start_command(jobs, jobs->last_number % INT32_MAX + 1, program);
 	if (r < 0)
 		return r;
-	now = clock_boot();
-	jobs->last = jobs->last % INT32_MAX + 1;
+	now = clock_boottime();
+	jobs->last_number = jobs->last_number % INT32_MAX + 1;
 	*job = (struct job){.next = jobs->list,
-			    .number = jobs->last,
+			    .number = jobs->last_number,
 			    .started = now,
-			    .due = program->limit_us ? ha_time_add(now, program->limit_us)
+			    .due = program->timeout_us ? ha_time_add(now, program->timeout_us)
 						     : HA_TIME_NEVER,
-			    .whole = program->whole,
-			    .outlives_us = program->outlives_us,
+			    .kill_remaining = program->kill_remaining,
+			    .survives_shutdown = program->survives_shutdown,
 			    .done = done,
 			    .userdata = userdata};
 	jobs->list = TAKE_PTR(job);
 	jobs->n++;
-	set_timer(jobs);
-	return (int)jobs->last;
+	arm_job_timer(jobs);
+	return (int)jobs->last_number;
 }
 
 /* A job without a program; its cgroup is never ended from here. */
-int proc_job_watch(struct proc_jobs *jobs, const char *cgroup, proc_done_fn *done, void *userdata)
+int proc_job_watch_cgroup(struct proc_jobs *jobs, const char *cgroup, proc_done_fn *done, void *userdata)
 {
-	const struct proc_program nothing = {.name = "", .cgroup = cgroup, .outlives_us = true};
+	const struct proc_program nothing = {.name = "", .cgroup = cgroup, .survives_shutdown = true};
 
-	return jobs->cgroups < 0 ? jobs->cgroups : proc_job_run(jobs, &nothing, done, userdata);
+	return jobs->cgroups < 0 ? jobs->cgroups : proc_job_start(jobs, &nothing, done, userdata);
 }

@@ -12,12 +12,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LIMIT_US (10 * USEC_PER_SEC)
+#define LVMCONFIG_TIMEOUT_US (10 * USEC_PER_SEC)
 
 /* In lines such as filter=["a|x|","r|y|"] or filter="r|y|": the patterns; NULL: it is not set. */
-static const char *find_patterns(const char *said, const char *key, int *ret_n)
+static const char *find_filter_patterns(const char *text, const char *key, int *ret_n)
 {
-	const char *at = strstr(said, key);
+	const char *at = strstr(text, key);
 	size_t n;
 
 	if (!at)
@@ -28,32 +28,32 @@ static const char *find_patterns(const char *said, const char *key, int *ret_n)
 	return at + (*at == '[');
 }
 
-void lvm_filter(const char *minors, char ret[static LVM_FILTER_SIZE])
+void lvm_build_filter_config(const char *minors, char ret[static LVM_FILTER_SIZE])
 {
 	const char *argv[] = {"lvmconfig", "devices/filter", "devices/global_filter", NULL};
 	const struct proc_program program = {.argv = (char *const *)(uintptr_t)argv,
-					     .limit_us = LIMIT_US};
-	char said[16384] = "\n";
+					     .timeout_us = LVMCONFIG_TIMEOUT_US};
+	char text[16384] = "\n";
 	struct proc_output output = {
-		.errors_lost = true, .data = said + 1, .size = sizeof said - 2};
-	const char *key = "filter", *his = NULL;
+		.discard_stderr = true, .data = text + 1, .size = sizeof text - 2};
+	const char *key = "filter", *admin_patterns = NULL;
 	int n = 0, n_global;
 
 	/* it fails if one of the two is not set, and tells the other one all the same */
-	if (proc_run(&program, &output) >= 0)
-		his = find_patterns(said, "\nfilter=", &n);
-	if (his && !find_patterns(said, "\nglobal_filter=", &n_global)) {
+	if (proc_run_command(&program, &output) >= 0)
+		admin_patterns = find_filter_patterns(text, "\nfilter=", &n);
+	if (admin_patterns && !find_filter_patterns(text, "\nglobal_filter=", &n_global)) {
 		key = "global_filter";
 		n = 0;
 	}
 	(void)snprintf(ret, LVM_FILTER_SIZE,
 		       "devices{%s=[\"r|^/dev/drbd%s$|\",\"r|^/dev/block/147:%s$|\","
 		       "\"r|^/dev/mapper/holdfast-|\",\"r|^/dev/holdfast/|\"%s%.*s]}",
-		       key, minors, minors, n ? "," : "", n, n ? his : "");
+		       key, minors, minors, n ? "," : "", n, n ? admin_patterns : "");
 }
 
 /* Copies up to the first single "-", and returns the position after it. */
-static const char *take_mapper_name(const char *at, char ret[static LVM_NAME_SIZE])
+static const char *unescape_mapper_name(const char *at, char ret[static LVM_NAME_SIZE])
 {
 	size_t n = 0;
 
@@ -72,7 +72,7 @@ void lvm_split_path(const char *volume, char ret_group[static LVM_NAME_SIZE],
 	static const char mapper[] = "/dev/mapper/";
 
 	if (strncmp(volume, mapper, sizeof mapper - 1) == 0) {
-		(void)take_mapper_name(take_mapper_name(volume + sizeof mapper - 1, ret_group),
+		(void)unescape_mapper_name(unescape_mapper_name(volume + sizeof mapper - 1, ret_group),
 				       ret_name);
 		return;
 	}

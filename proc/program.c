@@ -21,10 +21,10 @@
 #define FAILURE_FD   3
 #define MEMLOCK_MAX  (8U << 20) /* bytes; the default of the kernel and of systemd */
 
-static _Noreturn void fail(int fd, const char *what)
+static _Noreturn void exit_with_error(int fd, const char *failed_step)
 {
-	char text[PROGRAM_WHY];
-	int n = snprintf(text, sizeof text, "%s: %s", what, strerror(errno));
+	char text[PROGRAM_ERRMSG_SIZE];
+	int n = snprintf(text, sizeof text, "%s: %s", failed_step, strerror(errno));
 
 	/* Short, and into an empty pipe: whole or, if nobody is there to read it, not at all. */
 	if (write(fd, text, n < (int)sizeof text ? (size_t)n : sizeof text - 1) < 0)
@@ -32,7 +32,7 @@ static _Noreturn void fail(int fd, const char *what)
 	_exit(EXIT_NOT_RUN);
 }
 
-static void lower_limit(unsigned int resource, rlim_t max)
+static void lower_rlimit(unsigned int resource, rlim_t max)
 {
 	struct rlimit limit;
 
@@ -47,11 +47,11 @@ static void lower_limit(unsigned int resource, rlim_t max)
  * heartbeats or pin all memory, even as an unprivileged user. */
 static void drop_daemon_limits(void)
 {
-	lower_limit(RLIMIT_RTPRIO, 0);
-	lower_limit(RLIMIT_MEMLOCK, MEMLOCK_MAX);
+	lower_rlimit(RLIMIT_RTPRIO, 0);
+	lower_rlimit(RLIMIT_MEMLOCK, MEMLOCK_MAX);
 }
 
-void proc_reset(void)
+void proc_reset_attributes(void)
 {
 	struct sched_param param = {0};
 	sigset_t none;
@@ -75,7 +75,7 @@ void proc_reset(void)
 	}
 }
 
-static bool set_streams(const int fds[3])
+static bool redirect_stdio(const int fds[3])
 {
 	int in = fds[0] < 0 ? open("/dev/null", O_RDONLY) : fds[0];
 
@@ -85,7 +85,7 @@ static bool set_streams(const int fds[3])
 }
 
 /* With its groups. NULL: done, else what could not be, with errno. */
-static const char *become_user(const char *name)
+static const char *switch_to_user(const char *name)
 {
 	const struct passwd *user;
 
@@ -102,32 +102,32 @@ static const char *become_user(const char *name)
 }
 
 /* The environment with the secrets. It is this process's last work, so nothing is freed. */
-static bool make_environment(const struct proc_program *program, char *const **ret)
+static bool build_environment(const struct proc_program *program, char *const **ret)
 {
 	static char path[] = "PATH=/usr/sbin:/usr/bin:/sbin:/bin";
 	static char *standard[] = {path, NULL};
-	char *const *given = program->env && program->env[0] ? program->env : standard;
-	char value[SECRET_SIZE], why[SECRET_WHY], **env;
+	char *const *base_env = program->env && program->env[0] ? program->env : standard;
+	char value[SECRET_SIZE], errmsg[SECRET_ERRMSG_SIZE], **env;
 	size_t n = 0, k = 0;
 
-	*ret = given;
+	*ret = base_env;
 	if (!program->secrets || !program->secrets[0])
 		return true;
-	while (given[n])
+	while (base_env[n])
 		n++;
 	while (program->secrets[k])
 		k++;
 	env = calloc(n + k + 1, sizeof *env);
 	if (!env)
 		return false;
-	memcpy(env, given, n * sizeof *env);
+	memcpy(env, base_env, n * sizeof *env);
 	for (size_t i = 0; i < k; i++) {
 		const char *secret = program->secrets[i];
 		size_t name = strcspn(secret, "=");
-		int r = secret_read(secret + name + (secret[name] == '='), value, why);
+		int r = secret_read_file(secret + name + (secret[name] == '='), value, errmsg);
 
 		if (r < 0) {
-			log_err("%.*s: %s", (int)name, secret, why);
+			log_err("%.*s: %s", (int)name, secret, errmsg);
 			errno = -r;
 			return false;
 		}
@@ -139,7 +139,7 @@ static bool make_environment(const struct proc_program *program, char *const **r
 	return true;
 }
 
-static _Noreturn void go_on_here(const struct proc_program *program, char *const *env)
+static _Noreturn void call_entry_function(const struct proc_program *program, char *const *env)
 {
 	char name[16];
 	int argc = 0;
@@ -150,60 +150,60 @@ static _Noreturn void go_on_here(const struct proc_program *program, char *const
 	environ = (char **)(uintptr_t)env;
 	while (program->argv[argc])
 		argc++;
-	_exit(program->here(argc, (char **)(uintptr_t)program->argv));
+	_exit(program->entry(argc, (char **)(uintptr_t)program->argv));
 }
 
-void program_become(const struct proc_program *program, pid_t parent, const int fds[3],
+void program_exec(const struct proc_program *program, pid_t parent, const int fds[3],
 		    int failure_fd)
 {
-	const char *path = program->argv[0], *what;
+	const char *path = program->argv[0], *failed_step;
 	char *const *env;
 
-	if (!program->in_our_group) {
+	if (!program->shares_process_group) {
 		if (setsid() < 0)
-			fail(failure_fd, "cannot create a session");
-		proc_reset();
+			exit_with_error(failure_fd, "cannot create a session");
+		proc_reset_attributes();
 	} else {
 		drop_daemon_limits();
 	}
-	if (!set_streams(fds))
-		fail(failure_fd, "cannot open its input and output");
+	if (!redirect_stdio(fds))
+		exit_with_error(failure_fd, "cannot open its input and output");
 	if ((failure_fd != FAILURE_FD && dup3(failure_fd, FAILURE_FD, O_CLOEXEC) < 0) ||
 	    close_range(FAILURE_FD + 1, ~0U, 0) < 0)
-		fail(failure_fd, "cannot close descriptors");
+		exit_with_error(failure_fd, "cannot close descriptors");
 	if (chdir("/") < 0)
-		fail(FAILURE_FD, "cannot go to /");
-	if (!make_environment(program, &env))
-		fail(FAILURE_FD, "cannot read its secrets. The journal says which");
-	what = program->user ? become_user(program->user) : NULL;
-	if (what)
-		fail(FAILURE_FD, what);
-	if (program->ends_with_us) { /* a change of user would clear it */
+		exit_with_error(FAILURE_FD, "cannot go to /");
+	if (!build_environment(program, &env))
+		exit_with_error(FAILURE_FD, "cannot read its secrets. The journal says which");
+	failed_step = program->user ? switch_to_user(program->user) : NULL;
+	if (failed_step)
+		exit_with_error(FAILURE_FD, failed_step);
+	if (program->dies_with_parent) { /* a change of user would clear it */
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 		if (getppid() != parent) /* it died before that */
 			_exit(EXIT_NOT_RUN);
 	}
-	if (program->here)
-		go_on_here(program, env);
+	if (program->entry)
+		call_entry_function(program, env);
 	if (strcmp(path, PROC_SELF) == 0)
 		path = "/proc/self/exe";
 	(void)execve(path, program->argv, env);
-	fail(FAILURE_FD, "cannot execute the program");
+	exit_with_error(FAILURE_FD, "cannot execute the program");
 }
 
-int program_signal(pid_t pid, int number)
+int program_signal_group(pid_t pid, int number)
 {
 	/* Right after the fork it may not have made its own group yet. */
 	return kill(-pid, number) < 0 ? kill(pid, number) : 0;
 }
 
-void program_judge(const siginfo_t *si, int failure_fd, struct proc_end *ret)
+void program_decode_exit(const siginfo_t *si, int failure_fd, struct proc_result *ret)
 {
 	bool exited = si->si_code == CLD_EXITED;
-	ssize_t n = read(failure_fd, ret->text, PROGRAM_WHY - 1);
+	ssize_t n = read(failure_fd, ret->text, PROGRAM_ERRMSG_SIZE - 1);
 
 	ret->text[n > 0 ? n : 0] = '\0';
-	ret->how = n > 0 ? PROC_NOT_RUN : exited ? PROC_EXITED : PROC_SIGNALLED;
+	ret->outcome = n > 0 ? PROC_NOT_RUN : exited ? PROC_EXITED : PROC_SIGNALLED;
 	ret->code = si->si_status;
 	if (n <= 0 && (!exited || ret->code))
 		(void)snprintf(ret->text, sizeof ret->text, "%s %d",

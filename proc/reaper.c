@@ -28,14 +28,14 @@ struct outcome {
 	bool descendants; /* some are still running, so the reaper stays */
 };
 
-static _Noreturn void fail(int failure_fd)
+static _Noreturn void exit_with_fork_error(int failure_fd)
 {
 	(void)dprintf(failure_fd, "cannot create a process: %s", strerror(errno));
 	_exit(EXIT_NOT_RUN);
 }
 
 /* Leaves only `fd` open, as descriptor 0. Nobody must wait for the end of a pipe that we hold. */
-static void close_all_but(int fd)
+static void close_fds_except_one(int fd)
 {
 	if (dup2(fd, 0) < 0 || close_range(1, ~0U, 0) < 0)
 		_exit(EXIT_NOT_RUN);
@@ -46,7 +46,7 @@ static _Noreturn void run_proxy(pid_t reaper, int fd)
 	struct outcome outcome;
 	sigset_t none;
 
-	close_all_but(fd);
+	close_fds_except_one(fd);
 	if (read(0, &outcome, sizeof outcome) != sizeof outcome)
 		outcome = (struct outcome){.status = W_EXITCODE(0, SIGKILL)};
 	if (!outcome.descendants)
@@ -77,7 +77,7 @@ static int wait_for_program(pid_t program, pid_t proxy)
 		siginfo_t child = {0};
 
 		if (getppid() != proxy)
-			(void)program_signal(program, SIGKILL);
+			(void)program_signal_group(program, SIGKILL);
 		if (waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT | __WALL) < 0)
 			_exit(EXIT_NOT_RUN);
 		if (child.si_pid == program)
@@ -99,7 +99,7 @@ static _Noreturn void run_reaper(pid_t program, pid_t proxy, int fd)
 	struct outcome outcome = {0};
 	pid_t reaped;
 
-	close_all_but(fd);
+	close_fds_except_one(fd);
 	outcome.status = wait_for_program(program, proxy);
 	while ((reaped = waitpid(-1, NULL, WNOHANG | __WALL)) > 0)
 		;
@@ -124,18 +124,18 @@ pid_t reaper_interpose(pid_t parent, bool ends_with_parent, int failure_fd)
 	if (ends_with_parent && (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent))
 		_exit(EXIT_NOT_RUN);
 	if (setsid() < 0 || chdir("/") < 0 || pipe2(fds, O_CLOEXEC) < 0)
-		fail(failure_fd);
+		exit_with_fork_error(failure_fd);
 	reaper = fork();
 	if (reaper < 0)
-		fail(failure_fd);
+		exit_with_fork_error(failure_fd);
 	if (reaper > 0)
 		run_proxy(reaper, fds[0]);
 	reaper = getpid();
 	if (setsid() < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
-		fail(failure_fd);
+		exit_with_fork_error(failure_fd);
 	program = fork();
 	if (program < 0)
-		fail(failure_fd);
+		exit_with_fork_error(failure_fd);
 	if (program > 0)
 		run_reaper(program, proxy, fds[1]);
 	return reaper;
@@ -158,13 +158,13 @@ struct tasks {
 	size_t n, size;
 };
 
-static void tasks_done(const struct tasks *tasks)
+static void free_task_list(const struct tasks *tasks)
 {
 	free(tasks->list);
 }
 
 /* Unlike stat and cmdline, status takes no lock that a process can hold while its disk hangs. */
-static bool read_task(pid_t pid, struct task *ret)
+static bool read_task_status(pid_t pid, struct task *ret)
 {
 	char path[32], text[2048];
 	_cleanup_close_ int fd = -1;
@@ -190,7 +190,7 @@ static int compare_tasks(const void *a, const void *b)
 	return ((const struct task *)a)->pid - ((const struct task *)b)->pid;
 }
 
-static bool read_tasks(struct tasks *tasks)
+static bool read_all_tasks(struct tasks *tasks)
 {
 	DIR *proc = opendir("/proc");
 	const struct dirent *entry;
@@ -210,7 +210,7 @@ static bool read_tasks(struct tasks *tasks)
 			tasks->list = more;
 			tasks->size = 2 * tasks->size + 256;
 		}
-		tasks->n += read_task((pid_t)pid, &tasks->list[tasks->n]);
+		tasks->n += read_task_status((pid_t)pid, &tasks->list[tasks->n]);
 	}
 	if (proc)
 		(void)closedir(proc);
@@ -227,7 +227,7 @@ static struct task *find_task(const struct tasks *tasks, pid_t pid)
 	return bsearch(&key, tasks->list, tasks->n, sizeof key, compare_tasks);
 }
 
-static void mark_member(pid_t pid, void *userdata)
+static void mark_cgroup_member(pid_t pid, void *userdata)
 {
 	struct task *task = find_task(userdata, pid);
 
@@ -237,11 +237,11 @@ static void mark_member(pid_t pid, void *userdata)
 
 /* Podman starts these helpers with the first container and moves them to scopes of their own,
  * because all containers of the machine or of a user depend on them. */
-static bool is_shared(const struct task *task)
+static bool is_shared_podman_helper(const struct task *task)
 {
 	char path[PATH_MAX];
 
-	return task->dns || (cgroup_path_of(task->pid, path) &&
+	return task->dns || (cgroup_get_process_path(task->pid, path) &&
 			     (strstr(path, "/podman-pause-") || strstr(path, "/rootless-netns-")));
 }
 
@@ -258,13 +258,13 @@ static void find_descendants(const struct tasks *tasks)
 			parent = find_task(tasks, task->parent);
 			task->relation = parent ? parent->relation : UNRELATED;
 			if (task->relation == MEMBER || task->relation == ESCAPED)
-				task->relation = is_shared(task) ? SHARED : ESCAPED;
+				task->relation = is_shared_podman_helper(task) ? SHARED : ESCAPED;
 			changed |= task->relation != UNKNOWN;
 		}
 	}
 }
 
-struct census {
+struct reclaim_counts {
 	unsigned int owned, moved, shared;
 };
 
@@ -278,68 +278,68 @@ static bool reclaim_task(int home, const char *name, const struct tasks *tasks, 
 	struct task now;
 	bool moved;
 
-	parent = read_task(pid, &now) ? find_task(tasks, now.parent) : NULL;
+	parent = read_task_status(pid, &now) ? find_task(tasks, now.parent) : NULL;
 	if (!parent || (parent->relation != MEMBER && parent->relation != ESCAPED))
 		return false;
-	moved = cgroup_move(home, name, pid);
+	moved = cgroup_move_process(home, name, pid);
 	/* logind may move a process again before the cgroup is killed */
 	if (!moved || signal == SIGKILL)
 		(void)(pidfd < 0 ? kill(pid, signal) : pidfd_send_signal(pidfd, signal, NULL, 0));
 	return moved;
 }
 
-static struct census reclaim_once(int home, const char *name, int signal)
+static struct reclaim_counts reclaim_escaped_once(int home, const char *name, int signal)
 {
-	_cleanup_(tasks_done) struct tasks tasks = {0};
-	struct census census = {0};
+	_cleanup_(free_task_list) struct tasks tasks = {0};
+	struct reclaim_counts counts = {0};
 
-	if (!read_tasks(&tasks))
-		return (struct census){.owned = 1}; /* the cgroup is populated, by whatever */
-	cgroup_each_process(home, name, mark_member, &tasks);
+	if (!read_all_tasks(&tasks))
+		return (struct reclaim_counts){.owned = 1}; /* the cgroup is populated, by whatever */
+	cgroup_for_each_process(home, name, mark_cgroup_member, &tasks);
 	find_descendants(&tasks);
 	for (const struct task *task = tasks.list; task < tasks.list + tasks.n; task++) {
-		census.owned += task->relation == MEMBER && !task->reaper;
-		census.shared += task->relation == SHARED;
+		counts.owned += task->relation == MEMBER && !task->reaper;
+		counts.shared += task->relation == SHARED;
 		if (task->relation != ESCAPED)
 			continue;
-		census.owned++;
-		census.moved += reclaim_task(home, name, &tasks, task->pid, signal);
+		counts.owned++;
+		counts.moved += reclaim_task(home, name, &tasks, task->pid, signal);
 	}
-	return census;
+	return counts;
 }
 
-unsigned int reaper_reclaim(int home, const char *name, int signal)
+unsigned int reaper_reclaim_escaped(int home, const char *name, int signal)
 {
-	_cleanup_close_ int events = cgroup_events(home, name);
-	struct census census;
+	_cleanup_close_ int events = cgroup_open_events(home, name);
+	struct reclaim_counts counts;
 	int rounds = 0;
 
-	if (events < 0 || !cgroup_is_used(events))
+	if (events < 0 || !cgroup_is_populated(events))
 		return 0;
 	do
-		census = reclaim_once(home, name, signal);
-	while (census.moved > 0 && ++rounds < RECLAIM_ROUNDS);
-	if (census.owned == 0 && census.shared > 0)
+		counts = reclaim_escaped_once(home, name, signal);
+	while (counts.moved > 0 && ++rounds < RECLAIM_ROUNDS);
+	if (counts.owned == 0 && counts.shared > 0)
 		cgroup_kill(home, name); /* the reapers would wait for the shared helpers */
-	return census.owned;
+	return counts.owned;
 }
 
-static void find_untracked(pid_t pid, void *found)
+static void check_pid_untracked(pid_t pid, void *found)
 {
 	struct task task;
 
 	for (int depth = 0; depth < ANCESTORS_MAX && pid > 1; depth++, pid = task.parent)
-		if (!read_task(pid, &task) || task.reaper || task.dns)
+		if (!read_task_status(pid, &task) || task.reaper || task.dns)
 			return;
 	*(bool *)found = true;
 }
 
 bool proc_cgroup_has_untracked(const char *path)
 {
-	_cleanup_close_ int cgroup = cgroup_open_foreign(path);
+	_cleanup_close_ int cgroup = cgroup_open_by_path(path);
 	bool found = false;
 
 	if (cgroup >= 0)
-		cgroup_each_process(cgroup, ".", find_untracked, &found);
+		cgroup_for_each_process(cgroup, ".", check_pid_untracked, &found);
 	return found;
 }

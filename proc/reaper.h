@@ -34,6 +34,6 @@ pid_t reaper_interpose(pid_t parent, bool ends_with_parent, int failure_fd);
  * cgroup reach them. A process that cannot be moved gets `signal` directly (0: none). Returns the
  * number of processes that belong to the cgroup, not counting reapers.
  */
-unsigned int reaper_reclaim(int home, const char *name, int signal);
+unsigned int reaper_reclaim_escaped(int home, const char *name, int signal);
 
 #endif

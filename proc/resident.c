@@ -10,15 +10,15 @@
 #include <string.h>
 #include <sys/socket.h>
 
-struct start {
-	const struct proc_resident *resident;
+struct start_args {
+	const struct proc_fork_server *fork_server;
 	int file;
 };
 
-int proc_resident_open(const struct proc_resident *resident)
+int proc_fork_server_open(const struct proc_fork_server *fork_server)
 {
 	char path[PATH_MAX];
-	int r = resident->work ? -ENOENT : program_find(resident->argv[0], path);
+	int r = fork_server->job_main ? -ENOENT : program_find_executable(fork_server->argv[0], path);
 
 	if (r < 0)
 		return r;
@@ -27,46 +27,46 @@ int proc_resident_open(const struct proc_resident *resident)
 }
 
 /* Returns why it could not. A program that was missing may have been installed since. */
-static int execute(const struct start *start)
+static int exec_fork_server(const struct start_args *start)
 {
-	_cleanup_close_ int found = start->file < 0 ? proc_resident_open(start->resident) : -1;
+	_cleanup_close_ int found = start->file < 0 ? proc_fork_server_open(start->fork_server) : -1;
 	int file = start->file < 0 ? found : start->file;
 
 	if (file < 0)
 		return -file;
-	(void)fexecve(file, start->resident->argv, environ);
+	(void)fexecve(file, start->fork_server->argv, environ);
 	return errno;
 }
 
 /* While there is no program, this process stays to try again for each job, and to say why not. */
-static _Noreturn void become(int socket, void *userdata)
+static _Noreturn void fork_server_child_main(int socket, void *userdata)
 {
-	const struct start *start = userdata;
-	struct proc_order order;
+	const struct start_args *start = userdata;
+	struct proc_command command;
 
 	if (dup2(socket, STDIN_FILENO) < 0 || close(socket) < 0)
 		_exit(1);
-	if (start->resident->work)
-		proc_serve(start->resident->work);
-	(void)execute(start);
-	while (recv(STDIN_FILENO, &order, sizeof order, MSG_PEEK) > 0) {
-		struct proc_report report = {.job = order.job};
+	if (start->fork_server->job_main)
+		proc_run_fork_server(start->fork_server->job_main);
+	(void)exec_fork_server(start);
+	while (recv(STDIN_FILENO, &command, sizeof command, MSG_PEEK) > 0) {
+		struct proc_report report = {.job = command.job};
 
-		(void)snprintf(report.end.text, sizeof report.end.text, "cannot run %s: %s",
-			       start->resident->argv[0], strerror(execute(start)));
-		if (recv(STDIN_FILENO, &order, sizeof order, 0) > 0)
+		(void)snprintf(report.result.text, sizeof report.result.text, "cannot run %s: %s",
+			       start->fork_server->argv[0], strerror(exec_fork_server(start)));
+		if (recv(STDIN_FILENO, &command, sizeof command, 0) > 0)
 			(void)send(STDIN_FILENO, &report, sizeof report, MSG_NOSIGNAL);
 	}
 	_exit(0);
 }
 
-pid_t proc_resident_start(const struct proc_resident *resident, int file, int *ret_fd)
+pid_t proc_fork_server_start(const struct proc_fork_server *fork_server, int file, int *ret_fd)
 {
-	const struct proc_child child = {.name = resident->argv[0],
-					 .run = become,
-					 .userdata = &(struct start){resident, file},
-					 .keep = {file < 0 ? 0 : file},
-					 .deaf = true};
+	const struct proc_child child = {.name = fork_server->argv[0],
+					 .run = fork_server_child_main,
+					 .userdata = &(struct start_args){fork_server, file},
+					 .keep_fds = {file < 0 ? 0 : file},
+					 .ignore_signals = true};
 
-	return proc_fork(&child, ret_fd);
+	return proc_fork_helper(&child, ret_fd);
 }

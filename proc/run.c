@@ -8,43 +8,43 @@
 #include <string.h>
 #include <unistd.h>
 
-#define ARGUMENTS 40 /* of proc_run() */
+#define ARGUMENTS_MAX 40 /* of proc_run() */
 
-bool proc_find(const char *name, char ret[static PATH_MAX])
+bool proc_find_in_path(const char *name, char ret[static PATH_MAX])
 {
-	const char *folders = getenv("PATH");
+	const char *dirs = getenv("PATH");
 
-	while (folders && *folders) {
-		size_t n = strcspn(folders, ":");
+	while (dirs && *dirs) {
+		size_t n = strcspn(dirs, ":");
 
-		(void)snprintf(ret, PATH_MAX, "%.*s/%s", (int)n, folders, name);
+		(void)snprintf(ret, PATH_MAX, "%.*s/%s", (int)n, dirs, name);
 		if (n > 0 && access(ret, X_OK) == 0)
 			return true;
-		folders += n + (folders[n] == ':');
+		dirs += n + (dirs[n] == ':');
 	}
 	return false;
 }
 
-int proc_run(const struct proc_program *wanted, struct proc_output *output)
+int proc_run_command(const struct proc_program *spec, struct proc_output *output)
 {
 	char path[PATH_MAX];
-	char *argv[ARGUMENTS + 1] = {wanted->here ? wanted->argv[0] : path};
-	struct proc_program program = *wanted;
-	struct proc_end end;
+	char *argv[ARGUMENTS_MAX + 1] = {spec->entry ? spec->argv[0] : path};
+	struct proc_program program = *spec;
+	struct proc_result result;
 	size_t n = 1;
 
-	if (!wanted->here && !proc_find(wanted->argv[0], path))
+	if (!spec->entry && !proc_find_in_path(spec->argv[0], path))
 		return -ENOENT;
-	for (; wanted->argv[n]; n++) {
-		if (n == ARGUMENTS)
+	for (; spec->argv[n]; n++) {
+		if (n == ARGUMENTS_MAX)
 			return -E2BIG;
-		argv[n] = wanted->argv[n];
+		argv[n] = spec->argv[n];
 	}
 	program.argv = argv;
 	program.env = environ;
-	program.in_our_group = program.ends_with_us = true;
-	end = proc_complete(&program, output);
-	if (end.cut)
+	program.shares_process_group = program.dies_with_parent = true;
+	result = proc_run_and_wait(&program, output);
+	if (result.aborted)
 		return -ETIME;
-	return end.how == PROC_EXITED ? end.code : -EIO;
+	return result.outcome == PROC_EXITED ? result.code : -EIO;
 }

@@ -23,12 +23,12 @@
 #define ROUND_NS    50000000L
 #define TERM_ROUNDS 100 /* in which they may end by themselves */
 #define KILL_ROUNDS 10	/* between two looks for who is left */
-#define MISSED_MAX  3	/* what was killed may take its time */
+#define EMPTY_SCANS_MAX  3	/* what was killed may take its time */
 
 /* XFS fails stat(2) once it has shut down after I/O errors. Its file system ID is the device. */
-static bool is_on_failed_xfs(int folder, const char *name, dev_t device)
+static bool is_on_failed_xfs(int dir, const char *name, dev_t device)
 {
-	_cleanup_close_ int fd = openat(folder, name, O_PATH | O_CLOEXEC);
+	_cleanup_close_ int fd = openat(dir, name, O_PATH | O_CLOEXEC);
 	struct statfs fs;
 	uint32_t id[2];
 
@@ -39,41 +39,41 @@ static bool is_on_failed_xfs(int folder, const char *name, dev_t device)
 }
 
 /* Never asks a server: the file may be on another file system, which hangs. */
-static bool is_on(int folder, const char *name, const struct proc_users *users)
+static bool is_file_on_device(int dir, const char *name, const struct proc_users *users)
 {
 	struct statx st;
 
-	if (statx(folder, name, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_TYPE, &st) < 0)
-		return errno == EIO && users->of != PROC_USERS_OF_DEVICE &&
-		       is_on_failed_xfs(folder, name, users->device);
-	if (users->of == PROC_USERS_OF_DEVICE)
+	if (statx(dir, name, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_TYPE, &st) < 0)
+		return errno == EIO && users->kind != PROC_USERS_OF_DEVICE &&
+		       is_on_failed_xfs(dir, name, users->device);
+	if (users->kind == PROC_USERS_OF_DEVICE)
 		return S_ISBLK(st.stx_mode) &&
 		       makedev(st.stx_rdev_major, st.stx_rdev_minor) == users->device;
 	return makedev(st.stx_dev_major, st.stx_dev_minor) == users->device;
 }
 
 /* A file of a process in /proc. */
-static const char *path_of(pid_t pid, const char *name, char ret[static PATH_SIZE])
+static const char *format_proc_path(pid_t pid, const char *name, char ret[static PATH_SIZE])
 {
 	(void)snprintf(ret, PATH_SIZE, "/proc/%d/%s", (int)pid, name);
 	return ret;
 }
 
-static bool has_open_file(const char *path, const struct proc_users *users)
+static bool has_open_file_on_device(const char *path, const struct proc_users *users)
 {
-	DIR *folder = opendir(path);
+	DIR *dir = opendir(path);
 	const struct dirent *entry;
 	bool found = false;
 
-	while (folder && !found && (entry = readdir(folder)))
-		found = entry->d_name[0] != '.' && is_on(dirfd(folder), entry->d_name, users);
-	if (folder)
-		(void)closedir(folder);
+	while (dir && !found && (entry = readdir(dir)))
+		found = entry->d_name[0] != '.' && is_file_on_device(dirfd(dir), entry->d_name, users);
+	if (dir)
+		(void)closedir(dir);
 	return found;
 }
 
 /* Whether a line of this file has the device, which `number` is as it stands there. */
-static bool lists(const char *path, const char *number)
+static bool file_mentions_device(const char *path, const char *number)
 {
 	FILE *file = fopen(path, "re");
 	char line[PATH_MAX + 128];
@@ -86,28 +86,28 @@ static bool lists(const char *path, const char *number)
 	return found;
 }
 
-static bool uses(pid_t pid, const struct proc_users *users)
+static bool process_uses_device(pid_t pid, const struct proc_users *users)
 {
-	bool mounts = users->of == PROC_USERS_OF_MOUNTS;
+	bool mounts = users->kind == PROC_USERS_OF_MOUNTS;
 	char path[PATH_SIZE], number[24];
 
 	(void)snprintf(number, sizeof number, mounts ? " %u:%u " : " %02x:%02x ",
 		       major(users->device), minor(users->device));
 	if (mounts)
-		return lists(path_of(pid, "mountinfo", path), number);
-	return is_on(AT_FDCWD, path_of(pid, "cwd", path), users) ||
-	       is_on(AT_FDCWD, path_of(pid, "root", path), users) ||
-	       is_on(AT_FDCWD, path_of(pid, "exe", path), users) ||
-	       has_open_file(path_of(pid, "fd", path), users) ||
-	       lists(path_of(pid, "maps", path), number); /* mapped and closed: libraries, say */
+		return file_mentions_device(format_proc_path(pid, "mountinfo", path), number);
+	return is_file_on_device(AT_FDCWD, format_proc_path(pid, "cwd", path), users) ||
+	       is_file_on_device(AT_FDCWD, format_proc_path(pid, "root", path), users) ||
+	       is_file_on_device(AT_FDCWD, format_proc_path(pid, "exe", path), users) ||
+	       has_open_file_on_device(format_proc_path(pid, "fd", path), users) ||
+	       file_mentions_device(format_proc_path(pid, "maps", path), number); /* mapped and closed: libraries, say */
 }
 
-static void add_name(pid_t pid, const char *number, char names[static PROC_USERS_SIZE])
+static void append_process_name(pid_t pid, const char *number, char names[static PROC_USERS_SIZE])
 {
 	char path[PATH_SIZE], name[32] = "";
 	size_t n = strlen(names);
 
-	(void)file_line(path_of(pid, "comm", path), name, sizeof name);
+	(void)file_read_line(format_proc_path(pid, "comm", path), name, sizeof name);
 	if (n + strlen(name) + strlen(number) + sizeof ", ()" < PROC_USERS_SIZE)
 		(void)snprintf(names + n, PROC_USERS_SIZE - n, "%s%s (%s)", n ? ", " : "", name,
 			       number);
@@ -115,16 +115,16 @@ static void add_name(pid_t pid, const char *number, char names[static PROC_USERS
 
 /* The process may have exited since it was found, and another may have its PID. So the check is
  * repeated once a pidfd identifies the process. */
-static void signal_user(pid_t pid, const struct proc_users *users, int signal)
+static void signal_device_user(pid_t pid, const struct proc_users *users, int signal)
 {
 	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
 
-	if (pidfd >= 0 && uses(pid, users))
+	if (pidfd >= 0 && process_uses_device(pid, users))
 		(void)pidfd_send_signal(pidfd, signal, NULL, 0); /* -ESRCH: it has exited */
 }
 
 /* Returns how many there are. `names`: NULL, or where theirs go. */
-static int signal_all(const struct proc_users *users, int signal, char *names)
+static int signal_all_device_users(const struct proc_users *users, int signal, char *names)
 {
 	DIR *all = opendir("/proc");
 	const struct dirent *entry;
@@ -135,31 +135,31 @@ static int signal_all(const struct proc_users *users, int signal, char *names)
 
 		/* never the first process of the system, nor this one */
 		if (parse_u64(entry->d_name, 2, INT_MAX, &pid) < 0 || (pid_t)pid == getpid() ||
-		    !uses((pid_t)pid, users))
+		    !process_uses_device((pid_t)pid, users))
 			continue;
 		n++;
 		if (names)
-			add_name((pid_t)pid, entry->d_name, names);
-		signal_user((pid_t)pid, users, signal);
+			append_process_name((pid_t)pid, entry->d_name, names);
+		signal_device_user((pid_t)pid, users, signal);
 	}
 	if (all)
 		(void)closedir(all);
 	return n;
 }
 
-bool proc_users_press(struct proc_users *users)
+bool proc_evict_device_users(struct proc_users *users)
 {
 	const struct timespec pause = {.tv_nsec = ROUND_NS};
 	bool kills = users->urgent || users->round >= TERM_ROUNDS;
 	int n = -1;
 
 	if (users->round == 0 || (kills && users->round % KILL_ROUNDS == 0))
-		n = signal_all(users, kills ? SIGKILL : SIGTERM,
+		n = signal_all_device_users(users, kills ? SIGKILL : SIGTERM,
 			       users->round == 0 ? users->names : NULL);
 	if (n > users->n)
 		users->n = n;
-	users->missed = n > 0 ? 0 : users->missed + (n == 0);
-	if (kills && users->missed == MISSED_MAX)
+	users->empty_scans = n > 0 ? 0 : users->empty_scans + (n == 0);
+	if (kills && users->empty_scans == EMPTY_SCANS_MAX)
 		return false;
 	users->round++;
 	(void)nanosleep(&pause, NULL); /* a signal ends it early: one more round */

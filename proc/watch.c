@@ -15,7 +15,7 @@
 #include <sys/wait.h>
 #include <time.h>
 
-#define READS_A_TURN 8
+#define READS_PER_CALL 8
 #define READ_BYTES   8192
 /* Who prints more than that in a turn has to wait: a flood slows down whoever makes it. */
 #define FLOOD_BYTES    (2 * READ_BYTES)
@@ -24,11 +24,11 @@
 
 /* ---- output ---- */
 
-void proc_output_add(struct proc_output *output, const char *data, size_t n)
+void proc_output_append(struct proc_output *output, const char *data, size_t n)
 {
 	output->total += n;
-	if (output->take) {
-		output->take(data, n, output->userdata);
+	if (output->on_data) {
+		output->on_data(data, n, output->userdata);
 		return;
 	}
 	if (n > output->size) {
@@ -45,15 +45,15 @@ void proc_output_add(struct proc_output *output, const char *data, size_t n)
 	output->n += n;
 }
 
-static void take_output(struct proc_watch *watch)
+static void read_program_output(struct proc_watch *watch)
 {
 	char data[READ_BYTES];
 
-	for (int i = 0; watch->kept && watch->output >= 0 && i < READS_A_TURN; i++) {
+	for (int i = 0; watch->capture && watch->output >= 0 && i < READS_PER_CALL; i++) {
 		ssize_t n = read(watch->output, data, sizeof data);
 
 		if (n > 0)
-			proc_output_add(watch->kept, data, (size_t)n);
+			proc_output_append(watch->capture, data, (size_t)n);
 		else if (n == 0) /* it has closed its output, and goes on */
 			(void)close(TAKE_FD(watch->output));
 		else if (errno != EINTR)
@@ -62,17 +62,17 @@ static void take_output(struct proc_watch *watch)
 	explicit_bzero(data, sizeof data); /* it may have printed a secret */
 }
 
-void proc_find_reason(const char *text, size_t n, const char *mark, char ret[static PROC_TEXT_SIZE])
+void proc_find_failure_reason(const char *text, size_t n, const char *prefix, char ret[static PROC_TEXT_SIZE])
 {
 	const char *end = text + n;
-	size_t skip = strlen(mark);
+	size_t skip = strlen(prefix);
 
 	ret[0] = '\0';
 	for (const char *line = text; line < end;) {
 		const char *next = memchr(line, '\n', (size_t)(end - line));
 		size_t length = (size_t)((next ? next : end) - line);
 
-		if (length > skip && strncmp(line, mark, skip) == 0)
+		if (length > skip && strncmp(line, prefix, skip) == 0)
 			(void)snprintf(ret, PROC_TEXT_SIZE, "%.*s", (int)(length - skip),
 				       line + skip);
 		line = next ? next + 1 : end;
@@ -92,14 +92,14 @@ static int open_pipe(int *ret_read, int *ret_write)
 	return fcntl(fds[0], F_SETFL, O_NONBLOCK) < 0 ? -errno : 0;
 }
 
-static pid_t start(const struct proc_watch *watch, const struct proc_program *program, int output,
+static pid_t spawn_program(const struct proc_watch *watch, const struct proc_program *program, int output,
 		   int failure)
 {
-	const bool lost = watch->kept && watch->kept->errors_lost;
-	_cleanup_close_ int nowhere = lost ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
+	const bool lost = watch->capture && watch->capture->discard_stderr;
+	_cleanup_close_ int null_fd = lost ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
 	const int out = output < 0 ? STDERR_FILENO : output;
-	const int apart = watch->kept && watch->kept->errors_apart ? STDERR_FILENO : out;
-	const int errors = lost ? nowhere : apart;
+	const int apart = watch->capture && watch->capture->inherit_stderr ? STDERR_FILENO : out;
+	const int errors = lost ? null_fd : apart;
 	const int fds[3] = {program->input > 0 ? program->input : -1, out, errors};
 	pid_t parent = getpid(), pid;
 
@@ -107,25 +107,25 @@ static pid_t start(const struct proc_watch *watch, const struct proc_program *pr
 	 * vfork() copies nothing, which is most of what it costs to start a small program. But to
 	 * look up a user takes more of the C library than its borrowed memory allows.
 	 */
-	if (program->in_our_group && !program->user && !program->secrets && !program->here)
+	if (program->shares_process_group && !program->user && !program->secrets && !program->entry)
 		pid = vfork(); /* NOLINT(clang-analyzer-security.insecureAPI.vfork) */
 	else
 		pid = fork();
 	if (pid == 0)
 		/* NOLINTNEXTLINE(clang-analyzer-unix.Vfork) */
-		program_become(program, parent, fds, failure);
+		program_exec(program, parent, fds, failure);
 	return pid < 0 ? -errno : pid;
 }
 
-static int begin(struct proc_watch *watch, const struct proc_program *program)
+static int setup_and_spawn(struct proc_watch *watch, const struct proc_program *program)
 {
 	_cleanup_close_ int output = -1, failure = -1;
-	int r = open_pipe(&watch->failure, &failure);
+	int r = open_pipe(&watch->failure_fd, &failure);
 
-	if (r >= 0 && watch->kept)
+	if (r >= 0 && watch->capture)
 		r = open_pipe(&watch->output, &output);
 	if (r >= 0)
-		r = start(watch, program, output, failure);
+		r = spawn_program(watch, program, output, failure);
 	if (r < 0)
 		return r;
 	watch->pid = r;
@@ -133,15 +133,15 @@ static int begin(struct proc_watch *watch, const struct proc_program *program)
 	return watch->pidfd < 0 ? -errno : 0;
 }
 
-static void finish(struct proc_watch *watch)
+static void close_watch(struct proc_watch *watch)
 {
 	cleanup_closep(&watch->pidfd);
 	cleanup_closep(&watch->output);
-	cleanup_closep(&watch->failure);
-	watch->pidfd = watch->output = watch->failure = -1;
+	cleanup_closep(&watch->failure_fd);
+	watch->pidfd = watch->output = watch->failure_fd = -1;
 	watch->pid = 0;
-	watch->due = HA_TIME_NEVER;
-	watch->end.took_us = ha_time_since(clock_boot(), watch->started);
+	watch->deadline = HA_TIME_NEVER;
+	watch->result.elapsed_us = ha_time_since(clock_boottime(), watch->started);
 }
 
 void proc_watch_start(struct proc_watch *watch, const struct proc_program *program,
@@ -151,23 +151,23 @@ void proc_watch_start(struct proc_watch *watch, const struct proc_program *progr
 
 	*watch = (struct proc_watch){.pidfd = -1,
 				     .output = -1,
-				     .failure = -1,
-				     .started = clock_boot(),
-				     .due = HA_TIME_NEVER,
-				     .limit_us = program->limit_us,
-				     .kept = output};
-	if (program->limit_us)
-		watch->due = ha_time_add(watch->started, program->limit_us);
+				     .failure_fd = -1,
+				     .started = clock_boottime(),
+				     .deadline = HA_TIME_NEVER,
+				     .timeout_us = program->timeout_us,
+				     .capture = output};
+	if (program->timeout_us)
+		watch->deadline = ha_time_add(watch->started, program->timeout_us);
 	if (output)
 		output->n = output->total = 0;
-	r = begin(watch, program);
+	r = setup_and_spawn(watch, program);
 	if (r >= 0)
 		return;
 	proc_watch_kill(watch); /* forked, but out of sight */
-	watch->end = (struct proc_end){.how = PROC_NOT_RUN};
-	(void)snprintf(watch->end.text, sizeof watch->end.text, "cannot create a process: %s",
+	watch->result = (struct proc_result){.outcome = PROC_NOT_RUN};
+	(void)snprintf(watch->result.text, sizeof watch->result.text, "cannot create a process: %s",
 		       strerror(-r));
-	finish(watch);
+	close_watch(watch);
 }
 
 /* ---- end ---- */
@@ -176,58 +176,58 @@ void proc_watch_kill(struct proc_watch *watch)
 {
 	if (watch->pid <= 0)
 		return;
-	(void)program_signal(watch->pid, SIGKILL);
-	watch->end.cut = true;
-	watch->due = ha_time_add(clock_boot(), STUCK_US);
+	(void)program_signal_group(watch->pid, SIGKILL);
+	watch->result.aborted = true;
+	watch->deadline = ha_time_add(clock_boottime(), STUCK_US);
 }
 
-static void describe_cut(struct proc_watch *watch)
+static void describe_kill_reason(struct proc_watch *watch)
 {
-	if (watch->flood)
-		(void)snprintf(watch->end.text, sizeof watch->end.text,
+	if (watch->output_exceeded)
+		(void)snprintf(watch->result.text, sizeof watch->result.text,
 			       "killed, because it printed too much");
 	else
-		(void)snprintf(watch->end.text, sizeof watch->end.text,
+		(void)snprintf(watch->result.text, sizeof watch->result.text,
 			       "took longer than %.1f s and was killed",
-			       (double)watch->limit_us / USEC_PER_SEC);
+			       (double)watch->timeout_us / USEC_PER_SEC);
 }
 
 /* True: it has ended. */
-static bool reap(struct proc_watch *watch)
+static bool reap_program(struct proc_watch *watch)
 {
 	siginfo_t si = {0}, reaped;
 
 	if (waitid(P_PID, (id_t)watch->pid, &si, WEXITED | WNOHANG | WNOWAIT) < 0 ||
 	    si.si_pid != watch->pid)
 		return false;
-	take_output(watch);
+	read_program_output(watch);
 	/* Still a zombie, so its number means its group and nobody else's. */
 	(void)kill(-watch->pid, SIGKILL);
 	(void)waitid(P_PID, (id_t)watch->pid, &reaped, WEXITED | WNOHANG);
-	program_judge(&si, watch->failure, &watch->end);
-	if (watch->end.cut)
-		describe_cut(watch);
-	finish(watch);
+	program_decode_exit(&si, watch->failure_fd, &watch->result);
+	if (watch->result.aborted)
+		describe_kill_reason(watch);
+	close_watch(watch);
 	return true;
 }
 
-void proc_watch_serve(struct proc_watch *watch)
+void proc_watch_process_events(struct proc_watch *watch)
 {
-	bool over = ha_time_reached(watch->due, clock_boot());
+	bool expired = ha_time_reached(watch->deadline, clock_boottime());
 
 	if (watch->pid <= 0)
 		return;
-	take_output(watch);
-	if (reap(watch))
+	read_program_output(watch);
+	if (reap_program(watch))
 		return;
-	if (watch->end.cut && over) { /* it hangs in the kernel */
-		watch->end.how = PROC_STUCK;
-		describe_cut(watch);
-		finish(watch);
-	} else if (!watch->end.cut) {
-		watch->flood =
-			watch->kept && watch->kept->most && watch->kept->total > watch->kept->most;
-		if (over || watch->flood)
+	if (watch->result.aborted && expired) { /* it hangs in the kernel */
+		watch->result.outcome = PROC_STUCK;
+		describe_kill_reason(watch);
+		close_watch(watch);
+	} else if (!watch->result.aborted) {
+		watch->output_exceeded =
+			watch->capture && watch->capture->max_total && watch->capture->total > watch->capture->max_total;
+		if (expired || watch->output_exceeded)
 			proc_watch_kill(watch);
 	}
 }
@@ -239,11 +239,11 @@ void proc_watch_wait(struct proc_watch *watch)
 	while (watch->pid > 0) {
 		struct pollfd fds[] = {{.fd = watch->pidfd, .events = POLLIN},
 				       {.fd = watch->output, .events = POLLIN}};
-		uint64_t before = watch->kept ? watch->kept->total : 0;
+		uint64_t before = watch->capture ? watch->capture->total : 0;
 
-		(void)poll(fds, 2, ha_time_poll_ms(watch->due, clock_boot()));
-		proc_watch_serve(watch);
-		if (watch->kept && watch->kept->total - before >= FLOOD_BYTES)
+		(void)poll(fds, 2, ha_time_poll_timeout_ms(watch->deadline, clock_boottime()));
+		proc_watch_process_events(watch);
+		if (watch->capture && watch->capture->total - before >= FLOOD_BYTES)
 			(void)nanosleep(&pause, NULL);
 	}
 }
@@ -270,11 +270,11 @@ void proc_kill_tree(pid_t pid)
 
 /* ---- from start to end ---- */
 
-struct proc_end proc_complete(const struct proc_program *program, struct proc_output *output)
+struct proc_result proc_run_and_wait(const struct proc_program *program, struct proc_output *output)
 {
 	struct proc_watch watch;
 
 	proc_watch_start(&watch, program, output);
 	proc_watch_wait(&watch);
-	return watch.end;
+	return watch.result;
 }

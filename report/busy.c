@@ -2,7 +2,7 @@
 /* Whether groups, resources and nodes are on their way, or stay as they are. For the manager. */
 #include "report/command.h"
 
-bool command_has_stopped(const struct config *config, const struct core *core, uint16_t i,
+bool is_resource_stopped_by_admin(const struct config *config, const struct core *core, uint16_t i,
 			 ha_time now)
 {
 	const struct resource_config *resources = config->resources;
@@ -11,71 +11,71 @@ bool command_has_stopped(const struct config *config, const struct core *core, u
 
 	while (bit < i && resources[i - bit - 1].group == resources[i].group)
 		bit++;
-	core_group_info(core, resources[i].group, now, &info);
-	return (info.intent.stopped[bit / 8] & 1U << bit % 8) != 0;
+	core_get_group_info(core, resources[i].group, now, &info);
+	return (info.desired.stopped[bit / 8] & 1U << bit % 8) != 0;
 }
 
-bool group_is_given_up(const struct core_group_info *info)
+bool group_has_failed_for_good(const struct core_group_info *info)
 {
 	return info->failed || (info->state == GROUP_OFFLINE &&
 				group_block_is_error((enum group_block)info->blocked));
 }
 
 /* A node that is heard but in no view is "starting" while that lasts. */
-bool node_is_changing(const struct core_peer_info *info)
+bool node_is_starting_or_stopping(const struct core_peer_info *info)
 {
 	bool starting = info->phase == NODE_MODE_STARTING,
 	     stopping = info->phase == NODE_MODE_STOPPING;
 
 	return (starting || stopping) && (info->phase != info->mode || info->state == PEER_MEMBER ||
-					  info->state == PEER_HEARD);
+					  info->state == PEER_REACHABLE);
 }
 
 /* ---- whether an operation is under way ---- */
 
 /* The group stays as it is until a person does something. */
-static bool needs_person(const struct core_group_info *group)
+static bool group_needs_admin(const struct core_group_info *group)
 {
-	return group_is_given_up(group) || group->state == GROUP_STOP_FAILED;
+	return group_has_failed_for_good(group) || group->state == GROUP_STOP_FAILED;
 }
 
 /* Without a quorum, or in maintenance mode, the core refuses with a better word. */
-static bool may_act(const struct core *core, ha_time now)
+static bool can_cluster_act(const struct core *core, ha_time now)
 {
 	struct core_cluster_info cluster;
 	struct core_self_info self;
 
-	core_self_info(core, now, &self);
-	core_cluster_info(core, now, &cluster);
-	return self.quorate && cluster.intent.mode != CLUSTER_SUSPENDED;
+	core_get_self_info(core, now, &self);
+	core_get_cluster_info(core, now, &cluster);
+	return self.quorate && cluster.desired.mode != CLUSTER_SUSPENDED;
 }
 
 /* What a silent node said last of its groups is history. */
-static bool is_known(const struct core *core, const struct core_group_info *group, ha_time now)
+static bool is_group_state_known(const struct core *core, const struct core_group_info *group, ha_time now)
 {
 	struct core_self_info self;
 	struct core_peer_info peer;
 
 	if (group->state == GROUP_UNKNOWN || group->current == NODE_NONE)
 		return group->state != GROUP_UNKNOWN;
-	core_self_info(core, now, &self);
-	core_peer_info(core, group->current, now, &peer);
-	return node_mask_has(self.view.members, group->current) && peer.state != PEER_SILENT;
+	core_get_self_info(core, now, &self);
+	core_get_peer_info(core, group->current, now, &peer);
+	return node_mask_has(self.view.members, group->current) && peer.state != PEER_UNREACHABLE;
 }
 
 /*
  * Between what is wanted and what is. A group that is down and has no owner is on its way only for
  * the moment in which one is chosen; after that it waits for a server, a proof or a person.
  */
-static bool is_between(const struct core_group_info *group)
+static bool is_group_in_transition(const struct core_group_info *group)
 {
 	bool up = group->state == GROUP_ONLINE;
 
 	if (group->state == GROUP_STARTING || group->state == GROUP_STOPPING)
 		return true;
-	if (group->intent.wanted != WANTED_ONLINE)
+	if (group->desired.target_state != TARGET_ONLINE)
 		return up;
-	return up ? group->intent.owner != group->current : group->intent.owner != NODE_NONE;
+	return up ? group->desired.owner != group->current : group->desired.owner != NODE_NONE;
 }
 
 static bool is_group_busy(const struct config *config, const struct core *core, uint16_t index,
@@ -83,14 +83,14 @@ static bool is_group_busy(const struct config *config, const struct core *core, 
 {
 	struct core_group_info group;
 
-	core_group_info(core, index, now, &group);
+	core_get_group_info(core, index, now, &group);
 	/* Who waits for another group is on its way if that one is. */
 	for (uint16_t n = 0;
-	     n < config->n_groups && group.waits_for < config->n_groups && !needs_person(&group);
+	     n < config->n_groups && group.waits_for < config->n_groups && !group_needs_admin(&group);
 	     n++)
-		core_group_info(core, group.waits_for, now, &group);
-	return group.blocked == GROUP_BLOCK_NONE && !needs_person(&group) &&
-	       is_known(core, &group, now) && is_between(&group);
+		core_get_group_info(core, group.waits_for, now, &group);
+	return group.blocked == GROUP_BLOCK_NONE && !group_needs_admin(&group) &&
+	       is_group_state_known(core, &group, now) && is_group_in_transition(&group);
 }
 
 /* The resource alone starts or stops, while its group does nothing else. */
@@ -100,12 +100,12 @@ static bool is_resource_busy(const struct config *config, const struct core *cor
 	enum resource_state state = RESOURCE_OFFLINE;
 	struct core_group_info group;
 
-	core_group_info(core, command->group, now, &group);
+	core_get_group_info(core, command->group, now, &group);
 	if (group.current != NODE_NONE)
-		state = core_resource_state(core, command->object, group.current);
+		state = core_get_resource_state(core, command->object, group.current);
 	return state == RESOURCE_STARTING || state == RESOURCE_STOPPING ||
 	       (state == RESOURCE_ONLINE &&
-		command_has_stopped(config, core, command->object, now));
+		is_resource_stopped_by_admin(config, core, command->object, now));
 }
 
 /* A node that cannot leave, since a group there does not stop, is not busy: it needs a person. */
@@ -115,27 +115,27 @@ static bool is_node_busy(const struct config *config, const struct core *core, u
 	struct core_group_info group;
 	struct core_peer_info peer;
 
-	core_peer_info(core, node, now, &peer);
-	for (uint16_t g = 0; g < config->n_groups && node_is_changing(&peer); g++) {
-		core_group_info(core, g, now, &group);
-		if (group.current == node && needs_person(&group))
+	core_get_peer_info(core, node, now, &peer);
+	for (uint16_t g = 0; g < config->n_groups && node_is_starting_or_stopping(&peer); g++) {
+		core_get_group_info(core, g, now, &group);
+		if (group.current == node && group_needs_admin(&group))
 			return false;
 	}
-	return node_is_changing(&peer);
+	return node_is_starting_or_stopping(&peer);
 }
 
-bool command_is_under_way(const struct config *config, const struct core *core,
+bool command_is_in_progress(const struct config *config, const struct core *core,
 			  const struct command *command, ha_time now)
 {
-	enum about object = command_about(command);
+	enum request_object_type object = command_object_type(command);
 
 	if (command_concerns_group(command))
-		return may_act(core, now) &&
+		return can_cluster_act(core, now) &&
 		       (is_group_busy(config, core, command->group, now) ||
-			(object == ABOUT_RESOURCE && is_resource_busy(config, core, command, now)));
+			(object == REQUEST_ON_RESOURCE && is_resource_busy(config, core, command, now)));
 	for (uint8_t n = 0; n < config->n_nodes; n++)
 		if ((command_concerns_cluster(command) ||
-		     (object == ABOUT_NODE && n == command->target)) &&
+		     (object == REQUEST_ON_NODE && n == command->target)) &&
 		    is_node_busy(config, core, n, now))
 			return true;
 	return false;

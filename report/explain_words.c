@@ -10,111 +10,111 @@
 
 /* ---- what has a part in a failover, and what it is called there ---- */
 
-static const struct story_event events[] = {
-	{EVENT_NODE_SILENT, "node unreachable", PART_SEEN_LOST, true},
-	{EVENT_NODE_LATE, "heartbeats late", PART_SEEN_LOST, false},
-	{EVENT_NODE_STALLED, "holdfastd not responding, the node runs", PART_SEEN_LOST, true},
-	{EVENT_NODE_RESUMED, "holdfastd responds again", PART_SEEN_LOST, false},
-	{EVENT_NODE_STALL_EXPIRED, "stall_timeout over, counts as failed", PART_SEEN_LOST, true},
-	{EVENT_KERNEL_DOWN, "kernel support does not respond", PART_SEEN_LOST, false},
-	{EVENT_NODE_RESTARTED, "holdfastd restarted", PART_SEEN_LOST, false},
-	{EVENT_LINK_DOWN, "link down", PART_SEEN_LOST, false},
-	{EVENT_PROOF, "groups can be taken over", PART_SEEN_LOST, true},
-	{EVENT_WAITING_FOR_PROOF, "groups cannot be taken over yet", PART_SEEN_LOST, false},
+static const struct timeline_event_info events[] = {
+	{EVENT_NODE_SILENT, "node unreachable", SCOPE_ANCHOR_ABOUT_LOST, true},
+	{EVENT_NODE_LATE, "heartbeats late", SCOPE_ANCHOR_ABOUT_LOST, false},
+	{EVENT_NODE_STALLED, "holdfastd not responding, the node runs", SCOPE_ANCHOR_ABOUT_LOST, true},
+	{EVENT_NODE_RESUMED, "holdfastd responds again", SCOPE_ANCHOR_ABOUT_LOST, false},
+	{EVENT_NODE_STALL_EXPIRED, "stall_timeout over, counts as failed", SCOPE_ANCHOR_ABOUT_LOST, true},
+	{EVENT_KERNEL_DOWN, "kernel support does not respond", SCOPE_ANCHOR_ABOUT_LOST, false},
+	{EVENT_NODE_RESTARTED, "holdfastd restarted", SCOPE_ANCHOR_ABOUT_LOST, false},
+	{EVENT_LINK_DOWN, "link down", SCOPE_ANCHOR_ABOUT_LOST, false},
+	{EVENT_PROOF, "groups can be taken over", SCOPE_ANCHOR_ABOUT_LOST, true},
+	{EVENT_WAITING_FOR_PROOF, "groups cannot be taken over yet", SCOPE_ANCHOR_ABOUT_LOST, false},
 
-	{EVENT_NODE_LEAVING, "node is stopping", PART_ABOUT_LOST, true},
-	{EVENT_NODE_LEFT, "node stopped cleanly", PART_ABOUT_LOST, true},
-	{EVENT_NODE_POWER, "node shuts down or reboots", PART_ABOUT_LOST, false},
-	{EVENT_REQUEST_RECEIVED, "command received", PART_ABOUT_LOST, true},
-	{EVENT_FINAL_ACTION, "final action", PART_ABOUT_LOST, true},
-	{EVENT_FINAL_SUPPRESSED, "final action not taken", PART_ABOUT_LOST, false},
-	{EVENT_FINAL_IMPOSSIBLE, "final action not possible", PART_ABOUT_LOST, false},
-	{EVENT_POWER_ACTION, "node is switched off or rebooted", PART_ABOUT_LOST, false},
-	{EVENT_FENCE_ORDERED, "fencing ordered", PART_ABOUT_LOST, true},
+	{EVENT_NODE_LEAVING, "node is stopping", SCOPE_ABOUT_LOST, true},
+	{EVENT_NODE_LEFT, "node stopped cleanly", SCOPE_ABOUT_LOST, true},
+	{EVENT_NODE_POWER, "node shuts down or reboots", SCOPE_ABOUT_LOST, false},
+	{EVENT_REQUEST_RECEIVED, "command received", SCOPE_ABOUT_LOST, true},
+	{EVENT_FINAL_ACTION, "final action", SCOPE_ABOUT_LOST, true},
+	{EVENT_FINAL_SUPPRESSED, "final action not taken", SCOPE_ABOUT_LOST, false},
+	{EVENT_FINAL_IMPOSSIBLE, "final action not possible", SCOPE_ABOUT_LOST, false},
+	{EVENT_POWER_ACTION, "node is switched off or rebooted", SCOPE_ABOUT_LOST, false},
+	{EVENT_FENCE_ORDERED, "fencing ordered", SCOPE_ABOUT_LOST, true},
 	{EVENT_FENCE_DELAYED, "fencing delayed, so that two nodes do not fence each other",
-	 PART_ABOUT_LOST, false},
-	{EVENT_FENCE_STARTED, "fencing devices told to cut the power", PART_ABOUT_LOST, false},
-	{EVENT_FENCE_CONFIRMED, "confirmed off", PART_ABOUT_LOST, true},
-	{EVENT_FENCE_FAILED, "fencing attempt failed", PART_ABOUT_LOST, true},
-	{EVENT_FENCE_EXHAUSTED, "no fencing device confirmed power off", PART_ABOUT_LOST, true},
-	{EVENT_FENCE_CANCELLED, "fencing ended", PART_ABOUT_LOST, false},
-	{EVENT_FENCE_BY_PERSON, "confirmed off by an administrator", PART_ABOUT_LOST, true},
-	{EVENT_VOTES_WAIVED, "remaining half has quorum", PART_ABOUT_LOST, false},
+	 SCOPE_ABOUT_LOST, false},
+	{EVENT_FENCE_STARTED, "fencing devices told to cut the power", SCOPE_ABOUT_LOST, false},
+	{EVENT_FENCE_CONFIRMED, "confirmed off", SCOPE_ABOUT_LOST, true},
+	{EVENT_FENCE_FAILED, "fencing attempt failed", SCOPE_ABOUT_LOST, true},
+	{EVENT_FENCE_EXHAUSTED, "no fencing device confirmed power off", SCOPE_ABOUT_LOST, true},
+	{EVENT_FENCE_CANCELLED, "fencing ended", SCOPE_ABOUT_LOST, false},
+	{EVENT_FENCE_BY_PERSON, "confirmed off by an administrator", SCOPE_ABOUT_LOST, true},
+	{EVENT_VOTES_WAIVED, "remaining half has quorum", SCOPE_ABOUT_LOST, false},
 
-	{EVENT_VIEW_PROPOSED, "new membership proposed", PART_SEEN, false},
-	{EVENT_CLUSTER_SUSPENDED, "maintenance mode began", PART_SEEN, true},
-	{EVENT_CLUSTER_RESUMED, "maintenance mode ended", PART_SEEN, false},
-	{EVENT_RATIO_SET, "timeouts multiplied", PART_SEEN, false},
-	{EVENT_RATIO_ENDED, "timeouts as configured again", PART_SEEN, false},
-	{EVENT_VIEW_ACCEPTED, "new membership accepted", PART_BY_OWNER, false},
-	{EVENT_VIEW_INSTALLED, "new membership in force", PART_BY_OWNER, false},
-	{EVENT_VIEW_LOST, "no longer a member", PART_BY_BOTH, false},
-	{EVENT_LEASE_EXPIRED, "quorum lost", PART_BY_BOTH, false},
-	{EVENT_LEASE_REFUSED, "stops its groups", PART_BY_BOTH, false},
-	{EVENT_LEASE_KEPT, "holdfastd was paused, its groups kept running", PART_BY_BOTH, true},
-	{EVENT_DISK_HELD, "vote of the quorum disk won", PART_BY_OWNER, true},
-	{EVENT_DISK_HOLD_LOST, "vote of the quorum disk lost", PART_BY_BOTH, true},
-	{EVENT_DISK_LOST, "quorum disk not usable", PART_BY_BOTH, false},
-	{EVENT_DISK_SEEN, "node cut off, writes to the quorum disk", PART_SEEN_LOST, true},
-	{EVENT_DISK_UNSEEN, "node no longer writes to the quorum disk", PART_SEEN_LOST, false},
-	{EVENT_DISK_ORDERED, "node told through the quorum disk to restart", PART_ABOUT_LOST, true},
-	{EVENT_DISK_ORDER, "node obeys an order on the quorum disk", PART_ABOUT_LOST, false},
-	{EVENT_ETCD_LOST, "etcd not responding", PART_BY_BOTH, true},
-	{EVENT_SITE_BY_WORD, "active by the word of the other site", PART_BY_BOTH, true},
-	{EVENT_SITE_LEASE_LOST, "not confirmed as the active site", PART_BY_BOTH, true},
-	{EVENT_AGENT_STALLED, "holdfastd got no CPU time", PART_ALWAYS, false},
-	{EVENT_AGENT_STOPPED, "cluster service stopped", PART_ALWAYS, false},
+	{EVENT_VIEW_PROPOSED, "new membership proposed", SCOPE_ANCHOR, false},
+	{EVENT_CLUSTER_SUSPENDED, "maintenance mode began", SCOPE_ANCHOR, true},
+	{EVENT_CLUSTER_RESUMED, "maintenance mode ended", SCOPE_ANCHOR, false},
+	{EVENT_RATIO_SET, "timeouts multiplied", SCOPE_ANCHOR, false},
+	{EVENT_RATIO_ENDED, "timeouts as configured again", SCOPE_ANCHOR, false},
+	{EVENT_VIEW_ACCEPTED, "new membership accepted", SCOPE_NEW_OWNER, false},
+	{EVENT_VIEW_INSTALLED, "new membership in force", SCOPE_NEW_OWNER, false},
+	{EVENT_VIEW_LOST, "no longer a member", SCOPE_BOTH_OWNERS, false},
+	{EVENT_LEASE_EXPIRED, "quorum lost", SCOPE_BOTH_OWNERS, false},
+	{EVENT_LEASE_REFUSED, "stops its groups", SCOPE_BOTH_OWNERS, false},
+	{EVENT_LEASE_KEPT, "holdfastd was paused, its groups kept running", SCOPE_BOTH_OWNERS, true},
+	{EVENT_DISK_HELD, "vote of the quorum disk won", SCOPE_NEW_OWNER, true},
+	{EVENT_DISK_HOLD_LOST, "vote of the quorum disk lost", SCOPE_BOTH_OWNERS, true},
+	{EVENT_DISK_LOST, "quorum disk not usable", SCOPE_BOTH_OWNERS, false},
+	{EVENT_DISK_SEEN, "node cut off, writes to the quorum disk", SCOPE_ANCHOR_ABOUT_LOST, true},
+	{EVENT_DISK_UNSEEN, "node no longer writes to the quorum disk", SCOPE_ANCHOR_ABOUT_LOST, false},
+	{EVENT_DISK_ORDERED, "node told through the quorum disk to restart", SCOPE_ABOUT_LOST, true},
+	{EVENT_DISK_ORDER, "node obeys an order on the quorum disk", SCOPE_ABOUT_LOST, false},
+	{EVENT_ETCD_LOST, "etcd not responding", SCOPE_BOTH_OWNERS, true},
+	{EVENT_SITE_BY_WORD, "active by the word of the other site", SCOPE_BOTH_OWNERS, true},
+	{EVENT_SITE_LEASE_LOST, "not confirmed as the active site", SCOPE_BOTH_OWNERS, true},
+	{EVENT_AGENT_STALLED, "holdfastd got no CPU time", SCOPE_ALWAYS, false},
+	{EVENT_AGENT_STOPPED, "cluster service stopped", SCOPE_ALWAYS, false},
 
-	{EVENT_GROUP_PLACED, "group assigned to a node", PART_OF_GROUP, true},
-	{EVENT_GROUP_STARTING, "group starting", PART_OF_GROUP, false},
-	{EVENT_GROUP_ONLINE, "group online", PART_OF_GROUP, true},
-	{EVENT_GROUP_FAILED, "group failed", PART_OF_GROUP, true},
-	{EVENT_GROUP_STOPPING, "group stopping", PART_OF_GROUP, false},
-	{EVENT_GROUP_OFFLINE, "group stopped", PART_OF_GROUP, true},
-	{EVENT_GROUP_NO_TARGET, "no node can run the group", PART_OF_GROUP, true},
-	{EVENT_GROUP_CONFLICT, "group runs on more than one node", PART_OF_GROUP, true},
-	{EVENT_GROUP_FAILOVER_LIMIT, "failover_limit reached", PART_OF_GROUP, true},
-	{EVENT_GROUP_OBSTACLE, "group cannot run there", PART_OF_GROUP, true},
-	{EVENT_GROUP_CLEAR, "group can run there again", PART_OF_GROUP, false},
-	{EVENT_STORAGE_HANDOVER, "no path to the disk, another node has one", PART_OF_GROUP, true},
-	{EVENT_STORAGE_WAIT, "no path to the disk, waiting", PART_OF_GROUP, false},
-	{EVENT_DISK_IN_USE, "disk in use by others", PART_OF_GROUP, false},
-	{EVENT_DISK_FREE, "disk no longer in use by others", PART_OF_GROUP, false},
-	{EVENT_REQUEST_ANSWERED, "command answered", PART_OF_GROUP, false},
-	{EVENT_GROUP_BLOCKED, "group not started", PART_OF_GROUP, true},
-	{EVENT_GROUP_RETRY_WAIT, "group failed, will be tried again", PART_OF_GROUP, true},
-	{EVENT_GROUP_RETRY, "group tried again", PART_OF_GROUP, true},
-	{EVENT_GROUP_WAITING, "waiting for another group", PART_OF_GROUP, false},
-	{EVENT_GROUP_WAIT_TIMEOUT, "other group not ready in time", PART_OF_GROUP, false},
-	{EVENT_GROUP_RESTARTING, "group restarting", PART_OF_GROUP, false},
-	{EVENT_RESOURCE_STARTING, "resource starting", PART_OF_GROUP, false},
-	{EVENT_RESOURCE_ONLINE, "resource online", PART_OF_GROUP, false},
-	{EVENT_RESOURCE_LOST, "resource stopped by itself", PART_OF_GROUP, true},
-	{EVENT_RESOURCE_STOPPING, "resource stopping", PART_OF_GROUP, false},
-	{EVENT_RESOURCE_OFFLINE, "resource stopped", PART_OF_GROUP, false},
-	{EVENT_RESOURCE_STOP_FAILED, "resource did not stop", PART_OF_GROUP, true},
-	{EVENT_RESOURCE_TIMEOUT, "resource took too long", PART_OF_GROUP, true},
-	{EVENT_RESOURCE_RETRY, "resource tried again", PART_OF_GROUP, false},
-	{EVENT_RESOURCE_START_FAILED, "resource did not start", PART_OF_GROUP, true},
-	{EVENT_RESOURCE_RESTARTING, "resource restarting", PART_OF_GROUP, false},
-	{EVENT_INSTANCE_STARTED, "resource runs, not promoted yet", PART_OF_GROUP, false},
-	{EVENT_INSTANCE_FAILED, "resource failed on one of its nodes", PART_OF_GROUP, false},
-	{EVENT_FIP_ANNOUNCED, "floating IP announced", PART_OF_GROUP, false},
-	{EVENT_GATEWAY_RECOVERED, "gateway answers, announced again", PART_OF_GROUP, true},
+	{EVENT_GROUP_PLACED, "group assigned to a node", SCOPE_GROUP, true},
+	{EVENT_GROUP_STARTING, "group starting", SCOPE_GROUP, false},
+	{EVENT_GROUP_ONLINE, "group online", SCOPE_GROUP, true},
+	{EVENT_GROUP_FAILED, "group failed", SCOPE_GROUP, true},
+	{EVENT_GROUP_STOPPING, "group stopping", SCOPE_GROUP, false},
+	{EVENT_GROUP_OFFLINE, "group stopped", SCOPE_GROUP, true},
+	{EVENT_GROUP_NO_TARGET, "no node can run the group", SCOPE_GROUP, true},
+	{EVENT_GROUP_CONFLICT, "group runs on more than one node", SCOPE_GROUP, true},
+	{EVENT_GROUP_FAILOVER_LIMIT, "failover_limit reached", SCOPE_GROUP, true},
+	{EVENT_GROUP_OBSTACLE, "group cannot run there", SCOPE_GROUP, true},
+	{EVENT_GROUP_CLEAR, "group can run there again", SCOPE_GROUP, false},
+	{EVENT_STORAGE_HANDOVER, "no path to the disk, another node has one", SCOPE_GROUP, true},
+	{EVENT_STORAGE_WAIT, "no path to the disk, waiting", SCOPE_GROUP, false},
+	{EVENT_DISK_IN_USE, "disk in use by others", SCOPE_GROUP, false},
+	{EVENT_DISK_FREE, "disk no longer in use by others", SCOPE_GROUP, false},
+	{EVENT_REQUEST_ANSWERED, "command answered", SCOPE_GROUP, false},
+	{EVENT_GROUP_BLOCKED, "group not started", SCOPE_GROUP, true},
+	{EVENT_GROUP_RETRY_WAIT, "group failed, will be tried again", SCOPE_GROUP, true},
+	{EVENT_GROUP_RETRY, "group tried again", SCOPE_GROUP, true},
+	{EVENT_GROUP_WAITING, "waiting for another group", SCOPE_GROUP, false},
+	{EVENT_GROUP_WAIT_TIMEOUT, "other group not ready in time", SCOPE_GROUP, false},
+	{EVENT_GROUP_RESTARTING, "group restarting", SCOPE_GROUP, false},
+	{EVENT_RESOURCE_STARTING, "resource starting", SCOPE_GROUP, false},
+	{EVENT_RESOURCE_ONLINE, "resource online", SCOPE_GROUP, false},
+	{EVENT_RESOURCE_LOST, "resource stopped by itself", SCOPE_GROUP, true},
+	{EVENT_RESOURCE_STOPPING, "resource stopping", SCOPE_GROUP, false},
+	{EVENT_RESOURCE_OFFLINE, "resource stopped", SCOPE_GROUP, false},
+	{EVENT_RESOURCE_STOP_FAILED, "resource did not stop", SCOPE_GROUP, true},
+	{EVENT_RESOURCE_TIMEOUT, "resource took too long", SCOPE_GROUP, true},
+	{EVENT_RESOURCE_RETRY, "resource tried again", SCOPE_GROUP, false},
+	{EVENT_RESOURCE_START_FAILED, "resource did not start", SCOPE_GROUP, true},
+	{EVENT_RESOURCE_RESTARTING, "resource restarting", SCOPE_GROUP, false},
+	{EVENT_INSTANCE_STARTED, "resource runs, not promoted yet", SCOPE_GROUP, false},
+	{EVENT_INSTANCE_FAILED, "resource failed on one of its nodes", SCOPE_GROUP, false},
+	{EVENT_FIP_ANNOUNCED, "floating IP announced", SCOPE_GROUP, false},
+	{EVENT_GATEWAY_RECOVERED, "gateway answers, announced again", SCOPE_GROUP, true},
 
-	{EVENT_MONITOR_NORMAL, "monitor normal", PART_OF_MONITOR, false},
-	{EVENT_MONITOR_CAUTION, "check failed", PART_OF_MONITOR, false},
-	{EVENT_MONITOR_ERROR, "monitor reports an error", PART_OF_MONITOR, true},
-	{EVENT_MONITOR_STARTED, "monitor started", PART_OF_MONITOR, false},
-	{EVENT_MONITOR_STOPPED, "monitor stopped", PART_OF_MONITOR, false},
-	{EVENT_MONITOR_FAILING, "test failure of monitor", PART_OF_MONITOR, true},
-	{EVENT_MONITOR_RESTART, "restart by monitor", PART_OF_MONITOR, true},
-	{EVENT_MONITOR_FAILOVER, "failover by monitor", PART_OF_MONITOR, true},
+	{EVENT_MONITOR_NORMAL, "monitor normal", SCOPE_MONITOR, false},
+	{EVENT_MONITOR_CAUTION, "check failed", SCOPE_MONITOR, false},
+	{EVENT_MONITOR_ERROR, "monitor reports an error", SCOPE_MONITOR, true},
+	{EVENT_MONITOR_STARTED, "monitor started", SCOPE_MONITOR, false},
+	{EVENT_MONITOR_STOPPED, "monitor stopped", SCOPE_MONITOR, false},
+	{EVENT_MONITOR_FAILING, "test failure of monitor", SCOPE_MONITOR, true},
+	{EVENT_MONITOR_RESTART, "restart by monitor", SCOPE_MONITOR, true},
+	{EVENT_MONITOR_FAILOVER, "failover by monitor", SCOPE_MONITOR, true},
 };
 
-const struct story_event *story_event(uint16_t id)
+const struct timeline_event_info *timeline_lookup_event(uint16_t id)
 {
-	static const struct story_event none = {0, NULL, PART_OF_MONITOR, false};
+	static const struct timeline_event_info none = {0, NULL, SCOPE_MONITOR, false};
 
 	for (size_t i = 0; i < sizeof events / sizeof *events; i++)
 		if (events[i].id == id)
@@ -122,100 +122,100 @@ const struct story_event *story_event(uint16_t id)
 	return &none;
 }
 
-static const char *what_name(const struct event *e)
+static const char *get_event_label(const struct event *e)
 {
-	const char *what = story_event(e->id)->what;
+	const char *label = timeline_lookup_event(e->id)->label;
 
-	if (what)
-		return what;
-	return event_info(e->id) ? event_info(e->id)->name : "event";
+	if (label)
+		return label;
+	return event_lookup_info(e->id) ? event_lookup_info(e->id)->name : "event";
 }
 
 /* With the monitor's name where one is the point. */
-void story_what(const struct story *story, const struct event *event,
-		char what[EXPLAIN_TEXT_SIZE / 2])
+void timeline_format_step_label(const struct timeline_context *ctx, const struct event *event,
+		char label[TIMELINE_TEXT_SIZE / 2])
 {
 	bool monitor = event->id >= EVENT_MONITOR_NORMAL && event->id <= EVENT_MONITOR_FORGOT;
 	const char *name =
-		monitor ? event_name(story->source->names, NAMED_MONITOR, event->arg[0]) : NULL;
+		monitor ? event_resolve_object_name(ctx->source->names, NAMED_MONITOR, event->arg[0]) : NULL;
 
-	(void)snprintf(what, EXPLAIN_TEXT_SIZE / 2, "%s%s%s", what_name(event), name ? ": " : "",
+	(void)snprintf(label, TIMELINE_TEXT_SIZE / 2, "%s%s%s", get_event_label(event), name ? ": " : "",
 		       name ? name : "");
 }
 
 /* ---- the story in a few lines ---- */
 
-static bool is_evidence(const struct story *s, const struct event_record *r)
+static bool is_summary_event(const struct timeline_context *s, const struct event_record *r)
 {
 	const struct event *e = &r->event;
 
-	return story_event(e->id)->evidence &&
+	return timeline_lookup_event(e->id)->evidence &&
 	       (e->id != EVENT_GROUP_PLACED || e->node != NODE_NONE) &&
-	       (e->id != EVENT_REQUEST_RECEIVED || !story_was_refused(s, r));
+	       (e->id != EVENT_REQUEST_RECEIVED || !timeline_command_was_rejected(s, r));
 }
 
 /* Leaves out what the other lines tell as well, then the middle. Returns how many are left. */
-static size_t shorten(const struct explain_step *lines[EXPLAIN_STEPS_MAX], size_t n)
+static size_t shorten_summary(const struct timeline_step *lines[TIMELINE_STEPS_MAX], size_t n)
 {
 	static const uint16_t optional[] = {EVENT_GROUP_OFFLINE, EVENT_GROUP_PLACED, EVENT_PROOF,
 					    EVENT_FENCE_ORDERED};
-	size_t half = EXPLAIN_EVIDENCE_MAX / 2;
+	size_t half = TIMELINE_EVIDENCE_MAX / 2;
 
 	for (size_t k = 0; k < sizeof optional / sizeof *optional; k++) {
 		size_t left = 0;
 
-		if (n <= EXPLAIN_EVIDENCE_MAX)
+		if (n <= TIMELINE_EVIDENCE_MAX)
 			return n;
 		for (size_t i = 0; i < n; i++)
 			if (lines[i]->record->event.id != optional[k])
 				lines[left++] = lines[i];
 		n = left;
 	}
-	if (n <= EXPLAIN_EVIDENCE_MAX)
+	if (n <= TIMELINE_EVIDENCE_MAX)
 		return n;
 	for (size_t i = 0; i < half; i++)
 		lines[half + i] = lines[n - half + i];
-	return EXPLAIN_EVIDENCE_MAX;
+	return TIMELINE_EVIDENCE_MAX;
 }
 
-#define MESSAGE_SIZE (EXPLAIN_TEXT_SIZE - DURATION_STRLEN - 8)
+#define MESSAGE_SIZE (TIMELINE_TEXT_SIZE - DURATION_STRLEN - 8)
 
-static char *format(const struct story *s, const struct event_record *record,
+static char *format_record_message(const struct timeline_context *s, const struct event_record *record,
 		    char message[MESSAGE_SIZE])
 {
-	const struct event_record *told = explain_told(s->source, record);
-	const struct event_names names = names_kept(told);
+	const struct event_record *original = timeline_original_record(s->source, record);
+	const struct event_names names = event_names_from_record(original);
 
-	return event_format(&told->event, &names, message, MESSAGE_SIZE);
+	return event_format_message(&original->event, &names, message, MESSAGE_SIZE);
 }
 
 /* What several nodes say of another one is one line. */
-static bool is_repeated(const struct story *s, const struct explain_step *const *lines, size_t n,
+static bool is_duplicate_message(const struct timeline_context *s, const struct timeline_step *const *lines, size_t n,
 			const struct event_record *record)
 {
 	char message[MESSAGE_SIZE], other[MESSAGE_SIZE];
 
-	(void)format(s, record, message);
+	(void)format_record_message(s, record, message);
 	for (size_t i = 0; i < n; i++)
 		if (lines[i]->record->event.id == record->event.id &&
 		    lines[i]->record->event.origin != record->event.origin &&
-		    strcmp(format(s, lines[i]->record, other), message) == 0)
+		    strcmp(format_record_message(s, lines[i]->record, other), message) == 0)
 			return true;
 	return false;
 }
 
-static void add_evidence(const struct story *s, const struct event_record *record, int64_t at_us,
-			 struct explain *x)
+static void add_summary_line(const struct timeline_context *s, const struct event_record *record, int64_t at_us,
+			 struct timeline *x)
 {
 	char message[MESSAGE_SIZE], time[DURATION_STRLEN];
 
-	(void)format(s, record, message);
-	(void)snprintf(x->evidence[x->n_evidence++], EXPLAIN_TEXT_SIZE, "after %s, %s",
+	(void)format_record_message(s, record, message);
+	(void)snprintf(x->evidence[x->n_evidence++], TIMELINE_TEXT_SIZE, "after %s, %s",
 		       format_time_span(time, (uint64_t)at_us), message);
 }
 
 /* Where the group was given last since then: it may be back. */
-static void add_later(const struct story *s, struct explain *x)
+static void add_later_placement(const struct timeline_context *s, struct timeline *x)
 {
 	const struct event_record *later = s->anchor;
 	int64_t at, first = 0;
@@ -223,42 +223,42 @@ static void add_later(const struct story *s, struct explain *x)
 	for (size_t i = 0; i < s->source->n; i++) {
 		const struct event_record *r = &s->source->records[i];
 
-		if (r->event.group == s->group && story_is_placement(r) && story_newer(r, later))
+		if (r->event.group == s->group && timeline_is_placement(r) && timeline_record_is_newer(r, later))
 			later = r;
 	}
 	for (size_t i = 0; i < x->n_steps; i++)
 		if (x->steps[i].record == s->anchor)
 			first = (int64_t)s->anchor->event.at.us - x->steps[i].at_us;
-	if (later != s->anchor && explain_clock_at(&s->clock, later, &at) && at > first)
-		add_evidence(s, later, at - first, x);
+	if (later != s->anchor && timeline_clock_convert(&s->clock, later, &at) && at > first)
+		add_summary_line(s, later, at - first, x);
 }
 
-void story_evidence(const struct story *s, struct explain *x)
+void timeline_build_summary(const struct timeline_context *s, struct timeline *x)
 {
-	const struct explain_step *lines[EXPLAIN_STEPS_MAX] = {NULL};
+	const struct timeline_step *lines[TIMELINE_STEPS_MAX] = {NULL};
 	size_t n = 0;
 
 	/* The last heartbeat is the same record as its absence, which tells it. */
-	for (size_t i = s->silent || s->cut ? 1 : 0; i < x->n_steps; i++)
-		if (is_evidence(s, x->steps[i].record) &&
-		    !is_repeated(s, lines, n, x->steps[i].record))
+	for (size_t i = s->unreachable || s->cut ? 1 : 0; i < x->n_steps; i++)
+		if (is_summary_event(s, x->steps[i].record) &&
+		    !is_duplicate_message(s, lines, n, x->steps[i].record))
 			lines[n++] = &x->steps[i];
-	n = shorten(lines, n);
+	n = shorten_summary(lines, n);
 	for (size_t i = 0; i < n && lines[i]; i++)
-		add_evidence(s, lines[i]->record, lines[i]->at_us, x);
+		add_summary_line(s, lines[i]->record, lines[i]->at_us, x);
 	if (s->group != UINT16_MAX)
-		add_later(s, x);
+		add_later_placement(s, x);
 }
 
 /* ---- its title ---- */
 
 /* What happened to the group, and why; `from` is the node that it left. */
-static void placed_words(const struct event *e, const char *from, const char **ret_verb,
-			 char why[EXPLAIN_TEXT_SIZE / 4])
+static void describe_placement_cause(const struct event *e, const char *from, const char **ret_verb,
+			 char reason[TIMELINE_TEXT_SIZE / 4])
 {
 	static const struct {
 		const char *verb, *why;
-	} words[CAUSE_COUNT_] = {
+	} texts[CAUSE_COUNT_] = {
 		[CAUSE_NONE] = {"moved", ""},
 		[CAUSE_START] = {"moved", ""},
 		[CAUSE_ADMIN] = {"moved", ": by command"},
@@ -270,21 +270,21 @@ static void placed_words(const struct event *e, const char *from, const char **r
 		[CAUSE_FAILBACK] = {"moved", ": failback"},
 		[CAUSE_RESTART] = {"moved", ": restart"},
 		[CAUSE_GATE] = {"moved", ": a gate monitor reported an error"},
-		[CAUSE_TOGETHER] = {"moved", ": it shares its node with another group"},
+		[CAUSE_COLOCATION] = {"moved", ": it shares its node with another group"},
 		[CAUSE_LINK] = {"failed over", ": clients could not reach it there"},
 		[CAUSE_SITE] = {"moved", ": this site became the active one"},
-		[CAUSE_CHANGE] = {"moved", ": its configuration was changed"},
+		[CAUSE_CONFIG_CHANGE] = {"moved", ": its configuration was changed"},
 	};
 	uint64_t cause = e->arg[0] < CAUSE_COUNT_ ? e->arg[0] : CAUSE_NONE;
-	bool of_node = *words[cause].why == ' ';
+	bool of_node = *texts[cause].why == ' ';
 
-	*ret_verb = from ? words[cause].verb : "started";
-	(void)snprintf(why, EXPLAIN_TEXT_SIZE / 4, "%s%s%s", of_node ? ": " : "",
-		       of_node ? (from ? from : "its node") : "", words[cause].why);
+	*ret_verb = from ? texts[cause].verb : "started";
+	(void)snprintf(reason, TIMELINE_TEXT_SIZE / 4, "%s%s%s", of_node ? ": " : "",
+		       of_node ? (from ? from : "its node") : "", texts[cause].why);
 }
 
 /* " in 380 ms" from the first step to the end of the story; "" if it has none. */
-static const char *story_took(const struct story *s, const struct explain *x,
+static const char *format_failover_duration(const struct timeline_context *s, const struct timeline *x,
 			      char took[DURATION_STRLEN + 24])
 {
 	bool online = s->end && s->end->event.id == EVENT_GROUP_ONLINE;
@@ -302,13 +302,13 @@ static const char *story_took(const struct story *s, const struct explain *x,
 	return took;
 }
 
-static void restart_title(const struct story *s, const char *group, const char *took,
-			  struct explain *x)
+static void format_restart_title(const struct timeline_context *s, const char *group, const char *took,
+			  struct timeline *x)
 {
 	const struct event_names *names = s->source->names;
 	const struct event *e = &s->anchor->event;
-	const char *node = event_name(names, NAMED_NODE, s->owner);
-	const char *monitor = event_name(names, NAMED_MONITOR, e->arg[0]);
+	const char *node = event_resolve_object_name(names, NAMED_NODE, s->owner);
+	const char *monitor = event_resolve_object_name(names, NAMED_MONITOR, e->arg[0]);
 
 	(void)snprintf(x->title, sizeof x->title,
 		       "group %s was restarted on %s%s: monitor %s reported an error", group,
@@ -316,26 +316,26 @@ static void restart_title(const struct story *s, const char *group, const char *
 }
 
 /* No node ran it, and it was started again. */
-static void return_title(enum story_return why, const char *group, struct explain *x)
+static void format_downtime_title(enum downtime_cause reason, const char *group, struct timeline *x)
 {
-	static const char *const words[] = {
-		[RETURN_NONE] = "",
-		[RETURN_QUORUM] = "quorum was lost",
-		[RETURN_STOPPED] = "the cluster service was stopped",
-		[RETURN_LOST] = "holdfastd did not run on any node",
+	static const char *const texts[] = {
+		[DOWNTIME_NONE] = "",
+		[DOWNTIME_QUORUM_LOST] = "quorum was lost",
+		[DOWNTIME_STOPPED] = "the cluster service was stopped",
+		[DOWNTIME_ALL_NODES_LOST] = "holdfastd did not run on any node",
 	};
 	bool known = x->down_us >= 0 && x->up_us >= x->down_us;
 	char time[DURATION_STRLEN];
 
 	(void)snprintf(
 		x->title, sizeof x->title, "group %s was down%s%s: %s", group, known ? " for " : "",
-		known ? format_time_span(time, (uint64_t)(x->up_us - x->down_us)) : "", words[why]);
+		known ? format_time_span(time, (uint64_t)(x->up_us - x->down_us)) : "", texts[reason]);
 }
 
 /* The group stayed where it was. Only the loss of the carrier is known, and the gateway's silence:
  * a switch may begin to forward much later. */
-static void link_title(const struct story *s, const char *group, const char *node,
-		       struct explain *x)
+static void format_link_outage_title(const struct timeline_context *s, const char *group, const char *node,
+		       struct timeline *x)
 {
 	uint64_t us = s->anchor->event.arg[1];
 	char time[DURATION_STRLEN];
@@ -348,7 +348,7 @@ static void link_title(const struct story *s, const char *group, const char *nod
 }
 
 /* Appended to a title whose time ends when the group was online. */
-static void add_gateway_to_title(const struct story *s, struct explain *x)
+static void add_gateway_to_title(const struct timeline_context *s, struct timeline *x)
 {
 	size_t n = strlen(x->title);
 	char time[DURATION_STRLEN];
@@ -358,53 +358,53 @@ static void add_gateway_to_title(const struct story *s, struct explain *x)
 			       format_time_span(time, (uint64_t)(s->gateway_us - s->end_us)));
 }
 
-void story_title(const struct story *s, struct explain *x)
+void timeline_format_title(const struct timeline_context *s, struct timeline *x)
 {
 	const struct event_names *names = s->source->names;
 	const struct event *e = &s->anchor->event;
 	const char *group, *from, *to, *verb;
-	char took[DURATION_STRLEN + 24], why[EXPLAIN_TEXT_SIZE / 4];
+	char took[DURATION_STRLEN + 24], reason[TIMELINE_TEXT_SIZE / 4];
 
 	if (s->group == UINT16_MAX) {
 		(void)snprintf(x->title, sizeof x->title, "around event %llu (%s)",
-			       (unsigned long long)s->anchor->number, what_name(e));
+			       (unsigned long long)s->anchor->number, get_event_label(e));
 		return;
 	}
-	group = event_name(names, NAMED_GROUP, s->group);
+	group = event_resolve_object_name(names, NAMED_GROUP, s->group);
 	group = group ? group : "?";
-	from = event_name(names, NAMED_NODE, s->lost);
-	to = event_name(names, NAMED_NODE, s->owner);
-	(void)story_took(s, x, took);
-	if (story_is_restart(e)) {
-		restart_title(s, group, took, x);
+	from = event_resolve_object_name(names, NAMED_NODE, s->lost);
+	to = event_resolve_object_name(names, NAMED_NODE, s->owner);
+	(void)format_failover_duration(s, x, took);
+	if (timeline_is_restart_event(e)) {
+		format_restart_title(s, group, took, x);
 		return;
 	}
-	if (story_link_back(s->source, s->anchor) == s->anchor) {
-		link_title(s, group, to, x);
+	if (timeline_find_link_recovery(s->source, s->anchor) == s->anchor) {
+		format_link_outage_title(s, group, to, x);
 		return;
 	}
-	if (story_returns(s->source, s->anchor) != RETURN_NONE) {
-		return_title(story_returns(s->source, s->anchor), group, x);
+	if (timeline_downtime_cause(s->source, s->anchor) != DOWNTIME_NONE) {
+		format_downtime_title(timeline_downtime_cause(s->source, s->anchor), group, x);
 		return;
 	}
 	if (e->id == EVENT_GROUP_BLOCKED) {
 		(void)snprintf(x->title, sizeof x->title, "group %s is not started: %s%s%s", group,
-			       group_block_reason((enum group_block)e->arg[0]),
+			       group_block_description((enum group_block)e->arg[0]),
 			       from ? ". Before, it ran on " : "", from ? from : "");
 		return;
 	}
-	placed_words(e, from, &verb, why);
+	describe_placement_cause(e, from, &verb, reason);
 	for (size_t i = 0; i < x->n_steps && from; i++)
 		if (x->steps[i].record->event.id == EVENT_NODE_STALL_EXPIRED)
-			(void)snprintf(why, sizeof why, ": holdfastd on %s did not respond", from);
+			(void)snprintf(reason, sizeof reason, ": holdfastd on %s did not respond", from);
 	if (s->cut && s->cut->event.id == EVENT_STORAGE_HANDOVER)
-		(void)snprintf(why, sizeof why, ": its node had no path to its disk");
+		(void)snprintf(reason, sizeof reason, ": its node had no path to its disk");
 	if (from && s->lost == s->owner) { /* nobody else could have it meanwhile */
 		verb = "started again";
 		from = NULL;
 	}
 	(void)snprintf(x->title, sizeof x->title, "group %s %s%s%s %s %s%s%s", group, verb,
 		       from ? " from " : "", from ? from : "", from ? "to" : "on",
-		       to ? to : "no node", took, why);
+		       to ? to : "no node", took, reason);
 	add_gateway_to_title(s, x);
 }

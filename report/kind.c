@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-const struct kind *kind_find(const char *name)
+const struct object_type *object_type_find(const char *name)
 {
-	static const struct kind kinds[] = {
+	static const struct object_type kinds[] = {
 		{"group", "io.holdfast.Agent.NoSuchGroup", CONFIG_GROUP},
 		{"resource", "io.holdfast.Agent.NoSuchResource", CONFIG_RESOURCE},
 		{"monitor", "io.holdfast.Agent.NoSuchMonitor", CONFIG_MONITOR},

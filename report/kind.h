@@ -5,10 +5,10 @@
 #include "include/config.h"
 
 /* What clients may name. */
-struct kind {
+struct object_type {
 	const char *name, *error; /* the latter: there is no such one; NULL: there is one */
 	enum config_section section;
 };
-const struct kind *kind_find(const char *name); /* NULL: it is none */
+const struct object_type *object_type_find(const char *name); /* NULL: it is none */
 
 #endif

@@ -11,16 +11,16 @@
 #include "include/store.h"
 
 /* Keeps the names that `names` has now. The longest lists of nodes do not fit whole. */
-void names_keep(struct event_record *record, const struct event_names *names);
+void event_names_store(struct event_record *record, const struct event_names *names);
 /* For event_format(); good for as long as the record. */
-struct event_names names_kept(const struct event_record *record);
+struct event_names event_names_from_record(const struct event_record *record);
 
 /* The index by which the caller knows this thing, which the event calls `index`. */
-typedef uint16_t names_find(void *userdata, enum names_kind kind, const char *name, uint16_t index);
+typedef uint16_t event_names_map_fn(void *userdata, enum event_name_kind kind, const char *name, uint16_t index);
 /* Puts these indexes in place of its own: nodes, group, resource, monitor, and the node that a
  * group was on before. The names that the record keeps are then those of other indexes. */
-void names_translate(struct event_record *record, names_find *find, void *userdata);
+void event_names_remap_indexes(struct event_record *record, event_names_map_fn *find, void *userdata);
 /* The event as it would be told in this configuration; what that lacks is "none". */
-struct event names_now(const struct event_record *record, const struct config *config);
+struct event event_names_map_to_config(const struct event_record *record, const struct config *config);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "report/rows.h"
 
-json_t *status_nodes(const struct config *config, node_mask nodes)
+json_t *status_node_names_json(const struct config *config, node_mask nodes)
 {
 	json_t *names = json_array();
 	unsigned int n;
@@ -12,7 +12,7 @@ json_t *status_nodes(const struct config *config, node_mask nodes)
 	return names;
 }
 
-json_t *status_candidates(const struct config *config, uint16_t group)
+json_t *status_group_nodes_json(const struct config *config, uint16_t group)
 {
 	json_t *names = json_array();
 
@@ -22,46 +22,46 @@ json_t *status_candidates(const struct config *config, uint16_t group)
 	return names;
 }
 
-static void add_obstacle(json_t *obstacles, const char *server, const char *what)
+static void add_unmet_prerequisite(json_t *obstacles, const char *server, const char *what)
 {
 	(void)json_array_append_new(obstacles,
 				    json_pack("{s:s, s:s}", "server", server, "what", what));
 }
 
-json_t *status_obstacles(const struct config *config, uint16_t group,
+json_t *status_unmet_prereqs_json(const struct config *config, uint16_t group,
 			 const struct core_group_info *info)
 {
 	json_t *obstacles = json_array();
 
 	for (uint8_t k = 0; k < config->groups[group].n_nodes; k++) {
 		uint8_t n = config->groups[group].nodes[k];
-		enum group_obstacle obstacle = (enum group_obstacle)info->obstacle[n];
+		enum unmet_prereq obstacle = (enum unmet_prereq)info->unmet_prereq[n];
 		const char *name = config->nodes[n].name;
 
-		if (obstacle != OBSTACLE_NONE)
-			add_obstacle(obstacles, name, group_obstacle_to_string(obstacle));
-		if (node_mask_has(info->shut_out, n))
-			add_obstacle(obstacles, name, "gate");
+		if (obstacle != PREREQ_OK)
+			add_unmet_prerequisite(obstacles, name, unmet_prereq_to_string(obstacle));
+		if (node_mask_has(info->banned_on, n))
+			add_unmet_prerequisite(obstacles, name, "gate");
 	}
 	return obstacles;
 }
 
-bool monitor_keeps_away(const struct monitor_config *monitor)
+bool monitor_error_bans_groups(const struct monitor_config *monitor)
 {
-	return monitor->critical || monitor->gate == GATE_REQUIRED;
+	return monitor->critical || monitor->gate == LOCATION_REQUIRED;
 }
 
-node_mask nodes_known(const struct config *config, const struct core *core, uint8_t self,
+node_mask status_reporting_nodes(const struct config *config, const struct core *core, uint8_t self,
 		      ha_time now)
 {
 	node_mask known = node_bit(self);
-	struct core_self_info own;
+	struct core_self_info local;
 	struct core_peer_info peer;
 
-	core_self_info(core, now, &own);
+	core_get_self_info(core, now, &local);
 	for (uint8_t n = 0; n < config->n_nodes; n++) {
-		core_peer_info(core, n, now, &peer);
-		if (node_mask_has(own.view.members, n) && peer.state != PEER_SILENT)
+		core_get_peer_info(core, n, now, &peer);
+		if (node_mask_has(local.view.members, n) && peer.state != PEER_UNREACHABLE)
 			known |= node_bit(n);
 	}
 	return known;
@@ -82,12 +82,12 @@ static const struct {
 	[RESOURCE_STANDBY] = {"Offline", 1}, /* listed apart, in "standby" */
 };
 
-const char *resource_state_word(enum resource_state state)
+const char *resource_state_display_name(enum resource_state state)
 {
 	return resource_states[state].word;
 }
 
-struct resource_summary resource_summary(const struct config *config, const struct core *core,
+struct resource_summary status_summarize_resource(const struct config *config, const struct core *core,
 					 uint16_t resource, node_mask known)
 {
 	const struct group_config *group = &config->groups[config->resources[resource].group];
@@ -95,7 +95,7 @@ struct resource_summary resource_summary(const struct config *config, const stru
 
 	for (uint8_t k = 0; k < group->n_nodes; k++) {
 		uint8_t node = group->nodes[k];
-		enum resource_state state = core_resource_state(core, resource, node);
+		enum resource_state state = core_get_resource_state(core, resource, node);
 
 		if (!node_mask_has(known, node))
 			continue;

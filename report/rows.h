@@ -11,18 +11,18 @@
 #include "include/status.h"
 
 /* Their names. */
-json_t *status_nodes(const struct config *config, node_mask nodes);
+json_t *status_node_names_json(const struct config *config, node_mask nodes);
 /* The names of the nodes that may run the group, the first choice first. */
-json_t *status_candidates(const struct config *config, uint16_t group);
+json_t *status_group_nodes_json(const struct config *config, uint16_t group);
 /* What keeps the group from which node: {server, what}. */
-json_t *status_obstacles(const struct config *config, uint16_t group,
+json_t *status_unmet_prereqs_json(const struct config *config, uint16_t group,
 			 const struct core_group_info *info);
 /* The monitor keeps groups away from a node on which it is in error. */
-bool monitor_keeps_away(const struct monitor_config *monitor);
+bool monitor_error_bans_groups(const struct monitor_config *monitor);
 
 /* What an absent node said last is history: nothing is known of it now. Without a quorum for
  * the next one, the view still has those who are silent. */
-node_mask nodes_known(const struct config *config, const struct core *core, uint8_t self,
+node_mask status_reporting_nodes(const struct config *config, const struct core *core, uint8_t self,
 		      ha_time now);
 
 /* A resource on all `known` nodes together. */
@@ -31,9 +31,9 @@ struct resource_summary {
 	uint8_t current;	   /* on this node; NODE_NONE: it is offline or stands by on all */
 	node_mask standby;
 };
-struct resource_summary resource_summary(const struct config *config, const struct core *core,
+struct resource_summary status_summarize_resource(const struct config *config, const struct core *core,
 					 uint16_t resource, node_mask known);
 /* As CLUSTERPRO's displays call it. */
-const char *resource_state_word(enum resource_state state);
+const char *resource_state_display_name(enum resource_state state);
 
 #endif

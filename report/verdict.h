@@ -17,15 +17,15 @@
  * The exit codes of `holdfast status`. The worst is not the greatest number: what is known to be
  * down is told before what could become so.
  */
-enum verdict_level {
-	VERDICT_HEALTHY,
-	VERDICT_DEGRADED,    /* something is lost, the service is up and protected */
-	VERDICT_DOWN,	     /* a group that should run does not */
-	VERDICT_UNPROTECTED, /* no quorum here; or one more lost node would stop it */
-	VERDICT_LEVEL_COUNT_
+enum health_level {
+	HEALTH_HEALTHY,
+	HEALTH_DEGRADED,    /* something is lost, the service is up and protected */
+	HEALTH_DOWN,	     /* a group that should run does not */
+	HEALTH_UNPROTECTED, /* no quorum here; or one more lost node would stop it */
+	HEALTH_LEVEL_COUNT_
 };
 
-struct verdict_node {
+struct health_node {
 	char name[NAME_SIZE];
 	uint32_t votes;
 	bool hosts;
@@ -40,21 +40,21 @@ struct verdict_node {
 	uint8_t links_lossy; /* a bit for each link from this node to it that loses most probes */
 	/* why it is no member, as far as can be told; anybody can forge those before `reached` */
 	uint8_t refused;			/* enum hb_refusal, of its heartbeats that arrive */
-	char strange_address[INET6_ADDRSTRLEN]; /* HB_REFUSED_ADDRESS: from there */
-	bool unheard;				/* they arrive, and it does not know of this node */
+	char unexpected_address[INET6_ADDRSTRLEN]; /* HB_DROP_ADDRESS: from there */
+	bool one_way;				/* they arrive, and it does not know of this node */
 	bool closed;				/* it says that it takes none */
 	bool firewall;				/* which forbids them */
-	bool reached;				/* they arrive, and count; of self: true */
+	bool reachable;				/* they arrive, and count; of self: true */
 	bool agent_gone;			/* only its kernel answers */
 	bool on_disk;				/* it writes to the quorum disk, */
 	bool cut_off;				/* and is silent on every link */
 	bool off_disk;				/* a member that has not for a while */
 	bool keeps_us_out;			/* for this node was lost repeatedly */
-	node_mask hears;
+	node_mask receives_from;
 	bool config_differs;
-	const char *no_commands; /* a member that none reach: why; NULL: they do */
-	uint64_t stalled_us;	 /* a member: for how long its agent has not run; 0: it does */
-	bool unfit;		 /* a critical monitor is in error on it: it is given no group */
+	const char *command_error; /* a member that none reach: why; NULL: they do */
+	uint64_t unresponsive_us;	 /* a member: for how long its agent has not run; 0: it does */
+	bool ineligible;		 /* a critical monitor is in error on it: it is given no group */
 	struct connectivity connectivity; /* these three as in struct core_peer_info */
 	bool lacks_lease;
 	uint64_t delay_us;
@@ -70,18 +70,18 @@ struct verdict_node {
 	bool fence_survived;	      /* it was confirmed off in its present incarnation (X21) */
 	const char *fence_fault;      /* why a level is not trusted; NULL: none is faulty */
 	const char *fence_on_failure; /* why it could not be switched on again; NULL */
-	bool forgetful;		      /* it has lost its state, and does not count yet (P7) */
-	bool with; /* was in a view with this node since its agent started (X4) */
+	bool lost_state;		      /* it has lost its state, and does not count yet (P7) */
+	bool shared_view; /* was in a view with this node since its agent started (X4) */
 };
 
-struct verdict_group {
+struct health_group {
 	struct core_group_info; /* failed_on: or kept out by a gate */
 	char name[NAME_SIZE];
 	bool wanted;
 	uint8_t owner; /* where it is to be: node or NODE_NONE */
 	bool failover_manual;
 	node_mask allowed;		      /* and has a copy of its volumes */
-	const char *obstacle_text[NODES_MAX]; /* NULL: not known */
+	const char *prereq_text[NODES_MAX]; /* NULL: not known */
 	const char *failure;		      /* why it failed last; NULL: not known */
 	const char *blind_monitor; /* a resource whose monitor always says "running"; or NULL */
 	char stopped[NAME_SIZE];   /* a resource that a command stopped while the group runs; "" */
@@ -109,7 +109,7 @@ enum group_service {
 	SERVICE_COUNT_
 };
 
-struct verdict_monitor {
+struct health_monitor {
 	char name[NAME_SIZE];
 	bool critical;
 	uint8_t gate;	/* enum gate */
@@ -117,23 +117,23 @@ struct verdict_monitor {
 	node_mask in_error, suspended, failing;
 };
 
-struct verdict_volume {
+struct health_volume {
 	struct core_volume_info;
 	char name[NAME_SIZE];
-	node_mask copies; /* nodes that have one */
+	node_mask replicas; /* nodes that have one */
 	uint16_t group;	  /* that starts it; UINT16_MAX: none does */
 	bool deleted;
 	bool database;			/* no volume, but judged alike (docs/postgres.md) */
-	uint64_t old_us;		/* since a copy was lost; 0: never, or nobody knows */
+	uint64_t stale_us;		/* since a copy was lost; 0: never, or nobody knows */
 	uint64_t left_us;		/* of what is copied now; 0: this node does not know */
-	const char *trouble[NODES_MAX]; /* why a copy does not work; NULL: it does */
+	const char *problem[NODES_MAX]; /* why a copy does not work; NULL: it does */
 	uint8_t pair;			/* enum pair_state */
 	const char *site;		/* that it is paired with */
-	const char *back;		/* the snapshot whose data it gets first; NULL: none */
+	const char *restore_snapshot;		/* the snapshot whose data it gets first; NULL: none */
 	uint64_t pair_old_us;		/* what its copy lacks, in time; 0: not known */
 };
 
-struct verdict_facts {
+struct health_input {
 	struct core_self_info;
 	uint8_t self;
 	bool starting;	       /* the start-up wait is not over */
@@ -149,7 +149,7 @@ struct verdict_facts {
 	bool arbiter;		      /* there are some */
 	const char *awaited;	      /* the other node, if rule A12 waits for it; else NULL */
 	bool arbiter_answers;	      /* one of them at least */
-	bool arbiter_own;	      /* of the one that does not: it is an address of this node */
+	bool arbiter_is_local;	      /* of the one that does not: it is an address of this node */
 	char arbiter_silent[48];      /* the first that does not answer; "" */
 	char arbiter_partly[48];      /* the best one that does leaves too many questions; "" */
 	unsigned int arbiter_percent; /* of the questions, that this one answers */
@@ -161,7 +161,7 @@ struct verdict_facts {
 	uint16_t ratio; /* of timeouts; 0 and 1: as configured */
 	uint64_t ratio_left_us;
 	const char *etcd_warning; /* what it answers tells of a trouble that comes; NULL */
-	bool by_word;	  /* this site is the active one without etcd, by the other one's word */
+	bool by_peer_lease;	  /* this site is the active one without etcd, by the other one's word */
 	bool unconfirmed; /* it was, and neither of them answers now */
 	bool passive;	  /* another site is active, or about to be: its groups do not run here */
 	uint8_t n_nodes;
@@ -169,93 +169,93 @@ struct verdict_facts {
 	uint16_t n_monitors;
 	uint8_t n_volumes;
 	uint8_t pool_used; /* by thin volumes, on this node: percent */
-	struct verdict_node nodes[NODES_MAX];
-	struct verdict_group groups[GROUPS_MAX];
-	struct verdict_monitor monitors[MONITORS_MAX];
-	struct verdict_volume volumes[VOLUMES_MAX];
+	struct health_node nodes[NODES_MAX];
+	struct health_group groups[GROUPS_MAX];
+	struct health_monitor monitors[MONITORS_MAX];
+	struct health_volume volumes[VOLUMES_MAX];
 };
 
-#define VERDICT_TEXT_SIZE   256
-#define VERDICT_REASONS_MAX 16 /* a last one says how many more there are */
+#define HEALTH_TEXT_SIZE   256
+#define HEALTH_REASONS_MAX 16 /* a last one says how many more there are */
 
-struct verdict {
-	enum verdict_level level;
-	char text[VERDICT_TEXT_SIZE];
+struct health_report {
+	enum health_level level;
+	char text[HEALTH_TEXT_SIZE];
 	size_t n_reasons;
-	char reasons[VERDICT_REASONS_MAX][VERDICT_TEXT_SIZE];
+	char reasons[HEALTH_REASONS_MAX][HEALTH_TEXT_SIZE];
 };
 
-void verdict_judge(const struct verdict_facts *facts, struct verdict *ret);
+void health_evaluate(const struct health_input *input, struct health_report *ret);
 /* Only the reasons that hold up changes now. */
-void verdict_waits(const struct verdict_facts *facts, struct verdict *ret);
-const char *verdict_level_to_string(enum verdict_level level);
+void health_evaluate_blockers(const struct health_input *input, struct health_report *ret);
+const char *health_level_to_string(enum health_level level);
 /* Why a group that should run is not started, as the end of a sentence; `other`:
  * the group it waits for, or who answers for its floating IP, or NULL. "" if it is not blocked. */
-char *verdict_block(enum group_block block, const char *other, char text[VERDICT_TEXT_SIZE]);
+char *health_format_block_reason(enum group_block block, const char *other, char text[HEALTH_TEXT_SIZE]);
 
 /* Whether a node has a network problem that is a warning and does not change the level. */
-bool verdict_network_warning(const struct verdict_facts *facts, uint8_t node,
-			     enum network_problem kind, char ret[VERDICT_TEXT_SIZE]);
+bool health_format_network_warning(const struct health_input *facts, uint8_t node,
+			     enum network_problem kind, char ret[HEALTH_TEXT_SIZE]);
 
 /* Why this node cannot use the quorum disk; NULL: it can, or there is none. */
-const char *verdict_why_no_disk(const struct verdict_facts *facts);
+const char *health_qdisk_problem(const struct health_input *facts);
 
 /* "volume" or "database". */
-const char *verdict_noun(const struct verdict_volume *volume);
+const char *health_volume_type_name(const struct health_volume *volume);
 /* Nobody has said yet which node has its data. */
-bool verdict_is_new_database(const struct verdict_volume *volume);
+bool health_is_new_database(const struct health_volume *volume);
 /* The state of one copy: "complete", "copying", "old", ... */
-const char *verdict_copy(const struct verdict_facts *facts, const struct verdict_volume *volume,
+const char *health_replica_state_name(const struct health_input *facts, const struct health_volume *volume,
 			 uint8_t node);
 /* Only what is wrong with this volume. */
-void verdict_check_volume(const struct verdict_facts *facts, const struct verdict_volume *volume,
-			  struct verdict *verdict);
+void health_check_volume(const struct health_input *facts, const struct health_volume *volume,
+			  struct health_report *verdict);
 
-enum group_service service_of(const struct verdict_facts *facts, const struct verdict_group *group);
-const char *service_word(enum group_service service);
+enum group_service health_classify_group(const struct health_input *facts, const struct health_group *group);
+const char *health_service_name(enum group_service service);
 /* Clients get at least some of it. */
-bool service_is_served(enum group_service service);
+bool health_is_serving(enum group_service service);
 
 /* ---- inside: verdict_node.c, verdict_volume.c ---- */
 
-void verdict_add(struct verdict *verdict, const char *format, ...)
+void health_add_reason(struct health_report *verdict, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 /* A worse level than there is. */
-void verdict_set_level(struct verdict *verdict, enum verdict_level level);
+void health_raise_level(struct health_report *verdict, enum health_level level);
 /* Both. */
-#define verdict_worse(verdict, level, ...) \
-	(verdict_set_level(verdict, level), verdict_add(verdict, __VA_ARGS__))
+#define health_add_problem(verdict, level, ...) \
+	(health_raise_level(verdict, level), health_add_reason(verdict, __VA_ARGS__))
 /* The names, as "n1, n2"; what does not fit is left out, and "..." says so. */
-#define VERDICT_NAMES_SIZE (VERDICT_TEXT_SIZE / 2)
-char *verdict_names(const struct verdict_facts *facts, node_mask nodes,
-		    char text[VERDICT_NAMES_SIZE]);
+#define HEALTH_NAMES_SIZE (HEALTH_TEXT_SIZE / 2)
+char *health_format_node_names(const struct health_input *facts, node_mask nodes,
+		    char text[HEALTH_NAMES_SIZE]);
 /* Whether this node may run groups, and if not why. */
-void verdict_check_quorum(const struct verdict_facts *facts, struct verdict *verdict);
+void health_check_quorum(const struct health_input *facts, struct health_report *verdict);
 /* Who is no member, is about to leave or cannot be heard well. */
-void verdict_check_nodes(const struct verdict_facts *facts, struct verdict *verdict);
+void health_check_nodes(const struct health_input *facts, struct health_report *verdict);
 /* Nodes that do not reach the arbiter, or whose heartbeats are too slow for a lease. */
-void verdict_check_connectivity(const struct verdict_facts *facts, struct verdict *verdict);
+void health_check_connectivity(const struct health_input *facts, struct health_report *verdict);
 /* Failed or missing paths to shared disks, and other storage problems of nodes. */
-void verdict_check_storage(const struct verdict_facts *facts, struct verdict *verdict);
-void verdict_check_stalled(const struct verdict_node *node, struct verdict *verdict);
+void health_check_storage(const struct health_input *facts, struct health_report *verdict);
+void health_check_unresponsive(const struct health_node *node, struct health_report *verdict);
 /* Something shows that it has power, though it is not heard. */
-bool verdict_is_alive(const struct verdict_node *node);
+bool health_node_has_power(const struct health_node *node);
 /* The cluster service is stopped on all nodes, and all of them say so. */
-bool verdict_all_stopped(const struct verdict_facts *facts);
-void verdict_check_volumes(const struct verdict_facts *facts, struct verdict *verdict);
+bool health_all_nodes_stopped(const struct health_input *facts);
+void health_check_all_volumes(const struct health_input *facts, struct health_report *verdict);
 /* A volume of the group is being created. */
-bool verdict_waits_for_volume(const struct verdict_facts *facts, const struct verdict_group *group);
-void verdict_check_fencing(const struct verdict_facts *facts, struct verdict *verdict);
+bool health_group_awaits_volume(const struct health_input *facts, const struct health_group *group);
+void health_check_fencing(const struct health_input *facts, struct health_report *verdict);
 /* An order to fence a node. */
-void verdict_check_order(const struct verdict_facts *facts, const struct verdict_node *node,
-			 struct verdict *verdict);
+void health_check_fence_operation(const struct health_input *facts, const struct health_node *node,
+			 struct health_report *verdict);
 /* Whether this node can use the quorum disk. True: it cannot, and would lose its quorum with one
  * more node. */
-bool verdict_check_disk(const struct verdict_facts *facts, struct verdict *verdict);
+bool health_check_qdisk(const struct health_input *facts, struct health_report *verdict);
 /* Without a quorum: what a tie waits for. */
-void verdict_check_tie(const struct verdict_facts *facts, struct verdict *verdict);
+void health_check_even_split(const struct health_input *facts, struct health_report *verdict);
 /* A group that cannot start, since `node` may still run it. */
-void verdict_add_may_run(const struct verdict_facts *facts, const char *group, uint8_t node,
-			 struct verdict *verdict);
+void health_report_may_still_run(const struct health_input *facts, const char *group, uint8_t node,
+			 struct health_report *verdict);
 
 #endif

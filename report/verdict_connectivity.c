@@ -7,73 +7,73 @@
 #define NOTABLE_LOSS_PERCENT 11
 
 /* The nodes whose reports are current and matter for placement. */
-static node_mask reporting_hosts(const struct verdict_facts *f)
+static node_mask get_reporting_hosts(const struct health_input *f)
 {
 	node_mask nodes = 0;
 
 	for (uint8_t n = 0; n < f->n_nodes; n++)
-		if (f->nodes[n].reached && f->nodes[n].hosts && !f->nodes[n].removed)
+		if (f->nodes[n].reachable && f->nodes[n].hosts && !f->nodes[n].removed)
 			nodes |= node_bit(n);
 	return nodes;
 }
 
-static node_mask with_reach(const struct verdict_facts *f, enum arbiter_reach reach)
+static node_mask nodes_with_arbiter_reach(const struct health_input *f, enum arbiter_reach reach)
 {
 	node_mask nodes = 0;
 	unsigned int n;
 
-	node_mask_for_each (n, reporting_hosts(f))
+	node_mask_for_each (n, get_reporting_hosts(f))
 		nodes |= f->nodes[n].connectivity.arbiter == reach ? node_bit(n) : 0;
 	return nodes;
 }
 
-static void check_lost(const struct verdict_facts *f, struct verdict *v)
+static void check_arbiter_lost(const struct health_input *f, struct health_report *v)
 {
 	node_mask answered =
-		with_reach(f, ARBITER_REACH_GOOD) | with_reach(f, ARBITER_REACH_UNSTABLE);
-	node_mask lost = with_reach(f, ARBITER_REACH_LOST);
-	char names[VERDICT_NAMES_SIZE], others[VERDICT_NAMES_SIZE];
+		nodes_with_arbiter_reach(f, ARBITER_REACH_GOOD) | nodes_with_arbiter_reach(f, ARBITER_REACH_UNSTABLE);
+	node_mask lost = nodes_with_arbiter_reach(f, ARBITER_REACH_LOST);
+	char names[HEALTH_NAMES_SIZE], others[HEALTH_NAMES_SIZE];
 
 	if (!lost)
 		return;
-	verdict_set_level(v, f->arbiter ? VERDICT_UNPROTECTED : VERDICT_DEGRADED);
+	health_raise_level(v, f->arbiter ? HEALTH_UNPROTECTED : HEALTH_DEGRADED);
 	if (answered)
-		verdict_add(v,
+		health_add_reason(v,
 			    "the arbiter answers %.32s but not %.32s, so clients probably cannot "
 			    "reach %.32s either. Check the cable, switch port and firewall there",
-			    verdict_names(f, answered, others), verdict_names(f, lost, names),
+			    health_format_node_names(f, answered, others), health_format_node_names(f, lost, names),
 			    names);
 	else if (!f->arbiter || f->arbiter_answers) /* otherwise the verdict has its address */
-		verdict_add(v, "the arbiter does not answer %s. Test it there with ping",
-			    verdict_names(f, lost, names));
+		health_add_reason(v, "the arbiter does not answer %s. Test it there with ping",
+			    health_format_node_names(f, lost, names));
 }
 
-static void check_unstable(const struct verdict_facts *f, uint8_t node, struct verdict *v)
+static void report_unstable_arbiter(const struct health_input *f, uint8_t node, struct health_report *v)
 {
-	const struct verdict_node *n = &f->nodes[node];
+	const struct health_node *n = &f->nodes[node];
 
 	if (node == f->self && f->arbiter && *f->arbiter_partly)
 		return; /* reported with the address of the arbiter */
 	if (n->connectivity.loss_percent >= NOTABLE_LOSS_PERCENT)
-		verdict_worse(
-			v, VERDICT_DEGRADED,
+		health_add_problem(
+			v, HEALTH_DEGRADED,
 			"node %s loses %u %% of its pings to the arbiter%s. Check its network, "
 			"and the ICMP rate limit of the arbiter",
 			n->name, n->connectivity.loss_percent,
 			f->arbiter ? ", and may be unable to run groups alone" : "");
 	else
-		verdict_worse(
-			v, VERDICT_DEGRADED,
+		health_add_problem(
+			v, HEALTH_DEGRADED,
 			"node %s lost the arbiter a moment ago; the connection is not stable yet",
 			n->name);
 }
 
 /* The grants of a starved node are late too, so its votes keep no other lease alive. */
-static bool survives_failure(const struct verdict_facts *f)
+static bool survives_node_failure(const struct health_input *f)
 {
 	uint32_t votes = 0, most = 0;
 
-	for (const struct verdict_node *n = f->nodes; n < f->nodes + f->n_nodes; n++) {
+	for (const struct health_node *n = f->nodes; n < f->nodes + f->n_nodes; n++) {
 		if (!n->member || n->lacks_lease)
 			continue;
 		votes += n->votes;
@@ -82,15 +82,15 @@ static bool survives_failure(const struct verdict_facts *f)
 	return 2 * (votes - most) > f->votes_total;
 }
 
-static void check_delay(const struct verdict_facts *f, const struct verdict_node *n,
-			struct verdict *v)
+static void check_heartbeat_delay(const struct health_input *f, const struct health_node *n,
+			struct health_report *v)
 {
 	char delay[DURATION_STRLEN];
 
-	if (n->lacks_lease && !survives_failure(f))
-		verdict_set_level(v, VERDICT_UNPROTECTED);
+	if (n->lacks_lease && !survives_node_failure(f))
+		health_raise_level(v, HEALTH_UNPROTECTED);
 	if (n->connectivity.starved)
-		verdict_worse(v, VERDICT_DEGRADED,
+		health_add_problem(v, HEALTH_DEGRADED,
 			      "node %s %s: its heartbeats take %s for a round trip. Check whether "
 			      "its network link is saturated",
 			      n->name,
@@ -98,21 +98,21 @@ static void check_delay(const struct verdict_facts *f, const struct verdict_node
 					     : "lost its lease recently",
 			      format_time_span(delay, n->connectivity.delay_ms * USEC_PER_MSEC));
 	else if (n->delay_us && !f->nodes[f->self].connectivity.starved)
-		verdict_worse(v, VERDICT_DEGRADED,
+		health_add_problem(v, HEALTH_DEGRADED,
 			      "heartbeats between %s and %s take %s for a round trip, too long to "
 			      "renew a lease reliably. Check the network, or raise detection_time",
 			      f->nodes[f->self].name, n->name,
 			      format_time_span(delay, n->delay_us));
 }
 
-void verdict_check_connectivity(const struct verdict_facts *f, struct verdict *v)
+void health_check_connectivity(const struct health_input *f, struct health_report *v)
 {
 	unsigned int n;
 
-	check_lost(f, v);
-	node_mask_for_each (n, with_reach(f, ARBITER_REACH_UNSTABLE))
-		check_unstable(f, (uint8_t)n, v);
+	check_arbiter_lost(f, v);
+	node_mask_for_each (n, nodes_with_arbiter_reach(f, ARBITER_REACH_UNSTABLE))
+		report_unstable_arbiter(f, (uint8_t)n, v);
 	for (n = 0; n < f->n_nodes; n++)
-		if (f->nodes[n].reached && !f->nodes[n].removed)
-			check_delay(f, &f->nodes[n], v);
+		if (f->nodes[n].reachable && !f->nodes[n].removed)
+			check_heartbeat_delay(f, &f->nodes[n], v);
 }

@@ -13,15 +13,15 @@ void warnings_add(struct warnings *warnings, const char *format, va_list ap)
 		warnings->text[warnings->n++] = text;
 }
 
-void warnings_config(struct warnings *warnings, const char *lines)
+void warnings_set_from_config(struct warnings *warnings, const char *lines)
 {
-	struct warnings former = *warnings;
+	struct warnings old = *warnings;
 
 	*warnings = (struct warnings){0};
-	for (size_t i = 0; i < former.n_config; i++)
-		free(former.text[i]);
+	for (size_t i = 0; i < old.n_config; i++)
+		free(old.text[i]);
 	for (const char *end;
-	     (end = strchr(lines, '\n')) && warnings->n + former.n - former.n_config < WARNINGS_MAX;
+	     (end = strchr(lines, '\n')) && warnings->n + old.n - old.n_config < WARNINGS_MAX;
 	     lines = end + 1) {
 		char *text = strndup(lines, (size_t)(end - lines));
 
@@ -29,11 +29,11 @@ void warnings_config(struct warnings *warnings, const char *lines)
 			warnings->text[warnings->n++] = text;
 	}
 	warnings->n_config = warnings->n;
-	for (size_t i = former.n_config; i < former.n; i++)
-		warnings->text[warnings->n++] = former.text[i];
+	for (size_t i = old.n_config; i < old.n; i++)
+		warnings->text[warnings->n++] = old.text[i];
 }
 
-void warnings_done(struct warnings *warnings)
+void warnings_cleanup(struct warnings *warnings)
 {
 	for (size_t i = 0; i < warnings->n; i++)
 		free(warnings->text[i]);

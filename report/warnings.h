@@ -18,7 +18,7 @@ struct warnings {
 void warnings_add(struct warnings *warnings, const char *format, va_list ap)
 	__attribute__((format(printf, 2, 0)));
 /* Replaces those of the configuration. */
-void warnings_config(struct warnings *warnings, const char *lines);
-void warnings_done(struct warnings *warnings);
+void warnings_set_from_config(struct warnings *warnings, const char *lines);
+void warnings_cleanup(struct warnings *warnings);
 
 #endif

@@ -25,16 +25,16 @@
 #define APPLY_US  (20 * USEC_PER_SEC)
 #define QUORUM_US (10 * USEC_PER_SEC)
 
-enum occasion {
+enum audit_mode {
 	CHECK_ELSEWHERE, /* on a machine that is no node, where device names mean something else */
 	CHECK_ON_NODE,
 	CHECK_WITHOUT_DISKS, /* on a node whose storage may be disconnected */
 	APPLY,		     /* the disk is new or changed, and groups will be stopped for it */
 };
 
-struct job {
+struct audit_job {
 	const struct resource_config *resource; /* NULL: the quorum disk */
-	enum occasion occasion;
+	enum audit_mode mode;
 	struct proc_watch watch;
 	struct proc_output output;
 	char text[OUTPUT_SIZE];
@@ -43,24 +43,24 @@ struct job {
 /* ---- one audit ---- */
 
 /* Frees the arguments in `b`. */
-static void start(struct job *job, struct env_builder *b, uint64_t limit_us)
+static void start_audit_job(struct audit_job *job, struct env_builder *b, uint64_t limit_us)
 {
-	char **argv = env_end(b);
+	char **argv = env_builder_finish(b);
 	const struct proc_program program = {
-		.argv = argv, .limit_us = limit_us, .ends_with_us = true};
+		.argv = argv, .timeout_us = limit_us, .dies_with_parent = true};
 
 	job->output = (struct proc_output){
-		.errors_lost = true, .data = job->text, .size = sizeof job->text - 1};
-	job->watch = (struct proc_watch){.end.how = PROC_NOT_RUN};
+		.discard_stderr = true, .data = job->text, .size = sizeof job->text - 1};
+	job->watch = (struct proc_watch){.result.outcome = PROC_NOT_RUN};
 	if (argv)
 		proc_watch_start(&job->watch, &program, &job->output);
 	(void)exec_env_free(argv);
 }
 
-static struct env_builder begin_arguments(const char *program, const char *device,
+static struct env_builder begin_audit_argv(const char *program, const char *device,
 					  uint64_t timeout_us)
 {
-	struct env_builder b = env_begin(NULL);
+	struct env_builder b = env_builder_init(NULL);
 
 	env_add(&b, "%s", program);
 	env_add(&b, "audit");
@@ -71,7 +71,7 @@ static struct env_builder begin_arguments(const char *program, const char *devic
 
 /* Whether a resource of this type is among the direct or indirect dependencies of `r`. NULL: any
  * type that can create a device, by an iSCSI login or cryptsetup for example. */
-static bool depends_on(const struct config *config, const struct resource_config *r,
+static bool depends_on_type(const struct config *config, const struct resource_config *r,
 		       const struct resource_type *type)
 {
 	bool reached[RESOURCES_MAX] = {false};
@@ -91,28 +91,28 @@ static bool depends_on(const struct config *config, const struct resource_config
 	return false;
 }
 
-static bool is_error(const struct config *config, const struct resource_config *r,
-		     enum disk_finding kind, enum occasion occasion)
+static bool is_finding_fatal(const struct config *config, const struct resource_config *r,
+		     enum disk_finding kind, enum audit_mode mode)
 {
 	bool may_appear =
-		r && (depends_on(config, r, NULL) || config->groups[r->group].n_start_after > 0);
+		r && (depends_on_type(config, r, NULL) || config->groups[r->group].n_start_after > 0);
 
-	if (occasion == CHECK_ELSEWHERE || kind == DISK_FINDING_ADVICE)
+	if (mode == CHECK_ELSEWHERE || kind == DISK_FINDING_ADVICE)
 		return false;
 	if (kind == DISK_FINDING_UNUSABLE)
 		return true;
-	if (occasion == CHECK_WITHOUT_DISKS)
+	if (mode == CHECK_WITHOUT_DISKS)
 		return false;
-	return r && !may_appear && (kind == DISK_FINDING_MISSING || occasion == APPLY);
+	return r && !may_appear && (kind == DISK_FINDING_MISSING || mode == APPLY);
 }
 
-static void add_finding(const struct config *config, const struct job *job, enum disk_finding kind,
+static void add_finding(const struct config *config, const struct audit_job *job, enum disk_finding kind,
 			const char *text, struct config_report *report)
 {
 	const struct resource_config *r = job->resource;
-	enum occasion occasion = job->occasion;
-	bool warning = !is_error(config, r, kind, occasion);
-	const char *where = occasion == CHECK_ELSEWHERE ? "if this machine is a node: " : "";
+	enum audit_mode mode = job->mode;
+	bool warning = !is_finding_fatal(config, r, kind, mode);
+	const char *where = mode == CHECK_ELSEWHERE ? "if this machine is a node: " : "";
 
 	if (r)
 		config_report_add(report, warning, r->line, "resource \"%s\": %s%s", r->name, where,
@@ -122,12 +122,12 @@ static void add_finding(const struct config *config, const struct job *job, enum
 				  where, text);
 }
 
-static void finish(const struct config *config, struct job *job, enum occasion occasion,
+static void collect_audit_findings(const struct config *config, struct audit_job *job, enum audit_mode mode,
 		   struct config_report *report)
 {
 	char *line = job->text, *end;
 
-	job->occasion = occasion;
+	job->mode = mode;
 	proc_watch_wait(&job->watch);
 	job->text[job->output.n] = '\0';
 	for (; (end = strchr(line, '\n')); line = end + 1) {
@@ -135,12 +135,12 @@ static void finish(const struct config *config, struct job *job, enum occasion o
 		if (line[0] && line[1] == ' ')
 			add_finding(config, job, (enum disk_finding)line[0], line + 2, report);
 	}
-	if (proc_is_good(&job->watch.end))
+	if (proc_succeeded(&job->watch.result))
 		return;
 	(void)snprintf(job->text, sizeof job->text,
 		       "the check of its storage did not finish (%s). Look for a disk without a "
 		       "working path (multipath -ll), and try again",
-		       job->watch.end.text);
+		       job->watch.result.text);
 	add_finding(config, job, DISK_FINDING_UNKNOWN, job->text, report);
 }
 
@@ -159,68 +159,68 @@ static bool may_run_on(const struct config *config, const struct resource_config
 
 static bool is_shared_disk(const struct config *config, const struct resource_config *r)
 {
-	return r->type == &resource_disk && !disk_on_volume(r->own) &&
-	       !depends_on(config, r, &resource_volume);
+	return r->type == &resource_disk && !disk_is_on_volume(r->priv) &&
+	       !depends_on_type(config, r, &resource_volume);
 }
 
-static void start_resource(struct job *job, const char *program, const struct resource_config *r,
+static void start_resource_audit(struct audit_job *job, const char *program, const struct resource_config *r,
 			   ha_time deadline)
 {
-	const struct disk_own *own = r->own;
-	uint64_t left_us = ha_time_since(deadline, clock_boot());
-	char need[RESOURCE_NEED_SIZE];
+	const struct disk_priv *priv = r->priv;
+	uint64_t left_us = ha_time_since(deadline, clock_boottime());
+	char need[RESOURCE_PREREQ_SIZE];
 	/* The udev link of UUID= or LABEL=: a search with libblkid would read every disk. */
-	const char *device = r->type->need(r, 0, need) ? need + strlen("device ") : own->device;
-	struct env_builder b = begin_arguments(program, device, r->stop_timeout_us);
+	const char *device = r->type->get_prerequisite(r, 0, need) ? need + strlen("device ") : priv->device;
+	struct env_builder b = begin_audit_argv(program, device, r->stop_timeout_us);
 
-	env_add(&b, "lvm=%s", own->lvm ? "true" : "false");
-	env_add(&b, "reservation=%s", own->reservation ? "true" : "false");
+	env_add(&b, "lvm=%s", priv->lvm ? "true" : "false");
+	env_add(&b, "reservation=%s", priv->reservation ? "true" : "false");
 	job->resource = r;
-	start(job, &b, left_us ?: 1);
+	start_audit_job(job, &b, left_us ?: 1);
 }
 
 static void audit_resources(const struct config *config, const bool selected[RESOURCES_MAX],
-			    enum occasion occasion, struct config_report *report)
+			    enum audit_mode mode, struct config_report *report)
 {
-	ha_time deadline = ha_time_add(clock_boot(), occasion == APPLY ? APPLY_US : CHECK_US);
-	_cleanup_free_ struct job *jobs = calloc(PARALLEL, sizeof *jobs);
+	ha_time deadline = ha_time_add(clock_boottime(), mode == APPLY ? APPLY_US : CHECK_US);
+	_cleanup_free_ struct audit_job *jobs = calloc(PARALLEL, sizeof *jobs);
 	char program[PATH_MAX];
 
-	if (!jobs || program_find(DISK_PROGRAM, program) < 0)
+	if (!jobs || program_find_executable(DISK_PROGRAM, program) < 0)
 		return;
 	for (uint16_t i = 0; i < config->n_resources;) {
 		size_t n = 0;
 
 		for (; i < config->n_resources && n < PARALLEL; i++)
 			if (selected[i] && is_shared_disk(config, &config->resources[i]))
-				start_resource(&jobs[n++], program, &config->resources[i],
+				start_resource_audit(&jobs[n++], program, &config->resources[i],
 					       deadline);
 		for (size_t k = 0; k < n; k++)
-			finish(config, &jobs[k], occasion, report);
+			collect_audit_findings(config, &jobs[k], mode, report);
 	}
 }
 
-static void audit_quorum_disk(const struct config *config, enum occasion occasion,
+static void audit_quorum_disk(const struct config *config, enum audit_mode mode,
 			      struct config_report *report)
 {
 	const struct quorum_disk_config *disk = &config->quorum_disk;
-	struct job job = {0};
+	struct audit_job job = {0};
 	char program[PATH_MAX];
 	struct env_builder b;
 
-	if (!disk->device || program_find(DISK_PROGRAM, program) < 0)
+	if (!disk->device || program_find_executable(DISK_PROGRAM, program) < 0)
 		return;
-	b = begin_arguments(program, disk->device, disk->timeout_us);
+	b = begin_audit_argv(program, disk->device, disk->timeout_us);
 	env_add(&b, "quorum=true");
-	start(&job, &b, QUORUM_US);
-	finish(config, &job, occasion, report);
+	start_audit_job(&job, &b, QUORUM_US);
+	collect_audit_findings(config, &job, mode, report);
 }
 
 /* ---- config check ---- */
 
 /* Returns the index of this machine among the nodes, or a negative number. The daemon goes by the
  * host name unless it is started with another name; then the addresses of the links tell. */
-static int find_own_node(const struct config *config)
+static int find_local_node(const struct config *config)
 {
 	char host[HOST_NAME_MAX + 1] = "";
 	int found = gethostname(host, sizeof host - 1) < 0 ? -1 : config_find_node(config, host);
@@ -240,8 +240,8 @@ static int find_own_node(const struct config *config)
 
 void disk_audit_all(const struct config *config, bool needs_disks, struct config_report *report)
 {
-	int node = find_own_node(config);
-	enum occasion occasion = node < 0      ? CHECK_ELSEWHERE
+	int node = find_local_node(config);
+	enum audit_mode mode = node < 0      ? CHECK_ELSEWHERE
 				 : needs_disks ? CHECK_ON_NODE
 					       : CHECK_WITHOUT_DISKS;
 	bool selected[RESOURCES_MAX] = {false};
@@ -249,40 +249,40 @@ void disk_audit_all(const struct config *config, bool needs_disks, struct config
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		selected[i] = node < 0 ||
 			      may_run_on(config, &config->resources[i], config->nodes[node].name);
-	audit_quorum_disk(config, occasion, report);
-	audit_resources(config, selected, occasion, report);
+	audit_quorum_disk(config, mode, report);
+	audit_resources(config, selected, mode, report);
 }
 
 /* ---- config apply ---- */
 
-static bool is_unchanged(const struct config *from, const struct resource_config *r,
+static bool is_disk_unchanged(const struct config *from, const struct resource_config *r,
 			 const char *node)
 {
 	int index = config_find_resource(from, r->name);
 	const struct resource_config *old = index >= 0 ? &from->resources[index] : NULL;
-	const struct disk_own *is = r->own, *was;
+	const struct disk_priv *new_priv = r->priv, *old_priv;
 
 	if (!old || old->type != r->type || !may_run_on(from, old, node))
 		return false;
-	was = old->own;
-	return strcmp(was->device, is->device) == 0 && was->lvm == is->lvm &&
-	       (was->reservation || !is->reservation);
+	old_priv = old->priv;
+	return strcmp(old_priv->device, new_priv->device) == 0 && old_priv->lvm == new_priv->lvm &&
+	       (old_priv->reservation || !new_priv->reservation);
 }
 
 void disk_audit_list_changes(const struct config *from, const struct config *to, const char *node,
 			     char ret[static DISK_AUDIT_LIST_SIZE])
 {
-	const struct quorum_disk_config *was = &from->quorum_disk, *is = &to->quorum_disk;
+	const struct quorum_disk_config *old_disk = &from->quorum_disk, *new_disk = &to->quorum_disk;
 	size_t n = 0;
 
 	ret[0] = '\0';
-	if (is->device && (strcmp(was->id, is->id) != 0 || was->timeout_us != is->timeout_us))
+	if (new_disk->device && (strcmp(old_disk->id, new_disk->id) != 0 || old_disk->timeout_us != new_disk->timeout_us))
 		n += (size_t)snprintf(ret, DISK_AUDIT_LIST_SIZE, ",q");
 	for (uint16_t i = 0; i < to->n_resources; i++) {
 		const struct resource_config *r = &to->resources[i];
 
 		if (r->type == &resource_disk && may_run_on(to, r, node) &&
-		    !is_unchanged(from, r, node))
+		    !is_disk_unchanged(from, r, node))
 			n += (size_t)snprintf(ret + n, DISK_AUDIT_LIST_SIZE - n, ",%u", i);
 	}
 }

@@ -17,25 +17,25 @@
 #define PATH_SIZE  (PATH_MAX + 64)
 
 /* A number in a file of its own; "off" stands for no limit. False: there is none. */
-static bool read_limit(const char *path, uint64_t *ret_s)
+static bool read_timeout_file(const char *path, uint64_t *ret_s)
 {
 	char text[32];
 
-	if (!file_line(path, text, sizeof text))
+	if (!file_read_line(path, text, sizeof text))
 		return false;
 	if (strcmp(text, "off") != 0)
 		return parse_u64(text, 0, UINT32_MAX, ret_s) >= 0;
-	*ret_s = DISK_WAITS_FOR_EVER;
+	*ret_s = DISK_TIMEOUT_INFINITE;
 	return true;
 }
 
-static void take(struct disk_waits *ret, const char *path, unsigned int tries)
+static void record_longest_timeout(struct disk_io_timeout *ret, const char *path, unsigned int tries)
 {
 	uint64_t s;
 
-	if (!read_limit(path, &s))
+	if (!read_timeout_file(path, &s))
 		return;
-	if (s != DISK_WAITS_FOR_EVER)
+	if (s != DISK_TIMEOUT_INFINITE)
 		s *= tries;
 	if (s <= ret->longest_s)
 		return;
@@ -45,7 +45,7 @@ static void take(struct disk_waits *ret, const char *path, unsigned int tries)
 }
 
 /* An iSCSI disk waits for its session, whose name is a part of its path. */
-static void look_at_session(const char *sys, const char *disk, struct disk_waits *ret)
+static void scan_iscsi_timeout(const char *sys, const char *disk, struct disk_io_timeout *ret)
 {
 	char link[PATH_SIZE], device[PATH_MAX], path[PATH_SIZE];
 	const char *session;
@@ -56,10 +56,10 @@ static void look_at_session(const char *sys, const char *disk, struct disk_waits
 		return;
 	(void)snprintf(path, sizeof path, "%s/class/iscsi_session/%.*s/recovery_tmo", sys,
 		       (int)strcspn(session + 1, "/"), session + 1);
-	take(ret, path, 1);
+	record_longest_timeout(ret, path, 1);
 }
 
-static void look(const char *sys, const char *name, unsigned int depth, struct disk_waits *ret)
+static void scan_device_timeouts(const char *sys, const char *name, unsigned int depth, struct disk_io_timeout *ret)
 {
 	char path[PATH_SIZE], disk[PATH_MAX];
 	const struct dirent *entry;
@@ -72,19 +72,19 @@ static void look(const char *sys, const char *name, unsigned int depth, struct d
 	if (access(path, F_OK) == 0)
 		*strrchr(disk, '/') = '\0';
 	(void)snprintf(path, sizeof path, "%s/device/timeout", disk);
-	take(ret, path, SCSI_TRIES);
-	look_at_session(sys, disk, ret);
+	record_longest_timeout(ret, path, SCSI_TRIES);
+	scan_iscsi_timeout(sys, disk, ret);
 	(void)snprintf(path, sizeof path, "%s/slaves", disk);
 	parts = opendir(path);
 	while (parts && (entry = readdir(parts)))
 		if (entry->d_name[0] != '.')
-			look(sys, entry->d_name, depth + 1, ret);
+			scan_device_timeouts(sys, entry->d_name, depth + 1, ret);
 	if (parts)
 		(void)closedir(parts);
 }
 
-void disk_waits(const char *sys, const char *name, struct disk_waits *ret)
+void disk_find_io_timeout(const char *sys, const char *name, struct disk_io_timeout *ret)
 {
-	*ret = (struct disk_waits){.longest_s = 0};
-	look(sys, name, 0, ret);
+	*ret = (struct disk_io_timeout){.longest_s = 0};
+	scan_device_timeouts(sys, name, 0, ret);
 }

@@ -9,15 +9,15 @@
 
 #include <stdint.h>
 
-#define DISK_WAITS_FOR_EVER UINT64_MAX
+#define DISK_TIMEOUT_INFINITE UINT64_MAX
 
-struct disk_waits {
+struct disk_io_timeout {
 	uint64_t longest_s; /* 0: nothing is known of it */
 	char setting[256];  /* the file with the time limit that makes it so long */
 	unsigned int tries; /* how often that time is waited */
 };
 
 /* Of a block device and of all that it is made of. `sys`: "/sys". */
-void disk_waits(const char *sys, const char *name, struct disk_waits *ret);
+void disk_find_io_timeout(const char *sys, const char *name, struct disk_io_timeout *ret);
 
 #endif

@@ -18,15 +18,15 @@ static const struct {
 	[CAUSE_CONFLICT] = {true, "GROUPFAILOVER"}, [CAUSE_MONITOR] = {true, "GROUPFAILOVER"},
 	[CAUSE_FAILBACK] = {true, "GROUPMOVE"},	    [CAUSE_LEAVE] = {true, "SERVERSHUTDOWN"},
 	[CAUSE_RESTART] = {false, "GROUPRESTART"},  [CAUSE_GATE] = {true, "GROUPFAILOVER"},
-	[CAUSE_TOGETHER] = {true, "GROUPMOVE"},	    [CAUSE_LINK] = {true, "GROUPFAILOVER"},
+	[CAUSE_COLOCATION] = {true, "GROUPMOVE"},	    [CAUSE_LINK] = {true, "GROUPFAILOVER"},
 };
 
-const char *exec_env_event(uint8_t cause)
+const char *exec_env_clp_event(uint8_t cause)
 {
 	return cause < CAUSE_COUNT_ && causes[cause].failover ? "FAILOVER" : "START";
 }
 
-const char *exec_env_factor(const struct exec_context *context)
+const char *exec_env_clp_factor(const struct exec_context *context)
 {
 	const char *factor = context->cause < CAUSE_COUNT_ ? causes[context->cause].factor : NULL;
 
@@ -41,7 +41,7 @@ const char *exec_env_factor(const struct exec_context *context)
 	return factor ? factor : context->wanted_online ? "GROUPMOVE" : "GROUPSTOP";
 }
 
-struct env_builder env_begin(char **base)
+struct env_builder env_builder_init(char **base)
 {
 	struct env_builder b = {.env = base ? base : calloc(1, sizeof(char *))};
 
@@ -70,12 +70,12 @@ void env_add(struct env_builder *b, const char *format, ...)
 	b->n++;
 }
 
-char **env_end(struct env_builder *b)
+char **env_builder_finish(struct env_builder *b)
 {
 	return b->failed ? exec_env_free(b->env) : b->env;
 }
 
-static void add_common(struct env_builder *b, const struct exec_context *context)
+static void add_common_variables(struct env_builder *b, const struct exec_context *context)
 {
 	struct utsname os = {.sysname = "Linux"};
 
@@ -97,15 +97,15 @@ static void add_common(struct env_builder *b, const struct exec_context *context
 
 char **exec_env_new(const struct exec_context *context)
 {
-	struct env_builder b = env_begin(NULL);
+	struct env_builder b = env_builder_init(NULL);
 
-	add_common(&b, context);
-	env_add(&b, "CLP_EVENT=%s", exec_env_event(context->cause));
+	add_common_variables(&b, context);
+	env_add(&b, "CLP_EVENT=%s", exec_env_clp_event(context->cause));
 	if (context->stop) {
-		env_add(&b, "CLP_FACTOR=%s", exec_env_factor(context));
+		env_add(&b, "CLP_FACTOR=%s", exec_env_clp_factor(context));
 		env_add(&b, "CLP_LASTACTION=NONE");
 	}
-	return env_end(&b);
+	return env_builder_finish(&b);
 }
 
 char **exec_env_free(char **env)

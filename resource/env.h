@@ -14,13 +14,13 @@ struct env_builder {
 	bool failed;
 };
 /* `base` is taken over; NULL: nothing yet. */
-struct env_builder env_begin(char **base);
+struct env_builder env_builder_init(char **base);
 void env_add(struct env_builder *b, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Allocated NULL-terminated vector; NULL: -ENOMEM, and nothing is left of it. */
-char **env_end(struct env_builder *b);
+char **env_builder_finish(struct env_builder *b);
 
 /* For the tables in tests. */
-const char *exec_env_event(uint8_t cause);
-const char *exec_env_factor(const struct exec_context *context);
+const char *exec_env_clp_event(uint8_t cause);
+const char *exec_env_clp_factor(const struct exec_context *context);
 
 #endif

@@ -3,7 +3,7 @@
 #include "resource/env.h"
 #include "resource/types.h"
 
-struct exec_own {
+struct exec_priv {
 	char **start, **stop;
 	char **promote, **demote; /* both or none */
 	char *user;		  /* NULL: root */
@@ -12,102 +12,102 @@ struct exec_own {
 
 /* clang-format off */
 static const struct config_key keys[] = {
-	{KEY("start", command), OWN(exec_own, start), BESIDE(exec_own, user),
+	{KEY("start", command), PRIV_AT(exec_priv, start), AUX_AT(exec_priv, user),
 	 .min = 1, .max = CONFIG_ARGV_MAX,
 	 .required = true, .help = "program that starts the resource, with arguments"},
-	{KEY("stop", command), OWN(exec_own, stop), BESIDE(exec_own, user),
+	{KEY("stop", command), PRIV_AT(exec_priv, stop), AUX_AT(exec_priv, user),
 	 .min = 1, .max = CONFIG_ARGV_MAX,
 	 .required = true, .help = "program that stops the resource, with arguments"},
 	RESOURCE_EVERYWHERE,
-	{KEY("promote", command), OWN(exec_own, promote), BESIDE(exec_own, user),
+	{KEY("promote", command), PRIV_AT(exec_priv, promote), AUX_AT(exec_priv, user),
 	 .min = 1, .max = CONFIG_ARGV_MAX},
-	{KEY("demote", command), OWN(exec_own, demote), BESIDE(exec_own, user),
+	{KEY("demote", command), PRIV_AT(exec_priv, demote), AUX_AT(exec_priv, user),
 	 .min = 1, .max = CONFIG_ARGV_MAX},
-	{KEY("user", account), OWN(exec_own, user)},
-	{KEY("watch_processes", bool), OWN(exec_own, watch_processes), .live = true,
-	 .fallback = "true"},
+	{KEY("user", account), PRIV_AT(exec_priv, user)},
+	{KEY("watch_processes", bool), PRIV_AT(exec_priv, watch_processes), .live = true,
+	 .default_value = "true"},
 	RESOURCE_VERIFY_STOP,
-	RESOURCE_LIMITS(MS(100), HOURS(24), "30m"),
+	RESOURCE_TIMEOUT_KEYS(MS(100), HOURS(24), "30m"),
 	{.name = NULL},
 };
 /* clang-format on */
 
-static bool need(const struct resource_config *r, unsigned int i,
-		 char ret[static RESOURCE_NEED_SIZE])
+static bool get_required_program(const struct resource_config *r, unsigned int i,
+		 char ret[static RESOURCE_PREREQ_SIZE])
 {
-	const struct exec_own *own = r->own;
-	char *const *const argv[] = {own->start, own->stop, own->promote, own->demote};
+	const struct exec_priv *priv = r->priv;
+	char *const *const argv[] = {priv->start, priv->stop, priv->promote, priv->demote};
 
-	if (i >= (own->promote && own->demote ? 4 : 2))
+	if (i >= (priv->promote && priv->demote ? 4 : 2))
 		return false;
-	(void)snprintf(ret, RESOURCE_NEED_SIZE, "program %s", argv[i][0]);
+	(void)snprintf(ret, RESOURCE_PREREQ_SIZE, "program %s", argv[i][0]);
 	return true;
 }
 
-static void check(const struct config *config, uint16_t index, struct config_report *report)
+static void check_exec_config(const struct config *config, uint16_t index, struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[index];
-	const struct exec_own *own = r->own;
+	const struct exec_priv *priv = r->priv;
 
-	if (!own->promote != !own->demote)
+	if (!priv->promote != !priv->demote)
 		config_error(report, CONFIG_RESOURCE, r, "%s is missing: set both or neither",
-			     own->promote ? "demote" : "promote");
-	else if (own->promote && !r->everywhere)
+			     priv->promote ? "demote" : "promote");
+	else if (priv->promote && !r->everywhere)
 		config_error(report, CONFIG_RESOURCE, r,
 			     "promote is for a resource that runs on all nodes. Set everywhere = "
 			     "true, or remove promote and demote");
 }
 
-static bool promotes(const struct resource_config *resource)
+static bool is_promotable(const struct resource_config *resource)
 {
-	return ((const struct exec_own *)resource->own)->promote;
+	return ((const struct exec_priv *)resource->priv)->promote;
 }
 
 /* ---- work ---- */
 
-static int run(const struct resource_order *order)
+static int run_configured_command(const struct resource_command *cmd)
 {
-	const struct exec_own *own = order->own;
-	struct exec_context context = order->context;
-	char *const *const argv[] = {own->start, own->stop, own->promote, own->demote};
-	struct proc_program program = {.argv = argv[2 * order->role + order->stop],
-				       .user = own->user};
+	const struct exec_priv *priv = cmd->priv;
+	struct exec_context context = cmd->context;
+	char *const *const argv[] = {priv->start, priv->stop, priv->promote, priv->demote};
+	struct proc_program program = {.argv = argv[2 * cmd->role_change + cmd->stop],
+				       .user = priv->user};
 	char **env;
 	int r;
 
-	context.user = own->user;
+	context.user = priv->user;
 	program.env = env = exec_env_new(&context);
-	r = resources_run_program(order, &program);
+	r = resources_run_program(cmd, &program);
 	(void)exec_env_free(env);
 	return r;
 }
 
-static bool by_processes(const struct resource_config *resource)
+static bool watches_processes(const struct resource_config *resource)
 {
-	return ((const struct exec_own *)resource->own)->watch_processes;
+	return ((const struct exec_priv *)resource->priv)->watch_processes;
 }
 
-static void footprint(const struct resource_config *resource, const void *,
+static void add_footprint_options(const struct resource_config *resource, const void *,
 		      struct env_builder *options)
 {
-	const struct exec_own *own = resource->own;
-	char *const *command = own->promote ? own->promote : own->start;
+	const struct exec_priv *priv = resource->priv;
+	char *const *command = priv->promote ? priv->promote : priv->start;
 
 	env_add(options, "script=%s", command[0]);
-	for (char *const *word = command + 1; *word; word++)
-		env_add(options, "word=%s", *word);
+	for (char *const *arg = command + 1; *arg; arg++)
+		env_add(options, "word=%s", *arg);
 }
 
 const struct resource_type resource_exec = {
 	.name = "exec",
 	.keys = keys,
-	.own_size = sizeof(struct exec_own),
-	.check = check,
-	.need = need,
-	.promotes = promotes,
-	.run = run,
-	.cannot = {"cannot start a process", "cannot start a process"},
-	.kill = resources_end_program,
-	.by_processes = by_processes,
-	.footprint = footprint,
+	.priv_size = sizeof(struct exec_priv),
+	.check = check_exec_config,
+	.get_prerequisite = get_required_program,
+	.is_promotable = is_promotable,
+	.start_stop = run_configured_command,
+	.error_prefix = {"cannot start a process", "cannot start a process"},
+	.kill = resources_kill_program,
+	.watches_processes = watches_processes,
+	.footprint = add_footprint_options,
 };

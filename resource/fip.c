@@ -15,51 +15,51 @@
 
 /* ---- who has an address: what is kept for resources_ask() ---- */
 
-struct question {
+struct group_probe {
 	uint32_t operation;
-	unsigned int left; /* answers that are missing */
+	unsigned int pending; /* answers that are missing */
 	uint8_t result;	   /* enum asked_result */
 	char text[NET_TEXT_SIZE];
 };
 
 /* By number of the resource, which has one at a time. */
-struct questions {
-	struct question *of[NET_FIPS_MAX];
+struct probe_table {
+	struct group_probe *by_number[NET_FIPS_MAX];
 };
 
-static_assert((int)ASKED_UNCONFIRMED == NET_ASKED_UNCONFIRMED &&
-		      (int)ASKED_NOBODY == NET_ASKED_NOBODY &&
-		      (int)ASKED_ANSWERED == NET_ASKED_ANSWERED &&
-		      (int)ASKED_CLAIMED == NET_ASKED_CLAIMED &&
-		      (int)ASKED_FOREIGN == NET_ASKED_FOREIGN,
+static_assert((int)ADDRESS_PROBE_UNCONFIRMED == NET_QUERY_UNCONFIRMED &&
+		      (int)ADDRESS_PROBE_NO_REPLY == NET_QUERY_FREE &&
+		      (int)ADDRESS_PROBE_REPLIED == NET_QUERY_IN_USE &&
+		      (int)ADDRESS_PROBE_CLAIMED == NET_QUERY_CLAIMED &&
+		      (int)ADDRESS_PROBE_FOREIGN == NET_QUERY_FOREIGN,
 	      "net/ says it by the same numbers");
 
-static void answer(struct resources *resources, const struct question *q)
+static void post_probe_result(struct resources *resources, const struct group_probe *q)
 {
-	const struct resource_host *host = resources_host(resources);
+	const struct resource_context *ctx = resources_get_context(resources);
 
-	host->post(
+	ctx->post(
 		&(struct core_event){
-			.type = CORE_EVENT_ASKED,
+			.type = CORE_EVENT_ADDRESS_PROBED,
 			.asked = {.operation = q->operation, .result = q->result, .text = q->text}},
-		host->userdata);
+		ctx->userdata);
 }
 
 /* One answer more. */
-static void take(struct resources *resources, struct question *q, uint8_t result, const char *text)
+static void merge_probe_reply(struct resources *resources, struct group_probe *q, uint8_t result, const char *text)
 {
-	static const int rank[ASKED_RESULT_COUNT_] = {[ASKED_CLAIMED] = 1,
-						      [ASKED_UNCONFIRMED] = 2,
-						      [ASKED_FOREIGN] = 3,
-						      [ASKED_ANSWERED] = 4};
+	static const int rank[ADDRESS_PROBE_RESULT_COUNT_] = {[ADDRESS_PROBE_CLAIMED] = 1,
+						      [ADDRESS_PROBE_UNCONFIRMED] = 2,
+						      [ADDRESS_PROBE_FOREIGN] = 3,
+						      [ADDRESS_PROBE_REPLIED] = 4};
 
 	if (rank[result] > rank[q->result]) {
 		q->result = result;
 		(void)snprintf(q->text, sizeof q->text, "%s", text);
 	}
-	if (--q->left > 0)
+	if (--q->pending > 0)
 		return;
-	answer(resources, q);
+	post_probe_result(resources, q);
 	free(q);
 }
 
@@ -67,89 +67,89 @@ static void take(struct resources *resources, struct question *q, uint8_t result
  * Returns the number of the group's addresses that can be probed, and their resources in `ret`. An
  * address on `lo` or on a link that is down must not keep the others from deciding (rule A5).
  */
-static uint16_t find_probeable(const struct resource_host *host, uint16_t group,
+static uint16_t find_probeable_addresses(const struct resource_context *ctx, uint16_t group,
 			       uint16_t ret[RESOURCES_MAX])
 {
 	uint16_t n = 0;
 
-	for (uint16_t i = 0; i < host->config->n_resources; i++) {
-		const struct resource_config *resource = &host->config->resources[i];
+	for (uint16_t i = 0; i < ctx->config->n_resources; i++) {
+		const struct resource_config *resource = &ctx->config->resources[i];
 
 		if (resource->group == group && resource->fip &&
-		    net_fip_can_ask(host->net, resource->fip))
+		    net_fip_can_probe(ctx->net, resource->fip))
 			ret[n++] = i;
 	}
 	return n;
 }
 
-void resources_ask(struct resources *resources, const struct core_action *action)
+void resources_probe_addresses(struct resources *resources, const struct core_action *action)
 {
-	const struct resource_host *host = resources_host(resources);
-	struct questions *all = resources_state(resources, &resource_fip);
-	struct question *q = calloc(1, sizeof *q);
-	uint16_t probeable[RESOURCES_MAX], n = find_probeable(host, action->ask.group, probeable);
-	ha_time now = clock_boot();
+	const struct resource_context *ctx = resources_get_context(resources);
+	struct probe_table *all = resources_get_driver_state(resources, &resource_fip);
+	struct group_probe *q = calloc(1, sizeof *q);
+	uint16_t probeable[RESOURCES_MAX], n = find_probeable_addresses(ctx, action->address_probe.group, probeable);
+	ha_time now = clock_boottime();
 
 	if (!q) {
-		answer(resources,
-		       &(struct question){.operation = action->ask.operation, .text = "no memory"});
+		post_probe_result(resources,
+		       &(struct group_probe){.operation = action->address_probe.operation, .text = "no memory"});
 		return;
 	}
-	*q = (struct question){.operation = action->ask.operation,
-			       .left = 1, /* until all were asked */
-			       .result = ASKED_NOBODY};
+	*q = (struct group_probe){.operation = action->address_probe.operation,
+			       .pending = 1, /* until all were asked */
+			       .result = ADDRESS_PROBE_NO_REPLY};
 	for (uint16_t i = 0; i < n; i++) {
-		const struct resource_config *resource = &host->config->resources[probeable[i]];
-		uint16_t number = resources_number(resources, probeable[i]);
-		bool chosen = i == (action->ask.claim ? 0 : action->ask.turn % n);
-		const struct net_question question = {.claim = action->ask.claim,
-						      .wait_us = action->ask.wait_us,
-						      .listen = action->ask.listen ||
-								!(chosen || action->ask.all),
-						      .unicast = action->ask.unicast,
-						      .peer = action->ask.peer,
-						      .turn = action->ask.turn / n};
+		const struct resource_config *resource = &ctx->config->resources[probeable[i]];
+		uint16_t number = resources_index_to_number(resources, probeable[i]);
+		bool chosen = i == (action->address_probe.claim ? 0 : action->address_probe.address_index % n);
+		const struct net_query probe = {.claim = action->address_probe.claim,
+						      .wait_us = action->address_probe.wait_us,
+						      .listen = action->address_probe.listen ||
+								!(chosen || action->address_probe.all),
+						      .unicast = action->address_probe.unicast,
+						      .peer = action->address_probe.peer,
+						      .peer_index = action->address_probe.address_index / n};
 		int r;
 
 		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the initial count keeps q alive */
-		q->left++;
-		r = net_fip_ask(host->net, number, resource->fip, &question, now);
+		q->pending++;
+		r = net_fip_start_query(ctx->net, number, resource->fip, &probe, now);
 		if (r < 0)
-			take(resources, q, ASKED_UNCONFIRMED, strerror(-r));
+			merge_probe_reply(resources, q, ADDRESS_PROBE_UNCONFIRMED, strerror(-r));
 		else
-			all->of[number] = q;
+			all->by_number[number] = q;
 	}
 	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): only this drops the initial count */
-	take(resources, q, n ? ASKED_NOBODY : ASKED_UNCONFIRMED,
+	merge_probe_reply(resources, q, n ? ADDRESS_PROBE_NO_REPLY : ADDRESS_PROBE_UNCONFIRMED,
 	     n ? "" : "no address can be probed");
 }
 
 /* NET_EVENT_ASKED */
-static void questions_answered(struct resources *resources, const struct net_event *event)
+static void on_probe_reply(struct resources *resources, const struct net_event *event)
 {
-	struct questions *all = resources_state(resources, &resource_fip);
-	struct question *q = all->of[event->fip];
+	struct probe_table *all = resources_get_driver_state(resources, &resource_fip);
+	struct group_probe *q = all->by_number[event->fip];
 
-	all->of[event->fip] = NULL;
+	all->by_number[event->fip] = NULL;
 	if (q)
-		take(resources, q, event->asked, event->text);
+		merge_probe_reply(resources, q, event->query_result, event->text);
 }
 
 /* As resource_type.begin and .end. */
-static int questions_begin(struct resources *resources, void **ret_state)
+static int probe_table_new(struct resources *resources, void **ret_state)
 {
 	(void)resources;
-	*ret_state = calloc(1, sizeof(struct questions));
+	*ret_state = calloc(1, sizeof(struct probe_table));
 	return *ret_state ? 0 : -ENOMEM;
 }
 
-static void questions_end(void *state)
+static void probe_table_free(void *state)
 {
-	struct questions *all = state;
+	struct probe_table *all = state;
 
 	for (size_t i = 0; i < NET_FIPS_MAX; i++)
-		if (all->of[i] && --all->of[i]->left == 0)
-			free(all->of[i]);
+		if (all->by_number[i] && --all->by_number[i]->pending == 0)
+			free(all->by_number[i]);
 	free(all);
 }
 
@@ -165,7 +165,7 @@ static bool is_loopback(int family, const union config_address *address)
 }
 
 /* IPv4 addresses of a subnet that no host can have. */
-static bool host_part_reserved(const struct in_addr *address, uint64_t prefix)
+static bool is_network_or_broadcast(const struct in_addr *address, uint64_t prefix)
 {
 	uint32_t host_mask = prefix < 31 ? UINT32_MAX >> prefix : 0;
 	uint32_t host = ntohl(address->s_addr) & host_mask;
@@ -174,7 +174,7 @@ static bool host_part_reserved(const struct in_addr *address, uint64_t prefix)
 }
 
 /* The prefix behind the '/' of an address, 0 if there is none. */
-static int parse_prefix(const char *text, int family, uint64_t *ret_prefix, struct config_why *why)
+static int parse_prefix(const char *text, int family, uint64_t *ret_prefix, struct config_errmsg *err)
 {
 	uint64_t max = family == AF_INET ? 32 : 128;
 
@@ -182,37 +182,37 @@ static int parse_prefix(const char *text, int family, uint64_t *ret_prefix, stru
 	if (!text)
 		return 0;
 	if (parse_u64(text + 1, 1, max, ret_prefix) < 0)
-		return config_why_set(why, "the prefix after / must be a number from 1 to %" PRIu64,
+		return config_set_errmsg(err, "the prefix after / must be a number from 1 to %" PRIu64,
 				      max);
 	return 0;
 }
 
-static int parse_address(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_address(const struct config_slot *slot, const char *text, struct config_errmsg *err)
 {
 	struct net_fip_config *fip = slot->field;
 	char host[INET6_ADDRSTRLEN + 1];
 	const char *slash = strchr(text, '/');
 	size_t n = slash ? (size_t)(slash - text) : strlen(text);
 	union config_address address;
-	const char *useless = NULL;
+	const char *problem = NULL;
 	uint64_t prefix;
 	int family;
 
 	(void)snprintf(host, sizeof host, "%.*s", n < sizeof host ? (int)n : 0, text);
-	family = config_address_parse(host, &address, &useless);
+	family = config_address_parse(host, &address, &problem);
 	if (family < 0)
-		return config_why_set(why,
+		return config_set_errmsg(err,
 				      "must be an IPv4 or IPv6 address with or without prefix, "
 				      "such as \"10.0.0.100/24\"");
-	if (useless)
-		return config_why_set(why, "%s", useless);
+	if (problem)
+		return config_set_errmsg(err, "%s", problem);
 	if (is_loopback(family, &address))
-		return config_why_set(why,
+		return config_set_errmsg(err,
 				      "a loopback address cannot be reached from other machines");
-	if (parse_prefix(slash, family, &prefix, why) < 0)
+	if (parse_prefix(slash, family, &prefix, err) < 0)
 		return -EINVAL;
-	if (family == AF_INET && prefix && host_part_reserved(&address.v4, prefix))
-		return config_why_set(why,
+	if (family == AF_INET && prefix && is_network_or_broadcast(&address.v4, prefix))
+		return config_set_errmsg(err,
 				      "this is the network or broadcast address of the subnet");
 	fip->family = family;
 	fip->prefix = (uint8_t)prefix;
@@ -244,18 +244,18 @@ static const struct config_type address = {.expect = "an address in quotes",
 static const struct config_type rules;
 
 /* The keys `routes` and `rules` fill one list. */
-static int parse_route(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_route(const struct config_slot *slot, const char *text, struct config_errmsg *err)
 {
 	struct net_route **list = slot->field, *more, route;
-	char own[NET_ROUTE_STRLEN], other[NET_ROUTE_STRLEN];
-	uint8_t *n = config_beside(slot);
+	char buf[NET_ROUTE_STRLEN], other[NET_ROUTE_STRLEN];
+	uint8_t *n = config_get_aux_field(slot);
 
-	if (net_route_parse(text, slot->key->type == &rules, &route, own) < 0)
-		return config_why_set(why, "%s", own);
+	if (net_route_parse(text, slot->key->type == &rules, &route, buf) < 0)
+		return config_set_errmsg(err, "%s", buf);
 	for (uint8_t i = 0; i < *n; i++)
-		if (strcmp(net_route_format(own, &route), net_route_format(other, &(*list)[i])) ==
+		if (strcmp(net_route_format(buf, &route), net_route_format(other, &(*list)[i])) ==
 		    0)
-			return config_why_set(why, "listed twice");
+			return config_set_errmsg(err, "listed twice");
 	more = reallocarray(*list, *n + 1U, sizeof *more);
 	if (!more)
 		return -ENOMEM;
@@ -267,12 +267,12 @@ static int parse_route(const struct config_slot *slot, const char *text, struct 
 static void print_routes(struct config_slot *slot)
 {
 	const struct net_route *list = *(struct net_route *const *)slot->field;
-	const uint8_t *n = config_beside(slot);
+	const uint8_t *n = config_get_aux_field(slot);
 	char text[NET_ROUTE_STRLEN];
 
 	for (uint8_t i = 0; i < *n; i++)
 		if (list[i].rule == (slot->key->type == &rules))
-			config_put_element(slot, net_route_format(text, &list[i]));
+			config_put_list_element(slot, net_route_format(text, &list[i]));
 }
 
 static void free_routes(void *field)
@@ -310,30 +310,30 @@ static const struct config_type rules = ROUTES("table 100");
 
 /* clang-format off */
 static const struct config_key keys[] = {
-	{.name = "address", .type = &address, OWN(net_fip_config, family), .required = true,
+	{.name = "address", .type = &address, PRIV_AT(net_fip_config, family), .required = true,
 	 .help = "floating IP, such as 10.0.0.100/24"},
-	{KEY("interface", interface_name), OWN(net_fip_config, interface)},
-	{KEY("check", duration_ms), OWN(net_fip_config, check_ms), .live = true, .max = SECONDS(10),
-	 .fallback = "300ms"},
-	{KEY("refresh", duration_s), OWN(net_fip_config, refresh_s), .live = true, .max = HOURS(24),
-	 .fallback = "1m"},
-	{KEY("uplinks", interfaces), OWN(net_fip_config, uplinks), .live = true, .min = 1,
+	{KEY("interface", interface_name), PRIV_AT(net_fip_config, interface)},
+	{KEY("check", duration_ms), PRIV_AT(net_fip_config, check_ms), .live = true, .max = SECONDS(10),
+	 .default_value = "300ms"},
+	{KEY("refresh", duration_s), PRIV_AT(net_fip_config, refresh_s), .live = true, .max = HOURS(24),
+	 .default_value = "1m"},
+	{KEY("uplinks", interfaces), PRIV_AT(net_fip_config, uplinks), .live = true, .min = 1,
 	 .max = UPLINKS_MAX},
-	{KEY("link_timeout", duration), OWN(net_fip_config, link_timeout_us), .live = true,
-	 .max = HOURS(1), .fallback = "300ms"},
-	{KEY("source", bool), OWN(net_fip_config, source), .live = true, .fallback = "false"},
-	{.name = "routes", .type = &routes, OWN(net_fip_config, routes),
-	 BESIDE(net_fip_config, n_routes), .live = true, .min = 1, .max = NET_ROUTES_MAX},
-	{.name = "rules", .type = &rules, OWN(net_fip_config, routes),
-	 BESIDE(net_fip_config, n_routes), .live = true, .min = 1, .max = NET_ROUTES_MAX},
-	RESOURCE_LIMITS(SECONDS(1), HOURS(1), "15s"),
+	{KEY("link_timeout", duration), PRIV_AT(net_fip_config, link_timeout_us), .live = true,
+	 .max = HOURS(1), .default_value = "300ms"},
+	{KEY("source", bool), PRIV_AT(net_fip_config, source), .live = true, .default_value = "false"},
+	{.name = "routes", .type = &routes, PRIV_AT(net_fip_config, routes),
+	 AUX_AT(net_fip_config, n_routes), .live = true, .min = 1, .max = NET_ROUTES_MAX},
+	{.name = "rules", .type = &rules, PRIV_AT(net_fip_config, routes),
+	 AUX_AT(net_fip_config, n_routes), .live = true, .min = 1, .max = NET_ROUTES_MAX},
+	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(1), "15s"),
 	{.name = NULL},
 };
 /* clang-format on */
 
 /* ---- checks ---- */
 
-static bool same_address(const struct net_fip_config *a, const struct net_fip_config *b)
+static bool is_same_address(const struct net_fip_config *a, const struct net_fip_config *b)
 {
 	if (a->family != b->family)
 		return false;
@@ -342,7 +342,7 @@ static bool same_address(const struct net_fip_config *a, const struct net_fip_co
 	return IN6_ARE_ADDR_EQUAL(&a->address.v6, &b->address.v6);
 }
 
-static bool fip_is_link(const struct net_fip_config *fip, const struct sockaddr_storage *link)
+static bool is_link_address(const struct net_fip_config *fip, const struct sockaddr_storage *link)
 {
 	struct net_fip_config other = {.family = link->ss_family};
 
@@ -350,24 +350,24 @@ static bool fip_is_link(const struct net_fip_config *fip, const struct sockaddr_
 		other.address.v4 = ((const struct sockaddr_in *)link)->sin_addr;
 	else
 		other.address.v6 = ((const struct sockaddr_in6 *)link)->sin6_addr;
-	return same_address(fip, &other);
+	return is_same_address(fip, &other);
 }
 
-static void check(const struct config *config, uint16_t i, struct config_report *report)
+static void check_fip_config(const struct config *config, uint16_t i, struct config_report *report)
 {
 	const struct resource_config *resource = &config->resources[i];
 	const struct net_fip_config *fip = resource->fip;
-	uint64_t least = fip->check_ms * USEC_PER_MSEC + USEC_PER_SEC;
+	uint64_t min_us = fip->check_ms * USEC_PER_MSEC + USEC_PER_SEC;
 	char is[DURATION_STRLEN], must[DURATION_STRLEN];
 
 	for (uint16_t k = 0; k < i; k++)
-		if (config->resources[k].fip && same_address(fip, config->resources[k].fip))
+		if (config->resources[k].fip && is_same_address(fip, config->resources[k].fip))
 			config_error(report, CONFIG_RESOURCE, resource,
 				     "resource \"%s\" has the same address",
 				     config->resources[k].name);
 	for (uint8_t n = 0; n < config->n_nodes; n++)
 		for (uint8_t k = 0; k < config->nodes[n].n_links; k++)
-			if (fip_is_link(fip, &config->nodes[n].link[k]))
+			if (is_link_address(fip, &config->nodes[n].link[k]))
 				config_error(report, CONFIG_RESOURCE, resource,
 					     "node \"%s\" uses this address in links. Use an "
 					     "address that belongs to no machine",
@@ -377,155 +377,155 @@ static void check(const struct config *config, uint16_t i, struct config_report 
 		config_error(report, CONFIG_RESOURCE, resource,
 			     "key \"interface\" is missing. A link-local address could be on any "
 			     "interface");
-	if (resource->start_timeout_us < least)
+	if (resource->start_timeout_us < min_us)
 		config_report_error(
 			report, resource->line,
 			"resource \"%s\": start_timeout = \"%s\" must be at least \"%s\", which is "
 			"check (%" PRIu32 " ms) and one second",
 			resource->name, format_duration(is, resource->start_timeout_us),
-			format_duration(must, least), fip->check_ms);
+			format_duration(must, min_us), fip->check_ms);
 }
 
 /* ---- work ---- */
 
-static int start(const struct resource_order *order)
+static int start_fip(const struct resource_command *cmd)
 {
-	const struct resource_host *host = resources_host(order->resources);
-	struct net_fip_config fip = *(const struct net_fip_config *)order->own;
+	const struct resource_context *ctx = resources_get_context(cmd->resources);
+	struct net_fip_config fip = *(const struct net_fip_config *)cmd->priv;
 	int r;
 
 	/* The address expires by itself, for where the kernel does not cut it off. Whole seconds,
 	 * and never shorter than the lease that it is held by. */
-	fip.lifetime_s = (uint32_t)(host->config->timing.lease_us / USEC_PER_SEC) + 2;
-	r = net_fip_start(host->net, order->number, &fip, order->proven, clock_boot());
+	fip.lifetime_s = (uint32_t)(ctx->config->timing.lease_us / USEC_PER_SEC) + 2;
+	r = net_fip_start(ctx->net, cmd->number, &fip, cmd->exclusive, clock_boottime());
 	return r < 0 ? r : 0;
 }
 
 /* Rule K12: protected until it is surely gone. What a former agent left is unknown to net/. */
-static int stop(const struct resource_order *order)
+static int stop_fip(const struct resource_command *cmd)
 {
-	const struct resource_host *host = resources_host(order->resources);
-	int r = net_fip_stop(host->net, order->number);
+	const struct resource_context *ctx = resources_get_context(cmd->resources);
+	int r = net_fip_stop(ctx->net, cmd->number);
 
-	if (r >= 0 && order->leftover)
-		r = net_clean(host->net, order->own, 1);
+	if (r >= 0 && cmd->orphan)
+		r = net_remove_orphans(ctx->net, cmd->priv, 1);
 	if (r >= 0) /* one that others have put here answers as well (rule G24) */
-		r = net_remove_stray(host->net, order->own, clock_boot());
+		r = net_remove_local_dup(ctx->net, cmd->priv, clock_boottime());
 	if (r < 0)
 		return r;
-	host->unprotect(order->own, host->userdata);
+	ctx->unprotect(cmd->priv, ctx->userdata);
 	return RESOURCE_DONE;
 }
 
 /* The start fails if the resources that the address depends on have not brought its interface. An
  * address that depends on none waits for the interface (G16). */
-static bool misses_place(const struct resource_order *order)
+static bool fail_if_interface_missing(const struct resource_command *cmd)
 {
-	const struct resource_host *host = resources_host(order->resources);
-	struct net_place place;
+	const struct resource_context *ctx = resources_get_context(cmd->resources);
+	struct net_fip_location place;
 
-	if (order->config->n_deps == 0 || net_fip_place(host->net, order->own, &place) >= 0)
+	if (cmd->config->n_deps == 0 || net_fip_locate(ctx->net, cmd->priv, &place) >= 0)
 		return false;
-	resources_ended(order->resources, order->number, false, place.text);
+	resources_report_outcome(cmd->resources, cmd->number, false, place.text);
 	return true;
 }
 
-static int run(const struct resource_order *order)
+static int start_stop_fip(const struct resource_command *cmd)
 {
-	if (order->stop)
-		return stop(order);
-	return misses_place(order) ? 0 : start(order);
+	if (cmd->stop)
+		return stop_fip(cmd);
+	return fail_if_interface_missing(cmd) ? 0 : start_fip(cmd);
 }
 
-static int end_start(const struct resource_order *order)
+static int abort_fip_start(const struct resource_command *cmd)
 {
-	if (!order->running)
+	if (!cmd->pending)
 		return 0; /* its answer is in the queue */
-	if (stop(order) < 0)
+	if (stop_fip(cmd) < 0)
 		log_debug("an address stays until the stop that follows a failed start");
 	return RESOURCE_DONE;
 }
 
-static void renew(const struct resource_order *order)
+static void reload_fip(const struct resource_command *cmd)
 {
-	int r = net_fip_change(resources_host(order->resources)->net, order->number, order->own,
-			       clock_boot());
+	int r = net_fip_reconfigure(resources_get_context(cmd->resources)->net, cmd->number, cmd->priv,
+			       clock_boottime());
 
 	if (r < 0)
 		log_warning("cannot change the routes of resource %s: %s. It keeps the old ones",
-			    order->config->name, strerror(-r));
+			    cmd->config->name, strerror(-r));
 }
 
 /* Looks after an address again that the kernel has kept. -EALREADY: that has never stopped. */
-static int look(const struct resource_order *order)
+static int adopt_existing_fip(const struct resource_command *cmd)
 {
-	int r = start(order);
+	int r = start_fip(cmd);
 
 	if (r == -EALREADY)
-		resources_ended(order->resources, order->number, true, "");
+		resources_report_outcome(cmd->resources, cmd->number, true, "");
 	else if (r < 0)
-		resources_lost(order->resources, order->number, strerror(-r));
+		resources_report_lost(cmd->resources, cmd->number, strerror(-r));
 	return 0;
 }
 
-static void tell(struct resources *resources, const struct net_event *event)
+static void handle_net_event(struct resources *resources, const struct net_event *event)
 {
-	const struct resource_host *host = resources_host(resources);
+	const struct resource_context *ctx = resources_get_context(resources);
 
 	switch (event->type) {
 	case NET_EVENT_ADDRESSES_CHANGED:
 	case NET_EVENT_LINKS_CHANGED:
-		host->network_changed(event->type == NET_EVENT_ADDRESSES_CHANGED, host->userdata);
+		ctx->network_changed(event->type == NET_EVENT_ADDRESSES_CHANGED, ctx->userdata);
 		break;
 	case NET_EVENT_STARTED:
 	case NET_EVENT_FAILED:
-		resources_ended(resources, event->fip, event->type == NET_EVENT_STARTED,
+		resources_report_outcome(resources, event->fip, event->type == NET_EVENT_STARTED,
 				event->text);
 		break;
 	case NET_EVENT_ANNOUNCED:
-		resources_say(resources, event->fip, EVENT_FIP_ANNOUNCED, event->text);
+		resources_log_event(resources, event->fip, EVENT_FIP_ANNOUNCED, event->text);
 		break;
 	case NET_EVENT_REPAIRED:
-		resources_say(resources, event->fip, EVENT_FIP_REPAIRED, event->text);
+		resources_log_event(resources, event->fip, EVENT_FIP_REPAIRED, event->text);
 		break;
 	case NET_EVENT_CONFLICT:
-		resources_say(resources, event->fip, EVENT_FIP_CONFLICT, event->text);
-		host->network_changed(false, host->userdata); /* the status is to say it soon */
+		resources_log_event(resources, event->fip, EVENT_FIP_CONFLICT, event->text);
+		ctx->network_changed(false, ctx->userdata); /* the status is to say it soon */
 		break;
-	case NET_EVENT_ROUTE_BACK:
-		resources_say(resources, event->fip, EVENT_ROUTE_RESTORED, event->text);
+	case NET_EVENT_ROUTE_RESTORED:
+		resources_log_event(resources, event->fip, EVENT_ROUTE_RESTORED, event->text);
 		break;
 	case NET_EVENT_ROUTE_MISSING:
-		resources_say(resources, event->fip, EVENT_ROUTE_MISSING, event->text);
+		resources_log_event(resources, event->fip, EVENT_ROUTE_MISSING, event->text);
 		break;
-	case NET_EVENT_ASKED:
+	case NET_EVENT_QUERY_DONE:
 	default:
-		questions_answered(resources, event);
+		on_probe_reply(resources, event);
 		break;
 	}
 }
 
-static void dispatch(struct resources *resources)
+static void dispatch_net_events(struct resources *resources)
 {
 	struct net_event event;
 
-	while (net_next_event(resources_host(resources)->net, &event) > 0)
-		tell(resources, &event);
+	while (net_next_event(resources_get_context(resources)->net, &event) > 0)
+		handle_net_event(resources, &event);
 }
 
 const struct resource_type resource_fip = {
 	.name = "fip",
 	.keys = keys,
-	.own_size = sizeof(struct net_fip_config),
-	.address = true,
-	.check = check,
-	.begin = questions_begin,
-	.end = questions_end,
-	.run = run,
-	.cannot = {"cannot start the address", "cannot remove the address"},
-	.kill = end_start,
-	.too_late = "the address did not come up in time",
-	.look = look,
-	.renew = renew,
-	.dispatch = dispatch,
+	.priv_size = sizeof(struct net_fip_config),
+	.is_address = true,
+	.check = check_fip_config,
+	.init = probe_table_new,
+	.destroy = probe_table_free,
+	.start_stop = start_stop_fip,
+	.error_prefix = {"cannot start the address", "cannot remove the address"},
+	.kill = abort_fip_start,
+	.timeout_text = "the address did not come up in time",
+	.probe = adopt_existing_fip,
+	.reload = reload_fip,
+	.dispatch = dispatch_net_events,
 };

@@ -35,7 +35,7 @@
 #define SETTLE_TRIES 10
 #define SETTLE_US    50000
 /* An init script often returns as soon as it has signalled its server. */
-#define SESSION_TRIES ((int)(PROC_REST_GRACE_US / SETTLE_US))
+#define SESSION_TRIES ((int)(PROC_REMAINING_GRACE_US / SETTLE_US))
 
 #define report(format, ...) \
 	((void)dprintf(STDERR_FILENO, FOOTPRINT_REASON format "\n", __VA_ARGS__))
@@ -61,7 +61,7 @@ struct items {
 	for (struct footprint_item *item = (items)->list; \
 	     item && item < (items)->list + (items)->n; item++)
 
-static void items_done(const struct items *items)
+static void items_free(const struct items *items)
 {
 	free(items->list);
 	free(items->text);
@@ -81,7 +81,7 @@ static int items_add(struct items *items, const struct footprint_item *item)
 }
 
 /* The value of NAME=VALUE, where `name` includes the equals sign; "" if there is none. */
-static const char *option(const struct query *query, const char *name)
+static const char *get_option(const struct query *query, const char *name)
 {
 	for (char **at = query->options; *at; at++)
 		if (strncmp(*at, name, strlen(name)) == 0)
@@ -91,7 +91,7 @@ static const char *option(const struct query *query, const char *name)
 
 /* ---- paths ---- */
 
-static const char *unescape(const char *text, char ret[static PATH_MAX])
+static const char *unescape_octal(const char *text, char ret[static PATH_MAX])
 {
 	size_t n = 0;
 
@@ -108,7 +108,7 @@ static const char *unescape(const char *text, char ret[static PATH_MAX])
 	return ret;
 }
 
-static bool is_within(const char *path, const char *directory)
+static bool is_within_directory(const char *path, const char *directory)
 {
 	size_t n = strlen(directory);
 
@@ -116,10 +116,10 @@ static bool is_within(const char *path, const char *directory)
 }
 
 /* Whether `text` has the whole path or address, so that "/srv/a" is not found in "/srv/ab". */
-static bool mentions(const char *text, const struct footprint_item *item)
+static bool text_mentions_item(const char *text, const struct footprint_item *item)
 {
 	char name[PATH_MAX];
-	size_t n = strlen(unescape(item->name, name));
+	size_t n = strlen(unescape_octal(item->name, name));
 
 	for (const char *at = text; n > 0 && (at = strstr(at, name)); at++) {
 		const char *end = at + n + (item->kind == FOOTPRINT_MOUNT && at[n] == '/');
@@ -162,9 +162,9 @@ bool footprint_parse_mount(char *line, struct footprint_item *ret)
 }
 
 /* The reaper follows a script into such a session, but nothing follows a unit there. */
-static int read_sessions(struct items *ret)
+static int read_login_sessions(struct items *ret)
 {
-	struct env_builder cgroups = env_begin(NULL);
+	struct env_builder cgroups = env_builder_init(NULL);
 	char **ids = NULL, process[PROC_NAME_SIZE];
 	int n = sd_get_sessions(&ids), r = 0;
 
@@ -180,7 +180,7 @@ static int read_sessions(struct items *ret)
 				(unsigned int)user, ids[i]);
 	}
 	(void)exec_env_free(ids);
-	ret->sessions = env_end(&cgroups);
+	ret->sessions = env_builder_finish(&cgroups);
 	for (char **at = ret->sessions; r >= 0 && at && *at; at++)
 		if (proc_cgroup_is_populated(*at, process))
 			r = items_add(ret, &(struct footprint_item){
@@ -191,7 +191,7 @@ static int read_sessions(struct items *ret)
 	return ret->sessions ? r : -ENOMEM;
 }
 
-static int read_kernel(struct items *ret)
+static int read_kernel_items(struct items *ret)
 {
 	struct footprint_item item;
 	char *rest, *line;
@@ -216,11 +216,11 @@ static int read_kernel(struct items *ret)
 	}
 	if (n < 0)
 		return n;
-	return r < 0 ? r : read_sessions(ret);
+	return r < 0 ? r : read_login_sessions(ret);
 }
 
 /* The block device that `path` names; 0: none. */
-static uint64_t block_device(const char *path)
+static uint64_t stat_block_device(const char *path)
 {
 	struct stat st;
 
@@ -230,14 +230,14 @@ static uint64_t block_device(const char *path)
 }
 
 /* btrfs has an anonymous device number, so only its source names the block device. */
-static uint64_t device_of(const struct footprint_item *mount)
+static uint64_t get_mount_device(const struct footprint_item *mount)
 {
 	char path[PATH_MAX];
 
-	return major(mount->id) ? mount->id : block_device(unescape(mount->source, path));
+	return major(mount->id) ? mount->id : stat_block_device(unescape_octal(mount->source, path));
 }
 
-static uint64_t disk_sequence(uint64_t device)
+static uint64_t read_diskseq(uint64_t device)
 {
 	char path[64], line[32];
 	uint64_t sequence;
@@ -245,7 +245,7 @@ static uint64_t disk_sequence(uint64_t device)
 	for (int partition = 0; partition < 2; partition++) {
 		(void)snprintf(path, sizeof path, "/sys/dev/block/%u:%u/%sdiskseq", major(device),
 			       minor(device), partition ? "../" : "");
-		if (file_line(path, line, sizeof line) &&
+		if (file_read_line(path, line, sizeof line) &&
 		    parse_u64(line, 0, UINT64_MAX, &sequence) >= 0)
 			return sequence;
 	}
@@ -254,12 +254,12 @@ static uint64_t disk_sequence(uint64_t device)
 
 /* A file system that is lazily unmounted, or mounted in another namespace, is in no mount table of
  * ours. It still holds its device exclusively, and can still be written to. */
-static bool is_claimed(const struct footprint_item *mount)
+static bool is_device_busy(const struct footprint_item *mount)
 {
 	_cleanup_close_ int fd = -1;
 	char path[PATH_MAX];
 
-	if (block_device(unescape(mount->source, path)) != mount->block)
+	if (stat_block_device(unescape_octal(mount->source, path)) != mount->block)
 		(void)snprintf(path, sizeof path, "/dev/block/%u:%u", major(mount->block),
 			       minor(mount->block));
 	fd = open(path, O_RDONLY | O_EXCL | O_NONBLOCK | O_CLOEXEC);
@@ -288,7 +288,7 @@ bool footprint_parse_record(char *line, struct footprint_item *ret)
 	return true;
 }
 
-static const char *record_path(const struct query *query, const char *resource,
+static const char *format_record_path(const struct query *query, const char *resource,
 			       char ret[static PATH_MAX])
 {
 	(void)snprintf(ret, PATH_MAX, "%s/" RECORD_PREFIX "%s", query->run_directory, resource);
@@ -302,7 +302,7 @@ static int load_record(const struct query *query, const char *resource, struct i
 	char path[PATH_MAX], *rest, *line;
 	struct footprint_item item;
 	size_t size;
-	int r = file_load(record_path(query, resource, path), TEXT_MAX, &ret->text, &size, NULL);
+	int r = file_load(format_record_path(query, resource, path), TEXT_MAX, &ret->text, &size, NULL);
 
 	ret->group = "";
 	if (r < 0)
@@ -323,7 +323,7 @@ static int delete_record(const struct query *query)
 {
 	char path[PATH_MAX];
 
-	return unlink(record_path(query, query->resource, path)) < 0 && errno != ENOENT ? -errno
+	return unlink(format_record_path(query, query->resource, path)) < 0 && errno != ENOENT ? -errno
 											: 0;
 }
 
@@ -346,22 +346,22 @@ static int save_record(const struct query *query, const struct items *record)
 		(void)fprintf(file, "%d %d %d %" PRIu64 " %" PRIu64 " %" PRIu64 " %s %s\n",
 			      (int)item->kind, item->baseline, item->named, item->id, item->block,
 			      item->sequence, item->name, item->source);
-	if (fclose(file) != 0 || rename(temporary, record_path(query, query->resource, path)) < 0)
+	if (fclose(file) != 0 || rename(temporary, format_record_path(query, query->resource, path)) < 0)
 		return -errno;
 	return 0;
 }
 
-static bool is_same(const struct footprint_item *a, const struct footprint_item *b)
+static bool is_same_item(const struct footprint_item *a, const struct footprint_item *b)
 {
 	return a->kind == b->kind && strcmp(a->name, b->name) == 0 &&
 	       (a->kind == FOOTPRINT_ADDRESS || a->id == b->id);
 }
 
-static const struct footprint_item *find_same(const struct items *items,
+static const struct footprint_item *find_same_item(const struct items *items,
 					      const struct footprint_item *like)
 {
 	for_each_item (item, items)
-		if (is_same(item, like))
+		if (is_same_item(item, like))
 			return item;
 	return NULL;
 }
@@ -377,9 +377,9 @@ static bool is_system_mount(const struct items *record, const struct footprint_i
 	bool found = false;
 
 	for_each_item (old, record)
-		if (old->kind == FOOTPRINT_AUTOMOUNT && is_within(mount->name, old->name))
+		if (old->kind == FOOTPRINT_AUTOMOUNT && is_within_directory(mount->name, old->name))
 			return true;
-	(void)unescape(mount->name, point);
+	(void)unescape_octal(mount->name, point);
 	fstab = setmntent("/etc/fstab", "re");
 	while (fstab && !found && (entry = getmntent(fstab)))
 		found = strcmp(entry->mnt_dir, point) == 0 && !hasmntopt(entry, "noauto");
@@ -389,7 +389,7 @@ static bool is_system_mount(const struct items *record, const struct footprint_i
 }
 
 /* Whether the baseline had this file system, or an address of this family on this interface. */
-static bool has_relative(const struct items *record, const struct footprint_item *item)
+static bool baseline_has_related_item(const struct items *record, const struct footprint_item *item)
 {
 	for_each_item (old, record)
 		if (old->baseline && old->kind == item->kind && old->id == item->id &&
@@ -401,7 +401,7 @@ static bool has_relative(const struct items *record, const struct footprint_item
 static bool is_in_configuration(const struct query *query, const struct footprint_item *item)
 {
 	for (char **at = query->options; *at; at++)
-		if (strncmp(*at, "word=", 5) == 0 && mentions(*at + 5, item))
+		if (strncmp(*at, "word=", 5) == 0 && text_mentions_item(*at + 5, item))
 			return true;
 	return false;
 }
@@ -411,8 +411,8 @@ static bool is_in_script(const struct query *query, const struct footprint_item 
 	_cleanup_free_ char *text = NULL;
 	size_t size;
 
-	return file_load(option(query, "script="), SCRIPT_MAX, &text, &size, NULL) >= 0 &&
-	       mentions(text, item);
+	return file_load(get_option(query, "script="), SCRIPT_MAX, &text, &size, NULL) >= 0 &&
+	       text_mentions_item(text, item);
 }
 
 /*
@@ -421,12 +421,12 @@ static bool is_in_script(const struct query *query, const struct footprint_item 
  * was not mounted before, or an additional static address. The first address of an interface is
  * the node's own, or that of a bridge for containers.
  */
-static bool adopt(const struct query *query, const struct items *record,
+static bool attribute_new_item(const struct query *query, const struct items *record,
 		  struct footprint_item *item)
 {
 	/* The sessions of a script or an agent are recorded in case its reaper is killed. */
 	if (item->kind == FOOTPRINT_SESSION)
-		return item->candidate == (*option(query, "sessions=") != '\0');
+		return item->candidate == (*get_option(query, "sessions=") != '\0');
 	if (item->kind == FOOTPRINT_AUTOMOUNT ||
 	    (item->kind == FOOTPRINT_MOUNT && is_system_mount(record, item)))
 		return false;
@@ -434,9 +434,9 @@ static bool adopt(const struct query *query, const struct items *record,
 	if (item->kind == FOOTPRINT_ADDRESS)
 		return item->id != LOOPBACK &&
 		       (item->named || (item->candidate && strcmp(item->source, "-") != 0 &&
-					has_relative(record, item)));
-	item->block = has_relative(record, item) ? 0 : device_of(item);
-	item->sequence = item->block ? disk_sequence(item->block) : 0;
+					baseline_has_related_item(record, item)));
+	item->block = baseline_has_related_item(record, item) ? 0 : get_mount_device(item);
+	item->sequence = item->block ? read_diskseq(item->block) : 0;
 	return item->named || (item->block && item->candidate);
 }
 
@@ -445,7 +445,7 @@ static bool adopt(const struct query *query, const struct items *record,
  * pending if the start fails or holdfastd dies. It expires, because changes long after the start
  * are more likely to be an administrator's. The strings of *ret belong to the arguments.
  */
-static int evaluate(const struct query *query, const struct items *record,
+static int compute_footprint(const struct query *query, const struct items *record,
 		    const struct items *kernel, struct items *ret)
 {
 	uint64_t window_us = 0;
@@ -455,13 +455,13 @@ static int evaluate(const struct query *query, const struct items *record,
 		if (r >= 0 && !item->baseline)
 			r = items_add(ret, item);
 	if (!record->pending_since_us ||
-	    parse_u64(option(query, "window="), 0, UINT64_MAX, &window_us) < 0 ||
-	    ha_time_since(clock_boot(), (ha_time){record->pending_since_us}) > window_us)
+	    parse_u64(get_option(query, "window="), 0, UINT64_MAX, &window_us) < 0 ||
+	    ha_time_since(clock_boottime(), (ha_time){record->pending_since_us}) > window_us)
 		return r;
 	for_each_item (item, kernel) {
 		struct footprint_item copy = *item;
 
-		if (r >= 0 && !find_same(record, item) && adopt(query, record, &copy))
+		if (r >= 0 && !find_same_item(record, item) && attribute_new_item(query, record, &copy))
 			r = items_add(ret, &copy);
 	}
 	return r;
@@ -471,18 +471,18 @@ static int evaluate(const struct query *query, const struct items *record,
 
 static bool is_declared_by_other(const struct query *query, const struct footprint_item *item)
 {
-	return mentions(option(query, "others="), item);
+	return text_mentions_item(get_option(query, "others="), item);
 }
 
 static bool has_better_claim(const struct query *query, const char *resource,
 			     const struct footprint_item *item)
 {
-	_cleanup_(items_done) struct items record = {0};
+	_cleanup_(items_free) struct items record = {0};
 	const struct footprint_item *same;
 
 	if (load_record(query, resource, &record) < 0)
 		return false;
-	same = find_same(&record, item);
+	same = find_same_item(&record, item);
 	if (!same)
 		return record.pending_since_us && !item->named; /* its start is still running */
 	if (record.stopped)
@@ -493,18 +493,18 @@ static bool has_better_claim(const struct query *query, const char *resource,
 
 /* Resources that start at the same time see each other's items. Such an item is checked when the
  * last of them stops, unless it can be told by its name whose it is. */
-static bool belongs_to_other(const struct query *query, const struct footprint_item *item)
+static bool belongs_to_other_resource(const struct query *query, const struct footprint_item *item)
 {
-	_cleanup_close_ int held = held_open(query->run_directory);
+	_cleanup_close_ int marker_fd = run_marker_open_dir(query->run_directory);
 	bool found = is_declared_by_other(query, item);
 	DIR *directory = opendir(query->run_directory);
 	const struct dirent *entry;
 
-	while (directory && held >= 0 && !found && (entry = readdir(directory))) {
+	while (directory && marker_fd >= 0 && !found && (entry = readdir(directory))) {
 		const char *resource = entry->d_name + strlen(RECORD_PREFIX);
 
 		found = strncmp(entry->d_name, RECORD_PREFIX, strlen(RECORD_PREFIX)) == 0 &&
-			strcmp(resource, query->resource) != 0 && held_is_marked(held, resource) &&
+			strcmp(resource, query->resource) != 0 && run_marker_exists(marker_fd, resource) &&
 			has_better_claim(query, resource, item);
 	}
 	if (directory)
@@ -512,7 +512,7 @@ static bool belongs_to_other(const struct query *query, const struct footprint_i
 	return found;
 }
 
-static void describe(const struct footprint_item *item, char ret[static PROC_TEXT_SIZE])
+static void describe_item(const struct footprint_item *item, char ret[static PROC_TEXT_SIZE])
 {
 	char source[PATH_MAX], point[PATH_MAX], process[PROC_NAME_SIZE] = "a process";
 
@@ -524,7 +524,7 @@ static void describe(const struct footprint_item *item, char ret[static PROC_TEX
 		(void)snprintf(ret, PROC_TEXT_SIZE, "the node has the address %.45s", item->name);
 	} else {
 		(void)snprintf(ret, PROC_TEXT_SIZE, "%.32s is mounted on %.47s",
-			       unescape(item->source, source), unescape(item->name, point));
+			       unescape_octal(item->source, source), unescape_octal(item->name, point));
 	}
 }
 
@@ -532,7 +532,7 @@ static bool recorded_item_remains(const struct query *query, const struct items 
 				  const struct footprint_item *item,
 				  char ret[static PROC_TEXT_SIZE])
 {
-	bool same_device = item->block && disk_sequence(item->block) == item->sequence;
+	bool same_device = item->block && read_diskseq(item->block) == item->sequence;
 	bool shared = false;
 	char source[PATH_MAX];
 
@@ -541,20 +541,20 @@ static bool recorded_item_remains(const struct query *query, const struct items 
 				 found->id == item->id && strcmp(found->source, item->source) == 0;
 
 		/* With lvs_support, IPaddr2 stops an address by moving it to loopback. */
-		if (!(is_same(found, item) || elsewhere) ||
+		if (!(is_same_item(found, item) || elsewhere) ||
 		    (found->kind == FOOTPRINT_ADDRESS && found->id == LOOPBACK) ||
 		    (found->kind == FOOTPRINT_SESSION && !found->candidate))
 			continue;
-		if (!belongs_to_other(query, is_same(found, item) ? item : found)) {
-			describe(found, ret);
+		if (!belongs_to_other_resource(query, is_same_item(found, item) ? item : found)) {
+			describe_item(found, ret);
 			return true;
 		}
 		shared = true;
 	}
-	if (shared || !same_device || !is_claimed(item) || belongs_to_other(query, item))
+	if (shared || !same_device || !is_device_busy(item) || belongs_to_other_resource(query, item))
 		return false;
 	(void)snprintf(ret, PROC_TEXT_SIZE, "%.32s is in use (lazy unmount, or another namespace)",
-		       unescape(item->source, source));
+		       unescape_octal(item->source, source));
 	return true;
 }
 
@@ -574,21 +574,21 @@ static uint64_t resolve_device(const char *spec)
 			continue;
 		(void)snprintf(path, sizeof path, "/dev/disk/by-%s/%s", tags[i][1],
 			       spec + n + strspn(spec + n, "= "));
-		return block_device(path);
+		return stat_block_device(path);
 	}
-	return block_device(spec);
+	return stat_block_device(spec);
 }
 
 /* A mount on `point` counts unless it is provably of another disk than the configured one. */
 static const struct footprint_item *find_mount(const struct query *query,
 					       const struct items *kernel, const char *point)
 {
-	uint64_t device = resolve_device(option(query, "device="));
+	uint64_t device = resolve_device(get_option(query, "device="));
 	char path[PATH_MAX];
 
 	for_each_item (item, kernel)
 		if (item->kind == FOOTPRINT_MOUNT &&
-		    strcmp(unescape(item->name, path), point) == 0 &&
+		    strcmp(unescape_octal(item->name, path), point) == 0 &&
 		    (!device || !major(item->id) || item->id == device))
 			return item;
 	return NULL;
@@ -597,7 +597,7 @@ static const struct footprint_item *find_mount(const struct query *query,
 static const struct footprint_item *find_declared_mount(const struct query *query,
 							const struct items *kernel)
 {
-	const char *point = option(query, "mount=");
+	const char *point = get_option(query, "mount=");
 	const struct footprint_item *found = *point ? find_mount(query, kernel, point) : NULL;
 	char canonical[PATH_MAX];
 
@@ -610,13 +610,13 @@ static const struct footprint_item *find_declared_mount(const struct query *quer
 static const struct footprint_item *find_declared_address(const struct query *query,
 							  const struct items *kernel)
 {
-	const char *given = option(query, "address=");
-	int family = strchr(given, ':') ? AF_INET6 : AF_INET;
-	bool on_loopback = strcmp(option(query, "nic="), "lo") == 0;
+	const char *configured = get_option(query, "address=");
+	int family = strchr(configured, ':') ? AF_INET6 : AF_INET;
+	bool on_loopback = strcmp(get_option(query, "nic="), "lo") == 0;
 	char text[INET6_ADDRSTRLEN];
 	struct in6_addr address;
 
-	(void)snprintf(text, sizeof text, "%.*s", (int)strcspn(given, "/"), given);
+	(void)snprintf(text, sizeof text, "%.*s", (int)strcspn(configured, "/"), configured);
 	if (inet_pton(family, text, &address) != 1 ||
 	    !inet_ntop(family, &address, text, sizeof text))
 		return NULL;
@@ -632,13 +632,13 @@ static bool declared_item_exists(const struct query *query, const struct items *
 				 char ret[static PROC_TEXT_SIZE])
 {
 	const struct footprint_item *found = find_declared_mount(query, kernel);
-	const char *cgroup = option(query, "cgroup=");
+	const char *cgroup = get_option(query, "cgroup=");
 	char process[PROC_NAME_SIZE];
 
 	if (!found)
 		found = find_declared_address(query, kernel);
 	if (found)
-		describe(found, ret);
+		describe_item(found, ret);
 	else if (*cgroup && proc_cgroup_is_populated(cgroup, process))
 		(void)snprintf(ret, PROC_TEXT_SIZE, "%s is in the unit's cgroup", process);
 	else
@@ -648,7 +648,7 @@ static bool declared_item_exists(const struct query *query, const struct items *
 
 /* ---- actions: 0, FOOTPRINT_PRESENT or -errno ---- */
 
-static const struct footprint_item *find_session(const struct items *items)
+static const struct footprint_item *find_session_item(const struct items *items)
 {
 	for_each_item (item, items)
 		if (item->kind == FOOTPRINT_SESSION)
@@ -656,7 +656,7 @@ static const struct footprint_item *find_session(const struct items *items)
 	return NULL;
 }
 
-static void report_escape(const struct footprint_item *session)
+static void report_escaped_session(const struct footprint_item *session)
 {
 	char process[PROC_NAME_SIZE];
 
@@ -665,19 +665,19 @@ static void report_escape(const struct footprint_item *session)
 		       strrchr(session->name, '/') + 1);
 }
 
-static int observe(const struct query *query, bool before)
+static int update_footprint_record(const struct query *query, bool before)
 {
-	_cleanup_(items_done) struct items record = {0}, kernel = {0}, footprint = {0};
+	_cleanup_(items_free) struct items record = {0}, kernel = {0}, footprint = {0};
 	int r = load_record(query, query->resource, &record);
 
 	if (r >= 0)
-		r = read_kernel(&kernel);
+		r = read_kernel_items(&kernel);
 	if (r >= 0)
-		r = evaluate(query, &record, &kernel, &footprint);
-	if (!before && *option(query, "sessions="))
-		report_escape(find_session(&footprint));
+		r = compute_footprint(query, &record, &kernel, &footprint);
+	if (!before && *get_option(query, "sessions="))
+		report_escaped_session(find_session_item(&footprint));
 	if (before) {
-		footprint.pending_since_us = clock_boot().us;
+		footprint.pending_since_us = clock_boottime().us;
 		for_each_item (item, &kernel) {
 			item->baseline = true;
 			r = r < 0 ? r : items_add(&footprint, item);
@@ -686,11 +686,11 @@ static int observe(const struct query *query, bool before)
 	return r < 0 ? r : save_record(query, &footprint);
 }
 
-static int check(const struct query *query, const struct items *footprint,
+static int find_remaining_item(const struct query *query, const struct items *footprint,
 		 char ret[static PROC_TEXT_SIZE])
 {
-	_cleanup_(items_done) struct items kernel = {0};
-	int r = read_kernel(&kernel);
+	_cleanup_(items_free) struct items kernel = {0};
+	int r = read_kernel_items(&kernel);
 
 	if (r < 0)
 		return r;
@@ -702,31 +702,31 @@ static int check(const struct query *query, const struct items *footprint,
 	return 0;
 }
 
-static int verify(const struct query *query)
+static int verify_resource_stopped(const struct query *query)
 {
-	_cleanup_(items_done) struct items record = {0}, kernel = {0}, footprint = {0};
+	_cleanup_(items_free) struct items record = {0}, kernel = {0}, footprint = {0};
 	char process[PROC_NAME_SIZE] = "", evidence[PROC_TEXT_SIZE];
-	const char *cgroup = option(query, "cgroup=");
+	const char *cgroup = get_option(query, "cgroup=");
 	int r = load_record(query, query->resource, &record), tries;
 
 	if (*cgroup && proc_cgroup_is_populated(cgroup, process))
-		proc_cgroup_terminate(cgroup, *option(query, "urgent=") ? PROC_TERM_GRACE_US
-									: PROC_REST_GRACE_US);
+		proc_cgroup_terminate(cgroup, *get_option(query, "urgent=") ? PROC_TERM_GRACE_US
+									: PROC_REMAINING_GRACE_US);
 	if (r >= 0 && record.pending_since_us)
-		r = read_kernel(&kernel);
+		r = read_kernel_items(&kernel);
 	if (r >= 0)
-		r = evaluate(query, &record, &kernel, &footprint);
+		r = compute_footprint(query, &record, &kernel, &footprint);
 	/* Before the records of others are read: two resources that stop at the same time must not
 	 * each leave an item to the other. */
 	footprint.stopped = true;
 	if (r >= 0)
 		r = save_record(query, &footprint);
 	if (r >= 0)
-		r = check(query, &footprint, evidence);
-	tries = find_session(&footprint) ? SESSION_TRIES : SETTLE_TRIES;
+		r = find_remaining_item(query, &footprint, evidence);
+	tries = find_session_item(&footprint) ? SESSION_TRIES : SETTLE_TRIES;
 	for (int i = 0; r == FOOTPRINT_PRESENT && i < tries; i++) {
 		(void)usleep(SETTLE_US);
-		r = check(query, &footprint, evidence);
+		r = find_remaining_item(query, &footprint, evidence);
 	}
 	if (r == FOOTPRINT_PRESENT)
 		report("reported success, but %s", evidence);
@@ -735,10 +735,10 @@ static int verify(const struct query *query)
 	return r == 0 ? delete_record(query) : r;
 }
 
-static int probe(const struct query *query)
+static int probe_declared_items(const struct query *query)
 {
 	char evidence[PROC_TEXT_SIZE];
-	int r = check(query, &(struct items){0}, evidence);
+	int r = find_remaining_item(query, &(struct items){0}, evidence);
 
 	if (r == FOOTPRINT_PRESENT)
 		report("reported as stopped, but %s", evidence);
@@ -754,11 +754,11 @@ int footprint_main(int argc, char **argv)
 		return FOOTPRINT_ERROR;
 	query = (struct query){argv[1], argv[2], argv[3], argv + 4};
 	if (strcmp(argv[0], "before") == 0 || strcmp(argv[0], "after") == 0)
-		r = observe(&query, strcmp(argv[0], "before") == 0);
+		r = update_footprint_record(&query, strcmp(argv[0], "before") == 0);
 	else if (strcmp(argv[0], "verify") == 0)
-		r = verify(&query);
+		r = verify_resource_stopped(&query);
 	else if (strcmp(argv[0], "probe") == 0)
-		r = probe(&query);
+		r = probe_declared_items(&query);
 	else if (strcmp(argv[0], "forget") == 0)
 		r = delete_record(&query);
 	if (r < 0)

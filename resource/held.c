@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-int held_open(const char *run_directory)
+int run_marker_open_dir(const char *run_directory)
 {
 	_cleanup_close_ int run = -1;
 	int fd;
@@ -14,13 +14,13 @@ int held_open(const char *run_directory)
 	run = open(run_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (run < 0)
 		return -errno;
-	if (mkdirat(run, HELD_DIRECTORY, 0700) < 0 && errno != EEXIST)
+	if (mkdirat(run, RUN_MARKER_DIRECTORY, 0700) < 0 && errno != EEXIST)
 		return -errno;
-	fd = openat(run, HELD_DIRECTORY, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	fd = openat(run, RUN_MARKER_DIRECTORY, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	return fd < 0 ? -errno : fd;
 }
 
-int held_mark(int fd, const char *resource)
+int run_marker_create(int fd, const char *resource)
 {
 	int mark =
 		openat(fd, resource, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -31,28 +31,28 @@ int held_mark(int fd, const char *resource)
 	return 0;
 }
 
-int held_mark_processes(int fd, const char *resource)
+int run_marker_set_processes(int fd, const char *resource)
 {
 	_cleanup_close_ int mark = openat(fd, resource, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
 
 	return mark < 0 || write(mark, "p", 1) < 0 ? -errno : 0;
 }
 
-bool held_has_processes(int fd, const char *resource)
+bool run_marker_has_processes(int fd, const char *resource)
 {
 	struct stat st;
 
 	return fstatat(fd, resource, &st, AT_SYMLINK_NOFOLLOW) == 0 && st.st_size > 0;
 }
 
-int held_clear(int fd, const char *resource)
+int run_marker_remove(int fd, const char *resource)
 {
 	if (unlinkat(fd, resource, 0) < 0 && errno != ENOENT)
 		return -errno;
 	return 0;
 }
 
-bool held_is_marked(int fd, const char *resource)
+bool run_marker_exists(int fd, const char *resource)
 {
 	/* What cannot be looked up may be there: the safe answer is yes. */
 	return faccessat(fd, resource, F_OK, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT;
@@ -61,30 +61,30 @@ bool held_is_marked(int fd, const char *resource)
 /* The file of an instance is "@NAME": no resource has such a name. */
 #define INSTANCE_SIZE (1 + 256)
 
-static void name_instance(const char *resource, char ret[static INSTANCE_SIZE])
+static void format_instance_file_name(const char *resource, char ret[static INSTANCE_SIZE])
 {
 	(void)snprintf(ret, INSTANCE_SIZE, "@%s", resource);
 }
 
-int held_set_instance(int fd, const char *resource, uint8_t mark)
+int run_marker_save_instance(int fd, const char *resource, uint8_t mark)
 {
 	char name[INSTANCE_SIZE];
 	_cleanup_close_ int file = -1;
 
-	name_instance(resource, name);
+	format_instance_file_name(resource, name);
 	if (!mark)
-		return held_clear(fd, name);
+		return run_marker_remove(fd, name);
 	file = openat(fd, name, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	return file < 0 || pwrite(file, &mark, 1, 0) < 0 ? -errno : 0;
 }
 
-uint8_t held_get_instance(int fd, const char *resource)
+uint8_t run_marker_load_instance(int fd, const char *resource)
 {
 	char name[INSTANCE_SIZE];
 	_cleanup_close_ int file = -1;
 	uint8_t mark = UINT8_MAX; /* what cannot be read may be anything */
 
-	name_instance(resource, name);
+	format_instance_file_name(resource, name);
 	file = openat(fd, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	if (file < 0 && errno == ENOENT)
 		return 0;

@@ -13,21 +13,21 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define HELD_DIRECTORY "held" /* in the run directory */
+#define RUN_MARKER_DIRECTORY "held" /* in the run directory */
 
 /* Opens (makes) the directory: a descriptor, -errno. */
-_must_check_ int held_open(const char *run_directory);
+_must_check_ int run_marker_open_dir(const char *run_directory);
 /* Before a start. -errno: it must not be started. */
-_must_check_ int held_mark(int fd, const char *resource);
+_must_check_ int run_marker_create(int fd, const char *resource);
 /* Processes run for it: when the last one ends it is lost. -errno. */
-_must_check_ int held_mark_processes(int fd, const char *resource);
-bool held_has_processes(int fd, const char *resource);
+_must_check_ int run_marker_set_processes(int fd, const char *resource);
+bool run_marker_has_processes(int fd, const char *resource);
 /* After a confirmed stop. */
-_must_check_ int held_clear(int fd, const char *resource);
-bool held_is_marked(int fd, const char *resource);
+_must_check_ int run_marker_remove(int fd, const char *resource);
+bool run_marker_exists(int fd, const char *resource);
 /* Of a resource that runs on all nodes of its group: instance_mark(). In a file of its own, since
  * it changes while the resource runs. 0: nothing is known of it. */
-_must_check_ int held_set_instance(int fd, const char *resource, uint8_t mark);
-uint8_t held_get_instance(int fd, const char *resource);
+_must_check_ int run_marker_save_instance(int fd, const char *resource, uint8_t mark);
+uint8_t run_marker_load_instance(int fd, const char *resource);
 
 #endif

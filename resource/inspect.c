@@ -12,7 +12,7 @@
 #include <dirent.h>
 
 #define TEST_US	 (10 * USEC_PER_SEC)
-#define LOOK_US	 (5 * USEC_PER_SEC)
+#define CONNECTIONS_CHECK_US	 (5 * USEC_PER_SEC)
 #define FILE_MAX ((size_t)1 << 20)
 /* Advised start_retries: each takes 0.5 s or more, and `ping-int` of DRBD is 10 s by default. */
 #define RETRIES 20
@@ -20,30 +20,30 @@
 /* ---- disks ---- */
 
 /* Runs the program, and frees its arguments. False: it has no objection. */
-static bool objects(char **argv, char ret_why[static PROC_TEXT_SIZE])
+static bool run_disk_test_failed(char **argv, char ret_errmsg[static PROC_TEXT_SIZE])
 {
 	char printed[1024];
 	struct proc_output output = {.data = printed, .size = sizeof printed};
-	struct proc_program program = {.argv = argv, .limit_us = TEST_US, .ends_with_us = true};
-	struct proc_watch watch = {.end.how = PROC_NOT_RUN};
+	struct proc_program program = {.argv = argv, .timeout_us = TEST_US, .dies_with_parent = true};
+	struct proc_watch watch = {.result.outcome = PROC_NOT_RUN};
 
 	if (argv) {
 		proc_watch_start(&watch, &program, &output);
 		proc_watch_wait(&watch);
 	}
 	(void)exec_env_free(argv);
-	proc_find_reason(printed, output.n, DISK_REASON, ret_why);
-	return watch.end.how == PROC_EXITED && watch.end.code == DISK_FAILED;
+	proc_find_failure_reason(printed, output.n, DISK_REASON, ret_errmsg);
+	return watch.result.outcome == PROC_EXITED && watch.result.code == DISK_FAILED;
 }
 
 /* Tests whether the disks can be reserved, before a failover needs that. */
 static void test_reservation(const struct config *config, const struct resource_config *r,
 			     struct config_report *report)
 {
-	char why[PROC_TEXT_SIZE];
+	char errmsg[PROC_TEXT_SIZE];
 
-	if (objects(disk_arguments(r, "test", config, NULL), why))
-		config_warning(report, CONFIG_RESOURCE, r, "reservation: %s", why);
+	if (run_disk_test_failed(disk_build_argv(r, "test", config, NULL), errmsg))
+		config_warning(report, CONFIG_RESOURCE, r, "reservation: %s", errmsg);
 }
 
 /* Here, since the program of the quorum disk is holdfast-disk, too. */
@@ -51,44 +51,44 @@ void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 				struct config_report *report)
 {
 	const struct quorum_disk_config *disk = &config->quorum_disk;
-	char path[PATH_MAX], why[PROC_TEXT_SIZE];
+	char path[PATH_MAX], errmsg[PROC_TEXT_SIZE];
 	struct env_builder b;
 
 	/* that there is no such device is said by config_check_quorum_device() */
 	if (!disk->device || (!must_be_there && access(disk->device, R_OK) < 0) ||
-	    program_find(DISK_PROGRAM, path) < 0)
+	    program_find_executable(DISK_PROGRAM, path) < 0)
 		return;
-	b = env_begin(NULL);
+	b = env_builder_init(NULL);
 	env_add(&b, "%s", path);
 	env_add(&b, "compare");
 	env_add(&b, "device=%s", disk->device);
 	env_add(&b, "cluster=%s", config->cluster_name);
 	env_add(&b, "id=%s", disk->id);
-	if (objects(env_end(&b), why))
-		config_report_warning(report, disk->line, "quorum_disk: %s", why);
+	if (run_disk_test_failed(env_builder_finish(&b), errmsg))
+		config_report_warning(report, disk->line, "quorum_disk: %s", errmsg);
 }
 
 /* A file system is unmounted only when the disk has answered, or the kernel has given it up. */
-static void check_wait(const struct resource_config *r, struct config_report *report)
+static void check_disk_io_timeout(const struct resource_config *r, struct config_report *report)
 {
 	static const char kind[] = "device ";
-	const struct disk_own *own = r->own;
+	const struct disk_priv *priv = r->priv;
 	unsigned int stop_s = (unsigned int)(r->stop_timeout_us / USEC_PER_SEC);
-	char file[RESOURCE_NEED_SIZE], path[PATH_MAX], time[24] = "for ever";
-	struct disk_waits waits;
+	char file[RESOURCE_PREREQ_SIZE], path[PATH_MAX], time[24] = "for ever";
+	struct disk_io_timeout timeout;
 
-	if (!realpath(r->type->need(r, 0, file) ? file + strlen(kind) : own->device, path))
+	if (!realpath(r->type->get_prerequisite(r, 0, file) ? file + strlen(kind) : priv->device, path))
 		return; /* this machine does not reach it */
-	disk_waits("/sys", strrchr(path, '/') + 1, &waits);
-	if (waits.longest_s <= stop_s)
+	disk_find_io_timeout("/sys", strrchr(path, '/') + 1, &timeout);
+	if (timeout.longest_s <= stop_s)
 		return;
-	if (waits.longest_s != DISK_WAITS_FOR_EVER)
-		(void)snprintf(time, sizeof time, "for %u s", (unsigned int)waits.longest_s);
+	if (timeout.longest_s != DISK_TIMEOUT_INFINITE)
+		(void)snprintf(time, sizeof time, "for %u s", (unsigned int)timeout.longest_s);
 	config_warning(report, CONFIG_RESOURCE, r,
 		       "if this node loses the disk, reads and writes wait %s, longer than "
 		       "stop_timeout (%u s). The group could not stop here, and no other node "
 		       "would start it. Raise stop_timeout, or limit the wait: echo %u >%s",
-		       time, stop_s, stop_s / 2 / waits.tries + 1, waits.setting);
+		       time, stop_s, stop_s / 2 / timeout.tries + 1, timeout.setting);
 }
 
 static void inspect_disks(const struct config *config, struct config_report *report)
@@ -97,10 +97,10 @@ static void inspect_disks(const struct config *config, struct config_report *rep
 		const struct resource_config *r = &config->resources[i];
 
 		/* other nodes do not wait for the stop of a file system on a volume (U10) */
-		if (r->type != &resource_disk || disk_on_volume(r->own))
+		if (r->type != &resource_disk || disk_is_on_volume(r->priv))
 			continue;
-		check_wait(r, report);
-		if (resource_reserves(r) && geteuid() == 0)
+		check_disk_io_timeout(r, report);
+		if (resource_uses_reservation(r) && geteuid() == 0)
 			test_reservation(config, r, report);
 	}
 }
@@ -108,41 +108,41 @@ static void inspect_disks(const struct config *config, struct config_report *rep
 /* ---- connections ---- */
 
 /* Whether a failover would lose the connections, and why. */
-static bool is_idle(char ret_why[static PROC_TEXT_SIZE])
+static bool is_conntrack_sync_broken(char ret_errmsg[static PROC_TEXT_SIZE])
 {
 	char path[PATH_MAX];
 	char *argv[] = {path, "check", NULL};
 	const struct proc_program program = {
-		.argv = argv, .limit_us = LOOK_US, .ends_with_us = true};
-	struct proc_output output = {.data = ret_why, .size = PROC_TEXT_SIZE - 1};
+		.argv = argv, .timeout_us = CONNECTIONS_CHECK_US, .dies_with_parent = true};
+	struct proc_output output = {.data = ret_errmsg, .size = PROC_TEXT_SIZE - 1};
 	struct proc_watch watch;
 
-	if (program_find(CONNECTIONS_PROGRAM, path) < 0)
+	if (program_find_executable(CONNECTIONS_PROGRAM, path) < 0)
 		return false;
 	proc_watch_start(&watch, &program, &output);
 	proc_watch_wait(&watch);
-	ret_why[output.n] = '\0';
-	ret_why[strcspn(ret_why, "\n")] = '\0';
-	return watch.end.how == PROC_EXITED && watch.end.code != 0;
+	ret_errmsg[output.n] = '\0';
+	ret_errmsg[strcspn(ret_errmsg, "\n")] = '\0';
+	return watch.result.outcome == PROC_EXITED && watch.result.code != 0;
 }
 
 /* Checks this node, once; the monitor of the manual page checks all nodes, all the time. */
 static void inspect_connections(const struct config *config, struct config_report *report)
 {
-	char why[PROC_TEXT_SIZE];
+	char errmsg[PROC_TEXT_SIZE];
 
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		if (config->resources[i].type == &resource_connections && is_idle(why))
+		if (config->resources[i].type == &resource_connections && is_conntrack_sync_broken(errmsg))
 			config_warning(report, CONFIG_RESOURCE, &config->resources[i],
 				       "a failover from or to this node would cut all connections: "
 				       "%s",
-				       why);
+				       errmsg);
 }
 
 /* ---- a DRBD resource that a program puts in use, and that was set up for Pacemaker ---- */
 
 /* Whether a line of this file that is no comment calls crm-fence-peer. */
-static bool calls_pacemaker(const char *path)
+static bool file_calls_crm_fence_peer(const char *path)
 {
 	_cleanup_free_ char *text = NULL;
 	mode_t mode;
@@ -163,27 +163,27 @@ static bool calls_pacemaker(const char *path)
 
 static bool runs_drbdadm(const struct resource_config *r)
 {
-	const char words[] = "/drbdadm";
-	char need[RESOURCE_NEED_SIZE];
+	const char suffix[] = "/drbdadm";
+	char need[RESOURCE_PREREQ_SIZE];
 	size_t n;
 
-	if (r->type != &resource_exec || !resource_exec.need(r, 0, need))
+	if (r->type != &resource_exec || !resource_exec.get_prerequisite(r, 0, need))
 		return false;
 	n = strlen(need);
-	return n >= sizeof words && strcmp(need + n - (sizeof words - 1), words) == 0;
+	return n >= sizeof suffix && strcmp(need + n - (sizeof suffix - 1), suffix) == 0;
 }
 
-void resource_check_drbd(const struct config *config, const char *folder,
+void resource_check_drbd_config(const struct config *config, const char *directory,
 			 struct config_report *report)
 {
 	struct dirent **files = NULL;
 	char path[512], found[512] = "";
-	int n = scandir(folder, &files, NULL, alphasort);
+	int n = scandir(directory, &files, NULL, alphasort);
 
 	for (int i = 0; i < n; i++) {
-		(void)snprintf(path, sizeof path, "%.200s/%.250s", folder, files[i]->d_name);
+		(void)snprintf(path, sizeof path, "%.200s/%.250s", directory, files[i]->d_name);
 		free(files[i]);
-		if (!found[0] && calls_pacemaker(path))
+		if (!found[0] && file_calls_crm_fence_peer(path))
 			(void)snprintf(found, sizeof found, "%s", path);
 	}
 	free(files);
@@ -210,10 +210,10 @@ void resource_check_drbd(const struct config *config, const char *folder,
 	}
 }
 
-void resource_inspect(const struct config *config, struct config_report *report)
+void resource_check_on_machine(const struct config *config, struct config_report *report)
 {
-	resource_check_drbd(config, "/etc/drbd.d", report);
-	ocf_inspect(config, report);
+	resource_check_drbd_config(config, "/etc/drbd.d", report);
+	ocf_check_agents(config, report);
 	inspect_disks(config, report);
 	inspect_connections(config, report);
 }

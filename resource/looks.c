@@ -8,19 +8,19 @@
 
 #include <errno.h>
 
-#define LOOK_S	   10
-#define OWNER_S	   1 /* between looks with a reservation: another node may have taken the disk */
-#define READ_S	   60
-#define LOOK_LIMIT 20
+#define CHECK_INTERVAL_S	   10
+#define RESERVATION_INTERVAL_S	   1 /* between looks with a reservation: another node may have taken the disk */
+#define READ_INTERVAL_S	   60
+#define CHECK_TIMEOUT_S 20
 
 /* ---- disks and volumes ---- */
 
 /* Frees `argv`. NULL: the program `name` was not found. */
-static enum resource_found ask(const char *name, char **argv, const struct resource_runner *runner,
+static enum resource_probe_result run_storage_check(const char *name, char **argv, const struct resource_runner *runner,
 			       char text[static EVENT_TEXT_SIZE])
 {
 	struct proc_program program = {.argv = argv};
-	struct proc_end end = {.how = PROC_NOT_RUN};
+	struct proc_result end = {.outcome = PROC_NOT_RUN};
 
 	if (argv)
 		runner->run(&program, DISK_REASON, &end, text, runner->userdata);
@@ -29,96 +29,96 @@ static enum resource_found ask(const char *name, char **argv, const struct resou
 	(void)exec_env_free(argv);
 	if (!text[0])
 		(void)snprintf(text, EVENT_TEXT_SIZE, "%s", end.text);
-	return resources_judge_disk(&end);
+	return resources_parse_storage_exit(&end);
 }
 
-static int disk_looks(const struct resource_config *r,
-		      struct resource_look ret[static RESOURCE_LOOKS_MAX],
-		      char why[static EVENT_TEXT_SIZE])
+static int list_disk_checks(const struct resource_config *r,
+		      struct resource_check ret[static RESOURCE_CHECKS_MAX],
+		      char errmsg[static EVENT_TEXT_SIZE])
 {
-	const struct disk_own *own = r->own;
+	const struct disk_priv *priv = r->priv;
 
-	(void)why;
-	ret[0] = (struct resource_look){.depth = 0,
-					.interval_s = own->reservation ? OWNER_S : LOOK_S,
-					.timeout_s = LOOK_LIMIT};
-	ret[1] = (struct resource_look){.depth = 10, .interval_s = READ_S, .timeout_s = LOOK_LIMIT};
+	(void)errmsg;
+	ret[0] = (struct resource_check){.depth = 0,
+					.interval_s = priv->reservation ? RESERVATION_INTERVAL_S : CHECK_INTERVAL_S,
+					.timeout_s = CHECK_TIMEOUT_S};
+	ret[1] = (struct resource_check){.depth = 10, .interval_s = READ_INTERVAL_S, .timeout_s = CHECK_TIMEOUT_S};
 	return 2;
 }
 
-static enum resource_found disk_look(const struct resource_config *r,
-				     const struct resource_look *how,
+static enum resource_probe_result run_disk_check(const struct resource_config *r,
+				     const struct resource_check *check,
 				     const struct resource_runner *runner,
 				     char text[static EVENT_TEXT_SIZE])
 {
-	const char *action = how->depth > 0 ? "read" : "look";
+	const char *action = check->depth > 0 ? "read" : "look";
 
-	return ask(DISK_PROGRAM, disk_arguments(r, action, runner->config, NULL), runner, text);
+	return run_storage_check(DISK_PROGRAM, disk_build_argv(r, action, runner->config, NULL), runner, text);
 }
 
-static int volume_looks(const struct resource_config *,
-			struct resource_look ret[static RESOURCE_LOOKS_MAX],
+static int list_volume_checks(const struct resource_config *,
+			struct resource_check ret[static RESOURCE_CHECKS_MAX],
 			char[static EVENT_TEXT_SIZE])
 {
-	ret[0] = (struct resource_look){.interval_s = LOOK_S, .timeout_s = LOOK_LIMIT};
+	ret[0] = (struct resource_check){.interval_s = CHECK_INTERVAL_S, .timeout_s = CHECK_TIMEOUT_S};
 	return 1;
 }
 
-static enum resource_found volume_look(const struct resource_config *r,
-				       const struct resource_look *,
+static enum resource_probe_result run_volume_check(const struct resource_config *r,
+				       const struct resource_check *,
 				       const struct resource_runner *runner,
 				       char text[static EVENT_TEXT_SIZE])
 {
-	return ask(VOLUME_PROGRAM, volume_arguments(r, "look", runner->config, NULL), runner, text);
+	return run_storage_check(VOLUME_PROGRAM, volume_build_argv(r, "look", runner->config, NULL), runner, text);
 }
 
 /* ---- OCF agents ---- */
 
-static int ocf_looks(const struct resource_config *r,
-		     struct resource_look ret[static RESOURCE_LOOKS_MAX],
-		     char why[static EVENT_TEXT_SIZE])
+static int list_ocf_checks(const struct resource_config *r,
+		     struct resource_check ret[static RESOURCE_CHECKS_MAX],
+		     char errmsg[static EVENT_TEXT_SIZE])
 {
 	_cleanup_free_ struct ocf_metadata *meta = calloc(1, sizeof *meta);
 	char path[OCF_PATH_SIZE];
-	int k = meta ? ocf_path(((const struct ocf_own *)r->own)->agent, path) : -ENOMEM;
+	int k = meta ? ocf_agent_path(((const struct ocf_priv *)r->priv)->agent, path) : -ENOMEM;
 
 	if (k >= 0)
-		k = ocf_metadata_read(path, meta, why);
+		k = ocf_metadata_read(path, meta, errmsg);
 	if (k < 0)
 		return k;
-	memcpy(ret, meta->looks, sizeof meta->looks);
-	(void)snprintf(why, EVENT_TEXT_SIZE, "its resource agent has no regular monitor action");
-	return meta->n_looks;
+	memcpy(ret, meta->checks, sizeof meta->checks);
+	(void)snprintf(errmsg, EVENT_TEXT_SIZE, "its resource agent has no regular monitor action");
+	return meta->n_checks;
 }
 
-static enum resource_found ocf_look(const struct resource_config *r,
-				    const struct resource_look *how,
+static enum resource_probe_result run_ocf_monitor(const struct resource_config *r,
+				    const struct resource_check *check,
 				    const struct resource_runner *runner,
 				    char text[static EVENT_TEXT_SIZE])
 {
 	const struct exec_context context = {.resource = r->name, .group = ""};
-	_cleanup_(ocf_action_done) struct ocf_action action;
-	struct proc_end end = {.how = PROC_NOT_RUN};
+	_cleanup_(ocf_action_free) struct ocf_action action;
+	struct proc_result end = {.outcome = PROC_NOT_RUN};
 	char buf[EVENT_TEXT_SIZE];
-	int k = ocf_action_make(
+	int k = ocf_action_init(
 		&action, r, "monitor",
-		ocf_env_new(r, how->timeout_s * USEC_PER_SEC, how, exec_env_new(&context)));
+		ocf_env_new(r, check->timeout_s * USEC_PER_SEC, check, exec_env_new(&context)));
 
 	if (k < 0) {
 		(void)snprintf(text, EVENT_TEXT_SIZE, "%s", strerror(-k));
-		return RESOURCE_UNSURE;
+		return RESOURCE_PROBE_UNKNOWN;
 	}
 	runner->run(&action.program, OCF_REASON, &end, text, runner->userdata);
 	if (!text[0])
-		(void)snprintf(text, EVENT_TEXT_SIZE, "%s", ocf_explain(&end, buf));
-	return r->type->judge(&end);
+		(void)snprintf(text, EVENT_TEXT_SIZE, "%s", ocf_describe_exit(&end, buf));
+	return r->type->evaluate_probe(&end);
 }
 
-const struct resource_watcher *resource_watcher(const struct resource_type *type)
+const struct resource_monitor_ops *resource_get_monitor_ops(const struct resource_type *type)
 {
-	static const struct resource_watcher disk = {disk_looks, disk_look},
-					     volume = {volume_looks, volume_look},
-					     ocf = {ocf_looks, ocf_look};
+	static const struct resource_monitor_ops disk = {list_disk_checks, run_disk_check},
+					     volume = {list_volume_checks, run_volume_check},
+					     ocf = {list_ocf_checks, run_ocf_monitor};
 
 	return type == &resource_disk	  ? &disk
 	       : type == &resource_volume ? &volume

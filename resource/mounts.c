@@ -14,7 +14,7 @@ static const char *const shared[] = {"nfs",  "nfs4",	 "cifs",   "smb3",     "smb
 static const char *const local[] = {"fuse.lxcfs", "fuse.portal", "fuse.gvfsd-fuse", "fuse.snapfuse",
 				    "fuse.squashfuse"};
 
-static bool is_among(const char *type, const char *const *types, size_t n)
+static bool is_type_in_list(const char *type, const char *const *types, size_t n)
 {
 	for (size_t i = 0; i < n; i++)
 		if (strcmp(type, types[i]) == 0)
@@ -23,33 +23,33 @@ static bool is_among(const char *type, const char *const *types, size_t n)
 }
 
 /* "rw" or "rw,noatime"; a file system may be read-only in one place alone. */
-static bool is_writable(const char *options)
+static bool has_rw_option(const char *options)
 {
 	return strcmp(options, "rw") == 0 || strncmp(options, "rw,", 3) == 0;
 }
 
 bool mounts_line_is_shared(char *line, const char **ret_where, const char **ret_type)
 {
-	char *parts = strstr(line, " - "), *rest = NULL, *word = NULL;
+	char *parts = strstr(line, " - "), *rest = NULL, *field = NULL;
 	char *type = NULL;
 
 	if (!parts)
 		return false;
 	*parts = '\0';
 	type = strtok_r(parts + 3, " ", &rest);
-	word = strtok_r(line, " ", &rest);
-	for (int i = 0; word && i < 4; i++) /* its number, its parent's, the device, its root */
-		word = strtok_r(NULL, " ", &rest);
-	*ret_where = word;
-	word = word ? strtok_r(NULL, " ", &rest) : NULL;
+	field = strtok_r(line, " ", &rest);
+	for (int i = 0; field && i < 4; i++) /* its number, its parent's, the device, its root */
+		field = strtok_r(NULL, " ", &rest);
+	*ret_where = field;
+	field = field ? strtok_r(NULL, " ", &rest) : NULL;
 	*ret_type = type;
-	return type && word && is_writable(word) &&
-	       (is_among(type, shared, sizeof shared / sizeof *shared) ||
+	return type && field && has_rw_option(field) &&
+	       (is_type_in_list(type, shared, sizeof shared / sizeof *shared) ||
 		(strncmp(type, "fuse.", 5) == 0 &&
-		 !is_among(type, local, sizeof local / sizeof *local)));
+		 !is_type_in_list(type, local, sizeof local / sizeof *local)));
 }
 
-bool mounts_find_shared(pid_t process, char ret[static EVENT_TEXT_SIZE])
+bool mounts_find_writable_shared(pid_t process, char ret[static EVENT_TEXT_SIZE])
 {
 	_cleanup_free_ char *line = NULL;
 	const char *where, *type;

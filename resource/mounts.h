@@ -10,7 +10,7 @@
 
 /* Whether this process can write to a file system that other machines may have too; `ret` says to
  * which. */
-bool mounts_find_shared(pid_t process, char ret[static EVENT_TEXT_SIZE]);
+bool mounts_find_writable_shared(pid_t process, char ret[static EVENT_TEXT_SIZE]);
 /* The same of a line of /proc/PID/mountinfo, which is cut up; *ret_where may become NULL. */
 bool mounts_line_is_shared(char *line, const char **ret_where, const char **ret_type);
 

@@ -13,7 +13,7 @@
 #include "include/resource.h"
 
 #define OCF_ROOT      "/usr/lib/ocf"
-#define OCF_FOLDER    OCF_ROOT "/resource.d"
+#define OCF_AGENT_DIR    OCF_ROOT "/resource.d"
 #define OCF_PATH_SIZE 256
 
 enum ocf_exit {
@@ -33,9 +33,9 @@ enum ocf_exit {
 /*
  * The file of "provider:name" ("ocf:" may stand before it). -EINVAL: not such a name, or too long.
  */
-_must_check_ int ocf_path(const char *agent, char ret[static OCF_PATH_SIZE]);
+_must_check_ int ocf_agent_path(const char *agent, char ret[static OCF_PATH_SIZE]);
 
-struct ocf_own {
+struct ocf_priv {
 	char *agent;	   /* "heartbeat:IPaddr2" */
 	char **parameters; /* "name=value" */
 	char **secrets;	   /* "name=file": what stands in its first line */
@@ -48,29 +48,29 @@ struct ocf_own {
  * which is taken over. `look`: of a repeated monitor; NULL: any other action, or a first look, to
  * which agents answer otherwise. NULL on -ENOMEM. Freed by exec_env_free(). */
 char **ocf_env_new(const struct resource_config *resource, uint64_t timeout_us,
-		   const struct resource_look *look, char **base);
+		   const struct resource_check *check, char **base);
 /* The resource's secrets as proc_program wants them; allocated and freed in the same way. */
 char **ocf_secrets_new(const struct resource_config *resource);
 
 /* The value of a parameter, which belongs to the configuration; NULL: it is not set. */
-const char *ocf_parameter(const struct resource_config *resource, const char *name);
+const char *ocf_get_parameter(const struct resource_config *resource, const char *name);
 
 /* One action of an agent, ready to be run. */
 struct ocf_action {
-	char path[OCF_PATH_SIZE], verb[16];
+	char path[OCF_PATH_SIZE], name[16];
 	char *argv[3], **env, **secrets;
 	struct proc_program program;
 };
 /* `env`: of ocf_env_new(), taken over. -errno. ocf_action_done() also follows a failure. */
-_must_check_ int ocf_action_make(struct ocf_action *action, const struct resource_config *resource,
-				 const char *verb, char **env);
-void ocf_action_done(struct ocf_action *action);
+_must_check_ int ocf_action_init(struct ocf_action *action, const struct resource_config *resource,
+				 const char *action_name, char **env);
+void ocf_action_free(struct ocf_action *action);
 
 /* What an exit code of an action means, for people; NULL for none that the standard names. */
 const char *ocf_exit_to_string(int code);
 
 /* The same of a program's end, in `buf` if need be. */
-const char *ocf_explain(const struct proc_end *end, char buf[static EVENT_TEXT_SIZE]);
+const char *ocf_describe_exit(const struct proc_result *end, char buf[static EVENT_TEXT_SIZE]);
 
 /* A known fault of an agent of the provider "heartbeat". */
 struct ocf_fault {
@@ -86,6 +86,6 @@ extern const struct ocf_fault ocf_faults[];
 void ocf_check_faults(const struct config *config, uint16_t index, struct config_report *report);
 
 /* Part of resource_inspect(). */
-void ocf_inspect(const struct config *config, struct config_report *report);
+void ocf_check_agents(const struct config *config, struct config_report *report);
 
 #endif

@@ -20,8 +20,8 @@ struct ocf_metadata {
 	uint16_t n_parameters;
 	struct ocf_parameter parameters[OCF_PARAMETERS_MAX];
 	uint32_t start_s, stop_s; /* time limits; 0: it says none */
-	uint8_t n_looks;
-	struct resource_look looks[RESOURCE_LOOKS_MAX]; /* the quickest first */
+	uint8_t n_checks;
+	struct resource_check checks[RESOURCE_CHECKS_MAX]; /* the quickest first */
 	bool by_role; /* it only monitors what has a role: it is for another kind of resource */
 	bool promotes;
 	bool validates; /* it can check its parameters */
@@ -29,9 +29,9 @@ struct ocf_metadata {
 
 /* Pure. -EBADMSG with a sentence, -ENOMEM. */
 _must_check_ int ocf_metadata_parse(const char *xml, size_t n, struct ocf_metadata *ret,
-				    char why[static EVENT_TEXT_SIZE]);
+				    char errmsg[static EVENT_TEXT_SIZE]);
 /* Runs the agent, by its path, and waits for it. -errno with a sentence. */
 _must_check_ int ocf_metadata_read(const char *path, struct ocf_metadata *ret,
-				   char why[static EVENT_TEXT_SIZE]);
+				   char errmsg[static EVENT_TEXT_SIZE]);
 
 #endif

@@ -11,103 +11,103 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ROUND_US    (60 * USEC_PER_SEC)
-#define LEAST_US    USEC_PER_SEC
+#define POLL_CYCLE_US    (60 * USEC_PER_SEC)
+#define MIN_POLL_GAP_US    USEC_PER_SEC
 #define ACCURACY_US USEC_PER_SEC
 #define SETTLE_US   (200 * USEC_PER_MSEC)
 #define DOUBLINGS   10
 
-struct others {
+struct unmanaged_scan {
 	struct resources *resources;
-	sd_event_source *disks, *round;
-	bool waits;		      /* for another disk to be mounted */
+	sd_event_source *mount_timer, *poll_timer;
+	bool watching_mounts;		      /* for another disk to be mounted */
 	char mounted[PROC_TEXT_SIZE]; /* hash of the mounts at the last look */
 	uint16_t next;		      /* of the round */
-	uint32_t rounds;
-	uint8_t stopped[RESOURCES_MAX]; /* how often each resource was found running */
+	uint32_t cycles;
+	uint8_t found_running[RESOURCES_MAX]; /* how often each resource was found running */
 };
 
-uint8_t others_judge(const struct resource_type *type, const struct proc_end *end)
+uint8_t unmanaged_probe_result(const struct resource_type *type, const struct proc_result *end)
 {
-	static const uint8_t results[] = {[RESOURCE_UNSURE] = RESOURCE_RESULT_UNCONFIRMED,
-					  [RESOURCE_RUNS] = RESOURCE_RESULT_OK,
-					  [RESOURCE_GONE] = RESOURCE_RESULT_FAILED,
-					  [RESOURCE_IN_USE] = OTHERS_IN_USE};
+	static const uint8_t results[] = {[RESOURCE_PROBE_UNKNOWN] = RESOURCE_RESULT_UNCONFIRMED,
+					  [RESOURCE_PROBE_RUNNING] = RESOURCE_RESULT_OK,
+					  [RESOURCE_PROBE_STOPPED] = RESOURCE_RESULT_FAILED,
+					  [RESOURCE_PROBE_IN_USE] = UNMANAGED_IN_USE};
 
 	/* one that could not be run, or was killed, has not said that it is gone */
-	if (end->how != PROC_EXITED)
+	if (end->outcome != PROC_EXITED)
 		return RESOURCE_RESULT_UNCONFIRMED;
-	return type->judge ? results[type->judge(end)] : resource_result_of(end);
+	return type->evaluate_probe ? results[type->evaluate_probe(end)] : resource_result_from_exit(end);
 }
 
-static uint16_t count(const struct others *o)
+static uint16_t count_resources(const struct unmanaged_scan *o)
 {
-	return resources_host(o->resources)->config->n_resources;
+	return resources_get_context(o->resources)->config->n_resources;
 }
 
-static const struct resource_config *config_at(const struct others *o, uint16_t index)
+static const struct resource_config *get_resource_config(const struct unmanaged_scan *o, uint16_t index)
 {
-	return &resources_host(o->resources)->config->resources[index];
+	return &resources_get_context(o->resources)->config->resources[index];
 }
 
-static bool is_listed(const struct others *o, uint16_t index)
+static bool is_node_in_group(const struct unmanaged_scan *o, uint16_t index)
 {
-	const struct resource_host *host = resources_host(o->resources);
+	const struct resource_context *ctx = resources_get_context(o->resources);
 	struct exec_context context = {0};
 
-	host->describe(index, &context, host->userdata);
+	ctx->describe(index, &context, ctx->userdata);
 	return context.priority > 0;
 }
 
-static bool look(struct others *o, uint16_t index)
+static bool probe_if_applicable(struct unmanaged_scan *o, uint16_t index)
 {
-	const struct resource_config *r = config_at(o, index);
+	const struct resource_config *r = get_resource_config(o, index);
 
-	if (!is_listed(o, index) && !(r->type->anywhere && r->type->anywhere(r)))
+	if (!is_node_in_group(o, index) && !(r->type->can_probe_anywhere && r->type->can_probe_anywhere(r)))
 		return false;
-	resources_look_again(o->resources, index);
+	resources_probe_in_background(o->resources, index);
 	return true;
 }
 
 /* ---- when mounts change ---- */
 
-static void wait_for_change(struct others *o);
+static void start_mount_watcher(struct unmanaged_scan *o);
 
-static int on_disks(sd_event_source *, uint64_t, void *userdata)
+static int on_mounts_settled(sd_event_source *, uint64_t, void *userdata)
 {
-	struct others *o = userdata;
+	struct unmanaged_scan *o = userdata;
 
-	for (uint16_t i = 0; i < count(o); i++)
-		if (config_at(o, i)->type->mounts)
-			(void)look(o, i);
-	wait_for_change(o);
+	for (uint16_t i = 0; i < count_resources(o); i++)
+		if (get_resource_config(o, i)->type->probe_on_mount_change)
+			(void)probe_if_applicable(o, i);
+	start_mount_watcher(o);
 	return 0;
 }
 
 /* Mounts come in swarms. */
-static void look_soon(struct others *o)
+static void schedule_disk_probes(struct unmanaged_scan *o)
 {
-	if (!o->disks)
+	if (!o->mount_timer)
 		return;
-	(void)sd_event_source_set_time_relative(o->disks, SETTLE_US);
-	(void)sd_event_source_set_enabled(o->disks, SD_EVENT_ONESHOT);
+	(void)sd_event_source_set_time_relative(o->mount_timer, SETTLE_US);
+	(void)sd_event_source_set_enabled(o->mount_timer, SD_EVENT_ONESHOT);
 }
 
-static void changed(uint32_t, const struct proc_end *end, void *userdata)
+static void on_mounts_changed(uint32_t, const struct proc_result *end, void *userdata)
 {
-	struct others *o = userdata;
+	struct unmanaged_scan *o = userdata;
 
-	o->waits = false;
-	if (!proc_is_good(end))
+	o->watching_mounts = false;
+	if (!proc_succeeded(end))
 		return; /* the next round begins anew */
 	(void)snprintf(o->mounted, sizeof o->mounted, "%s", end->text);
-	look_soon(o);
+	schedule_disk_probes(o);
 }
 
-static bool has_disks(const struct others *o)
+static bool has_mount_resources(const struct unmanaged_scan *o)
 {
-	for (uint16_t i = 0; i < count(o); i++)
-		if (config_at(o, i)->type->mounts)
+	for (uint16_t i = 0; i < count_resources(o); i++)
+		if (get_resource_config(o, i)->type->probe_on_mount_change)
 			return true;
 	return false;
 }
@@ -116,20 +116,20 @@ static bool has_disks(const struct others *o)
  * A process of its own waits: word of a change of mounts comes only once, to whoever asks first,
  * and that would be the loop of the agent, which cannot tell of whom it is.
  */
-static void wait_for_change(struct others *o)
+static void start_mount_watcher(struct unmanaged_scan *o)
 {
-	const struct resource_host *host = resources_host(o->resources);
+	const struct resource_context *ctx = resources_get_context(o->resources);
 	char path[PATH_MAX];
 	char *const argv[] = {path, (char[]){"changes"}, o->mounted, NULL};
 	const struct proc_program program = {.name = "mounts",
 					     .argv = argv,
-					     .mark = DISK_REASON,
-					     .says = true,
-					     .ends_with_us = true};
+					     .reason_prefix = DISK_REASON,
+					     .reason_on_success = true,
+					     .dies_with_parent = true};
 
-	if (o->waits || !has_disks(o) || program_find(DISK_PROGRAM, path) < 0)
+	if (o->watching_mounts || !has_mount_resources(o) || program_find_executable(DISK_PROGRAM, path) < 0)
 		return;
-	o->waits = proc_job_run(host->jobs, &program, changed, o) >= 0;
+	o->watching_mounts = proc_job_start(ctx->jobs, &program, on_mounts_changed, o) >= 0;
 }
 
 /* ---- from time to time ---- */
@@ -138,97 +138,97 @@ static void wait_for_change(struct others *o)
  * An agent that says on each node that its service runs would have it stopped at every round: it is
  * asked ever more rarely.
  */
-static bool is_due(const struct others *o, uint16_t index)
+static bool is_probe_due(const struct unmanaged_scan *o, uint16_t index)
 {
-	return config_at(o, index)->type->unheard && o->rounds % (1U << o->stopped[index]) == 0;
+	return get_resource_config(o, index)->type->needs_polling && o->cycles % (1U << o->found_running[index]) == 0;
 }
 
 /* One at a time, so that they never make a load. */
-static int on_round(sd_event_source *source, uint64_t, void *userdata)
+static int on_poll_timer(sd_event_source *source, uint64_t, void *userdata)
 {
-	struct others *o = userdata;
-	uint16_t n = count(o);
-	bool looked = false;
+	struct unmanaged_scan *o = userdata;
+	uint16_t n = count_resources(o);
+	bool probed = false;
 
-	while (!looked && o->next < n) {
-		looked = is_due(o, o->next) && look(o, o->next);
+	while (!probed && o->next < n) {
+		probed = is_probe_due(o, o->next) && probe_if_applicable(o, o->next);
 		o->next++;
 	}
 	if (o->next >= n) {
 		o->next = 0;
-		o->rounds++;
-		wait_for_change(o);
+		o->cycles++;
+		start_mount_watcher(o);
 	}
-	(void)sd_event_source_set_time_relative(source, n && ROUND_US / n > LEAST_US ? ROUND_US / n
-										     : LEAST_US);
+	(void)sd_event_source_set_time_relative(source, n && POLL_CYCLE_US / n > MIN_POLL_GAP_US ? POLL_CYCLE_US / n
+										     : MIN_POLL_GAP_US);
 	(void)sd_event_source_set_enabled(source, SD_EVENT_ONESHOT);
 	return 0;
 }
 
-bool others_take(struct others *o, uint16_t index, uint8_t result)
+bool unmanaged_record_probe(struct unmanaged_scan *o, uint16_t index, uint8_t result)
 {
-	if (result == RESOURCE_RESULT_OK && !config_at(o, index)->type->mounts &&
-	    o->stopped[index] < DOUBLINGS)
-		o->stopped[index]++;
+	if (result == RESOURCE_RESULT_OK && !get_resource_config(o, index)->type->probe_on_mount_change &&
+	    o->found_running[index] < DOUBLINGS)
+		o->found_running[index]++;
 	return result != RESOURCE_RESULT_UNCONFIRMED;
 }
 
 /* ---- life cycle ---- */
 
-void others_reload(struct others *o)
+void unmanaged_reload(struct unmanaged_scan *o)
 {
-	memset(o->stopped, 0, sizeof o->stopped);
+	memset(o->found_running, 0, sizeof o->found_running);
 	o->next = 0;
-	look_soon(o);
+	schedule_disk_probes(o);
 }
 
-static bool has_any(const struct others *o)
+static bool has_polled_type(const struct unmanaged_scan *o)
 {
-	const struct resource_type *const *type = resources_host(o->resources)->types;
+	const struct resource_type *const *type = resources_get_context(o->resources)->types;
 
-	while (*type && !(*type)->unheard)
+	while (*type && !(*type)->needs_polling)
 		type++;
 	return *type;
 }
 
-static int begin(struct others *o)
+static int create_timers(struct unmanaged_scan *o)
 {
-	const struct resource_host *host = resources_host(o->resources);
-	int r = sd_event_add_time_relative(host->event, &o->disks, CLOCK_BOOTTIME, SETTLE_US, 0,
-					   on_disks, o);
+	const struct resource_context *ctx = resources_get_context(o->resources);
+	int r = sd_event_add_time_relative(ctx->event, &o->mount_timer, CLOCK_BOOTTIME, SETTLE_US, 0,
+					   on_mounts_settled, o);
 
 	if (r >= 0)
-		r = sd_event_add_time_relative(host->event, &o->round, CLOCK_BOOTTIME, ROUND_US,
-					       ACCURACY_US, on_round, o);
+		r = sd_event_add_time_relative(ctx->event, &o->poll_timer, CLOCK_BOOTTIME, POLL_CYCLE_US,
+					       ACCURACY_US, on_poll_timer, o);
 	if (r >= 0)
-		r = sd_event_source_set_priority(o->disks, host->priority);
-	return r >= 0 ? sd_event_source_set_priority(o->round, host->priority) : r;
+		r = sd_event_source_set_priority(o->mount_timer, ctx->priority);
+	return r >= 0 ? sd_event_source_set_priority(o->poll_timer, ctx->priority) : r;
 }
 
-int others_new(struct resources *resources, struct others **ret)
+int unmanaged_scan_new(struct resources *resources, struct unmanaged_scan **ret)
 {
-	struct others *o = calloc(1, sizeof *o);
+	struct unmanaged_scan *o = calloc(1, sizeof *o);
 	int r;
 
 	if (!o)
 		return -ENOMEM;
 	o->resources = resources;
 	(void)snprintf(o->mounted, sizeof o->mounted, "unknown");
-	r = has_any(o) ? begin(o) : 0;
+	r = has_polled_type(o) ? create_timers(o) : 0;
 	if (r < 0) {
-		(void)others_free(o);
+		(void)unmanaged_scan_free(o);
 		return r;
 	}
 	*ret = o;
 	return 0;
 }
 
-struct others *others_free(struct others *o)
+struct unmanaged_scan *unmanaged_scan_free(struct unmanaged_scan *o)
 {
 	if (!o)
 		return NULL;
-	(void)sd_event_source_disable_unref(o->disks);
-	(void)sd_event_source_disable_unref(o->round);
+	(void)sd_event_source_disable_unref(o->mount_timer);
+	(void)sd_event_source_disable_unref(o->poll_timer);
 	free(o);
 	return NULL;
 }

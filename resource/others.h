@@ -9,17 +9,17 @@
 
 #include "include/resource.h"
 
-struct others;
-_must_check_ int others_new(struct resources *resources, struct others **ret);
-struct others *others_free(struct others *others);
+struct unmanaged_scan;
+_must_check_ int unmanaged_scan_new(struct resources *resources, struct unmanaged_scan **ret);
+struct unmanaged_scan *unmanaged_scan_free(struct unmanaged_scan *others);
 /* Resources have other indexes now. */
-void others_reload(struct others *others);
+void unmanaged_reload(struct unmanaged_scan *others);
 /* The answer to a look. False: it says nothing new. */
-bool others_take(struct others *others, uint16_t index, uint8_t result);
+bool unmanaged_record_probe(struct unmanaged_scan *others, uint16_t index, uint8_t result);
 
 /* How a program ended that was asked whether a resource runs: an enum resource_result, or IN_USE
  * (RESOURCE_IN_USE). */
-#define OTHERS_IN_USE UINT8_MAX
-uint8_t others_judge(const struct resource_type *type, const struct proc_end *end);
+#define UNMANAGED_IN_USE UINT8_MAX
+uint8_t unmanaged_probe_result(const struct resource_type *type, const struct proc_result *end);
 
 #endif

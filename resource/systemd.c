@@ -20,29 +20,29 @@
 
 #define NO_SUCH_UNIT	MANAGER_NAME ".NoSuchUnit"
 #define CALL_TIMEOUT_US 25000000ULL /* of one call; a job may take as long as the core lets it */
-#define COMMAND_UNIT	32	    /* a longer one is cut, which is no use in a command */
+#define MAX_UNIT_IN_HINT	32	    /* a longer one is cut, which is no use in a command */
 #define OPERATIONS_MAX	(2 * RESOURCES_MAX)
-#define HOLD_US		(100 * USEC_PER_MSEC)
-#define HOLD_LOOKS	30
+#define FILTER_RETRY_US		(100 * USEC_PER_MSEC)
+#define FILTER_RETRIES	30
 
-static void look(struct operation *op);
+static void query_active_state(struct unit_operation *op);
 
-static void operation_free(struct operation *op)
+static void operation_free(struct unit_operation *op)
 {
-	struct operation **at = &op->systemd->operations;
+	struct unit_operation **at = &op->systemd->operations;
 
 	while (*at != op)
 		at = &(*at)->next;
 	*at = op->next;
 	op->systemd->n_operations--;
 	sd_bus_slot_unref(op->call);
-	sd_event_source_disable_unref(op->again);
+	sd_event_source_disable_unref(op->retry_timer);
 	free(op->program);
 	free(op->unit);
 	free(op);
 }
 
-static void answer(struct operation *op, uint8_t result, const char *text)
+static void complete_operation(struct unit_operation *op, uint8_t result, const char *text)
 {
 	struct systemd_config config = op->systemd->config;
 	uint32_t number = op->number;
@@ -51,7 +51,7 @@ static void answer(struct operation *op, uint8_t result, const char *text)
 	config.done(number, result, text, config.userdata);
 }
 
-void systemd_fail(struct operation *op, const char *format, ...)
+void systemd_fail_operation(struct unit_operation *op, const char *format, ...)
 {
 	char text[EVENT_TEXT_SIZE];
 	va_list ap;
@@ -59,35 +59,35 @@ void systemd_fail(struct operation *op, const char *format, ...)
 	va_start(ap, format);
 	(void)vsnprintf(text, sizeof text, format, ap);
 	va_end(ap);
-	answer(op, RESOURCE_RESULT_FAILED, text);
+	complete_operation(op, RESOURCE_RESULT_FAILED, text);
 }
 
 /* ---- the connection ---- */
 
-static void disconnect(struct systemd *systemd)
+static void close_bus(struct systemd *systemd)
 {
-	systemd->lost = sd_event_source_disable_unref(systemd->lost);
+	systemd->disconnect_source = sd_event_source_disable_unref(systemd->disconnect_source);
 	if (systemd->bus)
 		(void)sd_bus_detach_event(systemd->bus); /* closing it follows anyway */
 	systemd->bus = sd_bus_close_unref(systemd->bus);
 }
 
-static int on_lost(sd_event_source *source, void *userdata)
+static int handle_connection_lost(sd_event_source *source, void *userdata)
 {
 	struct systemd *systemd = userdata;
 
 	(void)source;
 	log_warning("the connection to systemd is lost");
-	disconnect(systemd);
+	close_bus(systemd);
 	/* Answers may bring new operations, on a new connection: only those of now are lost. */
 	for (size_t n = systemd->n_operations; n && systemd->operations; n--) {
-		struct operation *op = systemd->operations;
+		struct unit_operation *op = systemd->operations;
 
 		while (op->next)
 			op = op->next;
-		systemd_fail(op, "%s: the connection to systemd was lost", op->unit);
+		systemd_fail_operation(op, "%s: the connection to systemd was lost", op->unit);
 	}
-	systemd_watch_again(systemd);
+	systemd_schedule_reconnect(systemd);
 	return 0;
 }
 
@@ -98,16 +98,16 @@ static int on_disconnected(sd_bus_message *m, void *userdata, sd_bus_error *erro
 
 	(void)m;
 	(void)error;
-	if (!systemd->lost &&
-	    sd_event_add_defer(systemd->config.event, &systemd->lost, on_lost, systemd) < 0)
+	if (!systemd->disconnect_source &&
+	    sd_event_add_defer(systemd->config.event, &systemd->disconnect_source, handle_connection_lost, systemd) < 0)
 		log_err("no memory to notice that the connection to systemd is lost");
 	return 0;
 }
 
-static void job_ended(struct operation *op, const char *result)
+static void handle_job_result(struct unit_operation *op, const char *result)
 {
 	(void)snprintf(op->result, sizeof op->result, "%s", result);
-	look(op);
+	query_active_state(op);
 }
 
 static int on_job_removed(sd_bus_message *m, void *userdata, sd_bus_error *error)
@@ -122,14 +122,14 @@ static int on_job_removed(sd_bus_message *m, void *userdata, sd_bus_error *error
 		log_warning("systemd sent a JobRemoved signal that cannot be read, ignoring");
 		return 0;
 	}
-	for (struct operation *op = systemd->operations; op; op = op->next) {
+	for (struct unit_operation *op = systemd->operations; op; op = op->next) {
 		ours = ours || strcmp(op->unit, unit) == 0;
 		if (!op->result[0] && op->job[0] && strcmp(op->job, job) == 0) {
-			job_ended(op, result);
+			handle_job_result(op, result);
 			return 0;
 		}
 		if (!op->job[0] && strcmp(op->unit, unit) == 0) {
-			(void)snprintf(op->early, sizeof op->early, "%s", job);
+			(void)snprintf(op->early_job, sizeof op->early_job, "%s", job);
 			(void)snprintf(op->early_result, sizeof op->early_result, "%s", result);
 		}
 	}
@@ -138,7 +138,7 @@ static int on_job_removed(sd_bus_message *m, void *userdata, sd_bus_error *error
 	return 0;
 }
 
-int systemd_ignore(sd_bus_message *m, void *userdata, sd_bus_error *error)
+int systemd_log_reply_error(sd_bus_message *m, void *userdata, sd_bus_error *error)
 {
 	const sd_bus_error *e = sd_bus_message_get_error(m);
 
@@ -149,7 +149,7 @@ int systemd_ignore(sd_bus_message *m, void *userdata, sd_bus_error *error)
 	return 0;
 }
 
-static int set_up(struct systemd *systemd, sd_bus *bus)
+static int subscribe_to_manager(struct systemd *systemd, sd_bus *bus)
 {
 	int r;
 
@@ -161,10 +161,10 @@ static int set_up(struct systemd *systemd, sd_bus *bus)
 	if (r >= 0)
 		r = sd_bus_match_signal_async(bus, NULL, MANAGER_NAME, MANAGER_PATH,
 					      MANAGER_INTERFACE, "JobRemoved", on_job_removed,
-					      systemd_ignore, systemd);
+					      systemd_log_reply_error, systemd);
 	if (r >= 0)
 		r = sd_bus_call_method_async(bus, NULL, MANAGER_NAME, MANAGER_PATH,
-					     MANAGER_INTERFACE, "Subscribe", systemd_ignore, NULL,
+					     MANAGER_INTERFACE, "Subscribe", systemd_log_reply_error, NULL,
 					     NULL);
 	return r;
 }
@@ -174,15 +174,15 @@ int systemd_connect(struct systemd *systemd)
 	sd_bus *bus = NULL;
 	int r;
 
-	if (systemd->bus && !systemd->lost)
+	if (systemd->bus && !systemd->disconnect_source)
 		return 0;
-	if (systemd->lost)
+	if (systemd->disconnect_source)
 		return -ENOTCONN; /* its operations are answered first */
 	r = sd_bus_open_system(&bus);
 	if (r < 0)
 		return r;
 	(void)sd_bus_set_method_call_timeout(bus, CALL_TIMEOUT_US); /* fails only on a bad bus */
-	r = set_up(systemd, bus);
+	r = subscribe_to_manager(systemd, bus);
 	if (r < 0) {
 		sd_bus_detach_event(bus);
 		sd_bus_close_unref(bus);
@@ -206,7 +206,7 @@ bool systemd_is_running(const char *state)
 	       strcmp(state, "refreshing") == 0;
 }
 
-const char *systemd_read(sd_bus_message *m)
+const char *systemd_read_string_reply(sd_bus_message *m)
 {
 	const char *state;
 
@@ -216,50 +216,50 @@ const char *systemd_read(sd_bus_message *m)
 		       : state;
 }
 
-static void arrived(struct operation *op);
+static void confirm_unit_started(struct unit_operation *op);
 
-static int on_again(sd_event_source *, uint64_t, void *userdata)
+static int on_isolation_retry(sd_event_source *, uint64_t, void *userdata)
 {
-	struct operation *op = userdata;
+	struct unit_operation *op = userdata;
 
-	op->again = sd_event_source_disable_unref(op->again);
-	arrived(op);
+	op->retry_timer = sd_event_source_disable_unref(op->retry_timer);
+	confirm_unit_started(op);
 	return 0;
 }
 
 /* Rule K18. Systemd starts a unit also if it could not do what its properties say. But it calls one
  * active when its process has only just been made, which then goes to its cgroup by itself. */
-static int on_main(sd_bus_message *m, void *userdata, sd_bus_error *)
+static int on_main_pid_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
-	struct operation *op = userdata;
+	struct unit_operation *op = userdata;
 	const struct systemd_config *config = &op->systemd->config;
-	uint32_t process = systemd_read_main(m);
-	char why[EVENT_TEXT_SIZE] = "it has no main process";
+	uint32_t process = systemd_read_main_pid(m);
+	char errmsg[EVENT_TEXT_SIZE] = "it has no main process";
 
 	op->call = sd_bus_slot_unref(op->call);
-	if (process && config->holds(process, why, config->userdata))
-		answer(op, RESOURCE_RESULT_OK, NULL);
-	else if (op->looks++ == HOLD_LOOKS ||
-		 sd_event_add_time_relative(config->event, &op->again, CLOCK_BOOTTIME, HOLD_US,
-					    USEC_PER_MSEC, on_again, op) < 0)
-		systemd_fail(op, "cannot be isolated: %s", why);
+	if (process && config->is_isolated(process, errmsg, config->userdata))
+		complete_operation(op, RESOURCE_RESULT_OK, NULL);
+	else if (op->filter_checks++ == FILTER_RETRIES ||
+		 sd_event_add_time_relative(config->event, &op->retry_timer, CLOCK_BOOTTIME, FILTER_RETRY_US,
+					    USEC_PER_MSEC, on_isolation_retry, op) < 0)
+		systemd_fail_operation(op, "cannot be isolated: %s", errmsg);
 	return 0;
 }
 
-static int on_cgroup(sd_bus_message *m, void *userdata, sd_bus_error *)
+static int on_cgroup_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
-	struct operation *op = userdata;
+	struct unit_operation *op = userdata;
 	struct systemd *systemd = op->systemd;
-	const char *cgroup = systemd_read(m);
+	const char *cgroup = systemd_read_string_reply(m);
 
 	op->call = sd_bus_slot_unref(op->call);
 	systemd->remaining_cgroup = cgroup && cgroup[0] == '/' ? cgroup : NULL;
-	if (op->look)
-		systemd_fail(op, "%s is %s", op->unit, op->failed ? "failed" : "inactive");
+	if (op->probe_only)
+		systemd_fail_operation(op, "%s is %s", op->unit, op->failed ? "failed" : "inactive");
 	else if (!cgroup)
-		systemd_fail(op, "%s: systemd does not say whether processes remain", op->unit);
+		systemd_fail_operation(op, "%s: systemd does not say whether processes remain", op->unit);
 	else
-		answer(op, RESOURCE_RESULT_OK, NULL);
+		complete_operation(op, RESOURCE_RESULT_OK, NULL);
 	systemd->remaining_cgroup = NULL;
 	return 0;
 }
@@ -271,75 +271,75 @@ const char *systemd_remaining_cgroup(const struct systemd *systemd)
 
 /* Rule G35: with KillMode=process or none, or when SIGKILL has no effect, a service is inactive or
  * failed although processes remain. Other types of units have no long-running processes. */
-static void ask_for_cgroup(struct operation *op, const char *state)
+static void query_remaining_cgroup(struct unit_operation *op, const char *state)
 {
-	const struct systemd_call call = {&op->call, on_cgroup, op};
+	const struct systemd_call call = {&op->call, on_cgroup_reply, op};
 	const char *suffix = strrchr(op->unit, '.');
 
 	op->failed = strcmp(state, "failed") == 0;
 	if (!suffix || strcmp(suffix, ".service") == 0) {
-		if (systemd_get(op->systemd, op->unit, SERVICE_INTERFACE, "ControlGroup", &call) <
+		if (systemd_get_property(op->systemd, op->unit, SERVICE_INTERFACE, "ControlGroup", &call) <
 		    0)
-			systemd_fail(op, "%s: cannot ask systemd for its cgroup", op->unit);
-	} else if (op->look) {
-		systemd_fail(op, "%s is %s", op->unit, state);
+			systemd_fail_operation(op, "%s: cannot ask systemd for its cgroup", op->unit);
+	} else if (op->probe_only) {
+		systemd_fail_operation(op, "%s is %s", op->unit, state);
 	} else {
-		answer(op, RESOURCE_RESULT_OK, NULL);
+		complete_operation(op, RESOURCE_RESULT_OK, NULL);
 	}
 }
 
 /* The unit has started. */
-static void arrived(struct operation *op)
+static void confirm_unit_started(struct unit_operation *op)
 {
-	const struct systemd_call call = {&op->call, on_main, op};
+	const struct systemd_call call = {&op->call, on_main_pid_reply, op};
 
 	if (!op->program)
-		answer(op, RESOURCE_RESULT_OK, NULL);
-	else if (systemd_get_main(op->systemd, op->unit, &call) < 0)
-		systemd_fail(op, "cannot be isolated: systemd does not answer");
+		complete_operation(op, RESOURCE_RESULT_OK, NULL);
+	else if (systemd_get_main_pid(op->systemd, op->unit, &call) < 0)
+		systemd_fail_operation(op, "cannot be isolated: systemd does not answer");
 }
 
-static int on_state(sd_bus_message *m, void *userdata, sd_bus_error *error)
+static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error *error)
 {
-	struct operation *op = userdata;
+	struct unit_operation *op = userdata;
 	const sd_bus_error *e = sd_bus_message_get_error(m);
-	const char *state = systemd_read(m);
+	const char *state = systemd_read_string_reply(m);
 	char help[EVENT_TEXT_SIZE];
 
 	(void)error;
 	op->call = sd_bus_slot_unref(op->call);
-	if (e && op->look) {
-		answer(op, RESOURCE_RESULT_UNCONFIRMED, NULL);
+	if (e && op->probe_only) {
+		complete_operation(op, RESOURCE_RESULT_UNCONFIRMED, NULL);
 		return 0;
 	}
 	if (e) {
-		systemd_fail(op, "%s: %s", op->unit, e->message ? e->message : e->name);
+		systemd_fail_operation(op, "%s: %s", op->unit, e->message ? e->message : e->name);
 		return 0;
 	}
 	if (!state) {
-		systemd_fail(op, "%s: systemd's answer cannot be read", op->unit);
+		systemd_fail_operation(op, "%s: systemd's answer cannot be read", op->unit);
 		return 0;
 	}
 	(void)snprintf(help, sizeof help, "systemctl disable %.40s keeps it from starting at boot",
 		       op->unit);
-	if (op->look && !systemd_is_stopped(state))
-		answer(op, RESOURCE_RESULT_OK, help);
-	else if ((op->look || op->stop) && systemd_is_stopped(state))
-		ask_for_cgroup(op, state);
+	if (op->probe_only && !systemd_is_stopped(state))
+		complete_operation(op, RESOURCE_RESULT_OK, help);
+	else if ((op->probe_only || op->stop) && systemd_is_stopped(state))
+		query_remaining_cgroup(op, state);
 	else if (!op->stop && systemd_is_running(state))
-		arrived(op);
+		confirm_unit_started(op);
 	else if (op->program && strcmp(state, "failed") == 0)
-		systemd_fail(
+		systemd_fail_operation(
 			op, "%.28s has failed: see its journal. Isolation denies it packet sockets",
 			op->unit);
-	else if (strcmp(state, "failed") == 0 && strlen(op->unit) <= COMMAND_UNIT)
-		systemd_fail(op, "%s has failed: journalctl -u %s", op->unit, op->unit);
+	else if (strcmp(state, "failed") == 0 && strlen(op->unit) <= MAX_UNIT_IN_HINT)
+		systemd_fail_operation(op, "%s has failed: journalctl -u %s", op->unit, op->unit);
 	else
-		systemd_fail(op, "%s is %s, its job: %s", op->unit, state, op->result);
+		systemd_fail_operation(op, "%s is %s, its job: %s", op->unit, state, op->result);
 	return 0;
 }
 
-int systemd_get(struct systemd *systemd, const char *unit, const char *interface,
+int systemd_get_property(struct systemd *systemd, const char *unit, const char *interface,
 		const char *property, const struct systemd_call *call)
 {
 	_cleanup_free_ char *path = NULL;
@@ -348,52 +348,52 @@ int systemd_get(struct systemd *systemd, const char *unit, const char *interface
 	return r < 0 ? r
 		     : sd_bus_call_method_async(systemd->bus, call->slot, MANAGER_NAME, path,
 						"org.freedesktop.DBus.Properties", "Get",
-						call->answered, call->userdata, "ss", interface,
+						call->on_reply, call->userdata, "ss", interface,
 						property);
 }
 
 /* The job has ended: what counts is the state of the unit. */
-static void look(struct operation *op)
+static void query_active_state(struct unit_operation *op)
 {
-	const struct systemd_call call = {&op->call, on_state, op};
-	int r = systemd_get(op->systemd, op->unit, UNIT_INTERFACE, "ActiveState", &call);
+	const struct systemd_call call = {&op->call, on_active_state_reply, op};
+	int r = systemd_get_property(op->systemd, op->unit, UNIT_INTERFACE, "ActiveState", &call);
 
 	if (r < 0)
-		systemd_fail(op, "%s: cannot ask for its state: %s", op->unit, strerror(-r));
+		systemd_fail_operation(op, "%s: cannot ask for its state: %s", op->unit, strerror(-r));
 }
 
-static int on_asked(sd_bus_message *m, void *userdata, sd_bus_error *error)
+static int on_job_queued(sd_bus_message *m, void *userdata, sd_bus_error *error)
 {
-	struct operation *op = userdata;
+	struct unit_operation *op = userdata;
 	const sd_bus_error *e = sd_bus_message_get_error(m);
 	const char *job;
 
 	(void)error;
 	op->call = sd_bus_slot_unref(op->call);
 	if (e && op->stop && sd_bus_error_has_name(e, NO_SUCH_UNIT)) {
-		answer(op, RESOURCE_RESULT_OK,
+		complete_operation(op, RESOURCE_RESULT_OK,
 		       "systemd does not know the unit, so it is not running");
 		return 0;
 	}
 	if (e) {
-		systemd_fail(op, "%s: %s", op->unit, e->message ? e->message : e->name);
+		systemd_fail_operation(op, "%s: %s", op->unit, e->message ? e->message : e->name);
 		return 0;
 	}
 	if (sd_bus_message_read(m, "o", &job) < 0 || strlen(job) >= sizeof op->job) {
-		systemd_fail(op, "%s: systemd's answer cannot be read", op->unit);
+		systemd_fail_operation(op, "%s: systemd's answer cannot be read", op->unit);
 		return 0;
 	}
 	(void)snprintf(op->job, sizeof op->job, "%s", job);
-	if (strcmp(op->early, op->job) == 0)
-		job_ended(op, op->early_result);
+	if (strcmp(op->early_job, op->job) == 0)
+		handle_job_result(op, op->early_result);
 	return 0;
 }
 
 /* An operation that is not in the list yet, and whose connection is there. */
 static int operation_new(struct systemd *systemd, uint32_t number, const char *unit,
-			 struct operation **ret)
+			 struct unit_operation **ret)
 {
-	struct operation *op;
+	struct unit_operation *op;
 	int r;
 
 	if (systemd->n_operations >= OPERATIONS_MAX)
@@ -404,7 +404,7 @@ static int operation_new(struct systemd *systemd, uint32_t number, const char *u
 	op = calloc(1, sizeof *op);
 	if (!op)
 		return -ENOMEM;
-	*op = (struct operation){.systemd = systemd, .number = number, .unit = strdup(unit)};
+	*op = (struct unit_operation){.systemd = systemd, .number = number, .unit = strdup(unit)};
 	if (!op->unit) {
 		free(op);
 		return -ENOMEM;
@@ -413,7 +413,7 @@ static int operation_new(struct systemd *systemd, uint32_t number, const char *u
 	return 0;
 }
 
-static void operation_add(struct operation *op)
+static void link_operation(struct unit_operation *op)
 {
 	op->next = op->systemd->operations;
 	op->systemd->operations = op;
@@ -424,10 +424,10 @@ static void operation_add(struct operation *op)
  * Systemd refuses to start a unit that has just failed several times, also after its cause was
  * mended. That is right only where it is restarted because it has failed: it is to go elsewhere.
  */
-static void forget_failures(struct systemd *systemd, const char *unit)
+static void reset_failed_unit(struct systemd *systemd, const char *unit)
 {
 	if (strcmp(systemd->lost_unit, unit) == 0 &&
-	    ha_time_since(clock_boot(), systemd->lost_at) < USEC_PER_SEC)
+	    ha_time_since(clock_boottime(), systemd->lost_at) < USEC_PER_SEC)
 		return;
 	/* no answer: it may not be loaded yet */
 	if (sd_bus_call_method_async(systemd->bus, NULL, MANAGER_NAME, MANAGER_PATH,
@@ -436,25 +436,25 @@ static void forget_failures(struct systemd *systemd, const char *unit)
 		log_warning("cannot reset the failures of %s, ignoring", unit);
 }
 
-static int order(struct operation *op)
+static int send_start_stop_call(struct unit_operation *op)
 {
 	return sd_bus_call_method_async(op->systemd->bus, &op->call, MANAGER_NAME, MANAGER_PATH,
 					MANAGER_INTERFACE, op->stop ? "StopUnit" : "StartUnit",
-					on_asked, op, "ss", op->unit, "replace");
+					on_job_queued, op, "ss", op->unit, "replace");
 }
 
-void systemd_go_on(struct operation *op)
+void systemd_continue_operation(struct unit_operation *op)
 {
-	if (op->look)
-		look(op);
-	else if (order(op) < 0)
-		systemd_fail(op, "%s: cannot ask systemd to start it", op->unit);
+	if (op->probe_only)
+		query_active_state(op);
+	else if (send_start_stop_call(op) < 0)
+		systemd_fail_operation(op, "%s: cannot ask systemd to start it", op->unit);
 }
 
-static int finish(struct operation *op, int r)
+static int link_or_free_operation(struct unit_operation *op, int r)
 {
 	if (r >= 0) {
-		operation_add(op);
+		link_operation(op);
 		return 0;
 	}
 	free(op->program);
@@ -463,53 +463,53 @@ static int finish(struct operation *op, int r)
 	return r;
 }
 
-int systemd_run_held(struct systemd *systemd, uint32_t operation, const char *unit, bool stop,
+int systemd_start_stop_isolated(struct systemd *systemd, uint32_t operation, const char *unit, bool stop,
 		     const char *program)
 {
-	struct operation *op;
+	struct unit_operation *op;
 	int r = operation_new(systemd, operation, unit, &op);
 
 	if (r < 0)
 		return r;
 	op->stop = stop;
 	if (!stop)
-		forget_failures(systemd, unit);
-	return finish(op, program && !stop ? systemd_begin_held(op, program) : order(op));
+		reset_failed_unit(systemd, unit);
+	return link_or_free_operation(op, program && !stop ? systemd_prepare_isolation(op, program) : send_start_stop_call(op));
 }
 
-int systemd_run(struct systemd *systemd, uint32_t operation, const char *unit, bool stop)
+int systemd_start_stop_unit(struct systemd *systemd, uint32_t operation, const char *unit, bool stop)
 {
-	return systemd_run_held(systemd, operation, unit, stop, NULL);
+	return systemd_start_stop_isolated(systemd, operation, unit, stop, NULL);
 }
 
-int systemd_look_held(struct systemd *systemd, uint32_t operation, const char *unit,
+int systemd_probe_isolated_unit(struct systemd *systemd, uint32_t operation, const char *unit,
 		      const char *program)
 {
-	struct operation *op;
+	struct unit_operation *op;
 	int r = operation_new(systemd, operation, unit, &op);
 
 	if (r < 0)
 		return r;
-	op->look = true;
-	return finish(op, systemd_begin_held(op, program));
+	op->probe_only = true;
+	return link_or_free_operation(op, systemd_prepare_isolation(op, program));
 }
 
-int systemd_look(struct systemd *systemd, uint32_t operation, const char *unit)
+int systemd_probe_unit(struct systemd *systemd, uint32_t operation, const char *unit)
 {
-	struct operation *op;
+	struct unit_operation *op;
 	int r = operation_new(systemd, operation, unit, &op);
 
 	if (r < 0)
 		return r;
-	op->look = true;
-	operation_add(op);
-	look(op);
+	op->probe_only = true;
+	link_operation(op);
+	query_active_state(op);
 	return 0;
 }
 
-void systemd_kill(struct systemd *systemd, uint32_t operation)
+void systemd_cancel_operation(struct systemd *systemd, uint32_t operation)
 {
-	struct operation *op = systemd->operations;
+	struct unit_operation *op = systemd->operations;
 	char text[EVENT_TEXT_SIZE];
 
 	while (op && op->number != operation)
@@ -518,15 +518,15 @@ void systemd_kill(struct systemd *systemd, uint32_t operation)
 		return;
 	if (op->job[0] && !op->result[0] && systemd->bus &&
 	    sd_bus_call_method_async(systemd->bus, NULL, MANAGER_NAME, op->job, MANAGER_NAME ".Job",
-				     "Cancel", systemd_ignore, NULL, NULL) < 0)
+				     "Cancel", systemd_log_reply_error, NULL, NULL) < 0)
 		log_warning("cannot cancel the job of %s, ignoring", op->unit);
 	(void)snprintf(text, sizeof text, "%.60s: its job did not end in time", op->unit);
-	answer(op, RESOURCE_RESULT_TIMEOUT, text);
+	complete_operation(op, RESOURCE_RESULT_TIMEOUT, text);
 }
 
-bool systemd_is_operated(const struct systemd *systemd, const char *unit)
+bool systemd_has_pending_operation(const struct systemd *systemd, const char *unit)
 {
-	for (const struct operation *op = systemd->operations; op; op = op->next)
+	for (const struct unit_operation *op = systemd->operations; op; op = op->next)
 		if (strcmp(op->unit, unit) == 0)
 			return true;
 	return false;
@@ -553,7 +553,7 @@ struct systemd *systemd_free(struct systemd *systemd)
 		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): operation_free() unlinks it */
 		operation_free(systemd->operations);
 	systemd_unwatch_all(systemd);
-	disconnect(systemd);
+	close_bus(systemd);
 	free(systemd);
 	return NULL;
 }

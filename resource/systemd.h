@@ -21,10 +21,10 @@
 
 struct systemd;
 
-#define SYSTEMD_FOLDER "/run/systemd/system"
+#define SYSTEMD_RUNTIME_DIR "/run/systemd/system"
 
 struct systemd_config {
-	const char *folder; /* of units until the next boot: SYSTEMD_FOLDER */
+	const char *directory; /* of units until the next boot: SYSTEMD_FOLDER */
 	sd_event *event;
 	int64_t priority; /* of the event sources */
 	/* Answer to systemd_run(), exactly one, never from within it. `result` is an enum
@@ -35,7 +35,7 @@ struct systemd_config {
 	void (*lost)(const char *unit, const char *text, void *userdata);
 	/* Rule K18: the kernel ends what this process, the main one of a unit, sends and receives
 	 * with the lease; else `why`. */
-	bool (*holds)(uint32_t process, char why[static EVENT_TEXT_SIZE], void *userdata);
+	bool (*is_isolated)(uint32_t process, char errmsg[static EVENT_TEXT_SIZE], void *userdata);
 	/* Somebody else has started or stopped some unit. NULL: that does not matter. */
 	void (*changed)(const char *unit, void *userdata);
 	void *userdata;
@@ -50,32 +50,32 @@ struct systemd *systemd_free(struct systemd *systemd);
  * Starts or stops `unit` ("nginx.service", copied). -errno: nothing was asked, and no answer
  * follows.
  */
-_must_check_ int systemd_run(struct systemd *systemd, uint32_t operation, const char *unit,
+_must_check_ int systemd_start_stop_unit(struct systemd *systemd, uint32_t operation, const char *unit,
 			     bool stop);
 /*
  * The same for a unit under lease (rule K18): systemd puts the BPF program of this name at its
  * cgroup whenever it starts it. A start is good only if that holds its main process.
  */
-_must_check_ int systemd_run_held(struct systemd *systemd, uint32_t operation, const char *unit,
+_must_check_ int systemd_start_stop_isolated(struct systemd *systemd, uint32_t operation, const char *unit,
 				  bool stop, const char *program);
 /*
  * Only looks: the answer is bad if the unit is inactive or has failed, and UNCONFIRMED if
  * systemd does not say. -errno: nothing was asked.
  */
-_must_check_ int systemd_look(struct systemd *systemd, uint32_t operation, const char *unit);
+_must_check_ int systemd_probe_unit(struct systemd *systemd, uint32_t operation, const char *unit);
 /* The same, and systemd is told of the program, which takes it a moment the first time. */
-_must_check_ int systemd_look_held(struct systemd *systemd, uint32_t operation, const char *unit,
+_must_check_ int systemd_probe_isolated_unit(struct systemd *systemd, uint32_t operation, const char *unit,
 				   const char *program);
 /* From now on it is told when `unit` stops and is not started again at once, but for what is done
  * by operations. `number` is the caller's. */
-void systemd_watch(struct systemd *systemd, uint16_t number, const char *unit);
+void systemd_watch_unit(struct systemd *systemd, uint16_t number, const char *unit);
 /* A watched unit is under lease: it is lost, too, when that holds it no more. */
-void systemd_watch_held(struct systemd *systemd, uint16_t number);
-void systemd_unwatch(struct systemd *systemd, uint16_t number);
+void systemd_watch_isolation(struct systemd *systemd, uint16_t number);
+void systemd_unwatch_unit(struct systemd *systemd, uint16_t number);
 /* Only within `done`, for a unit that is inactive or has failed: the cgroup that systemd has not
  * released, because processes remain in it. NULL: there is none. */
 const char *systemd_remaining_cgroup(const struct systemd *systemd);
 /* Cancels the job of an operation; it is answered as timed out, at once. */
-void systemd_kill(struct systemd *systemd, uint32_t operation);
+void systemd_cancel_operation(struct systemd *systemd, uint32_t operation);
 
 #endif

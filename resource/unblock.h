@@ -21,6 +21,6 @@ _must_check_ int unblock_begin(struct resources *resources, void **ret_state);
 void unblock_end(void *state);
 /* Rounds then run until no disk is due to stop, no stop is in progress in a group with a disk, and
  * all queueing is restored. */
-void unblock_wake(void *state);
+void unblock_schedule_check(void *state);
 
 #endif

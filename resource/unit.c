@@ -11,56 +11,56 @@
 
 #define DESCRIPTORS_INSPECTED 128
 
-struct unit_own {
+struct unit_priv {
 	char *unit;    /* "nginx.service" */
 	bool isolated; /* rule K18 */
 };
 
 /* clang-format off */
 static const struct config_key keys[] = {
-	{KEY("unit", unit), OWN(unit_own, unit), .required = true,
+	{KEY("unit", unit), PRIV_AT(unit_priv, unit), .required = true,
 	 .help = "name of the unit, such as nginx.service"},
-	{KEY("isolate_on_quorum_loss", bool), OWN(unit_own, isolated), .fallback = "false"},
+	{KEY("isolate_on_quorum_loss", bool), PRIV_AT(unit_priv, isolated), .default_value = "false"},
 	RESOURCE_EVERYWHERE,
 	RESOURCE_VERIFY_STOP,
-	RESOURCE_LIMITS(SECONDS(1), HOURS(24), "90s"),
+	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "90s"),
 	{.name = NULL},
 };
 /* clang-format on */
 
 /* Rule K18. */
-static bool isolated(const struct resource_config *r)
+static bool is_isolated(const struct resource_config *r)
 {
-	return ((const struct unit_own *)r->own)->isolated;
+	return ((const struct unit_priv *)r->priv)->isolated;
 }
 
-static bool is_service(const char *unit)
+static bool is_service_unit(const char *unit)
 {
 	const char *end = strrchr(unit, '.');
 
 	return !end || strcmp(end, ".service") == 0;
 }
 
-static void check(const struct config *config, uint16_t index, struct config_report *report)
+static void check_unit_config(const struct config *config, uint16_t index, struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[index];
-	const char *unit = ((const struct unit_own *)r->own)->unit;
+	const char *unit = ((const struct unit_priv *)r->priv)->unit;
 
 	if (strcmp(unit, "holdfast.service") == 0)
 		config_error(
 			report, CONFIG_RESOURCE, r,
 			"unit \"holdfast.service\" is Holdfast itself, which systemd starts on "
 			"each node. Remove this resource");
-	if (isolated(r) && config->kernel_support == KERNEL_SUPPORT_OFF)
+	if (is_isolated(r) && config->kernel_support == KERNEL_SUPPORT_OFF)
 		config_error(
 			report, CONFIG_RESOURCE, r,
 			"isolate_on_quorum_loss is done by the kernel. Remove kernel_support = "
 			"\"off\"");
-	if (isolated(r) && r->everywhere)
+	if (is_isolated(r) && r->everywhere)
 		config_error(report, CONFIG_RESOURCE, r,
 			     "isolate_on_quorum_loss would cut off a unit that runs on all nodes "
 			     "anyway. Remove one of the two");
-	if (isolated(r) && !is_service(unit))
+	if (is_isolated(r) && !is_service_unit(unit))
 		config_error(report, CONFIG_RESOURCE, r,
 			     "isolate_on_quorum_loss is for services: unit \"%.100s\" has no "
 			     "processes of its own",
@@ -69,7 +69,7 @@ static void check(const struct config *config, uint16_t index, struct config_rep
 		const struct resource_config *other = &config->resources[k];
 
 		if (other->type == r->type &&
-		    strcmp(((const struct unit_own *)other->own)->unit, unit) == 0)
+		    strcmp(((const struct unit_priv *)other->priv)->unit, unit) == 0)
 			config_error(report, CONFIG_RESOURCE, r,
 				     "unit \"%.100s\" is already started and stopped by resource "
 				     "\"%s\"",
@@ -77,47 +77,47 @@ static void check(const struct config *config, uint16_t index, struct config_rep
 	}
 }
 
-static bool need(const struct resource_config *r, unsigned int i,
-		 char ret[static RESOURCE_NEED_SIZE])
+static bool get_required_unit(const struct resource_config *r, unsigned int i,
+		 char ret[static RESOURCE_PREREQ_SIZE])
 {
-	(void)snprintf(ret, RESOURCE_NEED_SIZE, "unit %s", ((const struct unit_own *)r->own)->unit);
+	(void)snprintf(ret, RESOURCE_PREREQ_SIZE, "unit %s", ((const struct unit_priv *)r->priv)->unit);
 	return i == 0;
 }
 
-static void done(uint32_t operation, uint8_t result, const char *text, void *userdata)
+static void on_operation_done(uint32_t operation, uint8_t result, const char *text, void *userdata)
 {
-	resources_done(userdata, operation, result, text);
+	resources_report_result(userdata, operation, result, text);
 }
 
 /* The resource whose unit it is; UINT16_MAX: it is in no configuration any more. */
-static uint16_t find(const struct resources *resources, const char *unit)
+static uint16_t find_resource_by_unit(const struct resources *resources, const char *unit)
 {
-	const struct config *config = resources_host(resources)->config;
+	const struct config *config = resources_get_context(resources)->config;
 
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (config->resources[i].type == &resource_systemd &&
-		    strcmp(((const struct unit_own *)config->resources[i].own)->unit, unit) == 0)
+		    strcmp(((const struct unit_priv *)config->resources[i].priv)->unit, unit) == 0)
 			return i;
 	return UINT16_MAX;
 }
 
-static void lost(const char *unit, const char *text, void *userdata)
+static void on_unit_lost(const char *unit, const char *text, void *userdata)
 {
-	const struct resource_host *host = resources_host(userdata);
-	uint16_t index = find(userdata, unit);
+	const struct resource_context *ctx = resources_get_context(userdata);
+	uint16_t index = find_resource_by_unit(userdata, unit);
 
 	if (index == UINT16_MAX)
 		return;
-	resources_lost(userdata, resources_number(userdata, index), text);
-	host->turn(host->userdata);
+	resources_report_lost(userdata, resources_index_to_number(userdata, index), text);
+	ctx->process_events(ctx->userdata);
 }
 
-static void changed(const char *unit, void *userdata)
+static void on_unit_changed(const char *unit, void *userdata)
 {
-	uint16_t index = find(userdata, unit);
+	uint16_t index = find_resource_by_unit(userdata, unit);
 
 	if (index != UINT16_MAX)
-		resources_touched(userdata, index);
+		resources_on_external_change(userdata, index);
 }
 
 /*
@@ -125,7 +125,7 @@ static void changed(const char *unit, void *userdata)
  * override it, and the unit may have been started without it. Servers open such sockets early, and
  * the daemon must not spend long here, so only the first descriptors are inspected.
  */
-static bool has_packet_socket(pid_t process, char why[static EVENT_TEXT_SIZE])
+static bool has_packet_socket(pid_t process, char errmsg[static EVENT_TEXT_SIZE])
 {
 	for (int fd = 0; fd < DESCRIPTORS_INSPECTED; fd++) {
 		char path[48], target[8], protocol[32] = "";
@@ -137,7 +137,7 @@ static bool has_packet_socket(pid_t process, char why[static EVENT_TEXT_SIZE])
 		    getxattr(path, "system.sockprotoname", protocol, sizeof protocol - 1) < 0 ||
 		    (strcmp(protocol, "PACKET") != 0 && strcmp(protocol, "XDP") != 0))
 			continue;
-		(void)snprintf(why, EVENT_TEXT_SIZE,
+		(void)snprintf(errmsg, EVENT_TEXT_SIZE,
 			       "it has a socket of family AF_%.6s, which bypasses the lease filter",
 			       protocol);
 		return true;
@@ -145,83 +145,83 @@ static bool has_packet_socket(pid_t process, char why[static EVENT_TEXT_SIZE])
 	return false;
 }
 
-static bool holds(uint32_t process, char why[static EVENT_TEXT_SIZE], void *userdata)
+static bool is_process_isolated(uint32_t process, char errmsg[static EVENT_TEXT_SIZE], void *userdata)
 {
-	const struct resource_host *host = resources_host(userdata);
+	const struct resource_context *ctx = resources_get_context(userdata);
 
-	return host->holds((pid_t)process, why, host->userdata) &&
-	       !mounts_find_shared((pid_t)process, why) && !has_packet_socket((pid_t)process, why);
+	return ctx->is_filter_attached((pid_t)process, errmsg, ctx->userdata) &&
+	       !mounts_find_writable_shared((pid_t)process, errmsg) && !has_packet_socket((pid_t)process, errmsg);
 }
 
-static int begin(struct resources *resources, void **ret_state)
+static int init_systemd_driver(struct resources *resources, void **ret_state)
 {
-	const struct resource_host *host = resources_host(resources);
-	const struct systemd_config config = {.folder = SYSTEMD_FOLDER,
-					      .event = host->event,
-					      .priority = host->priority,
-					      .done = done,
-					      .lost = lost,
-					      .holds = holds,
-					      .changed = changed,
+	const struct resource_context *ctx = resources_get_context(resources);
+	const struct systemd_config config = {.directory = SYSTEMD_RUNTIME_DIR,
+					      .event = ctx->event,
+					      .priority = ctx->priority,
+					      .done = on_operation_done,
+					      .lost = on_unit_lost,
+					      .is_isolated = is_process_isolated,
+					      .changed = on_unit_changed,
 					      .userdata = resources};
 
 	return systemd_new(&config, (struct systemd **)ret_state);
 }
 
-static void end(void *state)
+static void destroy_systemd_driver(void *state)
 {
 	(void)systemd_free(state);
 }
 
-static void watch(const struct resource_order *order)
+static void update_unit_watch(const struct resource_command *cmd)
 {
-	const struct unit_own *own = order->own;
+	const struct unit_priv *priv = cmd->priv;
 
-	if (order->stop) {
-		systemd_unwatch(order->state, order->number);
+	if (cmd->stop) {
+		systemd_unwatch_unit(cmd->state, cmd->number);
 		return;
 	}
-	systemd_watch(order->state, order->number, own->unit);
-	if (own->isolated)
-		systemd_watch_held(order->state, order->number);
+	systemd_watch_unit(cmd->state, cmd->number, priv->unit);
+	if (priv->isolated)
+		systemd_watch_isolation(cmd->state, cmd->number);
 }
 
-static int run(const struct resource_order *order)
+static int start_stop_unit(const struct resource_command *cmd)
 {
-	const struct resource_host *host = resources_host(order->resources);
-	const struct unit_own *own = order->own;
-	char program[PATH_MAX] = "", why[EVENT_TEXT_SIZE] = "", text[EVENT_TEXT_SIZE];
+	const struct resource_context *ctx = resources_get_context(cmd->resources);
+	const struct unit_priv *priv = cmd->priv;
+	char program[PATH_MAX] = "", errmsg[EVENT_TEXT_SIZE] = "", text[EVENT_TEXT_SIZE];
 
-	if (own->isolated && !order->stop && host->offer(program, why, host->userdata) < 0) {
-		(void)snprintf(text, sizeof text, "cannot be isolated: %.70s", why);
-		resources_ended(order->resources, order->number, false, text);
+	if (priv->isolated && !cmd->stop && ctx->get_lease_filter(program, errmsg, ctx->userdata) < 0) {
+		(void)snprintf(text, sizeof text, "cannot be isolated: %.70s", errmsg);
+		resources_report_outcome(cmd->resources, cmd->number, false, text);
 		return 0;
 	}
-	watch(order);
-	return systemd_run_held(order->state, order->operation, own->unit, order->stop,
-				own->isolated ? program : NULL);
+	update_unit_watch(cmd);
+	return systemd_start_stop_isolated(cmd->state, cmd->operation, priv->unit, cmd->stop,
+				priv->isolated ? program : NULL);
 }
 
-static int end_job(const struct resource_order *order)
+static int cancel_unit_job(const struct resource_command *cmd)
 {
-	systemd_kill(order->state, order->operation);
+	systemd_cancel_operation(cmd->state, cmd->operation);
 	return 0;
 }
 
-static int look_at(const struct resource_order *order)
+static int probe_unit(const struct resource_command *cmd)
 {
-	const struct resource_host *host = resources_host(order->resources);
-	char program[PATH_MAX] = "", why[EVENT_TEXT_SIZE] = "";
-	const struct unit_own *own = order->own;
+	const struct resource_context *ctx = resources_get_context(cmd->resources);
+	char program[PATH_MAX] = "", errmsg[EVENT_TEXT_SIZE] = "";
+	const struct unit_priv *priv = cmd->priv;
 
-	watch(order);
+	update_unit_watch(cmd);
 	/* systemd is told of the program now, not when somebody waits for the start */
-	if (own->isolated && host->offer(program, why, host->userdata) >= 0)
-		return systemd_look_held(order->state, order->operation, own->unit, program);
-	return systemd_look(order->state, order->operation, own->unit);
+	if (priv->isolated && ctx->get_lease_filter(program, errmsg, ctx->userdata) >= 0)
+		return systemd_probe_isolated_unit(cmd->state, cmd->operation, priv->unit, program);
+	return systemd_probe_unit(cmd->state, cmd->operation, priv->unit);
 }
 
-static void footprint(const struct resource_config *, const void *state,
+static void add_footprint_options(const struct resource_config *, const void *state,
 		      struct env_builder *options)
 {
 	const char *cgroup = state ? systemd_remaining_cgroup(state) : NULL;
@@ -234,15 +234,15 @@ static void footprint(const struct resource_config *, const void *state,
 const struct resource_type resource_systemd = {
 	.name = "systemd",
 	.keys = keys,
-	.own_size = sizeof(struct unit_own),
-	.check = check,
-	.isolated = isolated,
-	.need = need,
-	.begin = begin,
-	.end = end,
-	.run = run,
-	.cannot = {"cannot reach systemd", "cannot reach systemd"},
-	.kill = end_job,
-	.look = look_at,
-	.footprint = footprint,
+	.priv_size = sizeof(struct unit_priv),
+	.check = check_unit_config,
+	.is_isolated = is_isolated,
+	.get_prerequisite = get_required_unit,
+	.init = init_systemd_driver,
+	.destroy = destroy_systemd_driver,
+	.start_stop = start_stop_unit,
+	.error_prefix = {"cannot reach systemd", "cannot reach systemd"},
+	.kill = cancel_unit_job,
+	.probe = probe_unit,
+	.footprint = add_footprint_options,
 };

@@ -23,32 +23,32 @@
 #define VERIFY_US  (20 * USEC_PER_SEC)
 #define WINDOW_US  (60 * USEC_PER_SEC) /* beyond the timeouts, for the restart of holdfastd */
 
-static struct verification **slot_of(struct resources *r, uint16_t index)
+static struct verification **get_verification_slot(struct resources *r, uint16_t index)
 {
 	return &r->verifications[r->runs[index].number];
 }
 
 /* ---- arguments ---- */
 
-static const char *mount_point_of(const struct resource_config *config)
+static const char *get_configured_mount_point(const struct resource_config *config)
 {
 	for (const struct config_key *key = config->type->keys; key->name; key++)
 		if (strcmp(key->name, "mount_point") == 0)
-			return *(char *const *)((const char *)config->own + key->offset);
+			return *(char *const *)((const char *)config->priv + key->offset);
 	return NULL;
 }
 
-static bool is_declaration(const char *option)
+static bool is_declaring_option(const char *option)
 {
 	return strncmp(option, "mount=", 6) == 0 || strncmp(option, "address=", 8) == 0 ||
 	       strncmp(option, "cgroup=", 7) == 0;
 }
 
 /* Adds the mount points and addresses that `config` declares, one a line. */
-static void print_declared(const struct resource_config *config, FILE *out)
+static void print_declared_items(const struct resource_config *config, FILE *out)
 {
-	const char *point = mount_point_of(config);
-	struct env_builder b = env_begin(NULL);
+	const char *point = get_configured_mount_point(config);
+	struct env_builder b = env_builder_init(NULL);
 	char text[INET6_ADDRSTRLEN];
 	char **options;
 
@@ -58,14 +58,14 @@ static void print_declared(const struct resource_config *config, FILE *out)
 		(void)fprintf(out, "%s\n", text);
 	if (config->type->footprint)
 		config->type->footprint(config, NULL, &b);
-	options = env_end(&b);
+	options = env_builder_finish(&b);
 	for (char **at = options; at && *at; at++)
-		if (is_declaration(*at))
+		if (is_declaring_option(*at))
 			(void)fprintf(out, "%s\n", strchr(*at, '=') + 1);
 	(void)exec_env_free(options);
 }
 
-static void add_others(const struct config *config, uint16_t index, struct env_builder *b)
+static void add_other_resources_option(const struct config *config, uint16_t index, struct env_builder *b)
 {
 	_cleanup_free_ char *text = NULL;
 	size_t size;
@@ -73,7 +73,7 @@ static void add_others(const struct config *config, uint16_t index, struct env_b
 
 	for (uint16_t i = 0; out && i < config->n_resources; i++)
 		if (i != index)
-			print_declared(&config->resources[i], out);
+			print_declared_items(&config->resources[i], out);
 	if (out && fclose(out) == 0)
 		env_add(b, "others=%s", text);
 	else
@@ -81,13 +81,13 @@ static void add_others(const struct config *config, uint16_t index, struct env_b
 }
 
 /* Returns NULL on -ENOMEM. *ret_declares: the resource has a declared footprint. */
-static char **make_arguments(struct resources *r, uint16_t index, enum verify_stage stage,
+static char **build_footprint_argv(struct resources *r, uint16_t index, enum verify_stage stage,
 			     bool *ret_declares)
 {
 	static const char *const actions[] = {"before", "after", "verify", "probe", "forget"};
-	const struct config *config = r->host.config;
-	const struct resource_config *resource = resources_at(r, index);
-	struct env_builder b = env_begin(NULL);
+	const struct config *config = r->ctx.config;
+	const struct resource_config *resource = resources_config_at(r, index);
+	struct env_builder b = env_builder_init(NULL);
 	size_t first;
 
 	env_add(&b, "%s", actions[stage]);
@@ -96,64 +96,64 @@ static char **make_arguments(struct resources *r, uint16_t index, enum verify_st
 	env_add(&b, "%s", config->groups[resource->group].name);
 	first = b.n;
 	/* A demoted instance keeps running, and with it what the resource declares. */
-	if (stage != STAGE_VERIFY || !r->runs[index].role)
-		resource->type->footprint(resource, driver_state(r, resource->type), &b);
+	if (stage != STAGE_VERIFY || !r->runs[index].role_change)
+		resource->type->footprint(resource, find_driver_state(r, resource->type), &b);
 	for (size_t i = first; !b.failed && i < b.n; i++)
-		*ret_declares |= is_declaration(b.env[i]);
+		*ret_declares |= is_declaring_option(b.env[i]);
 	env_add(&b, "window=%" PRIu64,
 		resource->start_timeout_us + resource->stop_timeout_us + (uint64_t)WINDOW_US);
 	if (r->runs[index].urgent)
 		env_add(&b, "urgent=true");
 	if (stage == STAGE_VERIFY)
-		add_others(config, index, &b);
-	return env_end(&b);
+		add_other_resources_option(config, index, &b);
+	return env_builder_finish(&b);
 }
 
 /* ---- the end of a stage ---- */
 
 /* A stop that cannot be verified has failed. */
-static void judge_stop(struct verification *v, const struct proc_end *end)
+static void evaluate_stop_verification(struct verification *v, const struct proc_result *end)
 {
-	bool present = end->how == PROC_EXITED && end->code == FOOTPRINT_PRESENT && end->told;
+	bool present = end->outcome == PROC_EXITED && end->code == FOOTPRINT_PRESENT && end->has_reason;
 
-	if (end->how != PROC_EXITED || end->code != 0)
-		v->result = end->cut ? RESOURCE_RESULT_TIMEOUT : RESOURCE_RESULT_FAILED;
-	if (present || (v->result == RESOURCE_RESULT_OK && end->told))
+	if (end->outcome != PROC_EXITED || end->code != 0)
+		v->result = end->aborted ? RESOURCE_RESULT_TIMEOUT : RESOURCE_RESULT_FAILED;
+	if (present || (v->result == RESOURCE_RESULT_OK && end->has_reason))
 		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
 	else if (v->result != RESOURCE_RESULT_OK)
 		(void)snprintf(v->text, sizeof v->text, "the stop cannot be verified: %.60s",
-			       end->cut ? "the check did not finish in time" : end->text);
+			       end->aborted ? "the check did not finish in time" : end->text);
 }
 
-static void judge(const struct resource_config *config, struct verification *v,
-		  const struct proc_end *end)
+static void evaluate_stage_result(const struct resource_config *config, struct verification *v,
+		  const struct proc_result *end)
 {
 	if (v->stage == STAGE_VERIFY) {
-		judge_stop(v, end);
-	} else if (v->stage == STAGE_PROBE && end->how == PROC_EXITED &&
+		evaluate_stop_verification(v, end);
+	} else if (v->stage == STAGE_PROBE && end->outcome == PROC_EXITED &&
 		   end->code == FOOTPRINT_PRESENT) {
 		v->result = RESOURCE_RESULT_OK;
 		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
 	} else if (v->stage == STAGE_BEFORE && v->aborted) {
 		v->result = RESOURCE_RESULT_TIMEOUT;
 		(void)snprintf(v->text, sizeof v->text, "it was cancelled before it began");
-	} else if (v->stage == STAGE_AFTER && proc_is_good(end) && end->told) {
+	} else if (v->stage == STAGE_AFTER && proc_succeeded(end) && end->has_reason) {
 		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
 		log_warning("resource %s: %s", config->name, end->text);
-	} else if (!proc_is_good(end) && !v->aborted) {
+	} else if (!proc_succeeded(end) && !v->aborted) {
 		log_warning("cannot inspect the mounts and addresses of resource %s: %s",
 			    config->name, end->text);
 	}
 }
 
-struct verification *verify_take(struct resources *r, uint32_t job, const struct proc_end *end)
+struct verification *verify_collect_job(struct resources *r, uint32_t job, const struct proc_result *end)
 {
-	for (uint16_t i = 0; i < r->host.config->n_resources; i++) {
-		struct verification **slot = slot_of(r, i);
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
+		struct verification **slot = get_verification_slot(r, i);
 
 		if (!*slot || (*slot)->job != job)
 			continue;
-		judge(resources_at(r, i), *slot, end);
+		evaluate_stage_result(resources_config_at(r, i), *slot, end);
 		return TAKE_PTR(*slot);
 	}
 	return NULL;
@@ -162,91 +162,91 @@ struct verification *verify_take(struct resources *r, uint32_t job, const struct
 /* ---- the beginning of a stage ---- */
 
 /* Returns 1 if the job runs, 0 if there is nothing to do, or -errno. */
-static int begin(struct resources *r, uint16_t index, const struct verification *wanted)
+static int start_stage_job(struct resources *r, uint16_t index, const struct verification *initial)
 {
 	_cleanup_free_ struct verification *v = malloc(sizeof *v);
 	bool declares = false;
-	char **argv = make_arguments(r, index, wanted->stage, &declares);
+	char **argv = build_footprint_argv(r, index, initial->stage, &declares);
 	const struct proc_program program = {.name = "verify",
 					     .argv = argv,
-					     .here = footprint_main,
-					     .mark = FOOTPRINT_REASON,
-					     .says = true,
-					     .limit_us = wanted->stage == STAGE_VERIFY ? VERIFY_US
+					     .entry = footprint_main,
+					     .reason_prefix = FOOTPRINT_REASON,
+					     .reason_on_success = true,
+					     .timeout_us = initial->stage == STAGE_VERIFY ? VERIFY_US
 										       : OBSERVE_US,
-					     .ends_with_us = true};
+					     .dies_with_parent = true};
 	int k = v && argv ? 0 : -ENOMEM;
 
-	if (k == 0 && (wanted->stage != STAGE_PROBE || declares))
-		k = proc_job_run(r->host.jobs, &program, r->verified, r);
+	if (k == 0 && (initial->stage != STAGE_PROBE || declares))
+		k = proc_job_start(r->ctx.jobs, &program, r->on_verified, r);
 	(void)exec_env_free(argv);
 	if (k <= 0)
 		return k;
-	*v = *wanted;
+	*v = *initial;
 	v->job = (uint32_t)k;
 	v->operation = r->runs[index].operation;
-	verify_cancel(r, r->runs[index].number);
-	*slot_of(r, index) = TAKE_PTR(v);
+	verify_cancel_job(r, r->runs[index].number);
+	*get_verification_slot(r, index) = TAKE_PTR(v);
 	return 1;
 }
 
 /* What an instance does on all nodes cannot conflict; what its promotion does can. */
-static bool is_observed(const struct resources *r, uint16_t index)
+static bool needs_footprint_record(const struct resources *r, uint16_t index)
 {
-	const struct resource_config *config = resources_at(r, index);
+	const struct resource_config *config = resources_config_at(r, index);
 
-	return config->type->footprint && (!config->everywhere || r->runs[index].role);
+	return config->type->footprint && (!config->everywhere || r->runs[index].role_change);
 }
 
-bool verify_before_start(struct resources *r, uint16_t index, const struct resource_order *order)
+bool verify_before_start(struct resources *r, uint16_t index, const struct resource_command *cmd)
 {
-	const struct verification v = {.stage = STAGE_BEFORE, .order = *order};
+	const struct verification v = {.stage = STAGE_BEFORE, .cmd = *cmd};
 
-	return !order->stop && is_observed(r, index) && begin(r, index, &v) > 0;
+	return !cmd->stop && needs_footprint_record(r, index) && start_stage_job(r, index, &v) > 0;
 }
 
-int verify_result(struct resources *r, uint16_t index, uint8_t result, const char *text)
+int verify_driver_result(struct resources *r, uint16_t index, uint8_t result, const char *text)
 {
-	const struct resource_config *config = resources_at(r, index);
-	const struct run *run = &r->runs[index];
+	const struct resource_config *config = resources_config_at(r, index);
+	const struct driver_run *run = &r->runs[index];
 	struct verification v = {.result = result};
 	int k;
 
 	if (!config->type->footprint)
 		return 0;
 	(void)snprintf(v.text, sizeof v.text, "%s", text ? text : "");
-	if (run->operation & OPERATION_LOOK) {
+	if (run->operation & OPERATION_PROBE) {
 		/* Of a resource that we have started, "not running" is a failure, and a stop
 		 * follows. */
 		v.stage = STAGE_PROBE;
 		return result != RESOURCE_RESULT_OK && config->verify_stop && !config->everywhere &&
-		       !held_is_marked(r->held_fd, config->name) && begin(r, index, &v) > 0;
+		       !run_marker_exists(r->marker_dir_fd, config->name) && start_stage_job(r, index, &v) > 0;
 	}
 	if (result != RESOURCE_RESULT_OK)
 		return 0;
 	if (!run->stop && !run->demote) {
 		v.stage = STAGE_AFTER;
-		return is_observed(r, index) && begin(r, index, &v) > 0;
+		return needs_footprint_record(r, index) && start_stage_job(r, index, &v) > 0;
 	}
 	v.stage = config->verify_stop ? STAGE_VERIFY : STAGE_FORGET;
-	k = begin(r, index, &v);
+	k = start_stage_job(r, index, &v);
 	return k < 0 && !config->verify_stop ? 0 : k;
 }
 
-bool verify_abort(struct resources *r, uint16_t index, uint32_t operation)
+bool verify_abort_job(struct resources *r, uint16_t index, uint32_t operation)
 {
-	struct verification *v = *slot_of(r, index);
+	struct verification *v = *get_verification_slot(r, index);
 
 	if (!v || v->operation != operation)
 		return false;
 	v->aborted = true;
-	proc_job_end(r->host.jobs, v->job);
+	proc_job_abort(r->ctx.jobs, v->job);
 	return true;
 }
 
 bool verify_defer_loss(struct resources *r, uint16_t index, const char *text)
 {
-	struct verification *v = *slot_of(r, index);
+	struct verification *v = *get_verification_slot(r, index);
 
 	if (!v || v->stage != STAGE_AFTER)
 		return false;
@@ -255,10 +255,10 @@ bool verify_defer_loss(struct resources *r, uint16_t index, const char *text)
 	return true;
 }
 
-void verify_cancel(struct resources *r, uint16_t number)
+void verify_cancel_job(struct resources *r, uint16_t number)
 {
 	_cleanup_free_ struct verification *v = TAKE_PTR(r->verifications[number]);
 
 	if (v)
-		proc_job_end(r->host.jobs, v->job);
+		proc_job_abort(r->ctx.jobs, v->job);
 }

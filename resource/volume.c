@@ -15,12 +15,12 @@
 static const struct config_key keys[] = {
 	{KEY("volume", volume), AT(resource_config, volume), .required = true,
 	 .help = "name of the replicated volume: /dev/holdfast/volume/NAME where the group runs"},
-	RESOURCE_LIMITS(SECONDS(5), HOURS(24), "1m"),
+	RESOURCE_TIMEOUT_KEYS(SECONDS(5), HOURS(24), "1m"),
 	{.name = NULL},
 };
 /* clang-format on */
 
-static void check(const struct config *config, uint16_t index, struct config_report *report)
+static void check_volume_config(const struct config *config, uint16_t index, struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[index];
 
@@ -33,61 +33,61 @@ static void check(const struct config *config, uint16_t index, struct config_rep
 }
 
 /* Rule U10: whoever has lost it acknowledges no write. */
-static bool lets_go(const struct resource_config *)
+static bool is_self_fencing(const struct resource_config *)
 {
 	return true;
 }
 
-char **volume_arguments(const struct resource_config *r, const char *action,
+char **volume_build_argv(const struct resource_config *r, const char *action,
 			const struct config *config, const struct exec_context *context)
 {
 	const struct volume_config *volume = &config->volumes[r->volume];
-	struct env_builder b = env_begin(NULL);
+	struct env_builder b = env_builder_init(NULL);
 	char path[PATH_MAX] = VOLUME_PROGRAM;
 
-	if (program_find(VOLUME_PROGRAM, path) < 0)
+	if (program_find_executable(VOLUME_PROGRAM, path) < 0)
 		b.failed = true;
 	env_add(&b, "%s", path);
 	env_add(&b, "%s", action);
 	env_add(&b, "id=%" PRIu32, volume->id);
 	env_add(&b, "name=%s", volume->name);
-	env_add(&b, "folder=%s/" VOLUME_FOLDER, config->run_directory);
-	if (context && context->alone)
+	env_add(&b, "folder=%s/" VOLUME_RUN_SUBDIR, config->run_directory);
+	if (context && context->standalone)
 		env_add(&b, "alone=true");
 	if (context && context->force)
 		env_add(&b, "force=true");
 	if (context && context->urgent)
 		env_add(&b, "urgent=true");
-	return env_end(&b);
+	return env_builder_finish(&b);
 }
 
-static int act(const struct resource_order *order, const char *action)
+static int run_volume_action(const struct resource_command *cmd, const char *action)
 {
-	const struct config *config = resources_host(order->resources)->config;
+	const struct config *config = resources_get_context(cmd->resources)->config;
 
-	return resources_run_disk(order,
-				  volume_arguments(order->config, action, config, &order->context));
+	return resources_run_storage_helper(cmd,
+				  volume_build_argv(cmd->config, action, config, &cmd->context));
 }
 
-static int run(const struct resource_order *order)
+static int start_stop_volume(const struct resource_command *cmd)
 {
-	return act(order, order->stop ? "stop" : "start");
+	return run_volume_action(cmd, cmd->stop ? "stop" : "start");
 }
 
-static int look(const struct resource_order *order)
+static int probe_volume(const struct resource_command *cmd)
 {
-	return act(order, "find");
+	return run_volume_action(cmd, "find");
 }
 
 const struct resource_type resource_volume = {
 	.name = "volume",
 	.keys = keys,
-	.check = check,
-	.lets_go = lets_go,
-	.run = run,
-	.cannot = {"cannot run " VOLUME_PROGRAM, "cannot run " VOLUME_PROGRAM},
-	.kill = resources_end_program,
-	.look = look,
-	.judge = resources_judge_disk,
-	.asked = true,
+	.check = check_volume_config,
+	.is_self_fencing = is_self_fencing,
+	.start_stop = start_stop_volume,
+	.error_prefix = {"cannot run " VOLUME_PROGRAM, "cannot run " VOLUME_PROGRAM},
+	.kill = resources_kill_program,
+	.probe = probe_volume,
+	.evaluate_probe = resources_parse_storage_exit,
+	.has_monitor = true,
 };

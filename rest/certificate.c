@@ -27,19 +27,19 @@
 #define VALID_DAYS 3650
 #define WARN_DAYS  30
 
-static void crt_done(gnutls_x509_crt_t *crt)
+static void cleanup_x509_cert(gnutls_x509_crt_t *crt)
 {
 	if (*crt)
 		gnutls_x509_crt_deinit(*crt);
 }
 
-static void key_done(gnutls_x509_privkey_t *key)
+static void cleanup_private_key(gnutls_x509_privkey_t *key)
 {
 	if (*key)
 		gnutls_x509_privkey_deinit(*key);
 }
 
-static void wipe_text(char **text)
+static void wipe_and_free(char **text)
 {
 	if (*text)
 		explicit_bzero(*text, strlen(*text));
@@ -47,16 +47,16 @@ static void wipe_text(char **text)
 	*text = NULL;
 }
 
-void certificate_done(struct certificate *c)
+void certificate_cleanup(struct certificate *c)
 {
 	free(c->certificate);
 	c->certificate = NULL;
-	wipe_text(&c->key);
+	wipe_and_free(&c->key);
 }
 
 /* ---- reading ---- */
 
-static int read_pem(const char *path, char **ret)
+static int read_pem_file(const char *path, char **ret)
 {
 	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	size_t n = 0;
@@ -67,18 +67,18 @@ static int read_pem(const char *path, char **ret)
 	return r;
 }
 
-static gnutls_datum_t datum(const char *text)
+static gnutls_datum_t string_to_datum(const char *text)
 {
 	return (gnutls_datum_t){(unsigned char *)(uintptr_t)text, (unsigned int)strlen(text)};
 }
 
-static int refuse(const char *path, int code)
+static int log_invalid_pem(const char *path, int code)
 {
 	log_err("%s: %s", path, gnutls_strerror(code));
 	return -EBADMSG;
 }
 
-static void warn_of_dates(const char *path, gnutls_x509_crt_t crt)
+static void warn_about_validity(const char *path, gnutls_x509_crt_t crt)
 {
 	time_t now = (time_t)(clock_wall_us() / USEC_PER_SEC);
 	time_t until = gnutls_x509_crt_get_expiration_time(crt);
@@ -93,53 +93,53 @@ static void warn_of_dates(const char *path, gnutls_x509_crt_t crt)
 			    path, (long)(until - now + DAY - 1) / DAY);
 }
 
-void certificate_look(const struct rest_config *config, const struct certificate *c)
+void certificate_check_expiry(const struct rest_config *config, const struct certificate *c)
 {
-	const gnutls_datum_t text = datum(c->certificate);
-	_cleanup_(crt_done) gnutls_x509_crt_t crt = NULL;
+	const gnutls_datum_t text = string_to_datum(c->certificate);
+	_cleanup_(cleanup_x509_cert) gnutls_x509_crt_t crt = NULL;
 
 	if (gnutls_x509_crt_init(&crt) >= 0 &&
 	    gnutls_x509_crt_import(crt, &text, GNUTLS_X509_FMT_PEM) >= 0)
-		warn_of_dates(config->certificate ?: CERTIFICATE_FILE, crt);
+		warn_about_validity(config->certificate ?: CERTIFICATE_FILE, crt);
 }
 
 static int check_certificate(const char *path, const char *pem)
 {
-	const gnutls_datum_t text = datum(pem);
+	const gnutls_datum_t text = string_to_datum(pem);
 	gnutls_x509_crt_t *chain = NULL;
 	unsigned int n = 0;
 	int code = gnutls_x509_crt_list_import2(&chain, &n, &text, GNUTLS_X509_FMT_PEM, 0);
 
 	if (code < 0)
-		return refuse(path, code);
+		return log_invalid_pem(path, code);
 	if (n)
-		warn_of_dates(path, chain[0]);
+		warn_about_validity(path, chain[0]);
 	for (unsigned int i = 0; i < n; i++)
 		gnutls_x509_crt_deinit(chain[i]);
 	gnutls_free(chain);
-	return n ? 0 : refuse(path, GNUTLS_E_NO_CERTIFICATE_FOUND);
+	return n ? 0 : log_invalid_pem(path, GNUTLS_E_NO_CERTIFICATE_FOUND);
 }
 
-static int check_key(const char *path, const char *pem)
+static int check_private_key(const char *path, const char *pem)
 {
-	_cleanup_(key_done) gnutls_x509_privkey_t key = NULL;
-	const gnutls_datum_t text = datum(pem);
-	char real[PATH_MAX], why[SECRET_WHY];
+	_cleanup_(cleanup_private_key) gnutls_x509_privkey_t key = NULL;
+	const gnutls_datum_t text = string_to_datum(pem);
+	char real[PATH_MAX], errmsg[SECRET_ERRMSG_SIZE];
 	int code = gnutls_x509_privkey_init(&key);
 
 	if (code >= 0)
 		code = gnutls_x509_privkey_import2(key, &text, GNUTLS_X509_FMT_PEM, NULL, 0);
 	if (code < 0)
-		return refuse(path, code);
-	if (secret_path_check(path, true, real, why) < 0)
-		log_warning("the key of the certificate is not safe: %s", why);
+		return log_invalid_pem(path, code);
+	if (secret_check_path_perms(path, true, real, errmsg) < 0)
+		log_warning("the key of the certificate is not safe: %s", errmsg);
 	return 0;
 }
 
 /* As the server will take them. */
-static int check_pair(const struct certificate *c)
+static int check_key_matches_cert(const struct certificate *c)
 {
-	const gnutls_datum_t certificate = datum(c->certificate), key = datum(c->key);
+	const gnutls_datum_t certificate = string_to_datum(c->certificate), key = string_to_datum(c->key);
 	gnutls_certificate_credentials_t credentials;
 	int code = gnutls_certificate_allocate_credentials(&credentials);
 
@@ -151,21 +151,21 @@ static int check_pair(const struct certificate *c)
 	return code;
 }
 
-static int load(const char *certificate, const char *key, struct certificate *ret)
+static int load_cert_and_key(const char *certificate, const char *key, struct certificate *ret)
 {
-	_cleanup_(certificate_done) struct certificate c = {0};
-	int r = read_pem(certificate, &c.certificate), code;
+	_cleanup_(certificate_cleanup) struct certificate c = {0};
+	int r = read_pem_file(certificate, &c.certificate), code;
 
 	if (r >= 0)
-		r = read_pem(key, &c.key);
+		r = read_pem_file(key, &c.key);
 	assert(r < 0 || (c.certificate && c.key));
 	if (r >= 0)
 		r = check_certificate(certificate, c.certificate);
 	if (r >= 0)
-		r = check_key(key, c.key);
+		r = check_private_key(key, c.key);
 	if (r < 0)
 		return r;
-	code = check_pair(&c);
+	code = check_key_matches_cert(&c);
 	if (code < 0) {
 		log_err("%s is not the key of %s: %s", key, certificate, gnutls_strerror(code));
 		return -EBADMSG;
@@ -177,20 +177,20 @@ static int load(const char *certificate, const char *key, struct certificate *re
 
 /* ---- making ---- */
 
-static int add_name(gnutls_x509_crt_t crt, const char *name)
+static int add_dns_alt_name(gnutls_x509_crt_t crt, const char *name)
 {
 	return gnutls_x509_crt_set_subject_alt_name(crt, GNUTLS_SAN_DNSNAME, name,
 						    (unsigned int)strlen(name), GNUTLS_FSAN_APPEND);
 }
 
-static int add_address(gnutls_x509_crt_t crt, const void *address, unsigned int n)
+static int add_ip_alt_name(gnutls_x509_crt_t crt, const void *address, unsigned int n)
 {
 	return gnutls_x509_crt_set_subject_alt_name(crt, GNUTLS_SAN_IPADDRESS, address, n,
 						    GNUTLS_FSAN_APPEND);
 }
 
 /* Adds the addresses by which other hosts may know this one. */
-static int add_interface(gnutls_x509_crt_t crt, const struct sockaddr *address)
+static int add_routable_address(gnutls_x509_crt_t crt, const struct sockaddr *address)
 {
 	const struct sockaddr_in6 *v6 = (const void *)address;
 	const struct sockaddr_in *v4 = (const void *)address;
@@ -199,17 +199,17 @@ static int add_interface(gnutls_x509_crt_t crt, const struct sockaddr *address)
 	if (address && address->sa_family == AF_INET6) {
 		if (IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr) || IN6_IS_ADDR_LINKLOCAL(&v6->sin6_addr))
 			return 0;
-		return add_address(crt, &v6->sin6_addr, 16) < 0 ? -EBADMSG : 1;
+		return add_ip_alt_name(crt, &v6->sin6_addr, 16) < 0 ? -EBADMSG : 1;
 	}
 	if (!address || address->sa_family != AF_INET)
 		return 0;
 	a = ntohl(v4->sin_addr.s_addr);
 	if (a >> 24 == 127 || a >> 16 == 0xa9fe) /* loopback, link-local */
 		return 0;
-	return add_address(crt, &v4->sin_addr, 4) < 0 ? -EBADMSG : 1;
+	return add_ip_alt_name(crt, &v4->sin_addr, 4) < 0 ? -EBADMSG : 1;
 }
 
-static int add_interfaces(gnutls_x509_crt_t crt)
+static int add_interface_addresses(gnutls_x509_crt_t crt)
 {
 	struct ifaddrs *all = NULL;
 	int n = 0, r = 0;
@@ -217,14 +217,14 @@ static int add_interfaces(gnutls_x509_crt_t crt)
 	if (getifaddrs(&all) < 0)
 		return -errno;
 	for (const struct ifaddrs *i = all; i && n < ADDRESSES_MAX && r >= 0; i = i->ifa_next) {
-		r = add_interface(crt, i->ifa_addr);
+		r = add_routable_address(crt, i->ifa_addr);
 		n += r > 0;
 	}
 	freeifaddrs(all);
 	return r < 0 ? r : 0;
 }
 
-static int add_names(gnutls_x509_crt_t crt)
+static int add_subject_names(gnutls_x509_crt_t crt)
 {
 	const struct in_addr loopback = {htonl(INADDR_LOOPBACK)};
 	char host[HOST_NAME_MAX + 1] = "";
@@ -236,28 +236,28 @@ static int add_names(gnutls_x509_crt_t crt)
 		(void)snprintf(host, sizeof host, "localhost");
 	if (gnutls_x509_crt_set_dn_by_oid(crt, GNUTLS_OID_X520_COMMON_NAME, 0, host,
 					  (unsigned int)strlen(host)) < 0 ||
-	    add_name(crt, host) < 0)
+	    add_dns_alt_name(crt, host) < 0)
 		return -EBADMSG;
 	dot = strchr(host, '.');
 	if (dot && dot > host) {
 		*dot = '\0';
-		if (add_name(crt, host) < 0)
+		if (add_dns_alt_name(crt, host) < 0)
 			return -EBADMSG;
 	}
-	if (add_name(crt, "localhost") < 0 || add_address(crt, &loopback, sizeof loopback) < 0 ||
-	    add_address(crt, &in6addr_loopback, sizeof in6addr_loopback) < 0)
+	if (add_dns_alt_name(crt, "localhost") < 0 || add_ip_alt_name(crt, &loopback, sizeof loopback) < 0 ||
+	    add_ip_alt_name(crt, &in6addr_loopback, sizeof in6addr_loopback) < 0)
 		return -EBADMSG;
-	return add_interfaces(crt);
+	return add_interface_addresses(crt);
 }
 
-void certificate_dates(time_t now, time_t built, time_t *ret_from, time_t *ret_until)
+void certificate_validity_period(time_t now, time_t built, time_t *ret_from, time_t *ret_until)
 {
 	*ret_from = now - DAY; /* a client's clock may be behind ours */
 	*ret_until = (now > built ? now : built) + (time_t)VALID_DAYS * DAY;
 }
 
 /* When this program was built, or installed. */
-static time_t built_at(void)
+static time_t get_build_time(void)
 {
 	struct stat s;
 
@@ -266,13 +266,13 @@ static time_t built_at(void)
 
 /* What clients look at beside names. Every right that is not forbidden is given: who puts the
  * certificate itself among those that he trusts needs it to sign itself. */
-static int fill(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key)
+static int set_certificate_fields(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key)
 {
 	uint8_t serial[16], id[20];
 	size_t n = sizeof id;
 	time_t from, until;
 
-	certificate_dates((time_t)(clock_wall_us() / USEC_PER_SEC), built_at(), &from, &until);
+	certificate_validity_period((time_t)(clock_wall_us() / USEC_PER_SEC), get_build_time(), &from, &until);
 	if (getrandom(serial, sizeof serial, 0) != sizeof serial)
 		return -EIO;
 	serial[0] = (uint8_t)((serial[0] & 0x7f) | 0x40); /* a positive number */
@@ -287,13 +287,13 @@ static int fill(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key)
 	    gnutls_x509_crt_set_subject_key_id(crt, id, n) < 0 ||
 	    gnutls_x509_crt_set_authority_key_id(crt, id, n) < 0)
 		return -EBADMSG;
-	return add_names(crt);
+	return add_subject_names(crt);
 }
 
 static int export_pem(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key, struct certificate *ret)
 {
 	gnutls_datum_t text = {0}, secret = {0};
-	_cleanup_(certificate_done) struct certificate c = {0};
+	_cleanup_(certificate_cleanup) struct certificate c = {0};
 
 	if (gnutls_x509_crt_export2(crt, GNUTLS_X509_FMT_PEM, &text) >= 0)
 		c.certificate = strndup((const char *)text.data, text.size);
@@ -311,7 +311,7 @@ static int export_pem(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key, struct c
 }
 
 /* People compare it when a client asks whether it is the right server. */
-static void tell_fingerprint(const char *path, gnutls_x509_crt_t crt)
+static void log_fingerprint(const char *path, gnutls_x509_crt_t crt)
 {
 	char text[3 * 32 + 1] = "";
 	uint8_t hash[32];
@@ -326,38 +326,38 @@ static void tell_fingerprint(const char *path, gnutls_x509_crt_t crt)
 }
 
 /* The certificate comes last: where it is, its key is too. */
-static int write_files(const char *certificate, const char *key, const struct certificate *c)
+static int write_cert_and_key(const char *certificate, const char *key, const struct certificate *c)
 {
 	int r;
 
 	(void)unlink(key); /* else the new one would take its mode */
-	r = file_put(key, c->key, strlen(c->key), NULL);
-	return r < 0 ? r : file_put(certificate, c->certificate, strlen(c->certificate), NULL);
+	r = file_write_atomic(key, c->key, strlen(c->key), NULL);
+	return r < 0 ? r : file_write_atomic(certificate, c->certificate, strlen(c->certificate), NULL);
 }
 
-static int make(const char *certificate, const char *key_path, struct certificate *ret)
+static int generate_self_signed(const char *certificate, const char *key_path, struct certificate *ret)
 {
 	const unsigned int bits = GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1);
-	_cleanup_(key_done) gnutls_x509_privkey_t key = NULL;
-	_cleanup_(crt_done) gnutls_x509_crt_t crt = NULL;
+	_cleanup_(cleanup_private_key) gnutls_x509_privkey_t key = NULL;
+	_cleanup_(cleanup_x509_cert) gnutls_x509_crt_t crt = NULL;
 	int r;
 
 	if (gnutls_x509_privkey_init(&key) < 0 || gnutls_x509_crt_init(&crt) < 0)
 		return -ENOMEM;
 	if (gnutls_x509_privkey_generate(key, GNUTLS_PK_ECDSA, bits, 0) < 0)
 		return -EIO;
-	r = fill(crt, key);
+	r = set_certificate_fields(crt, key);
 	if (r >= 0 && gnutls_x509_crt_sign2(crt, crt, key, GNUTLS_DIG_SHA256, 0) < 0)
 		r = -EIO;
 	if (r >= 0)
 		r = export_pem(crt, key, ret);
 	if (r < 0)
 		return r;
-	r = write_files(certificate, key_path, ret);
+	r = write_cert_and_key(certificate, key_path, ret);
 	if (r < 0)
-		certificate_done(ret);
+		certificate_cleanup(ret);
 	else
-		tell_fingerprint(certificate, crt);
+		log_fingerprint(certificate, crt);
 	return r;
 }
 
@@ -368,12 +368,12 @@ int certificate_load(const struct rest_config *config, struct certificate *ret)
 	int r;
 
 	if (*config->certificate)
-		return load(config->certificate, config->key, ret);
+		return load_cert_and_key(config->certificate, config->key, ret);
 	(void)snprintf(certificate, sizeof certificate, "%s/" CERTIFICATE_FILE,
 		       config->state_directory);
 	(void)snprintf(key, sizeof key, "%s/" CERTIFICATE_KEY, config->state_directory);
 	if (lstat(certificate, &st) >= 0 || errno != ENOENT) {
-		r = load(certificate, key, ret);
+		r = load_cert_and_key(certificate, key, ret);
 		if (r < 0)
 			log_err("holdfast-rest made this certificate. To get a new one, which "
 				"clients must accept again, remove %s",
@@ -382,7 +382,7 @@ int certificate_load(const struct rest_config *config, struct certificate *ret)
 	}
 	r = mkdir(config->state_directory, 0700) < 0 && errno != EEXIST ? -errno : 0;
 	if (r >= 0)
-		r = make(certificate, key, ret);
+		r = generate_self_signed(certificate, key, ret);
 	if (r < 0)
 		log_err("cannot make a certificate in %s: %s", config->state_directory,
 			strerror(-r));
@@ -391,7 +391,7 @@ int certificate_load(const struct rest_config *config, struct certificate *ret)
 
 int certificate_check(const struct rest_config *config)
 {
-	_cleanup_(certificate_done) struct certificate c = {0};
+	_cleanup_(certificate_cleanup) struct certificate c = {0};
 	char made[PATH_MAX];
 
 	(void)snprintf(made, sizeof made, "%s/" CERTIFICATE_FILE, config->state_directory);

@@ -23,12 +23,12 @@ struct certificate {
 _must_check_ int certificate_load(const struct rest_config *config, struct certificate *ret);
 /* The same, but nothing is made. */
 _must_check_ int certificate_check(const struct rest_config *config);
-void certificate_done(struct certificate *c); /* wipes the key */
+void certificate_cleanup(struct certificate *c); /* wipes the key */
 /* Warns if it expires within 30 days: for who looks every day. */
-void certificate_look(const struct rest_config *config, const struct certificate *c);
+void certificate_check_expiry(const struct rest_config *config, const struct certificate *c);
 
 /* Of one that is made now. A machine without a clock believes that it is years ago, until a time
  * server answers it; the program was built later than that. */
-void certificate_dates(time_t now, time_t built, time_t *ret_from, time_t *ret_until);
+void certificate_validity_period(time_t now, time_t built, time_t *ret_from, time_t *ret_until);
 
 #endif

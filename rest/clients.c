@@ -19,7 +19,7 @@
 #include <sys/wait.h>
 
 #define PROGRAM	  "holdfast-clients"
-#define SILENCE_S 120 /* of it; the gateway of another site may take most of that */
+#define HELPER_TIMEOUT_S 120 /* of it; the gateway of another site may take most of that */
 
 /* ---- the program, which ends with us ---- */
 
@@ -28,16 +28,16 @@ static struct {
 	int fd;
 	pid_t pid;   /* 0: there is none */
 	bool missed; /* that is said once */
-} program;
+} helper;
 
-static int run_program(const char *constants, int input)
+static int spawn_compat_helper(const char *constants, int input)
 {
 	char *argv[] = {(char *)(uintptr_t)PROGRAM, (char *)(uintptr_t)constants, NULL};
 	posix_spawn_file_actions_t files;
 	posix_spawnattr_t attributes;
 	char path[PATH_MAX];
 	sigset_t none;
-	int r = program_find(PROGRAM, path);
+	int r = program_find_executable(PROGRAM, path);
 
 	if (r < 0)
 		return r;
@@ -50,13 +50,13 @@ static int run_program(const char *constants, int input)
 	if (r == 0)
 		r = posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
 	if (r == 0)
-		r = posix_spawn(&program.pid, path, &files, &attributes, argv, environ);
+		r = posix_spawn(&helper.pid, path, &files, &attributes, argv, environ);
 	(void)posix_spawnattr_destroy(&attributes);
 	(void)posix_spawn_file_actions_destroy(&files);
 	return -r;
 }
 
-static int start_program(const struct gateway *g)
+static int start_compat_helper(const struct gateway *g)
 {
 	const struct rest_config *config = g->config;
 	json_t *constants =
@@ -67,46 +67,46 @@ static int start_program(const struct gateway *g)
 	int pair[2], r;
 
 	json_decref(constants);
-	if (program.pid > 0) { /* the one before has ended */
-		(void)close(program.fd);
-		(void)waitpid(program.pid, NULL, WNOHANG);
-		program.pid = 0;
+	if (helper.pid > 0) { /* the one before has ended */
+		(void)close(helper.fd);
+		(void)waitpid(helper.pid, NULL, WNOHANG);
+		helper.pid = 0;
 	}
 	if (!text || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
 		return -errno;
-	r = run_program(text, pair[1]);
+	r = spawn_compat_helper(text, pair[1]);
 	(void)close(pair[1]);
 	if (r >= 0) {
-		program.fd = pair[0];
+		helper.fd = pair[0];
 		return 0;
 	}
 	(void)close(pair[0]);
-	program.pid = 0;
-	if (!program.missed)
+	helper.pid = 0;
+	if (!helper.missed)
 		log_err("cannot start " PROGRAM ", which needs python3: %s", strerror(-r));
-	program.missed = true;
+	helper.missed = true;
 	return r;
 }
 
-static int hand_over(int fd)
+static int send_fd_to_helper(int fd)
 {
-	return program.pid ? file_send(program.fd, "", 1, (struct file_parcel){1, {fd}}) : -EPIPE;
+	return helper.pid ? file_send_with_fds(helper.fd, "", 1, (struct passed_fds){1, {fd}}) : -EPIPE;
 }
 
 /* A connection for one question. -errno. */
-static int open_question(const struct gateway *g)
+static int open_helper_connection(const struct gateway *g)
 {
-	const struct timeval silence = {.tv_sec = SILENCE_S};
+	const struct timeval timeout = {.tv_sec = HELPER_TIMEOUT_S};
 	int pair[2], r;
 
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
 		return -errno;
-	(void)setsockopt(pair[0], SOL_SOCKET, SO_RCVTIMEO, &silence, sizeof silence);
-	r = hand_over(pair[1]);
+	(void)setsockopt(pair[0], SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+	r = send_fd_to_helper(pair[1]);
 	if (r == -EPIPE || r == -ECONNRESET) {
-		r = start_program(g);
+		r = start_compat_helper(g);
 		if (r >= 0)
-			r = hand_over(pair[1]);
+			r = send_fd_to_helper(pair[1]);
 	}
 	(void)close(pair[1]);
 	if (r < 0)
@@ -116,7 +116,7 @@ static int open_question(const struct gateway *g)
 
 /* ---- what it asks for ---- */
 
-static const char *const kinds[FAILURE_KIND_COUNT_] = {
+static const char *const failure_kind_names[FAILURE_KIND_COUNT_] = {
 	[FAILURE_NONE] = "none",	   [FAILURE_URL] = "url",
 	[FAILURE_LOGIN] = "login",	   [FAILURE_RIGHT] = "right",
 	[FAILURE_METHOD] = "method",	   [FAILURE_REFUSED] = "refused",
@@ -124,23 +124,23 @@ static const char *const kinds[FAILURE_KIND_COUNT_] = {
 	[FAILURE_SENDING] = "sending",	   [FAILURE_PROCESSING] = "processing",
 	[FAILURE_ANALYZING] = "analyzing", [FAILURE_FULL] = "full"};
 
-static json_t *show_failure(const struct failure *f)
+static json_t *failure_to_json(const struct failure *f)
 {
-	return json_pack("{s:s, s:s, s:s}", "kind", kinds[f->kind], "message", f->detail, "reason",
+	return json_pack("{s:s, s:s, s:s}", "kind", failure_kind_names[f->kind], "message", f->detail, "reason",
 			 f->reason);
 }
 
 /* A login that is kept, of who has given his password now. */
-static json_t *seal(struct request *r, uint64_t until_s)
+static json_t *create_session_token(struct request *r, uint64_t until_s)
 {
 	const char *header = request_header(r, MHD_HTTP_HEADER_AUTHORIZATION);
-	char login[SEAL_TEXT_SIZE];
+	char login[TOKEN_TEXT_SIZE];
 	json_t *reply = NULL;
 
 	if (!header || strncasecmp(header, "Basic ", strlen("Basic ")) != 0)
 		(void)failure_set(&r->failure, FAILURE_LOGIN,
 				  "a session begins with a name and a password");
-	else if (identify_seal(r, until_s, login) < 0)
+	else if (auth_create_token(r, until_s, login) < 0)
 		(void)failure_set(&r->failure, FAILURE_URL, "the name or the password is too long");
 	else
 		reply = json_pack("{s:s}", "login", login);
@@ -149,13 +149,13 @@ static json_t *seal(struct request *r, uint64_t until_s)
 }
 
 /* With the right of who asks, whatever the program was made to believe. NULL: r->failure. */
-static json_t *call_agent(struct request *r, const json_t *call)
+static json_t *call_agent_for_helper(struct request *r, const json_t *call)
 {
-	const char *method = field_string(call, "call");
+	const char *method = field_get_string(call, "call");
 	json_t *parameters = json_object_get(call, "parameters");
 
 	if (strcmp(method, "GetStatus") == 0) {
-		json_t *status = (json_t *)status_get(r->gateway, false, &r->failure);
+		json_t *status = (json_t *)status_cache_get(r->gateway, false, &r->failure);
 
 		return status ? json_pack("{s:O}", "status", status) : NULL;
 	}
@@ -164,72 +164,72 @@ static json_t *call_agent(struct request *r, const json_t *call)
 		return NULL;
 	}
 	if (strcmp(method, "Seal") == 0)
-		return seal(r, (uint64_t)field_integer(parameters, "until"));
-	if (!field_bool(call, "order"))
-		return order_ask(r, method, json_incref(parameters));
-	return order_may(r) ? order_give(r, method, json_incref(parameters)) : NULL;
+		return create_session_token(r, (uint64_t)field_get_int(parameters, "until"));
+	if (!field_get_bool(call, "order"))
+		return rest_query_member(r, method, json_incref(parameters));
+	return rest_check_may_operate(r) ? rest_send_command(r, method, json_incref(parameters)) : NULL;
 }
 
 /* Nobody waits for the answer any more. */
-static bool is_gone(const struct request *r)
+static bool is_client_gone(const struct request *r)
 {
 	struct pollfd end = {.fd = r->connection->fd, .events = POLLRDHUP};
 
-	return r->gateway->draining || r->connection->leaving || poll(&end, 1, 0) > 0;
+	return r->gateway->draining || r->connection->closing || poll(&end, 1, 0) > 0;
 }
 
-static json_t *serve_call(struct request *r, const json_t *call)
+static json_t *serve_helper_call(struct request *r, const json_t *call)
 {
-	json_t *reply, *answer;
+	json_t *reply, *result;
 
 	r->failure = (struct failure){0};
-	reply = call_agent(r, call);
-	answer = reply ? json_pack("{s:o}", "reply", reply)
-		       : json_pack("{s:o}", "failure", show_failure(&r->failure));
-	(void)json_object_set_new(answer, "gone", json_boolean(is_gone(r)));
-	return answer;
+	reply = call_agent_for_helper(r, call);
+	result = reply ? json_pack("{s:o}", "reply", reply)
+		       : json_pack("{s:o}", "failure", failure_to_json(&r->failure));
+	(void)json_object_set_new(result, "gone", json_boolean(is_client_gone(r)));
+	return result;
 }
 
 /* ---- a question ---- */
 
 /* Takes `said` over; the next line of the program. Without the lock. */
-static json_t *exchange(int fd, FILE *lines, json_t *said)
+static json_t *exchange_json_line(int fd, FILE *lines, json_t *message)
 {
 	_cleanup_free_ char *line = NULL;
 	size_t size = 0;
-	bool sent = json_dumpfd(said, fd, JSON_COMPACT) == 0 && write(fd, "\n", 1) == 1;
+	bool sent = json_dumpfd(message, fd, JSON_COMPACT) == 0 && write(fd, "\n", 1) == 1;
 
-	json_decref(said);
+	json_decref(message);
 	return sent && getline(&line, &size, lines) > 0 ? json_loads(line, 0, NULL) : NULL;
 }
 
 /* Takes `question` over. The caller's; NULL: r->failure. */
-static json_t *ask(struct request *r, json_t *question)
+static json_t *run_helper_request(struct request *r, json_t *message)
 {
-	int fd = open_question(r->gateway);
+	int fd = open_helper_connection(r->gateway);
 	FILE *lines = fd >= 0 ? fdopen(fd, "r") : NULL;
-	json_t *answer = NULL;
+	json_t *result = NULL;
 
 	if (!lines)
-		json_decref(question);
+		json_decref(message);
 	while (lines) {
-		gateway_leave();
-		answer = exchange(fd, lines, question);
-		gateway_enter();
-		if (!json_object_get(answer, "call"))
+		gateway_unlock();
+		result = exchange_json_line(fd, lines, message);
+		gateway_lock();
+		if (!json_object_get(result, "call"))
 			break;
-		question = serve_call(r, answer);
-		json_decref(answer);
+		message = serve_helper_call(r, result);
+		json_decref(result);
 	}
 	if (lines)
 		(void)fclose(lines);
-	if (!answer)
+	if (!result)
 		(void)failure_set(&r->failure, FAILURE_PROCESSING, PROGRAM " does not answer");
-	return answer;
+	return result;
 }
 
 /* MHD_KeyValueIterator. Passwords are no business of the program. */
-static enum MHD_Result add_value(void *cls, enum MHD_ValueKind, const char *key, const char *value)
+static enum MHD_Result add_header_to_json(void *cls, enum MHD_ValueKind, const char *key, const char *value)
 {
 	char name[64];
 	size_t n = 0;
@@ -243,7 +243,7 @@ static enum MHD_Result add_value(void *cls, enum MHD_ValueKind, const char *key,
 }
 
 /* MHD_KeyValueIterator. */
-static enum MHD_Result add_parameter(void *cls, enum MHD_ValueKind, const char *key,
+static enum MHD_Result add_query_param_to_json(void *cls, enum MHD_ValueKind, const char *key,
 				     const char *value)
 {
 	(void)json_object_set_new(cls, key, json_string(value ? value : ""));
@@ -251,80 +251,80 @@ static enum MHD_Result add_parameter(void *cls, enum MHD_ValueKind, const char *
 }
 
 /* `body`: taken over; NULL: only the head is there. */
-static json_t *describe(struct request *r, json_t *body)
+static json_t *request_to_json(struct request *r, json_t *body)
 {
 	const char *login = request_header(r, MHD_HTTP_HEADER_AUTHORIZATION);
 	bool token = login && strncasecmp(login, "Session ", strlen("Session ")) == 0;
 	json_t *headers = json_object(), *query = json_object();
-	char user[IDENTIFY_USER_SIZE];
+	char user[AUTH_USER_SIZE];
 
-	(void)MHD_get_connection_values(r->http, MHD_HEADER_KIND, add_value, headers);
-	(void)MHD_get_connection_values(r->http, MHD_GET_ARGUMENT_KIND, add_parameter, query);
+	(void)MHD_get_connection_values(r->http, MHD_HEADER_KIND, add_header_to_json, headers);
+	(void)MHD_get_connection_values(r->http, MHD_GET_ARGUMENT_KIND, add_query_param_to_json, query);
 	return json_pack("{s:b, s:o, s:o, s:o, s:o, s:o*, s:s, s:b, s:o, s:o}", "begins", !body,
-			 "method", status_text(r->method), "path", status_text(r->path), "headers",
+			 "method", status_string_to_json(r->method), "path", status_string_to_json(r->path), "headers",
 			 headers, "query", query, "body", body, "user",
-			 r->login ? identify_user(r, user) : "", "operate",
+			 r->login ? auth_format_user_name(r, user) : "", "operate",
 			 (r->login & LOGIN_MAY_OPERATE) != 0, "session",
-			 token ? status_text(login + strlen("Session ")) : json_null(), "failure",
-			 r->failure.kind == FAILURE_NONE ? json_null() : show_failure(&r->failure));
+			 token ? status_string_to_json(login + strlen("Session ")) : json_null(), "failure",
+			 r->failure.kind == FAILURE_NONE ? json_null() : failure_to_json(&r->failure));
 }
 
-static void begin(struct request *r)
+static void route_compat_request(struct request *r)
 {
-	json_t *head = ask(r, describe(r, NULL));
+	json_t *head = run_helper_request(r, request_to_json(r, NULL));
 
-	r->route.right = field_is(head, "right", "none")      ? RIGHT_NONE
-			 : field_is(head, "right", "operate") ? RIGHT_OPERATE
-							      : RIGHT_READ;
+	r->route.right = field_equals(head, "right", "none")      ? PERMISSION_NONE
+			 : field_equals(head, "right", "operate") ? PERMISSION_OPERATE
+							      : PERMISSION_READ;
 	if (json_object_get(head, "challenge"))
-		r->challenge = field_string(head, "challenge");
+		r->challenge = field_get_string(head, "challenge");
 	if (json_object_get(head, "login"))
-		identify_as(r, field_string(head, "login"), field_string(head, "user"));
+		auth_use_session_token(r, field_get_string(head, "login"), field_get_string(head, "user"));
 	r->result = head; /* which has the challenge */
 }
 
-static struct MHD_Response *respond(struct request *r, const json_t *answer)
+static struct MHD_Response *build_http_response(struct request *r, const json_t *result)
 {
-	json_t *reply = json_object_get(answer, "reply");
-	const char *text = field_string(answer, "body"), *type = field_string(answer, "type");
-	const char *allow = field_string(answer, "allow");
-	struct MHD_Response *response = reply ? http_json(json_incref(reply), type)
-					      : http_text(strdup(text), strlen(text), type);
+	json_t *reply = json_object_get(result, "reply");
+	const char *text = field_get_string(result, "body"), *type = field_get_string(result, "type");
+	const char *allow = field_get_string(result, "allow");
+	struct MHD_Response *response = reply ? http_json_response(json_incref(reply), type)
+					      : http_text_response(strdup(text), strlen(text), type);
 
-	r->status = (unsigned int)field_integer(answer, "status");
+	r->status = (unsigned int)field_get_int(result, "status");
 	if (response && *allow)
 		(void)MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, allow);
 	return response;
 }
 
-static struct MHD_Response *reply(struct request *r)
+static struct MHD_Response *reply_compat_request(struct request *r)
 {
 	struct failure before = r->failure;
 	struct MHD_Response *response;
-	json_t *body = NULL, *answer;
+	json_t *body = NULL, *result;
 	const char *log;
 
 	if (before.kind == FAILURE_NONE &&
-	    operate_read_body(r->body, r->received, &body, &r->failure) < 0)
+	    operate_parse_body(r->body, r->received, &body, &r->failure) < 0)
 		body = NULL; /* r->failure says why */
-	answer = ask(r, describe(r, body ? body : json_object()));
-	if (!answer)
-		return http_json(failure_result(&r->failure, true), "application/json");
-	response = respond(r, answer);
-	log = field_string(answer, "log");
+	result = run_helper_request(r, request_to_json(r, body ? body : json_object()));
+	if (!result)
+		return http_json_response(failure_to_result_json(&r->failure, true), "application/json");
+	response = build_http_response(r, result);
+	log = field_get_string(result, "log");
 	r->failure = (struct failure){0};
-	if (*field_string(answer, "refused"))
+	if (*field_get_string(result, "refused"))
 		(void)failure_set(&r->failure, FAILURE_REFUSED, "%s",
-				  field_string(answer, "refused"));
+				  field_get_string(result, "refused"));
 	if (*log)
-		order_log(r, log);
+		rest_log_operation(r, log);
 	r->failure = before;
 	if (r->status == MHD_HTTP_UNAUTHORIZED) /* it is told how to log in */
 		r->failure.kind = FAILURE_LOGIN;
-	json_decref(answer);
+	json_decref(result);
 	return response;
 }
 
-const struct dialect element_dialect = {.path = "/json-rpc/", .begin = begin, .reply = reply};
-const struct dialect manager_dialect = {
-	.path = "/ConfigurationManager/", .begin = begin, .reply = reply};
+const struct compat_api rest_element_api = {.path = "/json-rpc/", .begin = route_compat_request, .reply = reply_compat_request};
+const struct compat_api rest_config_manager_api = {
+	.path = "/ConfigurationManager/", .begin = route_compat_request, .reply = reply_compat_request};

@@ -15,43 +15,43 @@
 /* ---- types of values that only this file has ---- */
 
 /* Every key is printed, also one that is empty. */
-static void print_text(struct config_slot *slot)
+static void print_string_value(struct config_slot *slot)
 {
 	const char *text = *(char *const *)slot->field;
 
 	if (*text)
 		config_put_text(slot, text);
 	else
-		config_put_plain(slot, "\"\"");
+		config_put_unquoted(slot, "\"\"");
 }
 
-static void print_words(struct config_slot *slot)
+static void print_string_list(struct config_slot *slot)
 {
 	if (*(void *const *)slot->field)
-		config_print_words(slot);
+		config_print_string_list(slot);
 	else
-		config_put_plain(slot, "[ ]");
+		config_put_unquoted(slot, "[ ]");
 }
 
-static int parse_listen(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_listen(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	struct in6_addr address;
 
 	/* each interface has link-local ones of its own */
 	if (inet_pton(AF_INET, text, &address) != 1 &&
 	    (inet_pton(AF_INET6, text, &address) != 1 || IN6_IS_ADDR_LINKLOCAL(&address)))
-		return config_why_set(why, "must be a numeric address of IPv4 or IPv6, but none "
+		return config_set_errmsg(errmsg, "must be a numeric address of IPv4 or IPv6, but none "
 					   "of fe80::");
 	return config_set_text(slot, text);
 }
 
 /* "": there is none, where a file may do without. */
-static int parse_file(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_file(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	size_t n = strlen(text);
 
 	if (n < slot->key->min || n > slot->key->max || (*text && *text != '/'))
-		return config_why_set(why,
+		return config_set_errmsg(errmsg,
 				      "must be a full path, beginning with /, of at most %d "
 				      "bytes",
 				      (int)slot->key->max);
@@ -59,47 +59,47 @@ static int parse_file(const struct config_slot *slot, const char *text, struct c
 }
 
 /* Whatever a name service may call an account; PAM takes the name of a service for a file's. */
-static bool is_name(const char *text, struct config_why *why)
+static bool validate_account_name(const char *text, struct config_errmsg *errmsg)
 {
 	if (*text && strlen(text) <= NAME_MAX_ && !strpbrk(text, "/:"))
 		return true;
-	return config_why_set(why, "must be a name without '/' and ':'") >= 0;
+	return config_set_errmsg(errmsg, "must be a name without '/' and ':'") >= 0;
 }
 
-static int parse_name(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_name(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
-	return is_name(text, why) ? config_set_text(slot, text) : -EINVAL;
+	return validate_account_name(text, errmsg) ? config_set_text(slot, text) : -EINVAL;
 }
 
-static int parse_groups(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_groups(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
-	return is_name(text, why) ? config_add_word(slot, text) : -EINVAL;
+	return validate_account_name(text, errmsg) ? config_append_string(slot, text) : -EINVAL;
 }
 
-static int parse_storage(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_storage(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	size_t n = strspn(text, "0123456789");
 
 	if (text[n] || (n != 0 && n != 12))
-		return config_why_set(why, "must be 12 digits");
+		return config_set_errmsg(errmsg, "must be 12 digits");
 	return config_set_text(slot, text);
 }
 
 #define TYPE(name, ...) static const struct config_type config_type_##name = {__VA_ARGS__}
 #define TEXT(name, text)                                                          \
 	TYPE(name, .expect = (text), .kinds = KIND_STRING, .parse = parse_##name, \
-	     .print = print_text, .free = config_free_text)
+	     .print = print_string_value, .free = config_free_text)
 #define WORD(name, ...)                                                            \
 	TYPE(name, .expect = "a word in quotes", .kinds = KIND_STRING, .width = 4, \
-	     .parse = config_parse_word, .print = config_print_word,               \
-	     .words = (const char *const[]){__VA_ARGS__, NULL})
+	     .parse = config_parse_keyword, .print = config_print_keyword,               \
+	     .choices = (const char *const[]){__VA_ARGS__, NULL})
 
 TEXT(listen, "an address in quotes");
 TEXT(file, "a path in quotes");
 TEXT(name, "a name in quotes");
 TEXT(storage, "12 digits in quotes");
 TYPE(groups, .expect = "names of groups in quotes", .kinds = KIND_STRING | KIND_LIST,
-     .parse = parse_groups, .print = print_words, .free = config_free_words);
+     .parse = parse_groups, .print = print_string_list, .free = config_free_string_list);
 WORD(scheme, "http", "https");
 WORD(version, "1.0", "1.1", "1.2", "1.3");
 WORD(role, "none", "info", "toggle", "admin");
@@ -110,32 +110,32 @@ WORD(role, "none", "info", "toggle", "admin");
 
 /* clang-format off */
 static const struct config_key keys[] = {
-	{KEY("address", listen), FIELD(address), .fallback = "::"},
-	{KEY("port", number32), FIELD(port), .min = 1, .max = 65535, .fallback = "29009"},
-	{KEY("second_port", number32), FIELD(second_port), .max = 65535, .fallback = "0"},
-	{KEY("scheme", scheme), FIELD(https), .fallback = "https"},
-	{KEY("certificate", file), FIELD(certificate), .max = PATH_MAX - 1, .fallback = ""},
-	{KEY("key", file), FIELD(key), .max = PATH_MAX - 1, .fallback = ""},
-	{KEY("api_version", version), FIELD(api_version), .fallback = "1.3"},
+	{KEY("address", listen), FIELD(address), .default_value = "::"},
+	{KEY("port", number32), FIELD(port), .min = 1, .max = 65535, .default_value = "29009"},
+	{KEY("second_port", number32), FIELD(second_port), .max = 65535, .default_value = "0"},
+	{KEY("scheme", scheme), FIELD(https), .default_value = "https"},
+	{KEY("certificate", file), FIELD(certificate), .max = PATH_MAX - 1, .default_value = ""},
+	{KEY("key", file), FIELD(key), .max = PATH_MAX - 1, .default_value = ""},
+	{KEY("api_version", version), FIELD(api_version), .default_value = "1.3"},
 	{KEY("read_groups", groups), FIELD(read_groups), .max = 16,
-	 .fallback = "holdfast-view holdfast"},
-	{KEY("operate_groups", groups), FIELD(operate_groups), .max = 16, .fallback = "holdfast"},
-	{KEY("anonymous_role", role), FIELD(anonymous_role), .fallback = "info"},
-	{KEY("connections", number32), FIELD(connections), .min = 1, .max = 4096, .fallback = "64"},
-	{KEY("lockout_failures", number32), FIELD(lockout_failures), .max = 1000, .fallback = "5"},
+	 .default_value = "holdfast-view holdfast"},
+	{KEY("operate_groups", groups), FIELD(operate_groups), .max = 16, .default_value = "holdfast"},
+	{KEY("anonymous_role", role), FIELD(anonymous_role), .default_value = "info"},
+	{KEY("connections", number32), FIELD(connections), .min = 1, .max = 4096, .default_value = "64"},
+	{KEY("lockout_failures", number32), FIELD(lockout_failures), .max = 1000, .default_value = "5"},
 	{KEY("lockout_time", duration), FIELD(lockout_time_us), .min = SECONDS(1), .max = HOURS(24),
-	 .fallback = "5m"},
+	 .default_value = "5m"},
 	{KEY("login_cache", duration), FIELD(login_cache_us), .max = SECONDS(600),
-	 .fallback = "10s"},
+	 .default_value = "10s"},
 	{KEY("socket", file), FIELD(socket), .min = 1, .max = SOCKET_MAX,
-	 .fallback = "/run/holdfast/agent.sock"},
-	{KEY("user", name), FIELD(user), .fallback = "holdfast-rest"},
-	{KEY("pam_service", name), FIELD(pam_service), .fallback = "holdfast-rest"},
+	 .default_value = "/run/holdfast/agent.sock"},
+	{KEY("user", name), FIELD(user), .default_value = "holdfast-rest"},
+	{KEY("pam_service", name), FIELD(pam_service), .default_value = "holdfast-rest"},
 	{KEY("state_directory", file), FIELD(state_directory), .min = 1, .max = PATH_MAX - 64,
-	 .fallback = "/var/lib/holdfast-rest"},
+	 .default_value = "/var/lib/holdfast-rest"},
 	{KEY("cluster_key", file), FIELD(cluster_key), .max = PATH_MAX - 64,
-	 .fallback = "/etc/holdfast/key"},
-	{KEY("storage_id", storage), FIELD(storage_id), .fallback = ""},
+	 .default_value = "/etc/holdfast/key"},
+	{KEY("storage_id", storage), FIELD(storage_id), .default_value = ""},
 	{.name = NULL},
 };
 /* clang-format on */
@@ -144,7 +144,7 @@ const struct config_plain rest_config_keys = {"gateway", "holdfast-rest.conf(5)"
 
 /* ---- the file ---- */
 
-static void check_pair(const struct rest_config *config, struct config_report *report)
+static void check_cert_and_key_set(const struct rest_config *config, struct config_report *report)
 {
 	bool certificate = config->certificate && *config->certificate;
 	bool key = config->key && *config->key;
@@ -163,7 +163,7 @@ int rest_config_parse(const char *text, const char *name, struct config_report *
 	int r = config ? config_plain_read(&rest_config_keys, name, text, config, report) : -ENOMEM;
 
 	if (config)
-		check_pair(config, report);
+		check_cert_and_key_set(config, report);
 	if (r >= 0 && report->errors > 0)
 		r = -EINVAL;
 	if (r < 0)
@@ -192,14 +192,14 @@ int rest_config_read(const char *path, struct config_report *report, struct rest
 	return r < 0 ? r : rest_config_parse(text, path, report, ret);
 }
 
-uint32_t rest_config_port(const struct rest_config *config, size_t i)
+uint32_t rest_config_get_port(const struct rest_config *config, size_t i)
 {
 	if (i == 0)
 		return config->port;
 	return config->second_port == config->port ? 0 : config->second_port;
 }
 
-char *rest_config_print(const struct rest_config *config)
+char *rest_config_format(const struct rest_config *config)
 {
 	return config_plain_print(&rest_config_keys, config);
 }

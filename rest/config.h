@@ -48,10 +48,10 @@ _must_check_ int rest_config_parse(const char *text, const char *name, struct co
 				   struct rest_config **ret);
 /* The ports that are served, `port` first. 0: there is no other one. */
 #define REST_PORTS 2
-uint32_t rest_config_port(const struct rest_config *config, size_t i);
+uint32_t rest_config_get_port(const struct rest_config *config, size_t i);
 /* Every key with its value in force, as it would stand in the file. The caller's; NULL: no memory.
  */
-char *rest_config_print(const struct rest_config *config);
+char *rest_config_format(const struct rest_config *config);
 struct rest_config *rest_config_free(struct rest_config *config); /* returns NULL */
 
 extern const struct config_plain rest_config_keys;

@@ -12,11 +12,11 @@
 
 #define TLS_HANDSHAKE 0x16 /* RFC 8446, 5.1: the type of a connection's first record */
 #define DRAIN_IDLE_US USEC_PER_SEC
-#define LEAVE_MS      1000
+#define CLOSE_WAIT_MS      1000
 
 /* ---- the list ---- */
 
-static void forget(struct connection *c)
+static void free_connection(struct connection *c)
 {
 	struct connection **at = &c->gateway->connections;
 
@@ -28,99 +28,99 @@ static void forget(struct connection *c)
 	free(c);
 }
 
-static void cut(struct connection *c)
+static void close_connection(struct connection *c)
 {
-	if (!c->given) {
+	if (!c->passed_to_mhd) {
 		(void)close(c->fd);
-		forget(c);
+		free_connection(c);
 	} else if (c->started) {
-		c->leaving = true;
+		c->closing = true;
 		(void)shutdown(c->fd, SHUT_RDWR); /* the library finds it closed */
 		c->deadline = HA_TIME_NEVER;
-	} else if (!c->leaving) {
-		c->leaving = true; /* as soon as the library begins with it */
-		c->deadline = ha_time_add(clock_boot(), HEAD_US);
+	} else if (!c->closing) {
+		c->closing = true; /* as soon as the library begins with it */
+		c->deadline = ha_time_add(clock_boottime(), HEAD_US);
 	} else { /* it could not, and the descriptor is not ours any more */
-		forget(c);
+		free_connection(c);
 	}
 }
 
 /* ---- the library's word on them ---- */
 
-static struct connection *find_given(struct gateway *g, int fd)
+static struct connection *find_pending_mhd_connection(struct gateway *g, int fd)
 {
 	struct connection *c = g->connections;
 
-	while (c && (!c->given || c->started || c->fd != fd))
+	while (c && (!c->passed_to_mhd || c->started || c->fd != fd))
 		c = c->next;
 	return c;
 }
 
-void door_connection(void *cls, struct MHD_Connection *http, void **context,
+void listener_on_mhd_notify(void *cls, struct MHD_Connection *http, void **context,
 		     enum MHD_ConnectionNotificationCode code)
 {
 	const union MHD_ConnectionInfo *info =
 		MHD_get_connection_info(http, MHD_CONNECTION_INFO_CONNECTION_FD);
 
-	gateway_enter();
+	gateway_lock();
 	if (code == MHD_CONNECTION_NOTIFY_STARTED) {
-		struct connection *c = info ? find_given(cls, info->connect_fd) : NULL;
+		struct connection *c = info ? find_pending_mhd_connection(cls, info->connect_fd) : NULL;
 
 		if (c)
 			c->started = true;
-		if (c && c->leaving)
-			cut(c);
+		if (c && c->closing)
+			close_connection(c);
 		*context = c;
 	} else if (*context) {
-		forget(*context);
+		free_connection(*context);
 	}
-	gateway_leave();
+	gateway_unlock();
 }
 
 /* ---- room for all ---- */
 
 /* Strangers have not logged in on their connection. */
-static unsigned int count(const struct gateway *g, bool known)
+static unsigned int count_connections(const struct gateway *g, bool authenticated)
 {
 	unsigned int n = 0;
 
 	for (const struct connection *c = g->connections; c; c = c->next)
-		n += !c->leaving && c->known == known;
+		n += !c->closing && c->authenticated == authenticated;
 	return n;
 }
 
 /* Connections of strangers by source. Two sources may share a count: then the one with less may
  * have to give way, too. */
-#define CROWDS 1024
-struct crowds {
-	uint16_t n[CROWDS];
+#define SOURCE_BUCKETS 1024
+struct source_counts {
+	uint16_t n[SOURCE_BUCKETS];
 };
 
-static uint16_t *crowd_of(struct crowds *crowds, const struct sockaddr_storage *address)
+static uint16_t *get_source_counter(struct source_counts *counts, const struct sockaddr_storage *address)
 {
-	struct source source = source_of(address);
+	struct client_source source = client_source_from_address(address);
 
-	return &crowds->n[hash64(HASH64_INIT, source.byte, sizeof source.byte) % CROWDS];
+	return &counts->n[hash64(HASH64_INIT, source.byte, sizeof source.byte) % SOURCE_BUCKETS];
 }
 
 /* The stranger who gives way to a newcomer: of the source that has most of them the oldest; one who
  * waits for the answer to his login only if nobody idles, and not to his own source. */
-static struct connection *find_stranger(const struct gateway *g,
+static struct connection *find_anonymous_to_evict(const struct gateway *g,
 					const struct sockaddr_storage *newcomer)
 {
-	struct source from = source_of(newcomer);
+	struct client_source from = client_source_from_address(newcomer);
 	struct connection *last = NULL;
-	struct crowds crowds = {0};
+	struct source_counts counts = {0};
 	unsigned int most = 0;
 
 	for (const struct connection *c = g->connections; c; c = c->next)
-		if (!c->known && !c->leaving)
-			++*crowd_of(&crowds, &c->address);
+		if (!c->authenticated && !c->closing)
+			++*get_source_counter(&counts, &c->address);
 	for (struct connection *c = g->connections; c; c = c->next) { /* the newest first */
-		struct source source = source_of(&c->address);
-		unsigned int weight = *crowd_of(&crowds, &c->address) + (c->busy ? 0U : UINT16_MAX);
+		struct client_source source = client_source_from_address(&c->address);
+		unsigned int weight = *get_source_counter(&counts, &c->address) + (c->busy ? 0U : UINT16_MAX);
 
-		if (c->known || c->leaving || (c->busy && source_equal(&source, &from)) ||
+		if (c->authenticated || c->closing || (c->busy && client_source_equal(&source, &from)) ||
 		    weight < most)
 			continue;
 		most = weight;
@@ -131,101 +131,101 @@ static struct connection *find_stranger(const struct gateway *g,
 
 /* Who has not logged in keeps out nobody: if strangers have all places that those who have logged
  * in leave them, one gives his up. */
-static void make_room(struct gateway *g, const struct sockaddr_storage *newcomer)
+static void evict_anonymous_if_full(struct gateway *g, const struct sockaddr_storage *newcomer)
 {
 	struct connection *c;
 
-	if (count(g, false) + count(g, true) < g->config->connections + CONNECTIONS_SPARE)
+	if (count_connections(g, false) + count_connections(g, true) < g->config->connections + CONNECTIONS_SPARE)
 		return;
-	c = find_stranger(g, newcomer);
+	c = find_anonymous_to_evict(g, newcomer);
 	if (!c)
 		return;
 	g->counters.refused++;
-	identify_give_up(g->identify, c);
-	cut(c);
+	auth_cancel_connection(g->auth, c);
+	close_connection(c);
 }
 
 /* Who holds more than half of the places: if somebody does, he is left when of any two who differ
  * both are struck out. */
-static bool find_majority(const struct gateway *g, struct source *ret)
+static bool find_dominant_source(const struct gateway *g, struct client_source *ret)
 {
 	unsigned int left = 0, n = 0;
 
 	for (const struct connection *c = g->connections; c; c = c->next) {
-		struct source source = source_of(&c->address);
+		struct client_source source = client_source_from_address(&c->address);
 
-		if (!c->known || c->leaving)
+		if (!c->authenticated || c->closing)
 			continue;
 		if (left == 0)
 			*ret = source;
-		if (source_equal(&source, ret))
+		if (client_source_equal(&source, ret))
 			left++;
 		else
 			left--;
 	}
 	for (const struct connection *c = g->connections; c; c = c->next) {
-		struct source source = source_of(&c->address);
+		struct client_source source = client_source_from_address(&c->address);
 
-		n += c->known && !c->leaving && source_equal(&source, ret);
+		n += c->authenticated && !c->closing && client_source_equal(&source, ret);
 	}
 	return 2 * n > g->config->connections;
 }
 
 /* An idle connection of the source that has more than half of the places; NULL: none. */
-static struct connection *find_idle(const struct gateway *g, const struct connection *newcomer)
+static struct connection *find_idle_to_evict(const struct gateway *g, const struct connection *newcomer)
 {
-	struct source from = source_of(&newcomer->address), most;
+	struct client_source from = client_source_from_address(&newcomer->address), most;
 	struct connection *last = NULL;
 
-	if (!find_majority(g, &most) || source_equal(&from, &most))
+	if (!find_dominant_source(g, &most) || client_source_equal(&from, &most))
 		return NULL;
 	for (struct connection *c = g->connections; c; c = c->next) {
-		struct source source = source_of(&c->address);
+		struct client_source source = client_source_from_address(&c->address);
 
-		if (c->known && !c->leaving && !c->busy && source_equal(&source, &most) &&
+		if (c->authenticated && !c->closing && !c->busy && client_source_equal(&source, &most) &&
 		    ha_time_before(c->deadline, last ? last->deadline : HA_TIME_NEVER))
 			last = c;
 	}
 	return last;
 }
 
-bool connection_logged_in(struct connection *c)
+bool connection_claim_user_slot(struct connection *c)
 {
 	struct gateway *g = c->gateway;
 	struct connection *idle;
 
-	if (c->known)
+	if (c->authenticated)
 		return true;
-	if (count(g, true) >= g->config->connections) {
-		idle = find_idle(g, c);
+	if (count_connections(g, true) >= g->config->connections) {
+		idle = find_idle_to_evict(g, c);
 		if (!idle) {
 			g->counters.refused++;
 			return false;
 		}
-		cut(idle);
+		close_connection(idle);
 	}
-	c->known = true;
+	c->authenticated = true;
 	return true;
 }
 
 /* ---- from the first byte on ---- */
 
-static void give(struct connection *c, unsigned char first)
+static void pass_connection_to_mhd(struct connection *c, unsigned char first)
 {
 	struct gateway *g = c->gateway;
 
 	c->scheme = first == TLS_HANDSHAKE ? SCHEME_HTTPS : SCHEME_HTTP;
 	c->first_byte = sd_event_source_disable_unref(c->first_byte);
-	c->given = true;
-	gateway_leave();
+	c->passed_to_mhd = true;
+	gateway_unlock();
 	/* It closes the descriptor in any case; one that it cannot serve ends at its deadline. */
 	(void)MHD_add_connection(g->http[c->scheme], c->fd, (struct sockaddr *)&c->address,
 				 c->address_size);
-	gateway_enter();
+	gateway_lock();
 }
 
 /* True: it is dealt with; false: nothing was said yet. */
-static bool look(struct connection *c)
+static bool peek_first_byte(struct connection *c)
 {
 	unsigned char first;
 	ssize_t n = recv(c->fd, &first, 1, MSG_PEEK | MSG_DONTWAIT);
@@ -233,21 +233,21 @@ static bool look(struct connection *c)
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return false;
 	if (n == 1) {
-		give(c, first);
+		pass_connection_to_mhd(c, first);
 	} else {
 		(void)close(c->fd);
-		forget(c);
+		free_connection(c);
 	}
 	return true;
 }
 
 static int on_first_byte(sd_event_source *, int, uint32_t, void *userdata)
 {
-	(void)look(userdata);
+	(void)peek_first_byte(userdata);
 	return 0;
 }
 
-static void let_in(struct gateway *g, int fd, const struct sockaddr_storage *address,
+static void register_connection(struct gateway *g, int fd, const struct sockaddr_storage *address,
 		   socklen_t size)
 {
 	struct connection *c = calloc(1, sizeof *c);
@@ -259,32 +259,32 @@ static void let_in(struct gateway *g, int fd, const struct sockaddr_storage *add
 	*c = (struct connection){.next = g->connections,
 				 .gateway = g,
 				 .fd = fd,
-				 .deadline = ha_time_add(clock_boot(), HEAD_US),
+				 .deadline = ha_time_add(clock_boottime(), HEAD_US),
 				 .address = *address,
 				 .address_size = size};
 	g->connections = c;
 	g->n_connections++;
-	gateway_awake(g);
-	if (look(c))
+	gateway_arm_timer(g);
+	if (peek_first_byte(c))
 		return;
 	if (sd_event_add_io(g->event, &c->first_byte, fd, EPOLLIN, on_first_byte, c) < 0) {
 		(void)close(fd);
-		forget(c);
+		free_connection(c);
 	}
 }
 
 /* Who was told to leave may take a moment to do so. Others are not waited for: nobody hears what
  * they wait for meanwhile. */
-static bool has_place(const struct gateway *g)
+static bool wait_for_free_slot(const struct gateway *g)
 {
 	unsigned int max = g->config->connections + CONNECTIONS_MORE;
 
 	for (int ms = 0; g->n_connections >= max; ms++) {
-		if (ms == LEAVE_MS || count(g, false) + count(g, true) >= max)
+		if (ms == CLOSE_WAIT_MS || count_connections(g, false) + count_connections(g, true) >= max)
 			return false;
-		gateway_leave();
+		gateway_unlock();
 		(void)poll(NULL, 0, 1);
-		gateway_enter();
+		gateway_lock();
 	}
 	return true;
 }
@@ -298,14 +298,14 @@ static int on_accept(sd_event_source *source, int listen_fd, uint32_t, void *use
 			 SOCK_NONBLOCK | SOCK_CLOEXEC);
 
 	if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS)) {
-		gateway_awake(g); /* its tick begins to accept again */
+		gateway_arm_timer(g); /* its tick begins to accept again */
 		return sd_event_source_set_enabled(source, SD_EVENT_OFF);
 	}
 	if (fd < 0)
 		return 0; /* that one has gone already */
-	make_room(g, &address);
-	if (has_place(g)) {
-		let_in(g, fd, &address, size);
+	evict_anonymous_if_full(g, &address);
+	if (wait_for_free_slot(g)) {
+		register_connection(g, fd, &address, size);
 		return 0;
 	}
 	g->counters.refused++;
@@ -315,24 +315,24 @@ static int on_accept(sd_event_source *source, int listen_fd, uint32_t, void *use
 
 /* ---- too slow ---- */
 
-void connection_idle(struct connection *c)
+void connection_set_idle_deadline(struct connection *c)
 {
-	uint64_t us = c->known ? IDLE_US : HEAD_US;
+	uint64_t us = c->authenticated ? IDLE_US : HEAD_US;
 
 	/* Who sends a request just now is still served, and told that it was the last one. */
 	if (c->gateway->draining)
 		us = DRAIN_IDLE_US;
-	c->deadline = ha_time_add(clock_boot(), us);
+	c->deadline = ha_time_add(clock_boottime(), us);
 }
 
-void door_tick(struct gateway *g, ha_time now)
+void listener_expire_connections(struct gateway *g, ha_time now)
 {
 	struct connection *next;
 
 	for (struct connection *c = g->connections; c; c = next) {
 		next = c->next;
 		if (ha_time_reached(c->deadline, now))
-			cut(c);
+			close_connection(c);
 	}
 	if (!g->draining)
 		for (size_t i = 0; i < REST_PORTS; i++)
@@ -342,7 +342,7 @@ void door_tick(struct gateway *g, ha_time now)
 
 /* ---- beginning and end ---- */
 
-int door_open(struct gateway *g)
+int listener_start_accepting(struct gateway *g)
 {
 	int r = 0;
 
@@ -353,7 +353,7 @@ int door_open(struct gateway *g)
 	return r;
 }
 
-void door_close(struct gateway *g)
+void listener_start_draining(struct gateway *g)
 {
 	for (size_t i = 0; i < REST_PORTS; i++) {
 		g->accept[i] = sd_event_source_disable_unref(g->accept[i]);
@@ -362,5 +362,5 @@ void door_close(struct gateway *g)
 	}
 	for (struct connection *c = g->connections; c; c = c->next)
 		if (!c->busy)
-			connection_idle(c);
+			connection_set_idle_deadline(c);
 }

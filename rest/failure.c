@@ -36,7 +36,7 @@ int failure_set(struct failure *f, enum failure_kind kind, const char *format, .
 	va_start(args, format);
 	(void)vsnprintf(text, sizeof text, format, args);
 	va_end(args);
-	(void)utf8_clean(f->detail, sizeof f->detail, text, strlen(text));
+	(void)utf8_sanitize(f->detail, sizeof f->detail, text, strlen(text));
 	return -EINVAL;
 }
 
@@ -45,13 +45,13 @@ unsigned int failure_http_status(const struct failure *f)
 	return kinds[f->kind].http;
 }
 
-json_t *failure_result(const struct failure *f, bool post)
+json_t *failure_to_result_json(const struct failure *f, bool post)
 {
 	const char *message = post && *f->detail ? NULL : kinds[f->kind].message;
-	bool told = message != NULL; /* else the detail is the message */
+	bool has_fixed_message = message != NULL; /* else the detail is the message */
 
 	return json_pack("{s:i, s:s, s:s*, s:s*}", "code",
 			 f->kind == FAILURE_NONE ? 0 : (int)kinds[f->kind].http, "message",
-			 told ? message : f->detail, "reason", *f->reason ? f->reason : NULL,
-			 "detail", told && *f->detail ? f->detail : NULL);
+			 has_fixed_message ? message : f->detail, "reason", *f->reason ? f->reason : NULL,
+			 "detail", has_fixed_message && *f->detail ? f->detail : NULL);
 }

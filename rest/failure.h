@@ -41,6 +41,6 @@ unsigned int failure_http_status(const struct failure *f); /* 200 for FAILURE_NO
  * NULL: no memory. What is no printable text in `detail` comes as '?'. `post`: clients show people
  * nothing but the message, so it is the detail.
  */
-_must_check_ json_t *failure_result(const struct failure *f, bool post);
+_must_check_ json_t *failure_to_result_json(const struct failure *f, bool post);
 
 #endif

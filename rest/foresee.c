@@ -12,20 +12,20 @@
 #include <sys/mman.h>
 
 #define STATE_US   (5 * USEC_PER_SEC)
-#define ANSWER_MAX (4 * 1024 * 1024)
+#define OUTPUT_MAX (4 * 1024 * 1024)
 #define VALUE_MAX  512
 
 /* As options of the command. */
-static const char *const questions[] = {"down", "leave", "cut", "fail", "move", "start", "stop"};
-#define QUESTIONS (sizeof questions / sizeof *questions)
+static const char *const scenario_options[] = {"down", "leave", "cut", "fail", "move", "start", "stop"};
+#define N_SCENARIO_OPTIONS (sizeof scenario_options / sizeof *scenario_options)
 
 struct tool {
-	char *argv[5 + QUESTIONS];
+	char *argv[5 + N_SCENARIO_OPTIONS];
 	size_t n;
 	int in, out, error;
 };
 
-static void tool_done(struct tool *t)
+static void cleanup_tool(struct tool *t)
 {
 	for (size_t i = 0; i < t->n; i++)
 		free(t->argv[i]);
@@ -34,41 +34,41 @@ static void tool_done(struct tool *t)
 	cleanup_closep(&t->error);
 }
 
-static void add_argument(struct tool *t, const char *option, const char *value)
+static void add_tool_argument(struct tool *t, const char *option, const char *value)
 {
 	if (asprintf(&t->argv[t->n], "%s%s%s", option, value ? "=" : "", value ? value : "") >= 0)
 		t->n++;
 }
 
 /* False: r->failure says what is wrong. */
-static bool read_question(struct request *r, struct tool *t)
+static bool build_simulator_args(struct request *r, struct tool *t)
 {
-	add_argument(t, "holdfast-tool", NULL);
-	add_argument(t, "simulate", NULL);
-	add_argument(t, "json", NULL);
-	add_argument(t, "briefly", NULL);
-	for (size_t i = 0; i < QUESTIONS; i++) {
-		const char *value = request_query(r, questions[i]);
+	add_tool_argument(t, "holdfast-tool", NULL);
+	add_tool_argument(t, "simulate", NULL);
+	add_tool_argument(t, "json", NULL);
+	add_tool_argument(t, "briefly", NULL);
+	for (size_t i = 0; i < N_SCENARIO_OPTIONS; i++) {
+		const char *value = request_query(r, scenario_options[i]);
 
 		if (value && strlen(value) > VALUE_MAX)
 			return failure_set(&r->failure, FAILURE_URL, "\"%s\" is too long",
-					   questions[i]) >= 0;
+					   scenario_options[i]) >= 0;
 		if (value)
-			add_argument(t, questions[i], value);
+			add_tool_argument(t, scenario_options[i], value);
 	}
 	return true;
 }
 
-static char *read_state(struct request *r)
+static char *fetch_simulation_input(struct request *r)
 {
 	struct operate_call call = {.method = "GetConfig", .timeout_us = STATE_US};
-	json_t *status = json_incref((json_t *)status_get(r->gateway, false, &r->failure));
+	json_t *status = json_incref((json_t *)status_cache_get(r->gateway, false, &r->failure));
 	json_t *config = NULL, *state = NULL;
 	char *text = NULL;
 
 	if (status) {
-		status_member(r->gateway, call.server);
-		config = ask_agent(r->gateway, &call, &r->failure);
+		status_cache_get_member(r->gateway, call.server);
+		config = rest_call_agent(r->gateway, &call, &r->failure);
 	}
 	if (config)
 		state = json_pack("{s:O, s:O}", "config", json_object_get(config, "text"), "status",
@@ -81,75 +81,75 @@ static char *read_state(struct request *r)
 	return text;
 }
 
-static char *read_all(int fd)
+static char *read_output_file(int fd)
 {
 	char *text = NULL;
 	size_t n;
 
-	if (lseek(fd, 0, SEEK_SET) < 0 || file_read_all(fd, ANSWER_MAX, &text, &n) < 0)
+	if (lseek(fd, 0, SEEK_SET) < 0 || file_read_all(fd, OUTPUT_MAX, &text, &n) < 0)
 		return NULL;
 	return text;
 }
 
 /* Its last words begin with its name. */
-static void explain(struct request *r, const struct tool *t)
+static void report_simulator_error(struct request *r, const struct tool *t)
 {
-	char *said = read_all(t->error), *text = said ? strstr(said, ": ") : NULL;
+	char *captured = read_output_file(t->error), *text = captured ? strstr(captured, ": ") : NULL;
 
 	if (text)
 		text[strcspn(text, "\n")] = '\0';
 	(void)failure_set(&r->failure, FAILURE_URL, "%s",
 			  text ? text + 2 : "this cannot be simulated");
-	free(said);
+	free(captured);
 }
 
 /* Without the lock. */
-static int run(struct tool *t, const char *state)
+static int run_simulator(struct tool *t, const char *state)
 {
-	t->in = file_in_memory("holdfast-state", state, strlen(state));
+	t->in = file_create_memfd("holdfast-state", state, strlen(state));
 	t->out = memfd_create("holdfast-answer", MFD_CLOEXEC);
 	t->error = memfd_create("holdfast-error", MFD_CLOEXEC);
 	if (t->in < 0 || t->out < 0 || t->error < 0)
 		return -ENOMEM;
-	return program_complete(t->argv, t->in, t->out, t->error);
+	return program_run_and_wait(t->argv, t->in, t->out, t->error);
 }
 
-static void ask(struct request *r, struct tool *t)
+static void simulate_and_parse(struct request *r, struct tool *t)
 {
-	char *state = read_state(r), *answer, reason[PROGRAM_REASON_SIZE];
+	char *state = fetch_simulation_input(r), *output, reason[PROGRAM_REASON_SIZE];
 	int e;
 
 	if (!state)
 		return;
-	gateway_leave();
-	e = run(t, state);
-	gateway_enter();
+	gateway_unlock();
+	e = run_simulator(t, state);
+	gateway_lock();
 	free(state);
 	if (e < 0)
 		(void)failure_set(&r->failure, FAILURE_PROCESSING, "cannot run holdfast-tool: %s",
-				  program_reason(e, reason));
+				  program_strerror(e, reason));
 	else if (e > 0)
-		explain(r, t);
+		report_simulator_error(r, t);
 	if (e != 0)
 		return;
-	answer = read_all(t->out);
-	r->result = answer ? json_loads(answer, 0, NULL) : NULL;
-	free(answer);
+	output = read_output_file(t->out);
+	r->result = output ? json_loads(output, 0, NULL) : NULL;
+	free(output);
 	if (!r->result)
 		(void)failure_set(&r->failure, FAILURE_ANALYZING, "the answer makes no sense");
 }
 
-void foresee(struct request *r)
+void rest_handle_simulate(struct request *r)
 {
 	struct gateway *g = r->gateway;
 	struct tool t = {.in = -1, .out = -1, .error = -1};
 
-	while (g->n_questions == QUESTIONS_MAX)
-		gateway_wait();
-	g->n_questions++;
-	if (read_question(r, &t))
-		ask(r, &t);
-	g->n_questions--;
-	gateway_tell();
-	tool_done(&t);
+	while (g->n_queries == QUERIES_MAX)
+		gateway_cond_wait();
+	g->n_queries++;
+	if (build_simulator_args(r, &t))
+		simulate_and_parse(r, &t);
+	g->n_queries--;
+	gateway_cond_broadcast();
+	cleanup_tool(&t);
 }

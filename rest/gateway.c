@@ -10,54 +10,54 @@
 #include <string.h>
 #include <sys/socket.h>
 
-int gateway_turn(struct gateway *g, uint64_t timeout_us)
+int gateway_run_iteration(struct gateway *g, uint64_t timeout_us)
 {
 	int r = sd_event_prepare(g->event);
 
 	if (r == 0) {
-		gateway_leave();
+		gateway_unlock();
 		r = sd_event_wait(g->event, timeout_us);
-		gateway_enter();
+		gateway_lock();
 	}
 	return r > 0 ? sd_event_dispatch(g->event) : r;
 }
 
 /* ---- time ---- */
 
-static int on_tick(sd_event_source *, uint64_t, void *userdata)
+static int on_deadline_timer(sd_event_source *, uint64_t, void *userdata)
 {
 	struct gateway *g = userdata;
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 
-	identify_tick(g->identify, now);
-	door_tick(g, now);
+	auth_expire_pending(g->auth, now);
+	listener_expire_connections(g, now);
 	if (g->draining && (g->n_connections == 0 || ha_time_reached(g->drain_until, now)))
 		return sd_event_exit(g->event, 0);
 	if (g->n_connections > 0 || g->draining)
-		gateway_awake(g);
+		gateway_arm_timer(g);
 	return 0;
 }
 
 /* ---- the end ---- */
 
-static int on_end(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
+static int on_sigterm(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
 	struct gateway *g = userdata;
 
 	if (g->draining)
 		return 0;
 	g->draining = true;
-	g->drain_until = ha_time_add(clock_boot(), DRAIN_US);
-	door_close(g);
+	g->drain_until = ha_time_add(clock_boottime(), DRAIN_US);
+	listener_start_draining(g);
 	if (g->n_connections == 0)
 		return sd_event_exit(g->event, 0);
-	gateway_awake(g);
+	gateway_arm_timer(g);
 	return 0;
 }
 
 /* ---- the beginning ---- */
 
-static int add_signals(struct gateway *g)
+static int setup_signal_handlers(struct gateway *g)
 {
 	sigset_t set;
 	int r;
@@ -69,78 +69,78 @@ static int add_signals(struct gateway *g)
 	(void)sigaddset(&set, SIGTERM);
 	if (sigprocmask(SIG_BLOCK, &set, NULL) < 0)
 		return -errno;
-	r = sd_event_add_signal(g->event, NULL, SIGTERM, on_end, g);
+	r = sd_event_add_signal(g->event, NULL, SIGTERM, on_sigterm, g);
 	return r;
 }
 
-int gateway_open(struct gateway *g, const struct gateway_start *start)
+int gateway_init(struct gateway *g, const struct gateway_params *start)
 {
-	static const struct http_calls calls = {.connection = door_connection,
-						.request = serve_request,
-						.completed = serve_completed};
+	static const struct http_calls calls = {.connection = listener_on_mhd_notify,
+						.request = request_on_mhd_access,
+						.completed = request_on_mhd_completed};
 	int r;
 
 	*g = (struct gateway){.config = start->config,
-			      .keeper_fd = start->keeper_fd,
+			      .parent_fd = start->parent_fd,
 			      .certificate = start->certificate};
 	memcpy(g->listen_fd, start->listen_fd, sizeof g->listen_fd);
 	r = sd_event_new(&g->event);
 
 	if (r >= 0)
-		r = add_signals(g);
+		r = setup_signal_handlers(g);
 	if (r >= 0)
 		r = sd_event_add_time_relative(g->event, &g->tick, CLOCK_MONOTONIC, TICK_US, 0,
-					       on_tick, g);
+					       on_deadline_timer, g);
 	if (r >= 0)
-		r = identify_new(g, start->seal_key, &g->identify);
+		r = auth_new(g, start->token_key, &g->auth);
 	if (r >= 0)
-		r = http_open(g, start, &calls);
+		r = http_start_daemons(g, start, &calls);
 	if (r >= 0)
-		r = door_open(g);
+		r = listener_start_accepting(g);
 	return r;
 }
 
 /* The keeper waits for it before it lets a former gateway go. */
-static int say_ready(const struct gateway *g)
+static int notify_parent_ready(const struct gateway *g)
 {
-	const struct login_answer ready = {.id = 0};
+	const struct login_reply ready = {.id = 0};
 
-	return send(g->keeper_fd, &ready, sizeof ready, MSG_NOSIGNAL) < 0 ? -errno : 0;
+	return send(g->parent_fd, &ready, sizeof ready, MSG_NOSIGNAL) < 0 ? -errno : 0;
 }
 
-void gateway_close(struct gateway *g)
+void gateway_cleanup(struct gateway *g)
 {
 	for (size_t i = 0; i < REST_PORTS; i++)
 		g->accept[i] = sd_event_source_disable_unref(g->accept[i]);
-	http_close(g);
-	g->identify = identify_free(g->identify);
-	live_done(&g->live);
-	status_end(&g->status);
-	status_done(&g->status);
+	http_stop_daemons(g);
+	g->auth = auth_free(g->auth);
+	live_cleanup(&g->live);
+	status_cache_wait_idle(&g->status);
+	status_cache_cleanup(&g->status);
 	json_decref(g->roles.json);
 	sd_event_source_disable_unref(g->tick);
 	sd_event_unref(g->event);
 }
 
-int gateway_run(const struct gateway_start *start)
+int gateway_main(const struct gateway_params *start)
 {
 	struct gateway g;
 	int r, code = 1;
 
 	(void)mallopt(M_ARENA_MAX, 1); /* else threads keep much that is free */
-	r = gateway_open(&g, start);
+	r = gateway_init(&g, start);
 
 	if (r >= 0)
-		r = say_ready(&g);
-	gateway_enter();
+		r = notify_parent_ready(&g);
+	gateway_lock();
 	while (r >= 0 && sd_event_get_state(g.event) != SD_EVENT_FINISHED)
-		r = gateway_turn(&g, UINT64_MAX);
-	gateway_leave();
+		r = gateway_run_iteration(&g, UINT64_MAX);
+	gateway_unlock();
 	if (r >= 0)
 		r = sd_event_get_exit_code(g.event, &code);
 	if (r < 0)
 		log_err("the gateway ends: %s", strerror(-r));
 	if (g.n_connections == 0) /* else the end of the process does it: some may wait */
-		gateway_close(&g);
+		gateway_cleanup(&g);
 	return code;
 }

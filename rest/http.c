@@ -9,24 +9,24 @@
 /* ---- the lock ---- */
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static pthread_cond_t news = PTHREAD_COND_INITIALIZER;
+static pthread_cond_t state_changed = PTHREAD_COND_INITIALIZER;
 
-void gateway_enter(void)
+void gateway_lock(void)
 {
 	(void)pthread_mutex_lock(&lock);
 }
 
-void gateway_leave(void)
+void gateway_unlock(void)
 {
 	(void)pthread_mutex_unlock(&lock);
 }
 
-void gateway_wait(void)
+void gateway_cond_wait(void)
 {
-	(void)pthread_cond_wait(&news, &lock);
+	(void)pthread_cond_wait(&state_changed, &lock);
 }
 
-void gateway_wait_us(uint64_t us)
+void gateway_cond_timedwait(uint64_t us)
 {
 	struct timespec end;
 
@@ -34,15 +34,15 @@ void gateway_wait_us(uint64_t us)
 	us += (uint64_t)end.tv_nsec / 1000;
 	end.tv_sec += (time_t)(us / USEC_PER_SEC);
 	end.tv_nsec = (long)(us % USEC_PER_SEC * 1000);
-	(void)pthread_cond_clockwait(&news, &lock, CLOCK_MONOTONIC, &end);
+	(void)pthread_cond_clockwait(&state_changed, &lock, CLOCK_MONOTONIC, &end);
 }
 
-void gateway_tell(void)
+void gateway_cond_broadcast(void)
 {
-	(void)pthread_cond_broadcast(&news);
+	(void)pthread_cond_broadcast(&state_changed);
 }
 
-void gateway_awake(struct gateway *g)
+void gateway_arm_timer(struct gateway *g)
 {
 	int on = SD_EVENT_OFF;
 
@@ -56,12 +56,12 @@ void gateway_awake(struct gateway *g)
 /* ---- the library ---- */
 
 /* A name with a NUL in it would end there: such a path stays as it was written, and is none. */
-static size_t unescape(void *, struct MHD_Connection *, char *text)
+static size_t unescape_url(void *, struct MHD_Connection *, char *text)
 {
 	return strstr(text, "%00") ? strlen(text) : MHD_http_unescape(text);
 }
 
-static struct MHD_Daemon *start_library(struct gateway *g, const struct gateway_start *start,
+static struct MHD_Daemon *start_mhd_daemon(struct gateway *g, const struct gateway_params *start,
 					const struct http_calls *calls, enum scheme scheme)
 {
 	const struct MHD_OptionItem tls[] = {
@@ -80,28 +80,28 @@ static struct MHD_Daemon *start_library(struct gateway *g, const struct gateway_
 		g->config->connections + CONNECTIONS_MORE + 1, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
 		(size_t)HEAD_POOL, MHD_OPTION_CONNECTION_TIMEOUT, (unsigned int)REPLY_STALL_S,
 		MHD_OPTION_NOTIFY_CONNECTION, calls->connection, g, MHD_OPTION_NOTIFY_COMPLETED,
-		calls->completed, g, MHD_OPTION_UNESCAPE_CALLBACK, unescape, NULL, MHD_OPTION_ARRAY,
+		calls->completed, g, MHD_OPTION_UNESCAPE_CALLBACK, unescape_url, NULL, MHD_OPTION_ARRAY,
 		scheme == SCHEME_HTTPS ? tls : none, MHD_OPTION_END);
 }
 
-int http_open(struct gateway *g, const struct gateway_start *start, const struct http_calls *calls)
+int http_start_daemons(struct gateway *g, const struct gateway_params *start, const struct http_calls *calls)
 {
 	for (int s = 0; s < SCHEME_COUNT_; s++) {
-		g->http[s] = start_library(g, start, calls, (enum scheme)s);
+		g->http[s] = start_mhd_daemon(g, start, calls, (enum scheme)s);
 		if (!g->http[s])
 			return -EINVAL;
 	}
 	return 0;
 }
 
-void http_close(struct gateway *g)
+void http_stop_daemons(struct gateway *g)
 {
 	for (int s = 0; s < SCHEME_COUNT_; s++)
 		if (g->http[s])
 			MHD_stop_daemon(g->http[s]);
 }
 
-struct MHD_Response *http_text(char *text, size_t n, const char *type)
+struct MHD_Response *http_text_response(char *text, size_t n, const char *type)
 {
 	struct MHD_Response *response =
 		MHD_create_response_from_buffer(n, text, MHD_RESPMEM_MUST_FREE);
@@ -115,15 +115,15 @@ struct MHD_Response *http_text(char *text, size_t n, const char *type)
 	return response;
 }
 
-struct MHD_Response *http_json(json_t *json, const char *type)
+struct MHD_Response *http_json_response(json_t *json, const char *type)
 {
 	char *text = json_dumps(json, JSON_COMPACT);
 
 	json_decref(json);
-	return text ? http_text(text, strlen(text), type) : NULL;
+	return text ? http_text_response(text, strlen(text), type) : NULL;
 }
 
-void http_restart_timer(struct MHD_Connection *http)
+void http_restart_idle_timer(struct MHD_Connection *http)
 {
 	(void)MHD_set_connection_option(http, MHD_CONNECTION_OPTION_TIMEOUT, 0U);
 	(void)MHD_set_connection_option(http, MHD_CONNECTION_OPTION_TIMEOUT,

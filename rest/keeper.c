@@ -33,7 +33,7 @@
 
 /* ---- what a new process does before anything else ---- */
 
-static int use_null(void)
+static int redirect_stdio_to_null(void)
 {
 	_cleanup_close_ int fd = open("/dev/null", O_RDWR | O_CLOEXEC);
 
@@ -43,17 +43,17 @@ static int use_null(void)
 }
 
 /* Priority, input, output and environment. -errno. */
-static int child_begin(int niceness)
+static int init_child_process(int niceness)
 {
 	(void)setpriority(PRIO_PROCESS, 0, niceness);
 	(void)unsetenv("NOTIFY_SOCKET"); /* the keeper reports to the service manager */
-	return use_null();
+	return redirect_stdio_to_null();
 }
 
 /* ---- without rights ---- */
 
 /* Tried, not only asked for. */
-static int check_dropped(const struct settings *s)
+static int verify_privileges_dropped(const struct settings *s)
 {
 	struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
 	struct __user_cap_data_struct has[_LINUX_CAPABILITY_U32S_3] = {0};
@@ -75,17 +75,17 @@ static int check_dropped(const struct settings *s)
 }
 
 /* For ever: neither root nor any of its rights comes back. -errno: they may be there still. */
-static int child_drop_rights(pid_t parent, const struct settings *s)
+static int drop_privileges(pid_t parent, const struct settings *s)
 {
 	const struct rlimit no_core = {0};
-	int r = capability_bound(0);
+	int r = capability_limit_bounding_set(0);
 
 	if (r < 0)
 		return r;
 	if (setgroups((size_t)s->n_groups, s->groups) < 0 ||
 	    setresgid(s->gid, s->gid, s->gid) < 0 || setresuid(s->uid, s->uid, s->uid) < 0)
 		return -errno;
-	r = capability_drop(0);
+	r = capability_drop_except(0);
 	if (r < 0)
 		return r;
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || prctl(PR_SET_DUMPABLE, 0) < 0 ||
@@ -96,7 +96,7 @@ static int child_drop_rights(pid_t parent, const struct settings *s)
 	 * could let nobody in, and would keep the port from the next one. */
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
 		return -errno;
-	return getppid() == parent ? check_dropped(s) : -ESRCH;
+	return getppid() == parent ? verify_privileges_dropped(s) : -ESRCH;
 }
 
 /* ---- questions of gateways about users: one process each ---- */
@@ -119,39 +119,39 @@ static int child_drop_rights(pid_t parent, const struct settings *s)
 #define MEMORY_IS_SHADOWED 0
 #endif
 
-static struct login *find_free(struct keeper *k)
+static struct login *find_free_login_slot(struct privsep *k)
 {
-	for (size_t i = 0; i < KEEPER_LOGINS_MAX; i++)
+	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX; i++)
 		if (k->logins[i].pid == 0)
 			return &k->logins[i];
 	return NULL;
 }
 
-static bool logins_free(const struct keeper *k)
+static bool has_free_login_slot(const struct privsep *k)
 {
-	for (size_t i = 0; i < KEEPER_LOGINS_MAX; i++)
+	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX; i++)
 		if (k->logins[i].pid == 0)
 			return true;
 	return false;
 }
 
-static void keeper_hear_gateway(struct gateway_process *g);
+static void update_gateway_polling(struct gateway_process *g);
 
-static void listen_to_all(struct keeper *k)
+static void update_all_gateway_polling(struct privsep *k)
 {
 	for (struct gateway_process *g = k->gateways; g; g = g->next)
-		keeper_hear_gateway(g);
+		update_gateway_polling(g);
 }
 
-static void reply(const struct gateway_process *g, uint32_t id, uint32_t bits)
+static void send_login_reply(const struct gateway_process *g, uint32_t id, uint32_t bits)
 {
-	const struct login_answer answer = {id, bits};
+	const struct login_reply result = {id, bits};
 
-	if (g && send(g->fd, &answer, sizeof answer, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
+	if (g && send(g->fd, &result, sizeof result, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
 		log_warning("an answer to gateway %d is lost: %s", (int)g->pid, strerror(errno));
 }
 
-static void release_login(struct login *login)
+static void release_login_slot(struct login *login)
 {
 	sd_event_source_disable_unref(login->child);
 	sd_event_source_disable_unref(login->deadline);
@@ -160,16 +160,16 @@ static void release_login(struct login *login)
 
 /* ---- who guesses ---- */
 
-static void prepare_count(struct login *login, const struct login_question *q)
+static void compute_lockout_hashes(struct login *login, const struct login_request *q)
 {
-	struct keeper *k = login->keeper;
+	struct privsep *k = login->parent;
 	struct sockaddr_storage address;
 	char text[sizeof q->source + sizeof q->user + sizeof q->password];
 	uint8_t digest[LOCKOUT_KEY_SIZE] = {0};
 	int n;
 
 	(void)!address_parse(q->source, &address); /* it was checked */
-	login->source = source_of(&address);
+	login->source = client_source_from_address(&address);
 	n = snprintf(text, sizeof text, "%s%c%s", q->user, 0, q->password);
 	(void)gnutls_hmac_fast(GNUTLS_MAC_SHA256, k->lockout_key, sizeof k->lockout_key, q->user,
 			       strlen(q->user), digest);
@@ -180,95 +180,95 @@ static void prepare_count(struct login *login, const struct login_question *q)
 	explicit_bzero(text, sizeof text);
 }
 
-static bool is_locked_out(struct keeper *k, const struct login *login)
+static bool is_locked_out(struct privsep *k, const struct login *login)
 {
 	const struct rest_config *config = k->settings->config;
 
 	k->lockout.failures = config->lockout_failures;
 	k->lockout.time_us = config->lockout_time_us;
-	return lockout_holds(&k->lockout, &login->source, login->user, clock_boot());
+	return lockout_is_active(&k->lockout, &login->source, login->user, clock_boottime());
 }
 
-static int on_login_ended(sd_event_source *, const siginfo_t *info, void *userdata)
+static int on_login_process_exit(sd_event_source *, const siginfo_t *info, void *userdata)
 {
 	struct login *login = userdata;
-	struct keeper *k = login->keeper;
+	struct privsep *k = login->parent;
 	uint32_t bits = LOGIN_UNKNOWN;
 
 	if (info->si_code == CLD_EXITED)
-		bits = login_from_status(info->si_status);
-	else if (!login->late)
+		bits = login_from_exit_status(info->si_status);
+	else if (!login->timed_out)
 		log_warning("the process that checks a login was ended by signal %d (%s)",
 			    info->si_status, strsignal(info->si_status));
 	if (bits == 0)
-		(void)lockout_failed(&k->lockout, &login->source, login->user, login->guess,
-				     clock_boot());
-	reply(login->gateway, login->id, bits);
-	release_login(login);
-	listen_to_all(k);
+		(void)lockout_record_failure(&k->lockout, &login->source, login->user, login->guess,
+				     clock_boottime());
+	send_login_reply(login->gateway, login->id, bits);
+	release_login_slot(login);
+	update_all_gateway_polling(k);
 	return 0;
 }
 
-static int on_login_late(sd_event_source *, uint64_t, void *userdata)
+static int on_login_timeout(sd_event_source *, uint64_t, void *userdata)
 {
 	struct login *login = userdata;
 
-	login->late = true;
+	login->timed_out = true;
 	log_warning("PAM (service \"%s\") has not answered for %u s: is a module of it waiting for "
 		    "a server?",
-		    login->keeper->settings->config->pam_service,
-		    (unsigned int)(login->keeper->options->login_us / USEC_PER_SEC));
+		    login->parent->settings->config->pam_service,
+		    (unsigned int)(login->parent->options->login_us / USEC_PER_SEC));
 	proc_kill_tree(login->pid); /* a script of pam_exec is in a session of its own */
 	return 0;
 }
 
 struct login_fork {
-	const struct keeper *keeper;
-	struct login_question *question;
+	const struct privsep *keeper;
+	struct login_request *question;
 };
 
 /* The exit status of this process is the answer. */
-static void run_login(int fd, void *userdata)
+static void run_login_process(int fd, void *userdata)
 {
-	const struct login_fork *begin = userdata;
+	const struct login_fork *args = userdata;
 	const struct rlimit memory = {MEMORY_MAX, MEMORY_MAX};
 	uint32_t bits = LOGIN_UNKNOWN;
-	int r = child_begin(LOGIN_NICENESS);
+	int r = init_child_process(LOGIN_NICENESS);
 
 	(void)close(fd);
-	secret_guard_process();
+	secret_harden_process();
 	if (r >= 0 && !MEMORY_IS_SHADOWED && setrlimit(RLIMIT_DATA, &memory) < 0)
 		r = -errno;
 	if (r >= 0)
-		bits = login_check(begin->keeper->settings->config, begin->question);
+		bits = login_check_password(args->keeper->settings->config, args->question);
 	else
 		log_err("cannot check a login: %s", strerror(-r));
-	explicit_bzero(begin->question, sizeof *begin->question);
-	_exit(login_to_status(bits));
+	explicit_bzero(args->question, sizeof *args->question);
+	_exit(login_to_exit_status(bits));
 }
 
-static int keeper_arm(struct keeper *k, sd_event_source **source, uint64_t us,
+static int arm_oneshot_timer(struct privsep *k, sd_event_source **source, uint64_t us,
 		      sd_event_time_handler_t handler, void *userdata);
 
-static int start(struct login *login, struct login_question *question)
+static int spawn_login_process(struct login *login, struct login_request *request)
 {
-	struct keeper *k = login->keeper;
-	struct login_fork begin = {k, question};
+	struct privsep *k = login->parent;
+	struct login_fork args = {k, request};
 	int fd, r;
-	pid_t pid = proc_fork(&(struct proc_child){.name = "rest-login",
-						   .run = run_login,
-						   .userdata = &begin,
-						   .plain = true,
-						   .ends_with_us = true},
+	pid_t pid = proc_fork_helper(&(struct proc_child){.name = "rest-login",
+						   .run = run_login_process,
+						   .userdata = &args,
+						   .reset_attributes = true,
+						   .dies_with_parent = true},
 			      &fd);
 
 	if (pid < 0)
 		return pid;
 	(void)close(fd);
 	login->pid = pid;
-	r = sd_event_add_child(k->event, &login->child, pid, WEXITED, on_login_ended, login);
+	r = sd_event_add_child(k->event, &login->child, pid, WEXITED, on_login_process_exit, login);
 	if (r >= 0)
-		r = keeper_arm(k, &login->deadline, k->options->login_us, on_login_late, login);
+		r = arm_oneshot_timer(k, &login->deadline, k->options->login_us, on_login_timeout, login);
 	if (r < 0) {
 		proc_kill_tree(login->pid);
 		(void)waitpid(pid, NULL, 0);
@@ -277,7 +277,7 @@ static int start(struct login *login, struct login_question *question)
 }
 
 /* The gateway is exposed: it may have become somebody else's. */
-static bool is_valid(const struct login_question *q)
+static bool is_valid_login_request(const struct login_request *q)
 {
 	return q->id != 0 && memchr(q->user, '\0', sizeof q->user) && *q->user &&
 	       memchr(q->password, '\0', sizeof q->password) &&
@@ -285,45 +285,45 @@ static bool is_valid(const struct login_question *q)
 	       address_parse(q->source, &(struct sockaddr_storage){0}) >= 0;
 }
 
-void login_ask(struct gateway_process *g, struct login_question *question)
+void privsep_start_login_check(struct gateway_process *g, struct login_request *request)
 {
-	struct keeper *k = g->keeper;
-	struct login *login = find_free(k);
+	struct privsep *k = g->parent;
+	struct login *login = find_free_login_slot(k);
 	unsigned int suppressed;
 	int r;
 
-	if (!is_valid(question) || !login) {
-		if (log_ratelimit(&k->malformed, clock_boot().us, &suppressed))
+	if (!is_valid_login_request(request) || !login) {
+		if (log_ratelimit(&k->malformed, clock_boottime().us, &suppressed))
 			log_warning("gateway %d sent an invalid request, which is ignored",
 				    (int)g->pid);
 		return;
 	}
-	*login = (struct login){.keeper = k, .gateway = g, .id = question->id};
-	prepare_count(login, question);
+	*login = (struct login){.parent = k, .gateway = g, .id = request->id};
+	compute_lockout_hashes(login, request);
 	if (is_locked_out(k, login)) { /* the answer is that of a wrong password */
-		reply(g, login->id, 0);
-		release_login(login);
+		send_login_reply(g, login->id, 0);
+		release_login_slot(login);
 		return;
 	}
-	r = start(login, question);
+	r = spawn_login_process(login, request);
 	if (r < 0) {
 		log_err("cannot check a login: %s", strerror(-r));
-		reply(g, login->id, LOGIN_UNKNOWN);
-		release_login(login);
+		send_login_reply(g, login->id, LOGIN_UNKNOWN);
+		release_login_slot(login);
 	}
-	listen_to_all(k);
+	update_all_gateway_polling(k);
 }
 
-void logins_forget(struct keeper *k, const struct gateway_process *g)
+void privsep_detach_logins(struct privsep *k, const struct gateway_process *g)
 {
-	for (size_t i = 0; i < KEEPER_LOGINS_MAX; i++)
+	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX; i++)
 		if (k->logins[i].gateway == g)
 			k->logins[i].gateway = NULL;
 }
 
-static void logins_kill(struct keeper *k)
+static void kill_login_processes(struct privsep *k)
 {
-	for (size_t i = 0; i < KEEPER_LOGINS_MAX; i++) {
+	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX; i++) {
 		struct login *login = &k->logins[i];
 
 		if (login->pid == 0)
@@ -331,105 +331,105 @@ static void logins_kill(struct keeper *k)
 		proc_kill_tree(login->pid);
 		sd_event_source_disable_unref(TAKE_PTR(login->child));
 		(void)waitpid(login->pid, NULL, 0);
-		release_login(login);
+		release_login_slot(login);
 	}
 }
 
 /* ---- processes of the unprivileged half ---- */
 
 #define GATEWAY_NICENESS 5   /* never before a heartbeat */
-#define FILES_BESIDE	 128 /* beside one a client: those of the agent's socket, and a few more */
+#define EXTRA_FDS	 128 /* beside one a client: those of the agent's socket, and a few more */
 
 /* ---- in the child ---- */
 
-static int limit_files(uint32_t connections)
+static int set_descriptor_limit(uint32_t connections)
 {
-	const struct rlimit files = {connections + FILES_BESIDE, connections + FILES_BESIDE};
+	const struct rlimit files = {connections + EXTRA_FDS, connections + EXTRA_FDS};
 
 	return setrlimit(RLIMIT_NOFILE, &files) < 0 ? -errno : 0;
 }
 
 struct gateway_fork {
-	const struct keeper *keeper;
+	const struct privsep *keeper;
 	const struct settings *settings;
 	pid_t parent;
 };
 
-static void run_gateway(int fd, void *userdata)
+static void run_gateway_process(int fd, void *userdata)
 {
-	const struct gateway_fork *begin = userdata;
-	const struct settings *s = begin->settings;
-	struct gateway_start start = {.config = s->config,
-				      .keeper_fd = fd,
+	const struct gateway_fork *args = userdata;
+	const struct settings *s = args->settings;
+	struct gateway_params start = {.config = s->config,
+				      .parent_fd = fd,
 				      .certificate = s->certificate.certificate,
 				      .key = s->certificate.key,
-				      .seal_key = s->seal_key};
-	int r = child_begin(GATEWAY_NICENESS);
+				      .token_key = s->token_key};
+	int r = init_child_process(GATEWAY_NICENESS);
 
 	memcpy(start.listen_fd, s->listen_fd, sizeof start.listen_fd);
 	(void)signal(SIGPIPE, SIG_IGN);
 	if (r >= 0 && fcntl(fd, F_SETFL, O_NONBLOCK) < 0)
 		r = -errno;
 	if (r >= 0)
-		r = limit_files(s->config->connections);
+		r = set_descriptor_limit(s->config->connections);
 	if (r >= 0)
-		r = child_drop_rights(begin->parent, s);
+		r = drop_privileges(args->parent, s);
 	if (r < 0) {
 		log_err("the gateway cannot give up its rights: %s", strerror(-r));
 		_exit(EXIT_FAILURE);
 	}
-	_exit(begin->keeper->options->gateway(&start));
+	_exit(args->keeper->options->gateway(&start));
 }
 
 /* ---- what it says ---- */
 
-static void keeper_gateway_ready(struct gateway_process *g);
+static void handle_gateway_ready(struct gateway_process *g);
 
-static int on_message(sd_event_source *source, int fd, uint32_t, void *userdata)
+static int on_gateway_message(sd_event_source *source, int fd, uint32_t, void *userdata)
 {
 	struct gateway_process *g = userdata;
-	struct login_question message;
+	struct login_request message;
 	ssize_t n = recv(fd, &message, sizeof message, MSG_DONTWAIT | MSG_TRUNC);
 
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return 0;
 	if (n <= 0) { /* it is ending */
-		g->questions = sd_event_source_disable_unref(source);
+		g->requests = sd_event_source_disable_unref(source);
 		return 0;
 	}
-	if (n == sizeof(struct login_answer) && message.id == 0) {
+	if (n == sizeof(struct login_reply) && message.id == 0) {
 		if (g->state == GATEWAY_STARTING) /* else it was told to end meanwhile */
-			keeper_gateway_ready(g);
+			handle_gateway_ready(g);
 		return 0;
 	}
 	if (n != sizeof message)
 		message.id = 0; /* which is no question */
-	login_ask(g, &message);
+	privsep_start_login_check(g, &message);
 	explicit_bzero(&message, sizeof message);
 	return 0;
 }
 
 /* What the gateway asks is read while a login process is free; what it tells, always. */
-static void keeper_hear_gateway(struct gateway_process *g)
+static void update_gateway_polling(struct gateway_process *g)
 {
-	bool on = g->state == GATEWAY_STARTING || logins_free(g->keeper);
+	bool on = g->state == GATEWAY_STARTING || has_free_login_slot(g->parent);
 
-	if (g->questions)
-		(void)sd_event_source_set_enabled(g->questions, on ? SD_EVENT_ON : SD_EVENT_OFF);
+	if (g->requests)
+		(void)sd_event_source_set_enabled(g->requests, on ? SD_EVENT_ON : SD_EVENT_OFF);
 }
 
 /* ---- its life ---- */
 
-static void gateway_free(struct gateway_process *g)
+static void free_gateway_process(struct gateway_process *g)
 {
-	struct gateway_process **link = &g->keeper->gateways;
+	struct gateway_process **link = &g->parent->gateways;
 
 	while (*link && *link != g)
 		link = &(*link)->next;
 	if (*link)
 		*link = g->next;
-	logins_forget(g->keeper, g);
-	sd_event_source_disable_unref(g->questions);
+	privsep_detach_logins(g->parent, g);
+	sd_event_source_disable_unref(g->requests);
 	sd_event_source_disable_unref(g->child);
 	sd_event_source_disable_unref(g->deadline);
 	if (g->fd >= 0)
@@ -437,21 +437,21 @@ static void gateway_free(struct gateway_process *g)
 	free(g);
 }
 
-static void keeper_gateway_gone(struct keeper *k, const struct gateway_process *was, int code);
+static void handle_gateway_exit(struct privsep *k, const struct gateway_process *was, int code);
 
-static int on_gateway_ended(sd_event_source *, const siginfo_t *info, void *userdata)
+static int on_gateway_exit(sd_event_source *, const siginfo_t *info, void *userdata)
 {
 	struct gateway_process *g = userdata;
-	struct keeper *k = g->keeper;
+	struct privsep *k = g->parent;
 	const struct gateway_process was = *g;
 	bool exited = info->si_code == CLD_EXITED;
 
-	gateway_free(g);
-	keeper_gateway_gone(k, &was, exited ? info->si_status : 128 + info->si_status);
+	free_gateway_process(g);
+	handle_gateway_exit(k, &was, exited ? info->si_status : 128 + info->si_status);
 	return 0;
 }
 
-static int on_late(sd_event_source *, uint64_t, void *userdata)
+static int on_gateway_timeout(sd_event_source *, uint64_t, void *userdata)
 {
 	const struct gateway_process *g = userdata;
 
@@ -462,50 +462,50 @@ static int on_late(sd_event_source *, uint64_t, void *userdata)
 }
 
 /* in good order, else by force after drain_us */
-static void keeper_end_gateway(struct gateway_process *g)
+static void stop_gateway(struct gateway_process *g)
 {
 	if (g->state == GATEWAY_ENDING)
 		return;
 	g->state = GATEWAY_ENDING;
 	(void)kill(g->pid, SIGTERM);
-	if (keeper_arm(g->keeper, &g->deadline, g->keeper->options->drain_us, on_late, g) < 0)
+	if (arm_oneshot_timer(g->parent, &g->deadline, g->parent->options->drain_us, on_gateway_timeout, g) < 0)
 		(void)kill(g->pid, SIGKILL);
 }
 
-static int watch(struct gateway_process *g)
+static int watch_gateway_process(struct gateway_process *g)
 {
-	struct keeper *k = g->keeper;
-	int r = sd_event_add_io(k->event, &g->questions, g->fd, EPOLLIN, on_message, g);
+	struct privsep *k = g->parent;
+	int r = sd_event_add_io(k->event, &g->requests, g->fd, EPOLLIN, on_gateway_message, g);
 
 	if (r >= 0)
-		r = sd_event_add_child(k->event, &g->child, g->pid, WEXITED, on_gateway_ended, g);
+		r = sd_event_add_child(k->event, &g->child, g->pid, WEXITED, on_gateway_exit, g);
 	if (r >= 0)
-		r = keeper_arm(k, &g->deadline, k->options->ready_us, on_late, g);
+		r = arm_oneshot_timer(k, &g->deadline, k->options->ready_us, on_gateway_timeout, g);
 	return r;
 }
 
-static int keeper_start_gateway(struct keeper *k, const struct settings *settings)
+static int spawn_gateway(struct privsep *k, const struct settings *settings)
 {
 	struct gateway_process *g = calloc(1, sizeof *g);
-	struct gateway_fork begin = {k, settings, getpid()};
+	struct gateway_fork args = {k, settings, getpid()};
 	struct proc_child child = {.name = "rest-gateway",
-				   .run = run_gateway,
-				   .userdata = &begin,
-				   .plain = true,
-				   .ends_with_us = true};
+				   .run = run_gateway_process,
+				   .userdata = &args,
+				   .reset_attributes = true,
+				   .dies_with_parent = true};
 	int r;
 
 	if (!g)
 		return -ENOMEM;
-	*g = (struct gateway_process){.keeper = k, .next = k->gateways, .fd = -1};
+	*g = (struct gateway_process){.parent = k, .next = k->gateways, .fd = -1};
 	g->successor = settings == k->successor;
-	g->started = clock_boot();
+	g->started = clock_boottime();
 	k->gateways = g;
 	for (size_t i = 0; i < REST_PORTS; i++)
-		child.keep[i] = settings->listen_fd[i];
-	r = g->pid = proc_fork(&child, &g->fd);
+		child.keep_fds[i] = settings->listen_fd[i];
+	r = g->pid = proc_fork_helper(&child, &g->fd);
 	if (r >= 0)
-		r = watch(g);
+		r = watch_gateway_process(g);
 	if (r >= 0)
 		return 0;
 	if (g->pid > 0) {
@@ -513,19 +513,19 @@ static int keeper_start_gateway(struct keeper *k, const struct settings *setting
 		sd_event_source_disable_unref(TAKE_PTR(g->child));
 		(void)waitpid(g->pid, NULL, 0);
 	}
-	gateway_free(g);
+	free_gateway_process(g);
 	return r;
 }
 
 /* ---- which gateway runs when ---- */
 
-static void reload(struct keeper *k);
-static void start_again(struct keeper *k);
+static void start_reload(struct privsep *k);
+static void schedule_gateway_restart(struct privsep *k);
 
 #define DAY_US (24 * 3600 * USEC_PER_SEC)
 
 /* A timer that goes off once; it takes the place of *source. */
-static int keeper_arm(struct keeper *k, sd_event_source **source, uint64_t us,
+static int arm_oneshot_timer(struct privsep *k, sd_event_source **source, uint64_t us,
 		      sd_event_time_handler_t handler, void *userdata)
 {
 	*source = sd_event_source_disable_unref(*source);
@@ -533,16 +533,16 @@ static int keeper_arm(struct keeper *k, sd_event_source **source, uint64_t us,
 					  handler, userdata);
 }
 
-static void tell_serving(const struct keeper *k)
+static void notify_systemd_ready(const struct privsep *k)
 {
 	const struct rest_config *config = k->settings->config;
 	char name[LISTEN_NAME_SIZE];
 
 	(void)sd_notifyf(0, "READY=1\nSTATUS=Serving %s on %s", config->https ? "https" : "http",
-			 listen_name(config, config->port, name));
+			 settings_format_endpoint(config, config->port, name));
 }
 
-static bool has_gateway(const struct keeper *k)
+static bool has_active_gateway(const struct privsep *k)
 {
 	for (const struct gateway_process *g = k->gateways; g; g = g->next)
 		if (g->state != GATEWAY_ENDING)
@@ -552,15 +552,15 @@ static bool has_gateway(const struct keeper *k)
 
 /* ---- reload ---- */
 
-static void reload_done(struct keeper *k)
+static void finish_reload(struct privsep *k)
 {
 	k->successor = settings_free(k->successor);
-	tell_serving(k);
+	notify_systemd_ready(k);
 	if (k->reload)
-		reload(k);
+		start_reload(k);
 }
 
-static void reload(struct keeper *k)
+static void start_reload(struct privsep *k)
 {
 	int r;
 
@@ -570,77 +570,77 @@ static void reload(struct keeper *k)
 	(void)sd_notify(0, "RELOADING=1\nSTATUS=Reading the settings");
 	r = settings_load(k->options->config_path, k->settings, &k->successor);
 	if (r >= 0)
-		r = keeper_start_gateway(k, k->successor);
+		r = spawn_gateway(k, k->successor);
 	if (r >= 0)
 		return;
 	log_err("cannot reload: the old settings stay in use (%s)", strerror(-r));
-	reload_done(k);
+	finish_reload(k);
 }
 
 /* ---- gateways come and go ---- */
 
-static void take_over(struct keeper *k, struct gateway_process *successor)
+static void switch_to_new_gateway(struct privsep *k, struct gateway_process *successor)
 {
 	for (struct gateway_process *g = k->gateways; g; g = g->next)
 		if (g != successor)
-			keeper_end_gateway(g);
+			stop_gateway(g);
 	(void)settings_free(k->settings);
 	k->settings = TAKE_PTR(k->successor);
 	successor->successor = false;
 }
 
 /* What the keeper decides. `code`: of its end; 128 and the signal. */
-static void keeper_gateway_ready(struct gateway_process *g)
+static void handle_gateway_ready(struct gateway_process *g)
 {
-	struct keeper *k = g->keeper;
+	struct privsep *k = g->parent;
 	char name[LISTEN_NAME_SIZE];
 
 	g->state = GATEWAY_SERVING;
 	g->deadline = sd_event_source_disable_unref(g->deadline);
 	k->restart = sd_event_source_disable_unref(k->restart);
 	if (g->successor)
-		take_over(k, g);
-	keeper_hear_gateway(g);
+		switch_to_new_gateway(k, g);
+	update_gateway_polling(g);
 	log_info("serving %s on %s", k->settings->config->https ? "https" : "http",
-		 listen_name(k->settings->config, k->settings->config->port, name));
+		 settings_format_endpoint(k->settings->config, k->settings->config->port, name));
 	k->ready = true;
-	reload_done(k);
+	finish_reload(k);
 }
 
 /* A gateway may run for months. */
-static int on_day(sd_event_source *, uint64_t, void *userdata)
+static int on_certificate_timer(sd_event_source *, uint64_t, void *userdata)
 {
-	struct keeper *k = userdata;
+	struct privsep *k = userdata;
 
-	certificate_look(k->settings->config, &k->settings->certificate);
-	return keeper_arm(k, &k->look, DAY_US, on_day, k);
+	certificate_check_expiry(k->settings->config, &k->settings->certificate);
+	return arm_oneshot_timer(k, &k->certificate_timer, DAY_US, on_certificate_timer, k);
 }
 
-static int on_restart(sd_event_source *, uint64_t, void *userdata)
+static int on_restart_timer(sd_event_source *, uint64_t, void *userdata)
 {
-	struct keeper *k = userdata;
+	struct privsep *k = userdata;
 	int r;
 
 	k->restart = sd_event_source_disable_unref(k->restart);
-	r = has_gateway(k) ? 0 : keeper_start_gateway(k, k->settings);
+	r = has_active_gateway(k) ? 0 : spawn_gateway(k, k->settings);
 	if (r < 0) {
 		log_err("cannot start a gateway: %s", strerror(-r));
-		start_again(k);
+		schedule_gateway_restart(k);
 	}
 	return 0;
 }
 
-static void start_again(struct keeper *k)
+static void schedule_gateway_restart(struct privsep *k)
 {
-	const struct keeper_options *o = k->options;
+	const struct privsep_options *o = k->options;
 
-	k->pause_us = backoff_next_us(k->pause_us, o->pause_first_us, o->pause_max_us);
+	k->backoff_us = backoff_next_us(k->backoff_us, o->backoff_min_us, o->backoff_max_us);
 	(void)sd_notify(0, "STATUS=The gateway has ended and is being restarted");
-	if (keeper_arm(k, &k->restart, k->pause_us, on_restart, k) < 0)
+	if (arm_oneshot_timer(k, &k->restart, k->backoff_us, on_restart_timer, k) < 0)
 		(void)sd_event_exit(k->event, EXIT_FAILURE);
 }
 
-static void tell_death(const struct gateway_process *was, int code)
+static void log_gateway_death(const struct gateway_process *was, int code)
 {
 	const char *when = was->state == GATEWAY_STARTING ? " before it was ready" : "";
 
@@ -651,10 +651,10 @@ static void tell_death(const struct gateway_process *was, int code)
 		log_err("gateway %d has ended with status %d%s", (int)was->pid, code, when);
 }
 
-static void keeper_gateway_gone(struct keeper *k, const struct gateway_process *was, int code)
+static void handle_gateway_exit(struct privsep *k, const struct gateway_process *was, int code)
 {
 	if (was->state != GATEWAY_ENDING)
-		tell_death(was, code);
+		log_gateway_death(was, code);
 	if (k->stopping) {
 		if (!k->gateways)
 			(void)sd_event_exit(k->event, EXIT_SUCCESS);
@@ -667,24 +667,24 @@ static void keeper_gateway_gone(struct keeper *k, const struct gateway_process *
 	if (was->successor) {
 		log_err("cannot reload: the old settings stay in use. To see why: "
 			"holdfast-rest --check");
-		reload_done(k);
+		finish_reload(k);
 	}
-	if (ha_time_since(clock_boot(), was->started) >= k->options->pause_max_us)
-		k->pause_us = 0;
-	if (!has_gateway(k) && !k->restart)
-		start_again(k);
+	if (ha_time_since(clock_boottime(), was->started) >= k->options->backoff_max_us)
+		k->backoff_us = 0;
+	if (!has_active_gateway(k) && !k->restart)
+		schedule_gateway_restart(k);
 }
 
 /* ---- signals ---- */
 
-static int on_reload(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
+static int on_reload_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
-	reload(userdata);
+	start_reload(userdata);
 	return 0;
 }
 
 /* A socket listens as long as anybody has it; the gateway closes its own. */
-static void stop_listening(struct settings *settings)
+static void close_listen_sockets(struct settings *settings)
 {
 	for (size_t i = 0; settings && i < REST_PORTS; i++)
 		if (settings->listen_fd[i] >= 0)
@@ -692,41 +692,41 @@ static void stop_listening(struct settings *settings)
 }
 
 /* Who says it twice does not want to wait. */
-static int on_stop(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
+static int on_stop_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
-	struct keeper *k = userdata;
+	struct privsep *k = userdata;
 
 	if (!k->stopping)
 		(void)sd_notify(0, "STOPPING=1\nSTATUS=Finishing open requests");
 	for (struct gateway_process *g = k->gateways; g; g = g->next) {
 		if (k->stopping)
 			(void)kill(g->pid, SIGKILL);
-		keeper_end_gateway(g);
+		stop_gateway(g);
 	}
 	k->stopping = true;
-	stop_listening(k->settings);
-	stop_listening(k->successor);
+	close_listen_sockets(k->settings);
+	close_listen_sockets(k->successor);
 	k->restart = sd_event_source_disable_unref(k->restart);
 	return k->gateways ? 0 : sd_event_exit(k->event, EXIT_SUCCESS);
 }
 
-static int watch_signals(struct keeper *k)
+static int setup_signal_handlers(struct privsep *k)
 {
 	static const struct {
 		int signal;
 		sd_event_signal_handler_t handler;
-	} handlers[KEEPER_SIGNALS] = {{SIGTERM, on_stop}, {SIGINT, on_stop}, {SIGHUP, on_reload}};
+	} handlers[PRIVSEP_SIGNALS] = {{SIGTERM, on_stop_signal}, {SIGINT, on_stop_signal}, {SIGHUP, on_reload_signal}};
 	sigset_t blocked;
 	int r = 0;
 
 	(void)signal(SIGPIPE, SIG_IGN);
 	(void)sigemptyset(&blocked);
 	(void)sigaddset(&blocked, SIGCHLD);
-	for (size_t i = 0; i < KEEPER_SIGNALS; i++)
+	for (size_t i = 0; i < PRIVSEP_SIGNALS; i++)
 		(void)sigaddset(&blocked, handlers[i].signal);
 	if (sigprocmask(SIG_BLOCK, &blocked, NULL) < 0)
 		return -errno;
-	for (size_t i = 0; i < KEEPER_SIGNALS && r >= 0; i++)
+	for (size_t i = 0; i < PRIVSEP_SIGNALS && r >= 0; i++)
 		r = sd_event_add_signal(k->event, &k->signals[i], handlers[i].signal,
 					handlers[i].handler, k);
 	return r;
@@ -734,17 +734,17 @@ static int watch_signals(struct keeper *k)
 
 /* ---- from beginning to end ---- */
 
-static int run(struct keeper *k)
+static int run_event_loop(struct privsep *k)
 {
 	/* Not the default one: a gateway asks for that, and must not get ours. */
 	int r = sd_event_new(&k->event);
 
 	if (r >= 0)
-		r = watch_signals(k);
+		r = setup_signal_handlers(k);
 	if (r >= 0)
-		r = keeper_start_gateway(k, k->settings);
+		r = spawn_gateway(k, k->settings);
 	if (r >= 0)
-		r = keeper_arm(k, &k->look, DAY_US, on_day, k);
+		r = arm_oneshot_timer(k, &k->certificate_timer, DAY_US, on_certificate_timer, k);
 	if (r >= 0)
 		r = sd_event_loop(k->event);
 	if (r < 0)
@@ -752,31 +752,31 @@ static int run(struct keeper *k)
 	return r < 0 ? EXIT_FAILURE : r;
 }
 
-static void release(struct keeper *k)
+static void cleanup_privsep(struct privsep *k)
 {
 	for (struct gateway_process *g = k->gateways, *next; g; g = next) { /* after an error */
 		next = g->next;
 		(void)kill(g->pid, SIGKILL);
-		sd_event_source_disable_unref(g->questions);
+		sd_event_source_disable_unref(g->requests);
 		sd_event_source_disable_unref(g->child);
 		sd_event_source_disable_unref(g->deadline);
 		(void)waitpid(g->pid, NULL, 0);
 		(void)close(g->fd);
 		free(g);
 	}
-	logins_kill(k);
-	for (size_t i = 0; i < KEEPER_SIGNALS; i++)
+	kill_login_processes(k);
+	for (size_t i = 0; i < PRIVSEP_SIGNALS; i++)
 		sd_event_source_disable_unref(k->signals[i]);
 	sd_event_source_disable_unref(k->restart);
-	sd_event_source_disable_unref(k->look);
+	sd_event_source_disable_unref(k->certificate_timer);
 	sd_event_unref(k->event);
 	(void)settings_free(k->settings);
 	(void)settings_free(k->successor);
 }
 
-int keeper_run_with(const struct keeper_options *options)
+int privsep_run_with_options(const struct privsep_options *options)
 {
-	struct keeper k = {.options = options};
+	struct privsep k = {.options = options};
 	int r, code;
 
 	if (geteuid() != 0) {
@@ -788,22 +788,22 @@ int keeper_run_with(const struct keeper_options *options)
 	r = settings_load(options->config_path, NULL, &k.settings);
 	if (r < 0)
 		return settings_exit_code(r);
-	code = run(&k);
-	release(&k);
+	code = run_event_loop(&k);
+	cleanup_privsep(&k);
 	return code;
 }
 
-int keeper_run(const char *config_path, int (*gateway)(const struct gateway_start *start))
+int privsep_main(const char *config_path, int (*gateway)(const struct gateway_params *start))
 {
-	const struct keeper_options options = {
+	const struct privsep_options options = {
 		.config_path = config_path,
 		.gateway = gateway,
 		.ready_us = 30 * USEC_PER_SEC,
 		.drain_us = 35 * USEC_PER_SEC, /* the gateway cuts off after 30 s itself */
-		.pause_first_us = USEC_PER_SEC,
-		.pause_max_us = 60 * USEC_PER_SEC,
-		.login_us = KEEPER_LOGIN_US,
+		.backoff_min_us = USEC_PER_SEC,
+		.backoff_max_us = 60 * USEC_PER_SEC,
+		.login_us = PRIVSEP_LOGIN_US,
 	};
 
-	return keeper_run_with(&options);
+	return privsep_run_with_options(&options);
 }

@@ -19,69 +19,69 @@
 
 #include <systemd/sd-event.h>
 
-struct keeper_options {
+struct privsep_options {
 	const char *config_path;
-	int (*gateway)(const struct gateway_start *start);
+	int (*gateway)(const struct gateway_params *start);
 	uint64_t ready_us; /* from the fork until a gateway serves */
 	uint64_t drain_us; /* until it has ended what it had begun */
 	/* Before one that died is followed: from the first, doubled each time, to the longest; from
 	 * the first again once it has run for as long as the longest. */
-	uint64_t pause_first_us, pause_max_us;
+	uint64_t backoff_min_us, backoff_max_us;
 	uint64_t login_us;
 };
 
 #define LOCKOUT_KEY_SIZE 32 /* as long as what it makes */
-#define KEEPER_SIGNALS	 3  /* TERM, INT, HUP */
+#define PRIVSEP_SIGNALS	 3  /* TERM, INT, HUP */
 
 enum gateway_state { GATEWAY_STARTING, GATEWAY_SERVING, GATEWAY_ENDING };
 
 struct gateway_process {
-	struct keeper *keeper;
+	struct privsep *parent;
 	struct gateway_process *next;
 	enum gateway_state state;
 	bool successor; /* made of keeper->successor, the settings of a reload */
 	pid_t pid;
 	int fd; /* our end */
 	ha_time started;
-	sd_event_source *questions, *child, *deadline;
+	sd_event_source *requests, *child, *deadline;
 };
 
 struct login {
-	struct keeper *keeper;
+	struct privsep *parent;
 	struct gateway_process *gateway; /* who asked; NULL: it has gone */
 	uint32_t id;
 	pid_t pid; /* 0: free */
-	bool late; /* and killed for it */
+	bool timed_out; /* and killed for it */
 	/* what is counted if it was wrong */
-	struct source source;
+	struct client_source source;
 	uint64_t user;
 	uint32_t guess;
 	sd_event_source *child, *deadline;
 };
 
-struct keeper {
-	const struct keeper_options *options;
+struct privsep {
+	const struct privsep_options *options;
 	sd_event *event;
 	struct settings *settings;  /* in force */
 	struct settings *successor; /* of a reload, until their gateway is ready; else NULL */
 	struct gateway_process *gateways;
-	struct login logins[KEEPER_LOGINS_MAX];
+	struct login logins[PRIVSEP_LOGINS_MAX];
 	/* For all gateways: who guesses is counted on when another one begins, and
 	 * when somebody else has logged in from his address. */
 	struct lockout lockout;
 	uint8_t lockout_key[LOCKOUT_KEY_SIZE];
 	struct log_ratelimit malformed;
-	sd_event_source *signals[KEEPER_SIGNALS], *restart;
-	sd_event_source *look; /* at the certificate, every day */
-	uint64_t pause_us;
+	sd_event_source *signals[PRIVSEP_SIGNALS], *restart;
+	sd_event_source *certificate_timer; /* at the certificate, every day */
+	uint64_t backoff_us;
 	bool ready;  /* some gateway has served */
 	bool reload; /* asked for while it could not be done */
 	bool stopping;
 };
 
-int keeper_run_with(const struct keeper_options *options);
+int privsep_run_with_options(const struct privsep_options *options);
 /* The caller wipes the question, the process that it is for its own copy. */
-void login_ask(struct gateway_process *g, struct login_question *question);
-void logins_forget(struct keeper *k, const struct gateway_process *g); /* it has gone */
+void privsep_start_login_check(struct gateway_process *g, struct login_request *request);
+void privsep_detach_logins(struct privsep *k, const struct gateway_process *g); /* it has gone */
 
 #endif

@@ -5,65 +5,65 @@
 
 /* The digests are made with a secret key, so that a comparison which ends early tells nothing that
  * could be used; it goes to the end all the same. */
-static bool digest_equal(const struct known_digest *a, const struct known_digest *b)
+static bool login_digest_equal(const struct login_digest *a, const struct login_digest *b)
 {
 	unsigned int differs = 0;
 
-	for (size_t i = 0; i < KNOWN_DIGEST_SIZE; i++)
+	for (size_t i = 0; i < LOGIN_DIGEST_SIZE; i++)
 		differs |= a->byte[i] ^ b->byte[i];
 	return differs == 0;
 }
 
-struct known_entry *known_find(struct known *known, const struct known_digest *digest, ha_time now)
+struct login_cache_entry *login_cache_find(struct login_cache *cache, const struct login_digest *digest, ha_time now)
 {
-	for (size_t i = 0; i < KNOWN_MAX; i++) {
-		struct known_entry *e = &known->entry[i];
+	for (size_t i = 0; i < LOGIN_CACHE_MAX; i++) {
+		struct login_cache_entry *e = &cache->entry[i];
 
-		if (e->bits && digest_equal(&e->digest, digest))
+		if (e->bits && login_digest_equal(&e->digest, digest))
 			return ha_time_reached(e->until, now) ? NULL : e;
 	}
 	return NULL;
 }
 
-void known_add(struct known *known, const struct known_entry *entry)
+void login_cache_add(struct login_cache *cache, const struct login_cache_entry *entry)
 {
-	struct known_entry *place = &known->entry[0];
+	struct login_cache_entry *slot = &cache->entry[0];
 
-	for (size_t i = 0; i < KNOWN_MAX; i++) {
-		struct known_entry *e = &known->entry[i];
+	for (size_t i = 0; i < LOGIN_CACHE_MAX; i++) {
+		struct login_cache_entry *e = &cache->entry[i];
 
-		if (e->bits && digest_equal(&e->digest, &entry->digest)) {
-			place = e;
+		if (e->bits && login_digest_equal(&e->digest, &entry->digest)) {
+			slot = e;
 			break;
 		}
-		if (place->bits && (!e->bits || ha_time_before(e->until, place->until)))
-			place = e;
+		if (slot->bits && (!e->bits || ha_time_before(e->until, slot->until)))
+			slot = e;
 	}
-	*place = *entry;
+	*slot = *entry;
 }
 
-bool known_user(const struct known *known, uint64_t user)
+bool login_cache_has_user(const struct login_cache *cache, uint64_t user)
 {
-	for (size_t i = 0; i < KNOWN_MAX; i++)
-		if (known->entry[i].bits && known->entry[i].user == user)
+	for (size_t i = 0; i < LOGIN_CACHE_MAX; i++)
+		if (cache->entry[i].bits && cache->entry[i].user == user)
 			return true;
 	return false;
 }
 
-void known_forget(struct known *known, uint64_t user)
+void login_cache_remove_user(struct login_cache *cache, uint64_t user)
 {
-	for (size_t i = 0; i < KNOWN_MAX; i++)
-		if (known->entry[i].user == user)
-			known->entry[i] = (struct known_entry){0};
+	for (size_t i = 0; i < LOGIN_CACHE_MAX; i++)
+		if (cache->entry[i].user == user)
+			cache->entry[i] = (struct login_cache_entry){0};
 }
 
 /* ---- wrong ones ---- */
 
-struct source source_of(const struct sockaddr_storage *address)
+struct client_source client_source_from_address(const struct sockaddr_storage *address)
 {
 	const struct sockaddr_in *v4 = (const struct sockaddr_in *)address;
 	const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)address;
-	struct source source = {0};
+	struct client_source source = {0};
 
 	if (address->ss_family == AF_INET) {
 		source.byte[10] = source.byte[11] = 0xff; /* as it is mapped into IPv6 */
@@ -76,75 +76,75 @@ struct source source_of(const struct sockaddr_storage *address)
 	return source;
 }
 
-bool source_equal(const struct source *a, const struct source *b)
+bool client_source_equal(const struct client_source *a, const struct client_source *b)
 {
 	return memcmp(a, b, sizeof *a) == 0;
 }
 
-static bool is_over(const struct lockout *lockout, const struct lockout_entry *e, ha_time now)
+static bool is_entry_expired(const struct lockout *lockout, const struct lockout_entry *e, ha_time now)
 {
 	/* Once locked the time begins anew: it counts from the failure that did it. */
 	return ha_time_reached(ha_time_add(e->since, lockout->time_us), now);
 }
 
-static struct lockout_entry *find(const struct lockout *lockout, const struct source *source,
+static struct lockout_entry *find_lockout_entry(const struct lockout *lockout, const struct client_source *source,
 				  uint64_t user)
 {
 	for (size_t i = 0; i < LOCKOUT_MAX; i++) {
 		const struct lockout_entry *e = &lockout->entry[i];
 
-		if (e->count && e->user == user && source_equal(&e->source, source))
+		if (e->count && e->user == user && client_source_equal(&e->source, source))
 			return (struct lockout_entry *)e;
 	}
 	return NULL;
 }
 
-bool lockout_holds(const struct lockout *lockout, const struct source *source, uint64_t user,
+bool lockout_is_active(const struct lockout *lockout, const struct client_source *source, uint64_t user,
 		   ha_time now)
 {
-	const struct lockout_entry *e = find(lockout, source, user);
+	const struct lockout_entry *e = find_lockout_entry(lockout, source, user);
 
-	return lockout->failures && e && e->count >= lockout->failures && !is_over(lockout, e, now);
+	return lockout->failures && e && e->count >= lockout->failures && !is_entry_expired(lockout, e, now);
 }
 
-static size_t count_source(const struct lockout *lockout, const struct source *source)
+static size_t count_source_entries(const struct lockout *lockout, const struct client_source *source)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < LOCKOUT_MAX; i++)
-		n += lockout->entry[i].count && source_equal(&lockout->entry[i].source, source);
+		n += lockout->entry[i].count && client_source_equal(&lockout->entry[i].source, source);
 	return n;
 }
 
 /* A free place, one whose time is over, or else the oldest of the source that has most of them: who
  * fills the table loses his own. */
-static struct lockout_entry *find_place(struct lockout *lockout, ha_time now)
+static struct lockout_entry *find_entry_to_reuse(struct lockout *lockout, ha_time now)
 {
-	struct lockout_entry *place = NULL;
+	struct lockout_entry *slot = NULL;
 	size_t most = 0;
 
 	for (size_t i = 0; i < LOCKOUT_MAX; i++)
-		if (!lockout->entry[i].count || is_over(lockout, &lockout->entry[i], now))
+		if (!lockout->entry[i].count || is_entry_expired(lockout, &lockout->entry[i], now))
 			return &lockout->entry[i];
 	for (size_t i = 0; i < LOCKOUT_MAX; i++) {
 		struct lockout_entry *e = &lockout->entry[i];
 		size_t n;
 
-		if (place && source_equal(&e->source, &place->source)) {
-			if (ha_time_before(e->last, place->last))
-				place = e;
+		if (slot && client_source_equal(&e->source, &slot->source)) {
+			if (ha_time_before(e->last, slot->last))
+				slot = e;
 			continue;
 		}
-		n = count_source(lockout, &e->source);
-		if (n > most || (n == most && ha_time_before(e->last, place->last))) {
+		n = count_source_entries(lockout, &e->source);
+		if (n > most || (n == most && ha_time_before(e->last, slot->last))) {
 			most = n;
-			place = e;
+			slot = e;
 		}
 	}
-	return place;
+	return slot;
 }
 
-static bool was_guessed(const struct lockout_entry *e, uint32_t guess)
+static bool is_repeated_guess(const struct lockout_entry *e, uint32_t guess)
 {
 	for (uint32_t i = 0; i < e->count && i < LOCKOUT_GUESSES; i++)
 		if (e->guess[i] == guess)
@@ -152,18 +152,18 @@ static bool was_guessed(const struct lockout_entry *e, uint32_t guess)
 	return false;
 }
 
-bool lockout_failed(struct lockout *lockout, const struct source *source, uint64_t user,
+bool lockout_record_failure(struct lockout *lockout, const struct client_source *source, uint64_t user,
 		    uint32_t guess, ha_time now)
 {
-	struct lockout_entry *e = find(lockout, source, user);
+	struct lockout_entry *e = find_lockout_entry(lockout, source, user);
 
-	if (!e || is_over(lockout, e, now)) {
+	if (!e || is_entry_expired(lockout, e, now)) {
 		if (!e)
-			e = find_place(lockout, now);
+			e = find_entry_to_reuse(lockout, now);
 		*e = (struct lockout_entry){.source = *source, .user = user, .since = now};
 	}
 	e->last = now;
-	if (was_guessed(e, guess))
+	if (is_repeated_guess(e, guess))
 		return false;
 	e->guess[e->count++ % LOCKOUT_GUESSES] = guess;
 	if (!lockout->failures || e->count != lockout->failures)
@@ -172,20 +172,20 @@ bool lockout_failed(struct lockout *lockout, const struct source *source, uint64
 	return true;
 }
 
-void lockout_forget(struct lockout *lockout, const struct source *source, uint64_t user)
+void lockout_clear(struct lockout *lockout, const struct client_source *source, uint64_t user)
 {
-	struct lockout_entry *e = find(lockout, source, user);
+	struct lockout_entry *e = find_lockout_entry(lockout, source, user);
 
 	if (e)
 		*e = (struct lockout_entry){0};
 }
 
-ha_time lockout_last(const struct lockout *lockout, const struct source *source)
+ha_time lockout_last_failure(const struct lockout *lockout, const struct client_source *source)
 {
 	ha_time last = HA_TIME_ZERO;
 
 	for (size_t i = 0; i < LOCKOUT_MAX; i++)
-		if (lockout->entry[i].count && source_equal(&lockout->entry[i].source, source))
+		if (lockout->entry[i].count && client_source_equal(&lockout->entry[i].source, source))
 			last = ha_time_max(last, lockout->entry[i].last);
 	return last;
 }

@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static bool is_restless(const char *key)
+static bool is_volatile_field(const char *key)
 {
 	static const char *const keys[] = {
 		"now_wall_us",	 "lease_left_us", "ratio_left_us", "silence_us",     "stalled_us",
@@ -32,7 +32,7 @@ static bool is_restless(const char *key)
 	return false;
 }
 
-bool live_same(const json_t *a, const json_t *b)
+bool live_status_equal(const json_t *a, const json_t *b)
 {
 	const char *key;
 	json_t *value;
@@ -41,27 +41,27 @@ bool live_same(const json_t *a, const json_t *b)
 		return a == b;
 	if (json_is_array(a)) {
 		for (size_t i = 0; i < json_array_size(a); i++)
-			if (!live_same(json_array_get(a, i), json_array_get(b, i)))
+			if (!live_status_equal(json_array_get(a, i), json_array_get(b, i)))
 				return false;
 		return json_array_size(a) == json_array_size(b);
 	}
 	if (!json_is_object(a))
 		return json_equal(a, b);
 	json_object_foreach ((json_t *)a, key, value)
-		if (!is_restless(key) && !live_same(value, json_object_get(b, key)))
+		if (!is_volatile_field(key) && !live_status_equal(value, json_object_get(b, key)))
 			return false;
 	return json_object_size(a) == json_object_size(b);
 }
 
-#define ROUND_US       USEC_PER_SEC /* while nothing happens */
-#define ROUND_MAX_US   (2 * USEC_PER_SEC)
-#define ROUND_FACTOR   100 /* times as long as the agent took: 1 % of a processor */
+#define POLL_US       USEC_PER_SEC /* while nothing happens */
+#define POLL_MAX_US   (2 * USEC_PER_SEC)
+#define POLL_FACTOR   100 /* times as long as the agent took: 1 % of a processor */
 #define FIRST_US       (50 * USEC_PER_MSEC) /* for the events that there are */
 #define GATHER_US      (25 * USEC_PER_MSEC) /* what happens together is told together */
 #define GATHER_ROUNDS  8
 #define FRESH_US       (3 * USEC_PER_SEC)
 #define SITES_ROUNDS   10
-#define END_US	       (600 * USEC_PER_SEC) /* who comes back is asked for his right again */
+#define STREAM_LIFETIME_US	       (600 * USEC_PER_SEC) /* who comes back is asked for his right again */
 #define EVENTS_SHOWN   100
 #define CALL_US	       (5 * USEC_PER_SEC)
 #define SEARCH_US      (25 * USEC_PER_SEC) /* more than the agent allows itself */
@@ -82,20 +82,20 @@ struct viewer {
 
 /* ---- what the agent says ---- */
 
-static json_t *follow_parameters(const struct live *l)
+static json_t *build_follow_parameters(const struct live *l)
 {
 	if (l->event > 0)
 		return json_pack("{s:b, s:I}", "follow", 1, "since", l->event);
 	return json_pack("{s:b, s:i}", "follow", 1, "limit", EVENTS_SHOWN);
 }
 
-static void add_events(struct live *l, const json_t *reply)
+static void append_recent_events(struct live *l, const json_t *reply)
 {
 	json_t *events = json_object_get(reply, "events"), *event;
 	size_t i;
 
 	json_array_foreach (events, i, event) {
-		l->event = field_integer(event, "number");
+		l->event = field_get_int(event, "number");
 		(void)json_array_append(l->events, event);
 		if (json_array_size(l->events) > EVENTS_SHOWN)
 			(void)json_array_remove(l->events, 0);
@@ -103,70 +103,70 @@ static void add_events(struct live *l, const json_t *reply)
 }
 
 /* Without the lock: nobody else has the client. */
-static json_t *next_events(struct gateway *g, uint64_t timeout_us)
+static json_t *read_next_events(struct gateway *g, uint64_t timeout_us)
 {
 	struct live *l = &g->live;
 	struct failure ignored;
 	json_t *reply = NULL;
 	int r = -EREMOTEIO;
 
-	if (!l->client && ask_connect(g, "", &l->client, &ignored) >= 0 &&
-	    ctl_client_call_more(l->client, "GetEvents", follow_parameters(l)) < 0)
-		l->client = ctl_client_free(l->client);
+	if (!l->client && rest_connect_agent(g, "", &l->client, &ignored) >= 0 &&
+	    varlink_client_call_more(l->client, "GetEvents", build_follow_parameters(l)) < 0)
+		l->client = varlink_client_free(l->client);
 	if (l->client)
-		r = ctl_client_next(l->client, timeout_us, &reply);
+		r = varlink_client_next_reply(l->client, timeout_us, &reply);
 	if (r == -EREMOTEIO) /* there is no agent, or no manager that knows of events */
 		(void)poll(NULL, 0, (int)(timeout_us / USEC_PER_MSEC));
 	if (r <= 0 && r != -ETIMEDOUT)
-		l->client = ctl_client_free(l->client);
+		l->client = varlink_client_free(l->client);
 	return reply;
 }
 
-static bool hear(struct gateway *g, uint64_t timeout_us)
+static bool wait_for_events(struct gateway *g, uint64_t timeout_us)
 {
 	json_t *reply;
 	bool any;
 
-	gateway_leave();
-	reply = next_events(g, timeout_us);
-	gateway_enter();
+	gateway_unlock();
+	reply = read_next_events(g, timeout_us);
+	gateway_lock();
 	any = reply != NULL;
-	add_events(&g->live, reply);
+	append_recent_events(&g->live, reply);
 	json_decref(reply);
 	return any;
 }
 
 /* Waits for events, so long at most. False: there were none. */
-static bool hear_all(struct gateway *g, uint64_t timeout_us)
+static bool wait_for_event_batch(struct gateway *g, uint64_t timeout_us)
 {
-	if (!hear(g, timeout_us))
+	if (!wait_for_events(g, timeout_us))
 		return false;
-	for (int i = 0; i < GATHER_ROUNDS && hear(g, GATHER_US); i++)
+	for (int i = 0; i < GATHER_ROUNDS && wait_for_events(g, GATHER_US); i++)
 		;
-	status_changed(g); /* what was asked for before does not know of them */
+	status_cache_invalidate(g); /* what was asked for before does not know of them */
 	return true;
 }
 
-static uint64_t round_us(const struct gateway *g)
+static uint64_t get_poll_interval_us(const struct gateway *g)
 {
-	uint64_t us = ROUND_FACTOR * g->status.here.took_us;
+	uint64_t us = POLL_FACTOR * g->status.local.took_us;
 
-	return us < ROUND_US ? ROUND_US : us > ROUND_MAX_US ? ROUND_MAX_US : us;
+	return us < POLL_US ? POLL_US : us > POLL_MAX_US ? POLL_MAX_US : us;
 }
 
-static json_t *ask_member(struct gateway *g, const char *method)
+static json_t *query_member(struct gateway *g, const char *method)
 {
 	struct operate_call call = {.method = method, .timeout_us = CALL_US};
 	struct failure ignored = {0};
 
-	status_member(g, call.server);
-	return ask_question(g, &call, &ignored);
+	status_cache_get_member(g, call.server);
+	return rest_query_agent(g, &call, &ignored);
 }
 
 /* Which other sites there are, and which one is active. */
-static json_t *ask_sites(struct gateway *g)
+static json_t *fetch_site_info(struct gateway *g)
 {
-	json_t *list = ask_member(g, "SiteList"), *roles = ask_member(g, "SiteStatus");
+	json_t *list = query_member(g, "SiteList"), *roles = query_member(g, "SiteStatus");
 	json_t *sites =
 		json_pack("{s:O*, s:o*}", "sites", json_object_get(list, "sites"), "roles", roles);
 
@@ -176,87 +176,87 @@ static json_t *ask_sites(struct gateway *g)
 
 /* `node`: whose gateway this is; the status may be that of another node, if this one is in no
  * cluster. */
-static json_t *picture(struct gateway *g, bool any_event)
+static json_t *build_snapshot(struct gateway *g, bool any_event)
 {
 	struct live *l = &g->live;
 	struct failure failure;
-	json_t *seen, *status = json_incref((json_t *)status_get(g, false, &failure));
-	const char *node = field_string(g->status.here.json, "self");
+	json_t *snapshot, *status = json_incref((json_t *)status_cache_get(g, false, &failure));
+	const char *node = field_get_string(g->status.local.json, "self");
 
 	if (!status)
-		return json_pack("{s:o, s:s}", "failure", failure_result(&failure, true), "node",
+		return json_pack("{s:o, s:s}", "failure", failure_to_result_json(&failure, true), "node",
 				 node);
 	if (!l->sites || any_event || l->round % SITES_ROUNDS == 0) {
-		json_t *sites = ask_sites(g);
+		json_t *sites = fetch_site_info(g);
 
 		json_decref(l->sites);
 		l->sites = sites;
 	}
-	seen = json_pack("{s:o, s:s}", "status", status, "node",
-			 field_string(g->status.here.json, "self"));
-	(void)json_object_update(seen, l->sites);
-	return seen;
+	snapshot = json_pack("{s:o, s:s}", "status", status, "node",
+			 field_get_string(g->status.local.json, "self"));
+	(void)json_object_update(snapshot, l->sites);
+	return snapshot;
 }
 
-static bool is_fresh(const struct live *l)
+static bool is_snapshot_fresh(const struct live *l)
 {
-	return l->round && ha_time_since(clock_boot(), l->at) < FRESH_US;
+	return l->round && ha_time_since(clock_boottime(), l->at) < FRESH_US;
 }
 
 /* One turn of whoever does it for all. */
-static void look(struct gateway *g)
+static void poll_for_all_viewers(struct gateway *g)
 {
 	struct live *l = &g->live;
-	json_t *seen;
+	json_t *snapshot;
 	bool any;
 
-	l->looking = true;
+	l->polling = true;
 	if (!l->events)
 		l->events = json_array();
-	any = hear_all(g, is_fresh(l) ? round_us(g) : FIRST_US);
-	seen = picture(g, any);
+	any = wait_for_event_batch(g, is_snapshot_fresh(l) ? get_poll_interval_us(g) : FIRST_US);
+	snapshot = build_snapshot(g, any);
 	l->round++;
-	l->at = clock_boot();
-	if (!live_same(seen, l->seen))
+	l->at = clock_boottime();
+	if (!live_status_equal(snapshot, l->snapshot))
 		l->changed = l->round;
-	json_decref(l->seen);
-	l->seen = seen;
-	l->looking = false;
-	gateway_tell();
+	json_decref(l->snapshot);
+	l->snapshot = snapshot;
+	l->polling = false;
+	gateway_cond_broadcast();
 }
 
 /* ---- what a viewer gets ---- */
 
 /* What was seen last. Who comes later gets it with the times of now. */
-static const char *picture_text(struct live *l)
+static const char *serialize_snapshot(struct live *l)
 {
 	if (l->written != l->round) {
 		free(l->text);
-		l->text = json_dumps(l->seen, JSON_COMPACT);
+		l->text = json_dumps(l->snapshot, JSON_COMPACT);
 		l->written = l->round;
 	}
 	return l->text ? l->text : "{}";
 }
 
-static void write_events(const struct live *l, struct viewer *v, FILE *out)
+static void write_new_events(const struct live *l, struct viewer *v, FILE *out)
 {
-	json_t *news = json_array(), *event;
+	json_t *unseen = json_array(), *event;
 	size_t i;
 
 	json_array_foreach (l->events, i, event)
-		if (field_integer(event, "number") > v->event)
-			(void)json_array_append(news, event);
+		if (field_get_int(event, "number") > v->event)
+			(void)json_array_append(unseen, event);
 	v->event = l->event;
-	if (json_array_size(news) > 0) {
+	if (json_array_size(unseen) > 0) {
 		(void)fputs("data: {\"events\":", out);
-		(void)json_dumpf(news, out, JSON_COMPACT);
+		(void)json_dumpf(unseen, out, JSON_COMPACT);
 		(void)fputs("}\n\n", out);
 	}
-	json_decref(news);
+	json_decref(unseen);
 }
 
 /* If there is no news, that there is none: what he has is how it is. */
-static void write_round(struct viewer *v)
+static void prepare_viewer_update(struct viewer *v)
 {
 	struct live *l = &v->gateway->live;
 	FILE *out;
@@ -265,46 +265,46 @@ static void write_round(struct viewer *v)
 	v->at = v->n = 0;
 	out = open_memstream(&v->text, &v->n);
 	if (!out) {
-		v->connection->leaving = true;
+		v->connection->closing = true;
 		return;
 	}
 	if (v->changed != l->changed)
-		(void)fprintf(out, "data: %s\n\n", picture_text(l));
+		(void)fprintf(out, "data: %s\n\n", serialize_snapshot(l));
 	if (v->event != l->event)
-		write_events(l, v, out);
+		write_new_events(l, v, out);
 	(void)fputs(":\n\n", out);
 	v->round = l->round;
 	v->changed = l->changed;
 	if (fclose(out) != 0) {
 		v->n = 0;
-		v->connection->leaving = true;
+		v->connection->closing = true;
 	}
 }
 
-static bool has_more(const struct viewer *v)
+static bool has_output_or_must_end(const struct viewer *v)
 {
-	return v->at < v->n || v->gateway->draining || v->connection->leaving ||
-	       ha_time_reached(v->until, clock_boot());
+	return v->at < v->n || v->gateway->draining || v->connection->closing ||
+	       ha_time_reached(v->until, clock_boottime());
 }
 
 /* MHD_ContentReaderCallback. */
-static ssize_t read_view(void *cls, uint64_t, char *buffer, size_t max)
+static ssize_t read_viewer_stream(void *cls, uint64_t, char *buffer, size_t max)
 {
 	struct viewer *v = cls;
 	struct gateway *g = v->gateway;
 	size_t n;
 
-	gateway_enter();
+	gateway_lock();
 	v->connection->deadline = HA_TIME_NEVER;
-	while (!has_more(v)) {
-		if (v->round != g->live.round && is_fresh(&g->live))
-			write_round(v);
-		else if (g->live.looking)
-			gateway_wait();
+	while (!has_output_or_must_end(v)) {
+		if (v->round != g->live.round && is_snapshot_fresh(&g->live))
+			prepare_viewer_update(v);
+		else if (g->live.polling)
+			gateway_cond_wait();
 		else
-			look(g);
+			poll_for_all_viewers(g);
 	}
-	gateway_leave();
+	gateway_unlock();
 	n = v->n - v->at < max ? v->n - v->at : max;
 	if (n == 0)
 		return MHD_CONTENT_READER_END_OF_STREAM;
@@ -321,7 +321,7 @@ static void viewer_free(void *cls)
 	free(v);
 }
 
-static struct MHD_Response *follow(struct request *r)
+static struct MHD_Response *start_status_stream(struct request *r)
 {
 	struct viewer *v = calloc(1, sizeof *v);
 	struct MHD_Response *response;
@@ -330,8 +330,8 @@ static struct MHD_Response *follow(struct request *r)
 		return NULL;
 	*v = (struct viewer){.gateway = r->gateway,
 			     .connection = r->connection,
-			     .until = ha_time_add(clock_boot(), END_US)};
-	response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK, read_view, v,
+			     .until = ha_time_add(clock_boottime(), STREAM_LIFETIME_US)};
+	response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK, read_viewer_stream, v,
 						     viewer_free);
 	if (!response) {
 		viewer_free(v);
@@ -343,14 +343,14 @@ static struct MHD_Response *follow(struct request *r)
 	return response;
 }
 
-struct MHD_Response *live_begin(struct request *r)
+struct MHD_Response *live_handle_status(struct request *r)
 {
 	const char *accept = request_header(r, MHD_HTTP_HEADER_ACCEPT);
 	json_t *status;
 
 	if (accept && strstr(accept, "text/event-stream"))
-		return follow(r);
-	status = (json_t *)status_get(r->gateway, false, &r->failure);
+		return start_status_stream(r);
+	status = (json_t *)status_cache_get(r->gateway, false, &r->failure);
 	if (status)
 		r->result = json_pack("{s:O}", "status", status);
 	return NULL;
@@ -359,52 +359,52 @@ struct MHD_Response *live_begin(struct request *r)
 /* ---- the newest failovers ---- */
 
 /* The agent looks through its whole journal for them: once after an event, for all pages. */
-static void search(struct gateway *g)
+static void refresh_failover_list(struct gateway *g)
 {
 	struct operate_call call = {.method = "GetFailovers", .timeout_us = SEARCH_US};
-	struct search *s = &g->live.search;
+	struct failover_cache *s = &g->live.failovers;
 	json_int_t event = g->live.event;
-	struct answer answer = {0};
-	ha_time began = clock_boot();
+	struct agent_reply reply = {0};
+	ha_time began = clock_boottime();
 	uint64_t rest_us;
 
-	s->asking = true;
-	answer.json = ask_question(g, &call, &answer.failure);
-	s->asking = false;
-	rest_us = SEARCH_FACTOR * ha_time_since(clock_boot(), began);
+	s->in_progress = true;
+	reply.json = rest_query_agent(g, &call, &reply.failure);
+	s->in_progress = false;
+	rest_us = SEARCH_FACTOR * ha_time_since(clock_boottime(), began);
 	json_decref(s->json);
-	*(struct answer *)s = answer;
+	*(struct agent_reply *)s = reply;
 	s->event = event;
-	s->asked_at = began;
-	s->next_at = ha_time_add(clock_boot(), rest_us < SEARCH_REST_US ? rest_us : SEARCH_REST_US);
-	gateway_tell();
+	s->requested_at = began;
+	s->next_at = ha_time_add(clock_boottime(), rest_us < SEARCH_REST_US ? rest_us : SEARCH_REST_US);
+	gateway_cond_broadcast();
 }
 
-void live_failovers(struct request *r)
+void live_handle_failovers(struct request *r)
 {
 	struct live *l = &r->gateway->live;
-	const struct search *s = &l->search;
-	ha_time came = clock_boot();
+	const struct failover_cache *s = &l->failovers;
+	ha_time arrived_at = clock_boottime();
 
-	while (ha_time_before(s->asked_at, came) &&
-	       !(s->json && is_fresh(l) && s->event == l->event)) {
-		if (s->asking)
-			gateway_wait();
-		else if (!ha_time_reached(s->next_at, clock_boot()))
-			order_pause(PAUSE_MS);
+	while (ha_time_before(s->requested_at, arrived_at) &&
+	       !(s->json && is_snapshot_fresh(l) && s->event == l->event)) {
+		if (s->in_progress)
+			gateway_cond_wait();
+		else if (!ha_time_reached(s->next_at, clock_boottime()))
+			rest_sleep_unlocked(PAUSE_MS);
 		else
-			search(r->gateway);
+			refresh_failover_list(r->gateway);
 	}
 	r->failure = s->failure;
 	r->result = json_copy(s->json);
 }
 
-void live_done(struct live *l)
+void live_cleanup(struct live *l)
 {
-	json_decref(l->search.json);
-	l->client = ctl_client_free(l->client);
+	json_decref(l->failovers.json);
+	l->client = varlink_client_free(l->client);
 	json_decref(l->events);
 	json_decref(l->sites);
-	json_decref(l->seen);
+	json_decref(l->snapshot);
 	free(l->text);
 }

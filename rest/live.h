@@ -9,6 +9,6 @@
 
 /* Whether two texts are the same but for times that pass and counters, which are different each
  * time. */
-bool live_same(const json_t *a, const json_t *b);
+bool live_status_equal(const json_t *a, const json_t *b);
 
 #endif

@@ -9,83 +9,83 @@
 #include <security/pam_appl.h>
 #include <string.h>
 
-static const uint32_t outcomes[] = {0, LOGIN_RIGHT, LOGIN_RIGHT | LOGIN_MAY_READ,
-				    LOGIN_RIGHT | LOGIN_MAY_READ | LOGIN_MAY_OPERATE,
+static const uint32_t outcomes[] = {0, LOGIN_PASSWORD_OK, LOGIN_PASSWORD_OK | LOGIN_MAY_READ,
+				    LOGIN_PASSWORD_OK | LOGIN_MAY_READ | LOGIN_MAY_OPERATE,
 				    LOGIN_NO_USER};
 #define OUTCOMES (sizeof outcomes / sizeof *outcomes)
 
 /* Four bits and their reverse. */
-static int status_of(unsigned int outcome)
+static int encode_outcome(unsigned int outcome)
 {
 	return (int)(outcome | (~outcome & 15U) << 4);
 }
 
-int login_to_status(uint32_t bits)
+int login_to_exit_status(uint32_t bits)
 {
 	for (unsigned int i = 0; i < OUTCOMES; i++)
 		if (bits == outcomes[i])
-			return status_of(i);
+			return encode_outcome(i);
 	return 0;
 }
 
-uint32_t login_from_status(int status)
+uint32_t login_from_exit_status(int status)
 {
 	for (unsigned int i = 0; i < OUTCOMES; i++)
-		if (status == status_of(i))
+		if (status == encode_outcome(i))
 			return outcomes[i];
 	return LOGIN_UNKNOWN;
 }
 
 /* ---- talking with PAM ---- */
 
-static void free_answers(struct pam_response *answers, int n)
+static void free_pam_responses(struct pam_response *responses, int n)
 {
 	for (int i = 0; i < n; i++) {
-		if (answers[i].resp)
-			explicit_bzero(answers[i].resp, strlen(answers[i].resp));
-		free(answers[i].resp);
+		if (responses[i].resp)
+			explicit_bzero(responses[i].resp, strlen(responses[i].resp));
+		free(responses[i].resp);
 	}
-	free(answers);
+	free(responses);
 }
 
 /* The password is the answer to what is not echoed. What else is asked, nobody is there to answer;
  * what is told, nobody is there to read. */
-static int answer(int n, const struct pam_message **messages, struct pam_response **ret, void *user)
+static int on_pam_conversation(int n, const struct pam_message **messages, struct pam_response **ret, void *user)
 {
 	const char *password = user;
-	struct pam_response *answers;
+	struct pam_response *responses;
 
 	if (n <= 0 || n > PAM_MAX_NUM_MSG)
 		return PAM_CONV_ERR;
-	answers = calloc((size_t)n, sizeof *answers);
-	if (!answers)
+	responses = calloc((size_t)n, sizeof *responses);
+	if (!responses)
 		return PAM_BUF_ERR;
 	for (int i = 0; i < n; i++) {
 		int style = messages[i]->msg_style;
 
 		if (style == PAM_TEXT_INFO || style == PAM_ERROR_MSG)
 			continue;
-		answers[i].resp = style == PAM_PROMPT_ECHO_OFF ? strdup(password) : NULL;
-		if (!answers[i].resp) {
-			free_answers(answers, n);
+		responses[i].resp = style == PAM_PROMPT_ECHO_OFF ? strdup(password) : NULL;
+		if (!responses[i].resp) {
+			free_pam_responses(responses, n);
 			return PAM_CONV_ERR;
 		}
 	}
-	*ret = answers;
+	*ret = responses;
 	return PAM_SUCCESS;
 }
 
 /* The gateway slows failures down itself, without a process that sleeps. */
-static void no_delay(int, unsigned int, void *)
+static void skip_pam_fail_delay(int, unsigned int, void *)
 {
 }
 
-static int start(const char *service, const struct login_question *q, const struct pam_conv *talk,
+static int start_pam_session(const char *service, const struct login_request *q, const struct pam_conv *conv,
 		 pam_handle_t **ret)
 {
-	void (*delay)(int, unsigned int, void *) = no_delay;
+	void (*delay)(int, unsigned int, void *) = skip_pam_fail_delay;
 	const void *handler;
-	int code = pam_start(service, q->user, talk, ret);
+	int code = pam_start(service, q->user, conv, ret);
 
 	memcpy(&handler, &delay, sizeof handler); /* a function as an item: PAM wants it so */
 	if (code == PAM_SUCCESS)
@@ -98,7 +98,7 @@ static int start(const char *service, const struct login_question *q, const stru
 /* ---- what it means ---- */
 
 /* A no; everything else means that no answer was found. */
-static bool is_refusal(int code)
+static bool is_pam_denial(int code)
 {
 	static const int refusals[] = {
 		PAM_AUTH_ERR,	      PAM_USER_UNKNOWN,	     PAM_MAXTRIES,
@@ -112,7 +112,7 @@ static bool is_refusal(int code)
 	return false;
 }
 
-static bool in_groups(char *const *names, const gid_t *gids, int n)
+static bool is_in_any_group(char *const *names, const gid_t *gids, int n)
 {
 	for (; names && *names; names++) {
 		const struct group *group = getgrnam(*names);
@@ -125,16 +125,16 @@ static bool in_groups(char *const *names, const gid_t *gids, int n)
 }
 
 /* A module may have given the user another name than the one he typed. */
-static const struct passwd *find_account(pam_handle_t *pam)
+static const struct passwd *find_pam_account(pam_handle_t *pam)
 {
 	const void *user = NULL;
 
 	return pam_get_item(pam, PAM_USER, &user) == PAM_SUCCESS && user ? getpwnam(user) : NULL;
 }
 
-static uint32_t find_rights(const struct rest_config *config, pam_handle_t *pam)
+static uint32_t get_user_permissions(const struct rest_config *config, pam_handle_t *pam)
 {
-	const struct passwd *account = find_account(pam);
+	const struct passwd *account = find_pam_account(pam);
 	gid_t gids[1024];
 	int n = sizeof gids / sizeof *gids;
 
@@ -142,39 +142,39 @@ static uint32_t find_rights(const struct rest_config *config, pam_handle_t *pam)
 		return 0;
 	if (getgrouplist(account->pw_name, account->pw_gid, gids, &n) < 0)
 		n = sizeof gids / sizeof *gids; /* those that fit */
-	if (in_groups(config->operate_groups, gids, n))
+	if (is_in_any_group(config->operate_groups, gids, n))
 		return LOGIN_MAY_READ | LOGIN_MAY_OPERATE;
-	return in_groups(config->read_groups, gids, n) ? LOGIN_MAY_READ : 0;
+	return is_in_any_group(config->read_groups, gids, n) ? LOGIN_MAY_READ : 0;
 }
 
-static uint32_t ask(const struct rest_config *config, pam_handle_t *pam, int *ret_code)
+static uint32_t authenticate_user(const struct rest_config *config, pam_handle_t *pam, int *ret_code)
 {
 	const int flags = PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK;
 
 	*ret_code = pam_authenticate(pam, flags);
-	if (*ret_code != PAM_SUCCESS && !is_refusal(*ret_code))
+	if (*ret_code != PAM_SUCCESS && !is_pam_denial(*ret_code))
 		return LOGIN_UNKNOWN;
 	/* Without an account nobody learns whether the password was right: it was no guess. */
-	if (!find_account(pam))
+	if (!find_pam_account(pam))
 		return LOGIN_NO_USER;
 	if (*ret_code != PAM_SUCCESS)
 		return 0;
 	*ret_code = pam_acct_mgmt(pam, flags);
 	if (*ret_code != PAM_SUCCESS)
-		return is_refusal(*ret_code) ? LOGIN_RIGHT : LOGIN_UNKNOWN;
-	return LOGIN_RIGHT | find_rights(config, pam);
+		return is_pam_denial(*ret_code) ? LOGIN_PASSWORD_OK : LOGIN_UNKNOWN;
+	return LOGIN_PASSWORD_OK | get_user_permissions(config, pam);
 }
 
-static uint32_t check(const struct rest_config *config, struct login_question *q)
+static uint32_t run_pam_check(const struct rest_config *config, struct login_request *q)
 {
-	const struct pam_conv talk = {.conv = answer, .appdata_ptr = q->password};
+	const struct pam_conv conv = {.conv = on_pam_conversation, .appdata_ptr = q->password};
 	uint32_t bits = LOGIN_UNKNOWN;
 	pam_handle_t *pam = NULL;
 	int code;
 
-	code = start(config->pam_service, q, &talk, &pam);
+	code = start_pam_session(config->pam_service, q, &conv, &pam);
 	if (code == PAM_SUCCESS)
-		bits = ask(config, pam, &code);
+		bits = authenticate_user(config, pam, &code);
 	if (bits == LOGIN_UNKNOWN)
 		log_warning("PAM (service \"%s\") cannot check the login of \"%s\": %s",
 			    config->pam_service, q->user, pam_strerror(pam, code));
@@ -183,11 +183,11 @@ static uint32_t check(const struct rest_config *config, struct login_question *q
 	return bits;
 }
 
-uint32_t login_check(const struct rest_config *config, struct login_question *q)
+uint32_t login_check_password(const struct rest_config *config, struct login_request *q)
 {
 	/* An account without a password is for the console, whatever PAM is told to allow. A name
 	 * that cannot be printed is no account's, but modules would write it into logs. */
-	uint32_t bits = *q->password && utf8_is_printable(q->user) ? check(config, q) : 0;
+	uint32_t bits = *q->password && utf8_is_printable(q->user) ? run_pam_check(config, q) : 0;
 
 	explicit_bzero(q->password, sizeof q->password);
 	return bits;

@@ -18,12 +18,12 @@
 /* ---- --check and --print: nothing is started, and nothing is changed ---- */
 
 /* What the settings lead to. What is logged of it goes into `report`, without our name. */
-static int look_further(struct rest_config *config, struct config_report *report)
+static int check_settings_as_root(struct rest_config *config, struct config_report *report)
 {
-	_cleanup_free_ char *said = NULL;
+	_cleanup_free_ char *captured = NULL;
 	char *rest = NULL;
 	size_t n = 0;
-	FILE *out = open_memstream(&said, &n);
+	FILE *out = open_memstream(&captured, &n);
 	int r;
 
 	if (!out)
@@ -33,13 +33,13 @@ static int look_further(struct rest_config *config, struct config_report *report
 	log_set_output(NULL);
 	if (fclose(out) != 0)
 		return -ENOMEM;
-	for (char *line = strtok_r(said, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest))
+	for (char *line = strtok_r(captured, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest))
 		config_report_add(report, r >= 0, 0, "%s", line + strcspn(line, " ") + 1);
 	return r;
 }
 
 /* `text`: all settings; NULL: there are errors. */
-static void print_json(const char *path, const char *text, const struct config_report *report)
+static void print_check_json(const char *path, const char *text, const struct config_report *report)
 {
 	json_t *root = json_pack("{s:s, s:b, s:o, s:s*}", "file", path, "valid", text != NULL,
 				 "problems", config_report_to_json(report), "config", text);
@@ -50,7 +50,7 @@ static void print_json(const char *path, const char *text, const struct config_r
 }
 
 /* holdfast-rest --check and, with `print`, --print; `json`: all of it as one object. Exit code. */
-static int rest_config_main(const char *path, bool print, bool json)
+static int check_or_print_config(const char *path, bool print, bool json)
 {
 	struct config_report report = {0};
 	struct rest_config *config = NULL;
@@ -58,12 +58,12 @@ static int rest_config_main(const char *path, bool print, bool json)
 	int r = rest_config_read(path, &report, &config);
 
 	if (r >= 0 && !print && geteuid() == 0) /* only root may read all of that */
-		r = look_further(config, &report);
+		r = check_settings_as_root(config, &report);
 	if (r >= 0)
-		text = rest_config_print(config);
+		text = rest_config_format(config);
 	(void)rest_config_free(config);
 	if (json)
-		print_json(path, text, &report);
+		print_check_json(path, text, &report);
 	else
 		config_report_write(&report, path, stderr);
 	if (print && !json && text)
@@ -104,7 +104,7 @@ static const struct option options[] = {
 	{"help", no_argument, NULL, 'h'},	    {NULL, 0, NULL, 0},
 };
 
-static int take_option(int option, struct arguments *a)
+static int apply_option(int option, struct arguments *a)
 {
 	switch (option) {
 	case 'c':
@@ -138,7 +138,7 @@ static int parse_arguments(int argc, char **argv, struct arguments *a)
 	int option, r = 0;
 
 	while (r >= 0 && (option = getopt_long(argc, argv, "c:Vh", options, NULL)) >= 0)
-		r = take_option(option, a);
+		r = apply_option(option, a);
 	if (r >= 0 && optind < argc) {
 		(void)fprintf(stderr, "holdfast-rest: unexpected argument \"%s\"\n", argv[optind]);
 		r = -EINVAL;
@@ -152,7 +152,7 @@ static int parse_arguments(int argc, char **argv, struct arguments *a)
 	return r;
 }
 
-static int end_output(void)
+static int flush_stdout(void)
 {
 	return fflush(stdout) == 0 ? EX_OK : EX_IOERR;
 }
@@ -162,22 +162,22 @@ int main(int argc, char **argv)
 	struct arguments a = {.action = ACTION_RUN, .config = REST_CONFIG_PATH};
 
 	log_set_name("holdfast-rest");
-	if (file_open_standard() < 0)
+	if (file_ensure_stdio_open() < 0)
 		return EX_OSERR;
 	if (parse_arguments(argc, argv, &a) < 0)
 		return EX_USAGE;
 	switch (a.action) {
 	case ACTION_HELP:
 		(void)fputs(usage, stdout);
-		return end_output();
+		return flush_stdout();
 	case ACTION_VERSION:
 		(void)printf("holdfast-rest %s\n", HOLDFAST_VERSION);
-		return end_output();
+		return flush_stdout();
 	case ACTION_CHECK:
 	case ACTION_PRINT:
-		return rest_config_main(a.config, a.action == ACTION_PRINT, a.json);
+		return check_or_print_config(a.config, a.action == ACTION_PRINT, a.json);
 	case ACTION_RUN:
 	default:
-		return keeper_run(a.config, gateway_run);
+		return privsep_main(a.config, gateway_main);
 	}
 }

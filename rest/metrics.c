@@ -35,7 +35,7 @@ struct metric_rows {
 
 /* ---- rows ---- */
 
-static struct metric_row *add(struct metric_rows *rows, const json_t *object)
+static struct metric_row *add_metric_row(struct metric_rows *rows, const json_t *object)
 {
 	if (rows->n == rows->size) {
 		size_t size = rows->size ? 2 * rows->size : 64;
@@ -53,7 +53,7 @@ static struct metric_row *add(struct metric_rows *rows, const json_t *object)
 	return &rows->row[rows->n++];
 }
 
-static void label(struct metric_row *row, const char *name, const char *value)
+static void add_row_label(struct metric_row *row, const char *name, const char *value)
 {
 	size_t i = 0;
 
@@ -64,53 +64,53 @@ static void label(struct metric_row *row, const char *name, const char *value)
 }
 
 struct section {
-	void (*collect)(struct metric_rows *rows, const json_t *of, const struct section *section);
+	void (*collect)(struct metric_rows *rows, const json_t *source, const struct section *section);
 	const struct status_field *fields;
 	const char *key, *label;
 };
 
 /* The member `key`; without one all of it. */
-static void member(struct metric_rows *rows, const json_t *of, const struct section *section)
+static void collect_single_object(struct metric_rows *rows, const json_t *source, const struct section *section)
 {
-	(void)add(rows, section->key ? json_object_get(of, section->key) : of);
+	(void)add_metric_row(rows, section->key ? json_object_get(source, section->key) : source);
 }
 
 /* A list of objects, whose names are the label. */
-static void objects(struct metric_rows *rows, const json_t *of, const struct section *section)
+static void collect_named_objects(struct metric_rows *rows, const json_t *source, const struct section *section)
 {
 	const json_t *object;
 
-	field_each (object, of, section->key) {
-		const char *name = field_string(object, "name");
+	field_each (object, source, section->key) {
+		const char *name = field_get_string(object, "name");
 
-		label(add(rows, object), section->label,
-		      *name ? name : field_string(object, section->label));
+		add_row_label(add_metric_row(rows, object), section->label,
+		      *name ? name : field_get_string(object, section->label));
 	}
 }
 
 /* An object of numbers, whose keys are the label. */
-static void numbers(struct metric_rows *rows, const json_t *of, const struct section *section)
+static void collect_counter_map(struct metric_rows *rows, const json_t *source, const struct section *section)
 {
 	const char *key;
 	json_t *value;
 
-	json_object_foreach (json_object_get(of, section->key), key, value) {
-		label(add(rows, value), section->label, key);
+	json_object_foreach (json_object_get(source, section->key), key, value) {
+		add_row_label(add_metric_row(rows, value), section->label, key);
 	}
 }
 
-static void info(struct metric_rows *rows, const json_t *status, const struct section *)
+static void collect_info_labels(struct metric_rows *rows, const json_t *status, const struct section *)
 {
-	struct metric_row *row = add(rows, json_true());
+	struct metric_row *row = add_metric_row(rows, json_true());
 
-	label(row, "cluster", field_string(status, "cluster"));
-	label(row, "server", field_string(status, "self"));
-	label(row, "version", field_string(status, "version"));
-	label(row, "config_hash", field_string(status, "config_hash"));
+	add_row_label(row, "cluster", field_get_string(status, "cluster"));
+	add_row_label(row, "server", field_get_string(status, "self"));
+	add_row_label(row, "version", field_get_string(status, "version"));
+	add_row_label(row, "config_hash", field_get_string(status, "config_hash"));
 }
 
 /* Links that one of the two servers does not have are none. */
-static void links(struct metric_rows *rows, const json_t *status, const struct section *)
+static void collect_link_rows(struct metric_rows *rows, const json_t *status, const struct section *)
 {
 	static const char digits[][2] = {"0", "1", "2", "3", "4", "5", "6", "7", "8", "9"};
 	const json_t *server, *link;
@@ -120,129 +120,129 @@ static void links(struct metric_rows *rows, const json_t *status, const struct s
 		field_each (link, server, "links") {
 			struct metric_row *row;
 
-			if (link_i >= LINKS_MAX || !*field_string(link, "status") ||
-			    field_is(link, "status", "Unused"))
+			if (link_i >= LINKS_MAX || !*field_get_string(link, "status") ||
+			    field_equals(link, "status", "Unused"))
 				continue;
-			row = add(rows, link);
-			label(row, "server", field_string(server, "name"));
-			label(row, "link", digits[link_i]);
+			row = add_metric_row(rows, link);
+			add_row_label(row, "server", field_get_string(server, "name"));
+			add_row_label(row, "link", digits[link_i]);
 		}
 }
 
-static void monitors_in_error(struct metric_rows *rows, const json_t *status,
+static void collect_failed_monitors(struct metric_rows *rows, const json_t *status,
 			      const struct section *)
 {
 	const json_t *server, *monitor;
 
 	field_each (server, status, "servers")
 		field_each (monitor, server, "monitors_in_error") {
-			struct metric_row *row = add(rows, json_true());
+			struct metric_row *row = add_metric_row(rows, json_true());
 
-			label(row, "server", field_string(server, "name"));
-			label(row, "monitor", json_string_value(monitor));
+			add_row_label(row, "server", field_get_string(server, "name"));
+			add_row_label(row, "monitor", json_string_value(monitor));
 		}
 }
 
-static void obstacles(struct metric_rows *rows, const json_t *status, const struct section *)
+static void collect_unmet_prerequisites(struct metric_rows *rows, const json_t *status, const struct section *)
 {
 	const json_t *group, *obstacle;
 
 	field_each (group, status, "groups")
 		field_each (obstacle, group, "obstacles") {
-			struct metric_row *row = add(rows, json_true());
+			struct metric_row *row = add_metric_row(rows, json_true());
 
-			label(row, "group", field_string(group, "name"));
-			label(row, "server", field_string(obstacle, "server"));
-			label(row, "what", field_string(obstacle, "what"));
+			add_row_label(row, "group", field_get_string(group, "name"));
+			add_row_label(row, "server", field_get_string(obstacle, "server"));
+			add_row_label(row, "what", field_get_string(obstacle, "what"));
 		}
 }
 
 /* By a node that is in the cluster: who is cut off does not know, and may believe that it is he. */
-static void owners(struct metric_rows *rows, const json_t *status, const struct section *)
+static void collect_group_owners(struct metric_rows *rows, const json_t *status, const struct section *)
 {
 	const json_t *group, *name;
 
-	if (!field_bool(status, "quorate") || !field_bool(status, "lease_valid"))
+	if (!field_get_bool(status, "quorate") || !field_get_bool(status, "lease_valid"))
 		return;
 	field_each (group, status, "groups")
 		field_each (name, group, "servers") {
 			const json_t *owner = json_object_get(group, "owner");
-			struct metric_row *row = add(rows, json_boolean(json_equal(name, owner)));
+			struct metric_row *row = add_metric_row(rows, json_boolean(json_equal(name, owner)));
 
-			label(row, "group", field_string(group, "name"));
-			label(row, "server", json_string_value(name));
+			add_row_label(row, "group", field_get_string(group, "name"));
+			add_row_label(row, "server", json_string_value(name));
 		}
 }
 
 /* Of each node about itself alone, so that the sum over all nodes is how many serve a group. */
-static void served_here(struct metric_rows *rows, const json_t *status, const struct section *)
+static void collect_locally_served(struct metric_rows *rows, const json_t *status, const struct section *)
 {
 	const json_t *group;
 
 	field_each (group, status, "groups") {
-		bool here = field_bool(status, "lease_valid") && field_bool(group, "served") &&
-			    field_is(group, "current", field_string(status, "self"));
+		bool here = field_get_bool(status, "lease_valid") && field_get_bool(group, "served") &&
+			    field_equals(group, "current", field_get_string(status, "self"));
 
-		label(add(rows, json_boolean(here)), "group", field_string(group, "name"));
+		add_row_label(add_metric_row(rows, json_boolean(here)), "group", field_get_string(group, "name"));
 	}
 }
 
-static void copies(struct metric_rows *rows, const json_t *status, const struct section *)
+static void collect_replica_rows(struct metric_rows *rows, const json_t *status, const struct section *)
 {
-	const json_t *volume, *copy;
+	const json_t *volume, *replica;
 
 	field_each (volume, status, "volumes")
-		field_each (copy, volume, "copies") {
-			struct metric_row *row = add(rows, copy);
+		field_each (replica, volume, "copies") {
+			struct metric_row *row = add_metric_row(rows, replica);
 
-			label(row, "volume", field_string(volume, "name"));
-			label(row, "server", field_string(copy, "server"));
+			add_row_label(row, "volume", field_get_string(volume, "name"));
+			add_row_label(row, "server", field_get_string(replica, "server"));
 		}
 }
 
-static void pairs(struct metric_rows *rows, const json_t *status, const struct section *)
+static void collect_site_pair_rows(struct metric_rows *rows, const json_t *status, const struct section *)
 {
 	const json_t *volume;
 
 	field_each (volume, status, "volumes") {
 		const json_t *pair = json_object_get(volume, "pair");
-		struct metric_row *row = json_is_object(pair) ? add(rows, pair) : NULL;
+		struct metric_row *row = json_is_object(pair) ? add_metric_row(rows, pair) : NULL;
 
 		if (!row)
 			continue;
-		label(row, "volume", field_string(volume, "name"));
-		label(row, "site", field_string(pair, "site"));
+		add_row_label(row, "volume", field_get_string(volume, "name"));
+		add_row_label(row, "site", field_get_string(pair, "site"));
 	}
 }
 
-static void resources(struct metric_rows *rows, const json_t *status, const struct section *)
+static void collect_resource_rows(struct metric_rows *rows, const json_t *status, const struct section *)
 {
 	const json_t *resource;
 
 	field_each (resource, status, "resources") {
-		struct metric_row *row = add(rows, resource);
+		struct metric_row *row = add_metric_row(rows, resource);
 
-		label(row, "group", field_string(resource, "group"));
-		label(row, "resource", field_string(resource, "name"));
+		add_row_label(row, "group", field_get_string(resource, "group"));
+		add_row_label(row, "resource", field_get_string(resource, "name"));
 	}
 }
 
-static void checks(struct metric_rows *rows, const json_t *status, const struct section *section)
+static void collect_check_statistics(struct metric_rows *rows, const json_t *status, const struct section *section)
 {
-	objects(rows, status, section);
+	collect_named_objects(rows, status, section);
 	for (size_t i = 0; i < rows->n; i++)
 		rows->row[i].object = json_object_get(rows->row[i].object, "statistics");
 }
 
-static void kernel_counters(struct metric_rows *rows, const json_t *status,
+static void collect_bpf_counters(struct metric_rows *rows, const json_t *status,
 			    const struct section *section)
 {
-	numbers(rows, json_object_get(status, "kernel"), section);
+	collect_counter_map(rows, json_object_get(status, "kernel"), section);
 }
 
-static void refused(struct metric_rows *rows, const json_t *status, const struct section *section)
+static void collect_dropped_datagrams(struct metric_rows *rows, const json_t *status, const struct section *section)
 {
-	numbers(rows, json_object_get(status, "counters"), section);
+	collect_counter_map(rows, json_object_get(status, "counters"), section);
 }
 
 /* ---- sections ---- */
@@ -252,48 +252,48 @@ static void refused(struct metric_rows *rows, const json_t *status, const struct
 	{.name = key, .type = STATUS_NUMBER, .metric = text, .help = meaning}
 #define VALUE(text, meaning) /* of the row itself */ \
 	(const struct status_field[]){METRIC("", text, meaning), {.name = NULL}}
-static const struct section of_status[] = {
-	{info, VALUE("info", "Always 1; the labels say what runs here."), NULL, NULL},
-	{member, fields_of_cluster, NULL, NULL},
-	{member, fields_of_verdict, "verdict", NULL},
-	{member, fields_of_view, "view", NULL},
-	{objects, fields_of_server, "servers", "server"},
-	{links, fields_of_link, NULL, NULL},
-	{objects, fields_of_group, "groups", "group"},
-	{owners, VALUE("group_owner",
+static const struct section status_sections[] = {
+	{collect_info_labels, VALUE("info", "Always 1; the labels say what runs here."), NULL, NULL},
+	{collect_single_object, fields_of_cluster, NULL, NULL},
+	{collect_single_object, fields_of_verdict, "verdict", NULL},
+	{collect_single_object, fields_of_view, "view", NULL},
+	{collect_named_objects, fields_of_server, "servers", "server"},
+	{collect_link_rows, fields_of_link, NULL, NULL},
+	{collect_named_objects, fields_of_group, "groups", "group"},
+	{collect_group_owners, VALUE("group_owner",
 		       "Whether a node is the one that runs a group, or is to run it; absent if "
 		       "this node is not in the cluster."),
 	 NULL, NULL},
-	{served_here, VALUE("group_here", "Whether this node itself serves a group."), NULL, NULL},
-	{obstacles, VALUE("group_obstacle",
+	{collect_locally_served, VALUE("group_here", "Whether this node itself serves a group."), NULL, NULL},
+	{collect_unmet_prerequisites, VALUE("group_obstacle",
 			  "1 for each problem of a group on a node, such as conflict: another "
 			  "machine uses its floating IP; absent if there is none."),
 	 NULL, NULL},
-	{resources, fields_of_resource, NULL, NULL},
-	{objects, fields_of_monitor, "monitors", "monitor"},
-	{monitors_in_error, VALUE("monitor_in_error",
+	{collect_resource_rows, fields_of_resource, NULL, NULL},
+	{collect_named_objects, fields_of_monitor, "monitors", "monitor"},
+	{collect_failed_monitors, VALUE("monitor_in_error",
 				  "1 for each monitor in error on a node; absent if it is not."),
 	 NULL, NULL},
-	{checks, fields_of_statistics, "monitors", "monitor"},
-	{objects, fields_of_volume, "volumes", "volume"},
-	{copies, fields_of_copy, NULL, NULL},
-	{pairs, fields_of_pair, NULL, NULL},
-	{objects, fields_of_database, "databases", "database"},
-	{objects, fields_of_arbiter, "arbiters", "address"},
-	{member, fields_of_quorum_disk, "quorum_disk", NULL},
-	{objects, fields_of_fencing, "fencing", "server"},
-	{member, fields_of_watchdog, "watchdog", NULL},
-	{member, fields_of_kernel, "kernel", NULL},
-	{kernel_counters, VALUE("kernel_events_total", "Counters of kernel support."),
+	{collect_check_statistics, fields_of_statistics, "monitors", "monitor"},
+	{collect_named_objects, fields_of_volume, "volumes", "volume"},
+	{collect_replica_rows, fields_of_copy, NULL, NULL},
+	{collect_site_pair_rows, fields_of_pair, NULL, NULL},
+	{collect_named_objects, fields_of_database, "databases", "database"},
+	{collect_named_objects, fields_of_arbiter, "arbiters", "address"},
+	{collect_single_object, fields_of_quorum_disk, "quorum_disk", NULL},
+	{collect_named_objects, fields_of_fencing, "fencing", "server"},
+	{collect_single_object, fields_of_watchdog, "watchdog", NULL},
+	{collect_single_object, fields_of_kernel, "kernel", NULL},
+	{collect_bpf_counters, VALUE("kernel_events_total", "Counters of kernel support."),
 	 "counters", "event"},
-	{member, fields_of_counters, "counters", NULL},
-	{refused, VALUE("refused_datagrams_total", "Heartbeats that were refused."),
+	{collect_single_object, fields_of_counters, "counters", NULL},
+	{collect_dropped_datagrams, VALUE("refused_datagrams_total", "Heartbeats that were refused."),
 	 "refused", "reason"},
 	{.collect = NULL},
 };
 
-static const struct section of_gateway[] = {
-	{member, (const struct status_field[]){
+static const struct section gateway_sections[] = {
+	{collect_single_object, (const struct status_field[]){
 		METRIC("up", "up",
 		       "Whether holdfastd answers; if not, only holdfast_rest_ metrics are here."),
 		METRIC("connections", "rest_connections", "Open connections to the gateway."),
@@ -302,7 +302,7 @@ static const struct section of_gateway[] = {
 		METRIC("logins_failed", "rest_failed_logins_total", "Logins that failed."),
 		{.name = NULL},
 	 }, NULL, NULL},
-	{numbers, VALUE("rest_replies_total",
+	{collect_counter_map, VALUE("rest_replies_total",
 			"Replies of the gateway by the class of their HTTP status."),
 	 "replies", "class"},
 	{.collect = NULL},
@@ -311,7 +311,7 @@ static const struct section of_gateway[] = {
 
 /* ---- writing ---- */
 
-static void put_label(FILE *out, const char *name, const char *value, bool first)
+static void write_label(FILE *out, const char *name, const char *value, bool first)
 {
 	fprintf(out, "%c%s=\"", first ? '{' : ',', name);
 	for (; *value; value++)
@@ -325,21 +325,21 @@ static void put_label(FILE *out, const char *name, const char *value, bool first
 }
 
 /* All of a sample but its value. `state`: value of a last label, named like the key, or NULL. */
-static void put_name(FILE *out, const struct status_field *field, const struct metric_row *row,
+static void write_sample_name(FILE *out, const struct status_field *field, const struct metric_row *row,
 		     const char *state)
 {
 	size_t i;
 
 	fprintf(out, PREFIX "%s", field->metric);
 	for (i = 0; i < METRIC_LABELS && row->labels[i].name; i++)
-		put_label(out, row->labels[i].name, row->labels[i].value, i == 0);
+		write_label(out, row->labels[i].name, row->labels[i].value, i == 0);
 	if (state)
-		put_label(out, field->name, state, i++ == 0);
+		write_label(out, field->name, state, i++ == 0);
 	fputs(i ? "} " : " ", out);
 }
 
 /* Without floating point: exact, and the same in every locale. Times are in seconds. */
-static void put_number(FILE *out, json_int_t value, enum status_type type)
+static void write_sample_value(FILE *out, json_int_t value, enum status_type type)
 {
 	uint64_t size = value < 0 ? -(uint64_t)value : (uint64_t)value;
 	const char *sign = value < 0 ? "-" : "";
@@ -353,7 +353,7 @@ static void put_number(FILE *out, json_int_t value, enum status_type type)
 }
 
 /* False: there is none. */
-static bool read_number(const struct status_field *field, const json_t *value, json_int_t *ret)
+static bool get_metric_value(const struct status_field *field, const json_t *value, json_int_t *ret)
 {
 	bool text = field->type == STATUS_TEXT || field->type == STATUS_STATE;
 
@@ -373,7 +373,7 @@ static bool read_number(const struct status_field *field, const json_t *value, j
 }
 
 /* Names of counters end in _total, and no others do. */
-static void put_head(FILE *out, const struct status_field *field)
+static void write_family_header(FILE *out, const struct status_field *field)
 {
 	size_t n = strlen(field->metric), end = strlen("_total");
 	bool counter = n > end && strcmp(field->metric + n - end, "_total") == 0;
@@ -383,20 +383,20 @@ static void put_head(FILE *out, const struct status_field *field)
 }
 
 /* For each of the words whether it is that. */
-static void put_states(FILE *out, const struct status_field *field, const struct metric_row *row,
+static void write_state_samples(FILE *out, const struct status_field *field, const struct metric_row *row,
 		       const char *value)
 {
-	char words[128], *next = words, *word;
+	char states[128], *next = states, *state;
 
-	(void)snprintf(words, sizeof words, "%s", field->words);
-	while ((word = strsep(&next, "|"))) {
-		put_name(out, field, row, word);
-		put_number(out, strcmp(word, value) == 0, STATUS_NUMBER);
+	(void)snprintf(states, sizeof states, "%s", field->words);
+	while ((state = strsep(&next, "|"))) {
+		write_sample_name(out, field, row, state);
+		write_sample_value(out, strcmp(state, value) == 0, STATUS_NUMBER);
 	}
 }
 
 /* Without a sample there is no head either. */
-static void put_family(FILE *out, const struct status_field *field, const struct metric_rows *rows)
+static void write_metric_family(FILE *out, const struct status_field *field, const struct metric_rows *rows)
 {
 	bool states = field->words && strchr(field->words, '|'), begun = false;
 
@@ -407,39 +407,39 @@ static void put_family(FILE *out, const struct status_field *field, const struct
 		json_int_t number = 0;
 
 		if (!value ||
-		    !(states ? json_is_string(value) : read_number(field, value, &number)))
+		    !(states ? json_is_string(value) : get_metric_value(field, value, &number)))
 			continue;
 		if (!begun)
-			put_head(out, field);
+			write_family_header(out, field);
 		begun = true;
 		if (states) {
-			put_states(out, field, row, json_string_value(value));
+			write_state_samples(out, field, row, json_string_value(value));
 			continue;
 		}
-		put_name(out, field, row, NULL);
-		put_number(out, number, field->type);
+		write_sample_name(out, field, row, NULL);
+		write_sample_value(out, number, field->type);
 	}
 }
 
-static int put_sections(FILE *out, const struct section *section, const json_t *of)
+static int write_sections(FILE *out, const struct section *section, const json_t *source)
 {
 	struct metric_rows rows = {.n = 0};
 
 	for (; section->collect; section++) {
 		rows.n = 0;
-		section->collect(&rows, of, section);
+		section->collect(&rows, source, section);
 		for (const struct status_field *field = section->fields; field->name; field++)
 			if (field->metric)
-				put_family(out, field, &rows);
+				write_metric_family(out, field, &rows);
 	}
 	free(rows.row);
 	return rows.failed ? -ENOMEM : 0;
 }
 
-int metrics_write(const json_t *status, const struct metrics_gateway *gateway, char **ret,
+int metrics_format_prometheus(const json_t *status, const struct metrics_gateway *gateway, char **ret,
 		  size_t *ret_n)
 {
-	json_t *own = json_pack(
+	json_t *gateway_json = json_pack(
 		"{s:b, s:I, s:I, s:I, s:{s:I, s:I, s:I, s:I, s:I}}", "up", status != NULL,
 		"connections", (json_int_t)gateway->connections, "refused",
 		(json_int_t)gateway->refused, "logins_failed", (json_int_t)gateway->logins_failed,
@@ -448,17 +448,17 @@ int metrics_write(const json_t *status, const struct metrics_gateway *gateway, c
 		(json_int_t)gateway->requests[4], "5xx", (json_int_t)gateway->requests[5]);
 	char *text = NULL;
 	size_t n = 0;
-	FILE *out = own ? open_memstream(&text, &n) : NULL;
+	FILE *out = gateway_json ? open_memstream(&text, &n) : NULL;
 	int r = -ENOMEM;
 
 	if (out) {
-		r = put_sections(out, of_gateway, own);
+		r = write_sections(out, gateway_sections, gateway_json);
 		if (r >= 0 && status)
-			r = put_sections(out, of_status, status);
+			r = write_sections(out, status_sections, status);
 		if (fclose(out) != 0)
 			r = -ENOMEM;
 	}
-	json_decref(own);
+	json_decref(gateway_json);
 	if (r < 0) {
 		free(text);
 		return r;

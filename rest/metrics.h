@@ -20,7 +20,7 @@ struct metrics_gateway {
 
 /* `status`: as in show.h; NULL: the agent is not reachable, which is a value too (holdfast_up 0).
  * *ret is the caller's, `*ret_n` bytes and a NUL. -ENOMEM. */
-_must_check_ int metrics_write(const json_t *status, const struct metrics_gateway *gateway,
+_must_check_ int metrics_format_prometheus(const json_t *status, const struct metrics_gateway *gateway,
 			       char **ret, size_t *ret_n);
 
 #endif

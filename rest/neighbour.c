@@ -12,7 +12,7 @@
 
 /* Length of the name or address in it, and where it begins; behind it may come a port. 0: it is
  * nothing that can stand in a URL. */
-static size_t split(const char *host, const char **ret_name)
+static size_t parse_host_header(const char *host, const char **ret_name)
 {
 	bool bracket = *host == '[';
 	size_t n = strspn(host + bracket,
@@ -29,27 +29,27 @@ static size_t split(const char *host, const char **ret_name)
 	return n;
 }
 
-static bool is_text(const char *text, const char *part, size_t n)
+static bool equals_ignoring_case(const char *text, const char *part, size_t n)
 {
 	return strlen(text) == n && strncasecmp(text, part, n) == 0;
 }
 
 /* The address of `node` on the link on which this node has the address name[0..n). */
-static const char *beside(const json_t *status, const char *node, const char *name, size_t n)
+static const char *find_peer_address(const json_t *status, const char *node, const char *name, size_t n)
 {
-	const json_t *server = field_find(status, "servers", node), *link;
+	const json_t *server = field_find_by_name(status, "servers", node), *link;
 
 	field_each (link, server, "links")
-		if (is_text(field_string(link, "address"), name, n))
-			return field_string(link, "peer_address");
+		if (equals_ignoring_case(field_get_string(link, "address"), name, n))
+			return field_get_string(link, "peer_address");
 	return "";
 }
 
-bool neighbour_url(const json_t *status, const char *scheme, const char *host, const char *node,
-		   char ret[NEIGHBOUR_SIZE])
+bool peer_origin_build_url(const json_t *status, const char *scheme, const char *host, const char *node,
+		   char ret[PEER_URL_SIZE])
 {
-	const char *self = field_string(status, "self"), *name = "", *other;
-	size_t n = split(host, &name), n_self = strlen(self), domain = n;
+	const char *self = field_get_string(status, "self"), *name = "", *other;
+	size_t n = parse_host_header(host, &name), n_self = strlen(self), domain = n;
 	const char *port;
 	int size;
 
@@ -61,31 +61,31 @@ bool neighbour_url(const json_t *status, const char *scheme, const char *host, c
 		other = node;
 		domain = n_self;
 	} else {
-		other = beside(status, node, name, n);
+		other = find_peer_address(status, node, name, n);
 	}
 	if (!*other)
 		return false;
-	size = snprintf(ret, NEIGHBOUR_SIZE, "%s://%s%s%s%.*s%s", scheme,
+	size = snprintf(ret, PEER_URL_SIZE, "%s://%s%s%s%.*s%s", scheme,
 			strchr(other, ':') ? "[" : "", other, strchr(other, ':') ? "]" : "",
 			(int)(n - domain), name + domain, port);
 	for (char *c = ret; *c; c++) /* as browsers write it */
 		*c = (char)tolower((unsigned char)*c);
-	return size < NEIGHBOUR_SIZE;
+	return size < PEER_URL_SIZE;
 }
 
-enum neighbour_kind neighbour_kind(const json_t *status, const char *scheme, const char *host,
+enum origin_kind peer_origin_classify(const json_t *status, const char *scheme, const char *host,
 				   const char *origin)
 {
 	const char *from = strstr(origin, "://");
 	const json_t *server;
-	char url[NEIGHBOUR_SIZE];
+	char url[PEER_URL_SIZE];
 
 	/* What stands before it is changed by who ends TLS for us. */
 	if (from && strcasecmp(from + strlen("://"), host) == 0)
-		return NEIGHBOUR_SELF;
+		return ORIGIN_SELF;
 	field_each (server, status, "servers")
-		if (neighbour_url(status, scheme, host, field_string(server, "name"), url) &&
+		if (peer_origin_build_url(status, scheme, host, field_get_string(server, "name"), url) &&
 		    strcasecmp(url, origin) == 0)
-			return NEIGHBOUR_NODE;
-	return NEIGHBOUR_STRANGER;
+			return ORIGIN_PEER;
+	return ORIGIN_FOREIGN;
 }

@@ -11,19 +11,19 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#define NEIGHBOUR_SIZE 300
+#define PEER_URL_SIZE 300
 
 /*
  * "https://n2.example.com:29009". If `host` has the name of this node, with that of the other one
  * in its place; if it is an address of this node, the other one's on the same link. False: it is
  * neither.
  */
-bool neighbour_url(const json_t *status, const char *scheme, const char *host, const char *node,
-		   char ret[NEIGHBOUR_SIZE]);
+bool peer_origin_build_url(const json_t *status, const char *scheme, const char *host, const char *node,
+		   char ret[PEER_URL_SIZE]);
 
-enum neighbour_kind { NEIGHBOUR_STRANGER, NEIGHBOUR_SELF, NEIGHBOUR_NODE };
+enum origin_kind { ORIGIN_FOREIGN, ORIGIN_SELF, ORIGIN_PEER };
 /* Whose page sends a request: `origin` is its header. */
-enum neighbour_kind neighbour_kind(const json_t *status, const char *scheme, const char *host,
+enum origin_kind peer_origin_classify(const json_t *status, const char *scheme, const char *host,
 				   const char *origin);
 
 #endif

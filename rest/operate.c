@@ -16,7 +16,7 @@
 
 /* ---- the body of a POST, whatever type it claims to have: curl says that JSON is a form ---- */
 
-static bool is_escape(const char *s, size_t n)
+static bool is_json_escape(const char *s, size_t n)
 {
 	if (n < 2 || !strchr("\"\\/bfnrtu", s[1]) || s[1] == '\0')
 		return false;
@@ -35,14 +35,14 @@ static bool is_escape(const char *s, size_t n)
 static char *double_backslashes(const char *text, size_t n, size_t *ret_n)
 {
 	char *copy = malloc(2 * n + 1);
-	bool strange = false;
+	bool has_invalid_escape = false;
 	size_t k = 0;
 
 	for (size_t i = 0; copy && i < n; i++) {
 		copy[k++] = text[i];
 		if (text[i] != '\\')
 			continue;
-		strange |= !is_escape(text + i, n - i);
+		has_invalid_escape |= !is_json_escape(text + i, n - i);
 		if (i + 1 < n && text[i + 1] == '"') {
 			copy[k++] = text[++i];
 			continue;
@@ -53,7 +53,7 @@ static char *double_backslashes(const char *text, size_t n, size_t *ret_n)
 			copy[k++] = '\\';
 		}
 	}
-	if (copy && strange) {
+	if (copy && has_invalid_escape) {
 		*ret_n = k;
 		return copy;
 	}
@@ -69,7 +69,7 @@ static bool is_blank(const char *text, size_t n)
 }
 
 /* jansson refuses what is nested more than 2048 deep. */
-int operate_read_body(const char *text, size_t n, json_t **ret, struct failure *f)
+int operate_parse_body(const char *text, size_t n, json_t **ret, struct failure *f)
 {
 	_cleanup_free_ char *literal = NULL;
 	json_error_t error = {0}, again;
@@ -112,26 +112,26 @@ struct parameter {
 };
 
 static const struct parameter no_parameters[] = {{0}};
-static const struct parameter a_target[] = {{"target", JSON_STRING, true}, {0}};
-static const struct parameter maybe_target[] = {{"target", JSON_STRING, false}, {0}};
-static const struct parameter maybe_force[] = {{"force", JSON_TRUE, false}, {0}};
-static const struct parameter a_ratio[] = {
+static const struct parameter target_required[] = {{"target", JSON_STRING, true}, {0}};
+static const struct parameter target_optional[] = {{"target", JSON_STRING, false}, {0}};
+static const struct parameter force_optional[] = {{"force", JSON_TRUE, false}, {0}};
+static const struct parameter ratio_parameters[] = {
 	{"ratio", JSON_INTEGER, true}, {"time", JSON_STRING, false}, {0}};
-static const struct parameter a_script[] = {{"script", JSON_STRING, true},
+static const struct parameter script_parameters[] = {{"script", JSON_STRING, true},
 					    {"target", JSON_STRING, true},
 					    {"timeout", JSON_INTEGER, false},
 					    {"logdir", JSON_STRING, false},
 					    {0}};
 
 /* One that is null is not given. */
-static const json_t *given(const json_t *body, const char *name)
+static const json_t *get_parameter(const json_t *body, const char *name)
 {
 	const json_t *value = json_object_get(body, name);
 
 	return json_is_null(value) ? NULL : value;
 }
 
-static const char *type_name(json_type type)
+static const char *describe_json_type(json_type type)
 {
 	return type == JSON_STRING ? "a string"
 	       : type == JSON_TRUE ? "true or false"
@@ -153,17 +153,17 @@ static int check_parameters(const struct parameter *known, const json_t *body, s
 		if (!json_is_null(value) && json_typeof(value) != p->type &&
 		    !(json_is_false(value) && p->type == JSON_TRUE))
 			return failure_set(f, FAILURE_URL, "\"%s\" must be %s", key,
-					   type_name(p->type));
+					   describe_json_type(p->type));
 	}
 	for (p = known; p->name; p++)
-		if (p->needed && !given(body, p->name))
+		if (p->needed && !get_parameter(body, p->name))
 			return failure_set(f, FAILURE_URL, "\"%s\" is missing", p->name);
 	return 0;
 }
 
 /* ---- plans ---- */
 
-struct asked {
+struct plan_input {
 	const struct operation *operation;
 	const struct route *route;
 	const json_t *body, *status;
@@ -174,13 +174,13 @@ struct asked {
 struct operation {
 	const char *method;
 	const struct parameter *parameters;
-	int (*plan)(const struct asked *a, struct operate_plan *plan);
+	int (*plan)(const struct plan_input *a, struct operate_plan *plan);
 	const char *object; /* what the name in the path is; NULL: there is none */
 	bool idle;	    /* not while another operation on it is under way */
 };
 
 /* Takes over `parameters`; NULL: there was no memory for them. */
-static int add_call(struct operate_plan *plan, const char *method, json_t *parameters)
+static int add_call_to_plan(struct operate_plan *plan, const char *method, json_t *parameters)
 {
 	struct operate_call *calls =
 		parameters ? reallocarray(plan->calls, plan->n + 1, sizeof *calls) : NULL;
@@ -196,24 +196,24 @@ static int add_call(struct operate_plan *plan, const char *method, json_t *param
 }
 
 /* The agent knows whether there is such an object, and whether it can be done now. */
-static int plan_order(const struct asked *a, struct operate_plan *plan)
+static int plan_single_command(const struct plan_input *a, struct operate_plan *plan)
 {
 	json_t *parameters = json_pack("{s:s*}", "server", a->target);
 
 	if (a->operation->object)
 		(void)json_object_set_new(parameters, a->operation->object,
 					  json_string(a->route->name));
-	if (json_is_true(given(a->body, "force")))
+	if (json_is_true(get_parameter(a->body, "force")))
 		(void)json_object_set_new(parameters, "force", json_true());
 	if (a->operation->idle)
 		(void)json_object_set_new(parameters, "idle", json_true());
-	return add_call(plan, a->operation->method, parameters);
+	return add_call_to_plan(plan, a->operation->method, parameters);
 }
 
 /* Of the node that is asked; devices may be slow. */
-static int plan_fencing(const struct asked *a, struct operate_plan *plan)
+static int plan_fence_command(const struct plan_input *a, struct operate_plan *plan)
 {
-	int r = add_call(plan, a->operation->method,
+	int r = add_call_to_plan(plan, a->operation->method,
 			 json_pack("{s:s}", a->operation->object, a->route->name));
 
 	if (r >= 0)
@@ -221,10 +221,10 @@ static int plan_fencing(const struct asked *a, struct operate_plan *plan)
 	return r;
 }
 
-static int plan_ratio(const struct asked *a, struct operate_plan *plan)
+static int plan_timeout_ratio(const struct plan_input *a, struct operate_plan *plan)
 {
-	json_int_t ratio = json_integer_value(given(a->body, "ratio"));
-	const char *time = json_string_value(given(a->body, "time"));
+	json_int_t ratio = json_integer_value(get_parameter(a->body, "ratio"));
+	const char *time = json_string_value(get_parameter(a->body, "time"));
 	size_t digits = time ? strspn(time, "0123456789") : 0;
 	uint64_t us;
 
@@ -234,7 +234,7 @@ static int plan_ratio(const struct asked *a, struct operate_plan *plan)
 		return failure_set(a->f, FAILURE_URL,
 				   "\"time\" cannot be given with ratio 1, which restores");
 	if (ratio == 1)
-		return add_call(plan, "RatioReset", json_object());
+		return add_call_to_plan(plan, "RatioReset", json_object());
 	if (!time)
 		return failure_set(a->f, FAILURE_URL, "\"time\" is missing: how long, as in 3h");
 	if (!digits || !time[digits] || !strchr("mhd", time[digits]) || time[digits + 1] ||
@@ -243,33 +243,33 @@ static int plan_ratio(const struct asked *a, struct operate_plan *plan)
 			a->f, FAILURE_URL,
 			"\"time\" must be a whole number with m, h or d (2m, 3h, 4d), at "
 			"least 1m and at most 30d");
-	return add_call(plan, a->operation->method,
+	return add_call_to_plan(plan, a->operation->method,
 			json_pack("{s:I, s:I}", "ratio", ratio, "time_us", (json_int_t)us));
 }
 
 /* ---- all groups of a server ---- */
 
-static bool can_start_on(const json_t *group, const char *server)
+static bool can_group_start_on(const json_t *group, const char *server)
 {
 	/* one that has failed there stays there, and may be tried again */
-	if (*field_string(group, "current") &&
-	    (!field_is(group, "current", server) || !field_is(group, "status", "Error")))
+	if (*field_get_string(group, "current") &&
+	    (!field_equals(group, "current", server) || !field_equals(group, "status", "Error")))
 		return false;
-	return names_have(field_array(group, "servers"), server);
+	return string_array_contains(field_get_array(group, "servers"), server);
 }
 
-static int plan_groups(const struct asked *a, struct operate_plan *plan)
+static int plan_all_groups_on_node(const struct plan_input *a, struct operate_plan *plan)
 {
 	bool start = a->route->endpoint == ENDPOINT_GROUPS_START;
 	const json_t *group;
 	int r = 0;
 
-	if (!field_array(a->status, "groups"))
+	if (!field_get_array(a->status, "groups"))
 		return failure_set(a->f, FAILURE_ANALYZING,
 				   "the status of holdfastd has no groups");
-	if (!field_find(a->status, "servers", a->target))
+	if (!field_find_by_name(a->status, "servers", a->target))
 		return failure_set(a->f, FAILURE_URL, "there is no node \"%s\"", a->target);
-	if (!field_bool(a->status, "quorate")) {
+	if (!field_get_bool(a->status, "quorate")) {
 		(void)failure_set(a->f, FAILURE_REFUSED,
 				  "this node has no quorum, so it does not know what runs on "
 				  "\"%s\"",
@@ -279,15 +279,15 @@ static int plan_groups(const struct asked *a, struct operate_plan *plan)
 	}
 	plan->any = true;
 	field_each (group, a->status, "groups") {
-		if (r < 0 || (start ? !can_start_on(group, a->target)
-				    : !field_is(group, "current", a->target)))
+		if (r < 0 || (start ? !can_group_start_on(group, a->target)
+				    : !field_equals(group, "current", a->target)))
 			continue;
-		r = add_call(plan, a->operation->method,
-			     json_pack("{s:s, s:s, s:b}", "group", field_string(group, "name"),
+		r = add_call_to_plan(plan, a->operation->method,
+			     json_pack("{s:s, s:s, s:b}", "group", field_get_string(group, "name"),
 				       "server", a->target, "idle", 1));
 		if (r >= 0)
-			plan->calls[plan->n - 1].wanted =
-				field_is(group, "wanted", start ? "online" : "offline");
+			plan->calls[plan->n - 1].already_requested =
+				field_equals(group, "wanted", start ? "online" : "offline");
 	}
 	return r;
 }
@@ -295,39 +295,39 @@ static int plan_groups(const struct asked *a, struct operate_plan *plan)
 /* ---- dummy failures ---- */
 
 /* Clients name no node by an empty text: then it fails on all. */
-static int plan_failure(const struct asked *a, struct operate_plan *plan)
+static int plan_monitor_test_failure(const struct plan_input *a, struct operate_plan *plan)
 {
-	struct asked asked = *a;
+	struct plan_input input = *a;
 
 	if (a->target && !*a->target)
-		asked.target = NULL;
-	return plan_order(&asked, plan);
+		input.target = NULL;
+	return plan_single_command(&input, plan);
 }
 
 /* Of a node: all monitors that check there. */
-static int plan_node_failure(const struct asked *a, struct operate_plan *plan)
+static int plan_node_test_failure(const struct plan_input *a, struct operate_plan *plan)
 {
 	const char *name = a->route->name;
 	const json_t *monitor;
 	int r = 0;
 
-	if (!field_find(a->status, "servers", name))
+	if (!field_find_by_name(a->status, "servers", name))
 		return failure_set(a->f, FAILURE_URL, "there is no node \"%s\"", name);
 	plan->any = true;
 	field_each (monitor, a->status, "monitors") {
-		const json_t *nodes = field_array(monitor, "nodes");
+		const json_t *nodes = field_get_array(monitor, "nodes");
 
-		if (r >= 0 && (!nodes || names_have(nodes, name)))
-			r = add_call(plan, a->operation->method,
+		if (r >= 0 && (!nodes || string_array_contains(nodes, name)))
+			r = add_call_to_plan(plan, a->operation->method,
 				     json_pack("{s:s, s:s}", "monitor",
-					       field_string(monitor, "name"), "server", name));
+					       field_get_string(monitor, "name"), "server", name));
 	}
 	return r;
 }
 
 /* ---- scripts ---- */
 
-static bool read_address(const char *text, struct in6_addr *ret)
+static bool parse_ip_address(const char *text, struct in6_addr *ret)
 {
 	struct in6_addr v6 = {.s6_addr = {[10] = 0xff, [11] = 0xff}}; /* ::ffff:v4 */
 
@@ -342,56 +342,56 @@ static bool is_loopback(const struct in6_addr *a)
 	return IN6_IS_ADDR_LOOPBACK(a) || (IN6_IS_ADDR_V4MAPPED(a) && a->s6_addr[12] == 127);
 }
 
-static bool same_address(const json_t *link, const char *key, const struct in6_addr *address)
+static bool link_has_address(const json_t *link, const char *key, const struct in6_addr *address)
 {
 	struct in6_addr other;
 
-	return read_address(field_string(link, key), &other) &&
+	return parse_ip_address(field_get_string(link, key), &other) &&
 	       memcmp(&other, address, sizeof other) == 0;
 }
 
 /* Our own addresses stand beside those of our peers. NULL: nobody of them has it. */
-static const char *find_address(const json_t *status, const struct in6_addr *address)
+static const char *find_node_by_address(const json_t *status, const struct in6_addr *address)
 {
 	const json_t *server, *link;
 
 	field_each (server, status, "servers")
 		field_each (link, server, "links") {
-			if (same_address(link, "peer_address", address))
-				return field_string(server, "name");
-			if (same_address(link, "address", address))
-				return field_string(status, "self");
+			if (link_has_address(link, "peer_address", address))
+				return field_get_string(server, "name");
+			if (link_has_address(link, "address", address))
+				return field_get_string(status, "self");
 		}
 	return NULL;
 }
 
 /* Whose agent runs the script. */
-static int find_runner(const struct asked *a, char ret[OPERATE_SERVER_SIZE])
+static int find_script_node(const struct plan_input *a, char ret[OPERATE_SERVER_SIZE])
 {
-	const char *target = json_string_value(given(a->body, "target")), *name = target;
+	const char *target = json_string_value(get_parameter(a->body, "target")), *name = target;
 	struct in6_addr address;
 
-	if (!field_find(a->status, "servers", target)) {
-		if (!read_address(target, &address))
+	if (!field_find_by_name(a->status, "servers", target)) {
+		if (!parse_ip_address(target, &address))
 			name = NULL;
 		else if (is_loopback(&address))
-			name = field_string(a->status, "self");
-		else if (json_array_size(field_array(a->status, "servers")) > 1)
-			name = find_address(a->status, &address);
+			name = field_get_string(a->status, "self");
+		else if (json_array_size(field_get_array(a->status, "servers")) > 1)
+			name = find_node_by_address(a->status, &address);
 		/* else: who has no peers shows no address, and the channel knows ours */
 	}
 	if (!name || strlen(name) >= OPERATE_SERVER_SIZE)
 		return failure_set(a->f, FAILURE_URL, "no node has the name or address \"%.64s\"",
 				   target);
 	(void)snprintf(ret, OPERATE_SERVER_SIZE, "%s",
-		       field_is(a->status, "self", name) ? "" : name);
+		       field_equals(a->status, "self", name) ? "" : name);
 	return 0;
 }
 
 /* C:\tmp\script.log, as in the guide's example, is /tmp/script.log here. */
-static int read_log(const struct asked *a, char ret[PATH_MAX])
+static int parse_log_path(const struct plan_input *a, char ret[PATH_MAX])
 {
-	const char *path = json_string_value(given(a->body, "logdir"));
+	const char *path = json_string_value(get_parameter(a->body, "logdir"));
 	bool windows = path && isalpha((unsigned char)*path) && path[1] == ':' &&
 		       (path[2] == '\\' || path[2] == '/');
 	size_t size, n = 0;
@@ -408,7 +408,7 @@ static int read_log(const struct asked *a, char ret[PATH_MAX])
 	if (size >= PATH_MAX)
 		return failure_set(a->f, FAILURE_URL, "\"logdir\" is too long");
 	while (n < size) {
-		size_t k = utf8_printable(path + n, size - n);
+		size_t k = utf8_printable_length(path + n, size - n);
 
 		if (k == 0)
 			return failure_set(a->f, FAILURE_URL,
@@ -423,9 +423,9 @@ static int read_log(const struct asked *a, char ret[PATH_MAX])
 	return 0;
 }
 
-static int plan_script(const struct asked *a, struct operate_plan *plan)
+static int plan_script_run(const struct plan_input *a, struct operate_plan *plan)
 {
-	const json_t *timeout = given(a->body, "timeout");
+	const json_t *timeout = get_parameter(a->body, "timeout");
 	json_int_t timeout_s = timeout ? json_integer_value(timeout) : SCRIPT_S;
 	char server[OPERATE_SERVER_SIZE], log[PATH_MAX];
 	int r;
@@ -433,13 +433,13 @@ static int plan_script(const struct asked *a, struct operate_plan *plan)
 	if (timeout_s < 1 || timeout_s > SCRIPT_MAX_S)
 		return failure_set(a->f, FAILURE_URL, "\"timeout\" must be 1 to %d seconds",
 				   SCRIPT_MAX_S);
-	r = find_runner(a, server);
+	r = find_script_node(a, server);
 	if (r >= 0)
-		r = read_log(a, log);
+		r = parse_log_path(a, log);
 	if (r < 0)
 		return r;
-	r = add_call(plan, a->operation->method,
-		     json_pack("{s:O, s:I, s:s*}", "script", given(a->body, "script"), "timeout_s",
+	r = add_call_to_plan(plan, a->operation->method,
+		     json_pack("{s:O, s:I, s:s*}", "script", get_parameter(a->body, "script"), "timeout_s",
 			       timeout_s, "log", *log ? log : NULL));
 	if (r < 0)
 		return r;
@@ -451,73 +451,73 @@ static int plan_script(const struct asked *a, struct operate_plan *plan)
 /* ---- the table ---- */
 
 static const struct operation operations[ENDPOINT_COUNT_] = {
-	[ENDPOINT_CLUSTER_START] = {"ClusterStart", no_parameters, plan_order, NULL, true},
-	[ENDPOINT_CLUSTER_STOP] = {"ClusterStop", no_parameters, plan_order, NULL, true},
-	[ENDPOINT_CLUSTER_REBOOT] = {"ClusterReboot", no_parameters, plan_order, NULL, true},
-	[ENDPOINT_CLUSTER_SHUTDOWN] = {"ClusterShutdown", no_parameters, plan_order, NULL, true},
-	[ENDPOINT_CLUSTER_SUSPEND] = {"ClusterSuspend", no_parameters, plan_order, NULL, false},
-	[ENDPOINT_CLUSTER_RESUME] = {"ClusterResume", no_parameters, plan_order, NULL, false},
-	[ENDPOINT_RATIO_SET] = {"RatioSet", a_ratio, plan_ratio, NULL, false},
-	[ENDPOINT_RATIO_RESET] = {"RatioReset", no_parameters, plan_order, NULL, false},
-	[ENDPOINT_SERVER_START] = {"ServerStart", no_parameters, plan_order, "server", true},
-	[ENDPOINT_SERVER_STOP] = {"ServerStop", maybe_force, plan_order, "server", true},
-	[ENDPOINT_SERVER_REBOOT] = {"ServerReboot", maybe_force, plan_order, "server", true},
-	[ENDPOINT_SERVER_SHUTDOWN] = {"ServerShutdown", maybe_force, plan_order, "server", true},
-	[ENDPOINT_GROUPS_START] = {"GroupStart", a_target, plan_groups, NULL, true},
-	[ENDPOINT_GROUPS_STOP] = {"GroupStop", a_target, plan_groups, NULL, true},
-	[ENDPOINT_GROUP_START] = {"GroupStart", a_target, plan_order, "group", true},
-	[ENDPOINT_GROUP_STOP] = {"GroupStop", maybe_target, plan_order, "group", true},
-	[ENDPOINT_GROUP_MOVE] = {"GroupMove", maybe_target, plan_order, "group", true},
-	[ENDPOINT_RESOURCE_START] = {"ResourceStart", a_target, plan_order, "resource", true},
-	[ENDPOINT_RESOURCE_STOP] = {"ResourceStop", no_parameters, plan_order, "resource", true},
-	[ENDPOINT_MONITOR_RESUME] = {"MonitorResume", a_target, plan_order, "monitor", false},
-	[ENDPOINT_MONITOR_SUSPEND] = {"MonitorSuspend", a_target, plan_order, "monitor", false},
-	[ENDPOINT_MONITOR_FAIL] = {"MonitorFail", a_target, plan_failure, "monitor", false},
-	[ENDPOINT_MONITOR_UNFAIL] = {"MonitorUnfail", a_target, plan_failure, "monitor", false},
-	[ENDPOINT_SERVER_FAIL] = {"MonitorFail", no_parameters, plan_node_failure, NULL, false},
-	[ENDPOINT_SERVER_UNFAIL] = {"MonitorUnfail", no_parameters, plan_node_failure, NULL, false},
-	[ENDPOINT_SCRIPT_RUN] = {"ScriptRun", a_script, plan_script, NULL, false},
-	[ENDPOINT_FENCE_TEST] = {"FenceTest", no_parameters, plan_fencing, "server", false},
-	[ENDPOINT_FENCE_OFF] = {"FenceOff", no_parameters, plan_fencing, "server", false},
-	[ENDPOINT_FENCE_CONFIRM] = {"FenceConfirm", no_parameters, plan_fencing, "server", false},
+	[ENDPOINT_CLUSTER_START] = {"ClusterStart", no_parameters, plan_single_command, NULL, true},
+	[ENDPOINT_CLUSTER_STOP] = {"ClusterStop", no_parameters, plan_single_command, NULL, true},
+	[ENDPOINT_CLUSTER_REBOOT] = {"ClusterReboot", no_parameters, plan_single_command, NULL, true},
+	[ENDPOINT_CLUSTER_SHUTDOWN] = {"ClusterShutdown", no_parameters, plan_single_command, NULL, true},
+	[ENDPOINT_CLUSTER_SUSPEND] = {"ClusterSuspend", no_parameters, plan_single_command, NULL, false},
+	[ENDPOINT_CLUSTER_RESUME] = {"ClusterResume", no_parameters, plan_single_command, NULL, false},
+	[ENDPOINT_RATIO_SET] = {"RatioSet", ratio_parameters, plan_timeout_ratio, NULL, false},
+	[ENDPOINT_RATIO_RESET] = {"RatioReset", no_parameters, plan_single_command, NULL, false},
+	[ENDPOINT_SERVER_START] = {"ServerStart", no_parameters, plan_single_command, "server", true},
+	[ENDPOINT_SERVER_STOP] = {"ServerStop", force_optional, plan_single_command, "server", true},
+	[ENDPOINT_SERVER_REBOOT] = {"ServerReboot", force_optional, plan_single_command, "server", true},
+	[ENDPOINT_SERVER_SHUTDOWN] = {"ServerShutdown", force_optional, plan_single_command, "server", true},
+	[ENDPOINT_GROUPS_START] = {"GroupStart", target_required, plan_all_groups_on_node, NULL, true},
+	[ENDPOINT_GROUPS_STOP] = {"GroupStop", target_required, plan_all_groups_on_node, NULL, true},
+	[ENDPOINT_GROUP_START] = {"GroupStart", target_required, plan_single_command, "group", true},
+	[ENDPOINT_GROUP_STOP] = {"GroupStop", target_optional, plan_single_command, "group", true},
+	[ENDPOINT_GROUP_MOVE] = {"GroupMove", target_optional, plan_single_command, "group", true},
+	[ENDPOINT_RESOURCE_START] = {"ResourceStart", target_required, plan_single_command, "resource", true},
+	[ENDPOINT_RESOURCE_STOP] = {"ResourceStop", no_parameters, plan_single_command, "resource", true},
+	[ENDPOINT_MONITOR_RESUME] = {"MonitorResume", target_required, plan_single_command, "monitor", false},
+	[ENDPOINT_MONITOR_SUSPEND] = {"MonitorSuspend", target_required, plan_single_command, "monitor", false},
+	[ENDPOINT_MONITOR_FAIL] = {"MonitorFail", target_required, plan_monitor_test_failure, "monitor", false},
+	[ENDPOINT_MONITOR_UNFAIL] = {"MonitorUnfail", target_required, plan_monitor_test_failure, "monitor", false},
+	[ENDPOINT_SERVER_FAIL] = {"MonitorFail", no_parameters, plan_node_test_failure, NULL, false},
+	[ENDPOINT_SERVER_UNFAIL] = {"MonitorUnfail", no_parameters, plan_node_test_failure, NULL, false},
+	[ENDPOINT_SCRIPT_RUN] = {"ScriptRun", script_parameters, plan_script_run, NULL, false},
+	[ENDPOINT_FENCE_TEST] = {"FenceTest", no_parameters, plan_fence_command, "server", false},
+	[ENDPOINT_FENCE_OFF] = {"FenceOff", no_parameters, plan_fence_command, "server", false},
+	[ENDPOINT_FENCE_CONFIRM] = {"FenceConfirm", no_parameters, plan_fence_command, "server", false},
 };
 
-json_t *operate_needs(const struct route *route)
+json_t *operate_required_status(const struct route *route)
 {
-	if (operations[route->endpoint].plan == plan_groups)
+	if (operations[route->endpoint].plan == plan_all_groups_on_node)
 		return json_pack("{s:[s, s]}", "lists", "servers", "groups");
-	if (operations[route->endpoint].plan == plan_node_failure)
+	if (operations[route->endpoint].plan == plan_node_test_failure)
 		return json_pack("{s:[s, s]}", "lists", "servers", "monitors");
-	if (operations[route->endpoint].plan == plan_script)
+	if (operations[route->endpoint].plan == plan_script_run)
 		return json_pack("{s:[s]}", "lists", "servers");
 	return NULL;
 }
 
-int operate_plan(const struct route *route, const json_t *body, const json_t *status,
+int operate_build_plan(const struct route *route, const json_t *body, const json_t *status,
 		 struct operate_plan *ret, struct failure *f)
 {
-	struct asked asked = {.operation = &operations[route->endpoint],
+	struct plan_input input = {.operation = &operations[route->endpoint],
 			      .route = route,
 			      .body = body,
 			      .status = status,
-			      .target = json_string_value(given(body, "target")),
+			      .target = json_string_value(get_parameter(body, "target")),
 			      .f = f};
 	struct operate_plan plan = {0};
 	int r;
 
-	if (!asked.operation->plan)
+	if (!input.operation->plan)
 		return failure_set(f, FAILURE_METHOD, "this path accepts no commands");
-	r = check_parameters(asked.operation->parameters, body, f);
+	r = check_parameters(input.operation->parameters, body, f);
 	if (r >= 0)
-		r = asked.operation->plan(&asked, &plan);
+		r = input.operation->plan(&input, &plan);
 	if (r < 0)
-		operate_plan_done(&plan);
+		operate_plan_cleanup(&plan);
 	else
 		*ret = plan;
 	return r;
 }
 
-void operate_plan_done(struct operate_plan *plan)
+void operate_plan_cleanup(struct operate_plan *plan)
 {
 	for (size_t i = 0; i < plan->n; i++)
 		json_decref(plan->calls[i].parameters);
@@ -530,20 +530,20 @@ void operate_plan_done(struct operate_plan *plan)
 #define AGENT	"io.holdfast.Agent."
 #define VARLINK "org.varlink.service."
 
-static int refused(const json_t *parameters, struct failure *f)
+static int translate_refusal(const json_t *parameters, struct failure *f)
 {
-	const char *answer = field_string(parameters, "answer");
-	const char *message = field_string(parameters, "message");
+	const char *reason = field_get_string(parameters, "answer");
+	const char *message = field_get_string(parameters, "message");
 
-	if (!*answer || !*message)
+	if (!*reason || !*message)
 		return failure_set(f, FAILURE_ANALYZING, "holdfastd refused without a reason");
 	(void)failure_set(f, FAILURE_REFUSED, "%s", message);
-	(void)snprintf(f->reason, sizeof f->reason, "%s", answer);
+	(void)snprintf(f->reason, sizeof f->reason, "%s", reason);
 	return -EINVAL;
 }
 
 /* The agent's name of a parameter is not always that of the guide. */
-static const char *name_of(const char *parameter)
+static const char *to_api_parameter_name(const char *parameter)
 {
 	static const char *const names[][2] = {{"server", "target"},
 					       {"log", "logdir"},
@@ -556,10 +556,10 @@ static const char *name_of(const char *parameter)
 	return parameter;
 }
 
-static int denied(const json_t *parameters, struct failure *f)
+static int translate_permission_error(const json_t *parameters, struct failure *f)
 {
-	bool view = strcmp(field_string(parameters, "needs"), "view") == 0;
-	const char *group = field_string(parameters, "group");
+	bool view = strcmp(field_get_string(parameters, "needs"), "view") == 0;
+	const char *group = field_get_string(parameters, "group");
 
 	return failure_set(
 		f, FAILURE_PROCESSING,
@@ -568,7 +568,7 @@ static int denied(const json_t *parameters, struct failure *f)
 		*group ? group : "holdfast", view ? "view" : "operate");
 }
 
-static const char *key_problem(const char *reason)
+static const char *describe_key_problem(const char *reason)
 {
 	static const char *const problems[][2] = {
 		{"used", "the key was used already: make a new one"},
@@ -583,7 +583,7 @@ static const char *key_problem(const char *reason)
 }
 
 /* Errors that only dialects meet: they have names of their own for these reasons. */
-static bool volume_answer(const char *varlink_error, const json_t *parameters, struct failure *f)
+static bool translate_volume_error(const char *varlink_error, const json_t *parameters, struct failure *f)
 {
 	static const struct {
 		const char *error, *reason, *parameter, *before, *behind;
@@ -600,7 +600,7 @@ static bool volume_answer(const char *varlink_error, const json_t *parameters, s
 
 	if (strcmp(varlink_error, AGENT "KeyRefused") == 0) {
 		(void)failure_set(f, FAILURE_REFUSED, "%s",
-				  key_problem(field_string(parameters, "reason")));
+				  describe_key_problem(field_get_string(parameters, "reason")));
 		(void)snprintf(f->reason, sizeof f->reason, "key-refused");
 		return true;
 	}
@@ -614,12 +614,12 @@ static bool volume_answer(const char *varlink_error, const json_t *parameters, s
 				  errors[i].before, json_integer_value(value), errors[i].behind);
 	else
 		(void)failure_set(f, FAILURE_REFUSED, "%s%s%s", errors[i].before,
-				  field_string(parameters, errors[i].parameter), errors[i].behind);
+				  field_get_string(parameters, errors[i].parameter), errors[i].behind);
 	(void)snprintf(f->reason, sizeof f->reason, "%s", errors[i].reason);
 	return true;
 }
 
-int operate_answer(const char *varlink_error, const json_t *parameters, struct failure *f)
+int operate_translate_error(const char *varlink_error, const json_t *parameters, struct failure *f)
 {
 	static const struct {
 		const char *error, *parameter, *kind;
@@ -631,22 +631,22 @@ int operate_answer(const char *varlink_error, const json_t *parameters, struct f
 	for (size_t i = 0; i < sizeof missing / sizeof *missing; i++)
 		if (strcmp(varlink_error, missing[i].error) == 0)
 			return failure_set(f, FAILURE_URL, "there is no %s \"%s\"", missing[i].kind,
-					   field_string(parameters, missing[i].parameter));
-	if (volume_answer(varlink_error, parameters, f))
+					   field_get_string(parameters, missing[i].parameter));
+	if (translate_volume_error(varlink_error, parameters, f))
 		return -EINVAL;
 	if (strcmp(varlink_error, AGENT "NoSuchEvent") == 0)
 		return failure_set(f, FAILURE_URL, "there is no event %" JSON_INTEGER_FORMAT,
 				   json_integer_value(json_object_get(parameters, "number")));
 	if (strcmp(varlink_error, AGENT "Refused") == 0)
-		return refused(parameters, f);
+		return translate_refusal(parameters, f);
 	if (strcmp(varlink_error, AGENT "PermissionDenied") == 0)
-		return denied(parameters, f);
+		return translate_permission_error(parameters, f);
 	if (strcmp(varlink_error, AGENT "Busy") == 0)
 		return failure_set(f, FAILURE_SENDING,
 				   "the gateway has too many connections to holdfastd");
 	if (strcmp(varlink_error, VARLINK "InvalidParameter") == 0)
 		return failure_set(f, FAILURE_URL, "\"%s\" is not valid",
-				   name_of(field_string(parameters, "parameter")));
+				   to_api_parameter_name(field_get_string(parameters, "parameter")));
 	(void)failure_set(f, FAILURE_ANALYZING, "holdfastd answered with the error %s",
 			  varlink_error);
 	if (strncmp(varlink_error, VARLINK "MethodNot", strlen(VARLINK "MethodNot")) == 0)
@@ -654,17 +654,17 @@ int operate_answer(const char *varlink_error, const json_t *parameters, struct f
 	return -EINVAL;
 }
 
-int operate_fencing_result(const json_t *reply, struct failure *f)
+int operate_check_fence_reply(const json_t *reply, struct failure *f)
 {
-	if (!field_is(reply, "result", "failed"))
+	if (!field_equals(reply, "result", "failed"))
 		return 0;
 	(void)failure_set(f, FAILURE_REFUSED, "no fencing device has confirmed it: %s",
-			  field_string(reply, "text"));
+			  field_get_string(reply, "text"));
 	(void)snprintf(f->reason, sizeof f->reason, "failed");
 	return -EINVAL;
 }
 
-int operate_script_result(const json_t *reply, struct failure *f)
+int operate_check_script_reply(const json_t *reply, struct failure *f)
 {
 	const json_t *code = json_object_get(reply, "exit_code");
 	bool timed_out = json_is_true(json_object_get(reply, "timed_out"));

@@ -10,7 +10,7 @@
 
 /* The body of a POST; none at all is an empty object. *ret is the caller's. -EINVAL: *f says where
  * it is wrong; -ENOMEM. */
-_must_check_ int operate_read_body(const char *text, size_t n, json_t **ret, struct failure *f);
+_must_check_ int operate_parse_body(const char *text, size_t n, json_t **ret, struct failure *f);
 
 #define OPERATE_SERVER_SIZE 46 /* INET6_ADDRSTRLEN */
 
@@ -22,7 +22,7 @@ struct operate_call {
 	const char *user;    /* who gives it, for the events; NULL: the gateway */
 	json_t *parameters;  /* an object */
 	uint64_t timeout_us; /* for its answer */
-	bool wanted;	     /* already: that it is under way is no failure */
+	bool already_requested;	     /* already: that it is under way is no failure */
 };
 
 struct operate_plan {
@@ -32,19 +32,19 @@ struct operate_plan {
 };
 
 /* What a plan has to know of the status: parameters for GetStatus, the caller's. NULL: nothing. */
-json_t *operate_needs(const struct route *route);
+json_t *operate_required_status(const struct route *route);
 /* `body` from operate_read_body(), `status` as in show.h and younger than the request, if it is
  * needed. -EINVAL: *f says why; -ENOMEM. */
-_must_check_ int operate_plan(const struct route *route, const json_t *body, const json_t *status,
+_must_check_ int operate_build_plan(const struct route *route, const json_t *body, const json_t *status,
 			      struct operate_plan *ret, struct failure *f);
-void operate_plan_done(struct operate_plan *plan);
+void operate_plan_cleanup(struct operate_plan *plan);
 
 /* What an error of the agent is for the client; `parameters` as they came with it, or NULL. Always
  * -EINVAL, and *f says it. */
-int operate_answer(const char *varlink_error, const json_t *parameters, struct failure *f);
+int operate_translate_error(const char *varlink_error, const json_t *parameters, struct failure *f);
 /* The reply to ScriptRun. -EINVAL: the script failed, *f says how. */
-_must_check_ int operate_script_result(const json_t *reply, struct failure *f);
+_must_check_ int operate_check_script_reply(const json_t *reply, struct failure *f);
 /* The same of the reply to a test of fencing devices. */
-_must_check_ int operate_fencing_result(const json_t *reply, struct failure *f);
+_must_check_ int operate_check_fence_reply(const json_t *reply, struct failure *f);
 
 #endif

@@ -14,14 +14,14 @@
 #define CALL_US	  (20 * USEC_PER_SEC)
 
 /* Of a call that waits for its end, the reply says how that was. */
-static bool succeeded(const struct operate_call *call, const json_t *reply, struct failure *f)
+static bool did_call_succeed(const struct operate_call *call, const json_t *reply, struct failure *f)
 {
 	if (strcmp(call->method, "ScriptRun") == 0)
-		return operate_script_result(reply, f) >= 0;
-	return operate_fencing_result(reply, f) >= 0;
+		return operate_check_script_reply(reply, f) >= 0;
+	return operate_check_fence_reply(reply, f) >= 0;
 }
 
-static void carry_out(struct gateway *g, const struct operate_plan *plan, struct failure *ret)
+static void execute_plan(struct gateway *g, const struct operate_plan *plan, struct failure *ret)
 {
 	struct failure first = {0}; /* of the calls that were not accepted */
 	size_t done = 0;
@@ -29,78 +29,78 @@ static void carry_out(struct gateway *g, const struct operate_plan *plan, struct
 	for (size_t i = 0; i < plan->n && (plan->any || first.kind == FAILURE_NONE); i++) {
 		const struct operate_call *call = &plan->calls[i];
 		struct failure failure = {0};
-		json_t *reply = ask_agent(g, call, &failure);
+		json_t *reply = rest_call_agent(g, call, &failure);
 
-		if (reply && succeeded(call, reply, &failure))
+		if (reply && did_call_succeed(call, reply, &failure))
 			done++;
 		else if (first.kind == FAILURE_NONE &&
-			 !(call->wanted && strcmp(failure.reason, "busy") == 0))
+			 !(call->already_requested && strcmp(failure.reason, "busy") == 0))
 			first = failure;
 		json_decref(reply);
 	}
 	if (done)
-		status_changed(g);
+		status_cache_invalidate(g);
 	if (!plan->any || !done)
 		*ret = first;
 }
 
 /* Whose agent is asked: a node that is not in the cluster can start, run scripts, and fence. */
-static void choose_node(struct request *r, char ret[OPERATE_SERVER_SIZE])
+static void choose_target_node(struct request *r, char ret[OPERATE_SERVER_SIZE])
 {
 	enum endpoint endpoint = r->route.endpoint;
 
 	*ret = '\0';
 	if (endpoint != ENDPOINT_CLUSTER_START && endpoint != ENDPOINT_SERVER_START &&
 	    endpoint < ENDPOINT_SCRIPT_RUN)
-		status_member(r->gateway, ret);
+		status_cache_get_member(r->gateway, ret);
 }
 
 /* `needs`: what has to be known of the status. */
-static void plan_and_do(struct request *r, json_t *needs)
+static void plan_and_execute(struct request *r, json_t *needs)
 {
 	struct operate_call call = {
 		.method = "GetStatus", .parameters = needs, .timeout_us = STATUS_US};
-	char user[IDENTIFY_USER_SIZE];
+	char user[AUTH_USER_SIZE];
 	struct operate_plan plan = {0};
 	json_t *body = NULL, *status = NULL;
-	int e = operate_read_body(r->body, r->received, &body, &r->failure);
+	int e = operate_parse_body(r->body, r->received, &body, &r->failure);
 
-	choose_node(r, call.server);
+	choose_target_node(r, call.server);
 	if (e >= 0 && needs)
-		status = status_ask(r->gateway, &call, &r->failure);
+		status = status_fetch_from_agent(r->gateway, &call, &r->failure);
 	if (e >= 0 && r->failure.kind == FAILURE_NONE)
-		e = operate_plan(&r->route, body, status, &plan, &r->failure);
+		e = operate_build_plan(&r->route, body, status, &plan, &r->failure);
 	if (e == -ENOMEM)
 		(void)failure_set(&r->failure, FAILURE_PROCESSING, "out of memory");
-	(void)identify_user(r, user);
+	(void)auth_format_user_name(r, user);
 	for (size_t i = 0; i < plan.n; i++) {
 		plan.calls[i].user = user;
 		if (*call.server)
 			memcpy(plan.calls[i].server, call.server, sizeof call.server);
 	}
 	if (r->failure.kind == FAILURE_NONE)
-		carry_out(r->gateway, &plan, &r->failure);
-	operate_plan_done(&plan);
+		execute_plan(r->gateway, &plan, &r->failure);
+	operate_plan_cleanup(&plan);
 	json_decref(status);
 	json_decref(body);
 }
 
-void order_run(struct request *r)
+void rest_run_operation(struct request *r)
 {
-	json_t *needs = operate_needs(&r->route);
+	json_t *needs = operate_required_status(&r->route);
 	struct gateway *g = r->gateway;
 
-	if (g->n_orders >= ORDERS_MAX) {
+	if (g->n_operations >= REST_OPERATIONS_MAX) {
 		(void)failure_set(&r->failure, FAILURE_FULL, "too many operations are under way");
 	} else {
-		g->n_orders++;
-		plan_and_do(r, needs);
-		g->n_orders--;
+		g->n_operations++;
+		plan_and_execute(r, needs);
+		g->n_operations--;
 	}
 	json_decref(needs);
 }
 
-bool order_may(struct request *r)
+bool rest_check_may_operate(struct request *r)
 {
 	if (r->login & LOGIN_MAY_OPERATE)
 		return true;
@@ -110,39 +110,39 @@ bool order_may(struct request *r)
 }
 
 /* For each source of its own: else one that knocks all the time would hide what others do. */
-static bool may_say(struct gateway *g, const struct sockaddr_storage *address,
+static bool may_log_rejection(struct gateway *g, const struct sockaddr_storage *address,
 		    unsigned int *ret_suppressed)
 {
-	struct source source = source_of(address);
-	struct refusals *found = &g->refusals[0];
+	struct client_source source = client_source_from_address(address);
+	struct reject_log *found = &g->reject_logs[0];
 
-	for (struct refusals *f = g->refusals; f < g->refusals + REFUSALS_MAX; f++) {
-		if (source_equal(&f->source, &source)) {
+	for (struct reject_log *f = g->reject_logs; f < g->reject_logs + REJECT_LOG_SOURCES; f++) {
+		if (client_source_equal(&f->source, &source)) {
 			found = f;
 			break;
 		}
 		if (f->limit.window_start_us < found->limit.window_start_us)
 			found = f;
 	}
-	if (!source_equal(&found->source, &source))
-		*found = (struct refusals){.source = source};
-	return log_ratelimit(&found->limit, clock_boot().us, ret_suppressed);
+	if (!client_source_equal(&found->source, &source))
+		*found = (struct reject_log){.source = source};
+	return log_ratelimit(&found->limit, clock_boottime().us, ret_suppressed);
 }
 
-void order_log(const struct request *r, const char *what)
+void rest_log_operation(const struct request *r, const char *operation)
 {
-	unsigned int left_out = 0;
-	bool known = r->route.right != RIGHT_NONE || *r->user; /* else a name was not looked at */
-	char user[IDENTIFY_USER_SIZE], source[INET6_ADDRSTRLEN];
+	unsigned int suppressed = 0;
+	bool known = r->route.right != PERMISSION_NONE || *r->user; /* else a name was not looked at */
+	char user[AUTH_USER_SIZE], source[INET6_ADDRSTRLEN];
 
-	address_text_unmapped(&r->connection->address, source);
+	address_format_unmapped(&r->connection->address, source);
 	if (r->failure.kind != FAILURE_NONE &&
-	    !may_say(r->gateway, &r->connection->address, &left_out))
+	    !may_log_rejection(r->gateway, &r->connection->address, &suppressed))
 		return;
-	if (left_out)
-		log_info("%u more orders from %s were refused", left_out, source);
-	log_info("%s by %s%s from %s: %s%s%s", what, known ? "user " : "anybody",
-		 known ? identify_user(r, user) : "", source,
+	if (suppressed)
+		log_info("%u more orders from %s were refused", suppressed, source);
+	log_info("%s by %s%s from %s: %s%s%s", operation, known ? "user " : "anybody",
+		 known ? auth_format_user_name(r, user) : "", source,
 		 r->failure.kind == FAILURE_NONE ? "accepted" : "refused",
 		 *r->failure.detail ? ": " : "", r->failure.detail);
 }
@@ -150,33 +150,33 @@ void order_log(const struct request *r, const char *what)
 /* ---- dialects ---- */
 
 /* Without parameters a call would be about something else. */
-static bool has_parameters(struct request *r, const json_t *parameters)
+static bool check_parameters_allocated(struct request *r, const json_t *parameters)
 {
 	if (!parameters)
 		(void)failure_set(&r->failure, FAILURE_PROCESSING, "out of memory");
 	return parameters;
 }
 
-json_t *order_ask(struct request *r, const char *method, json_t *parameters)
+json_t *rest_query_member(struct request *r, const char *method, json_t *parameters)
 {
 	struct operate_call call = {
 		.method = method, .parameters = parameters, .timeout_us = CALL_US};
 	json_t *reply;
 
-	if (!has_parameters(r, parameters))
+	if (!check_parameters_allocated(r, parameters))
 		return NULL;
-	status_member(r->gateway, call.server);
-	reply = ask_question(r->gateway, &call, &r->failure);
+	status_cache_get_member(r->gateway, call.server);
+	reply = rest_query_agent(r->gateway, &call, &r->failure);
 	json_decref(parameters);
 	return reply;
 }
 
-json_t *order_give(struct request *r, const char *method, json_t *parameters)
+json_t *rest_send_command(struct request *r, const char *method, json_t *parameters)
 {
-	return order_give_for(r, method, parameters, CALL_US);
+	return rest_send_command_timeout(r, method, parameters, CALL_US);
 }
 
-json_t *order_give_for(struct request *r, const char *method, json_t *parameters,
+json_t *rest_send_command_timeout(struct request *r, const char *method, json_t *parameters,
 		       uint64_t timeout_us)
 {
 	struct operate_call call = {
@@ -184,24 +184,24 @@ json_t *order_give_for(struct request *r, const char *method, json_t *parameters
 	struct gateway *g = r->gateway;
 	json_t *reply = NULL;
 
-	if (!has_parameters(r, parameters))
+	if (!check_parameters_allocated(r, parameters))
 		return NULL;
-	if (g->n_orders >= ORDERS_MAX) {
+	if (g->n_operations >= REST_OPERATIONS_MAX) {
 		(void)failure_set(&r->failure, FAILURE_FULL, "too many operations are under way");
 	} else {
-		g->n_orders++;
-		status_member(g, call.server);
-		reply = ask_agent(g, &call, &r->failure);
-		g->n_orders--;
-		status_changed(g);
+		g->n_operations++;
+		status_cache_get_member(g, call.server);
+		reply = rest_call_agent(g, &call, &r->failure);
+		g->n_operations--;
+		status_cache_invalidate(g);
 	}
 	json_decref(parameters);
 	return reply;
 }
 
-void order_pause(int ms)
+void rest_sleep_unlocked(int ms)
 {
-	gateway_leave();
+	gateway_unlock();
 	(void)poll(NULL, 0, ms);
-	gateway_enter();
+	gateway_lock();
 }

@@ -40,25 +40,25 @@ static const struct page_file {
 	{NULL, NULL, NULL},
 };
 
-static const char *header_of(const struct request *r, const char *name)
+static const char *get_header_or_empty(const struct request *r, const char *name)
 {
 	const char *value = MHD_lookup_connection_value(r->http, MHD_HEADER_KIND, name);
 
 	return value ? value : "";
 }
 
-static const char *scheme_of(const struct request *r)
+static const char *get_url_scheme(const struct request *r)
 {
 	return r->gateway->config->https ? "https" : "http";
 }
 
 /* Nothing runs but our own files, nothing is sent but to the gateways of this cluster, and nobody
  * can put the page into one of his own. */
-static void add_policy(struct request *r, struct MHD_Response *response)
+static void add_security_headers(struct request *r, struct MHD_Response *response)
 {
-	char policy[POLICY_SIZE], url[NEIGHBOUR_SIZE];
+	char policy[POLICY_SIZE], url[PEER_URL_SIZE];
 	struct failure ignored;
-	const json_t *status = status_get(r->gateway, true, &ignored), *server;
+	const json_t *status = status_cache_get(r->gateway, true, &ignored), *server;
 	size_t n = (size_t)snprintf(policy, sizeof policy,
 				    "default-src 'none'; script-src 'self'; style-src 'self'; "
 				    "img-src 'self'; base-uri 'none'; form-action 'none'; "
@@ -66,9 +66,9 @@ static void add_policy(struct request *r, struct MHD_Response *response)
 				    "trusted-types 'none'; connect-src 'self'");
 
 	field_each (server, status, "servers")
-		if (!field_bool(server, "self") &&
-		    neighbour_url(status, scheme_of(r), header_of(r, MHD_HTTP_HEADER_HOST),
-				  field_string(server, "name"), url) &&
+		if (!field_get_bool(server, "self") &&
+		    peer_origin_build_url(status, get_url_scheme(r), get_header_or_empty(r, MHD_HTTP_HEADER_HOST),
+				  field_get_string(server, "name"), url) &&
 		    n + strlen(url) + 1 < sizeof policy)
 			n += (size_t)snprintf(policy + n, sizeof policy - n, " %s", url);
 	(void)MHD_add_response_header(response, "Content-Security-Policy", policy);
@@ -77,7 +77,7 @@ static void add_policy(struct request *r, struct MHD_Response *response)
 	(void)MHD_add_response_header(response, "Cross-Origin-Opener-Policy", "same-origin");
 }
 
-struct MHD_Response *page_reply(struct request *r)
+struct MHD_Response *web_ui_serve_file(struct request *r)
 {
 	const struct page_file *f = files;
 	struct MHD_Response *response;
@@ -91,7 +91,7 @@ struct MHD_Response *page_reply(struct request *r)
 		return NULL;
 	}
 	(void)snprintf(tag, sizeof tag, "\"%08x\"", crc32c(0, f->text, strlen(f->text)));
-	same = strcmp(header_of(r, MHD_HTTP_HEADER_IF_NONE_MATCH), tag) == 0;
+	same = strcmp(get_header_or_empty(r, MHD_HTTP_HEADER_IF_NONE_MATCH), tag) == 0;
 	response = MHD_create_response_from_buffer(same ? 0 : strlen(f->text), (void *)f->text,
 						   MHD_RESPMEM_PERSISTENT);
 	if (!response)
@@ -101,23 +101,23 @@ struct MHD_Response *page_reply(struct request *r)
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_ETAG, tag);
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-cache");
 	if (!*f->name)
-		add_policy(r, response);
+		add_security_headers(r, response);
 	return response;
 }
 
 /* ---- login ---- */
 
-static json_t *pages(struct request *r)
+static json_t *list_node_ui_urls(struct request *r)
 {
 	struct failure ignored;
-	const json_t *status = status_get(r->gateway, true, &ignored), *server;
+	const json_t *status = status_cache_get(r->gateway, true, &ignored), *server;
 	json_t *rows = json_array();
-	char url[NEIGHBOUR_SIZE];
+	char url[PEER_URL_SIZE];
 
 	field_each (server, status, "servers") {
-		const char *name = field_string(server, "name");
+		const char *name = field_get_string(server, "name");
 
-		if (neighbour_url(status, scheme_of(r), header_of(r, MHD_HTTP_HEADER_HOST), name,
+		if (peer_origin_build_url(status, get_url_scheme(r), get_header_or_empty(r, MHD_HTTP_HEADER_HOST), name,
 				  url))
 			(void)json_array_append_new(
 				rows, json_pack("{s:s, s:s}", "node", name, "url", url));
@@ -125,71 +125,71 @@ static json_t *pages(struct request *r)
 	return rows;
 }
 
-void page_login(struct request *r)
+void web_ui_issue_token(struct request *r)
 {
 	uint64_t until_s = clock_wall_us() / USEC_PER_SEC + LOGIN_S;
-	char user[IDENTIFY_USER_SIZE], token[SEAL_TEXT_SIZE];
+	char user[AUTH_USER_SIZE], token[TOKEN_TEXT_SIZE];
 
-	if (identify_seal(r, until_s, token) < 0) {
+	if (auth_create_token(r, until_s, token) < 0) {
 		(void)failure_set(&r->failure, FAILURE_PROCESSING, "the login cannot be encrypted");
 		return;
 	}
 	r->result = json_pack("{s:s, s:s, s:b, s:i, s:o}", "token", token, "user",
-			      identify_user(r, user), "may_operate",
+			      auth_format_user_name(r, user), "may_operate",
 			      (r->login & LOGIN_MAY_OPERATE) != 0, "seconds", LOGIN_S, "pages",
-			      pages(r));
+			      list_node_ui_urls(r));
 	explicit_bzero(token, sizeof token);
 }
 
 /* ---- pages that ask ---- */
 
 /* In a page of another site, and not followed as a link. */
-static bool is_embedded(const struct request *r)
+static bool is_cross_site_embed(const struct request *r)
 {
-	return strcmp(header_of(r, "Sec-Fetch-Site"), "cross-site") == 0 &&
-	       strcmp(header_of(r, "Sec-Fetch-Mode"), "navigate") != 0;
+	return strcmp(get_header_or_empty(r, "Sec-Fetch-Site"), "cross-site") == 0 &&
+	       strcmp(get_header_or_empty(r, "Sec-Fetch-Mode"), "navigate") != 0;
 }
 
 /*
  * Browsers say whose page sends a request. They also send a password that was typed once along with
  * requests of foreign pages, which could give orders so.
  */
-void page_check_origin(struct request *r)
+void web_ui_check_origin(struct request *r)
 {
-	const char *origin = header_of(r, MHD_HTTP_HEADER_ORIGIN);
-	const char *host = header_of(r, MHD_HTTP_HEADER_HOST);
-	enum neighbour_kind kind = NEIGHBOUR_SELF;
+	const char *origin = get_header_or_empty(r, MHD_HTTP_HEADER_ORIGIN);
+	const char *host = get_header_or_empty(r, MHD_HTTP_HEADER_HOST);
+	enum origin_kind kind = ORIGIN_SELF;
 	struct failure ignored;
 
-	if (!*origin && is_embedded(r)) /* as a picture, which costs us as much */
-		kind = NEIGHBOUR_STRANGER;
+	if (!*origin && is_cross_site_embed(r)) /* as a picture, which costs us as much */
+		kind = ORIGIN_FOREIGN;
 	else if (*origin)
-		kind = neighbour_kind(NULL, scheme_of(r), host, origin);
-	if (kind == NEIGHBOUR_STRANGER)
-		kind = neighbour_kind(status_get(r->gateway, true, &ignored), scheme_of(r), host,
+		kind = peer_origin_classify(NULL, get_url_scheme(r), host, origin);
+	if (kind == ORIGIN_FOREIGN)
+		kind = peer_origin_classify(status_cache_get(r->gateway, true, &ignored), get_url_scheme(r), host,
 				      origin);
-	if (kind == NEIGHBOUR_STRANGER)
+	if (kind == ORIGIN_FOREIGN)
 		(void)failure_set(&r->failure, FAILURE_RIGHT,
 				  "pages of other sites may not ask this cluster");
-	r->neighbour = kind == NEIGHBOUR_NODE;
-	r->asks_first = r->neighbour && strcmp(r->method, MHD_HTTP_METHOD_OPTIONS) == 0;
+	r->from_peer_ui = kind == ORIGIN_PEER;
+	r->is_preflight = r->from_peer_ui && strcmp(r->method, MHD_HTTP_METHOD_OPTIONS) == 0;
 }
 
-void page_add_headers(const struct request *r, struct MHD_Response *response)
+void web_ui_add_cors_headers(const struct request *r, struct MHD_Response *response)
 {
 	(void)MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
-	if (!r->neighbour)
+	if (!r->from_peer_ui)
 		return;
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_ACCESS_CONTROL_ALLOW_ORIGIN,
-				      header_of(r, MHD_HTTP_HEADER_ORIGIN));
+				      get_header_or_empty(r, MHD_HTTP_HEADER_ORIGIN));
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_VARY, MHD_HTTP_HEADER_ORIGIN);
-	if (!r->asks_first)
+	if (!r->is_preflight)
 		return;
 	(void)MHD_add_response_header(response, "Access-Control-Allow-Headers", ALLOWED);
 	(void)MHD_add_response_header(response, "Access-Control-Max-Age", "600");
 }
 
-struct MHD_Response *page_allow(struct request *r)
+struct MHD_Response *web_ui_accept_preflight(struct request *r)
 {
 	r->status = MHD_HTTP_NO_CONTENT;
 	return MHD_create_response_from_buffer(0, NULL, MHD_RESPMEM_PERSISTENT);

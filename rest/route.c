@@ -12,66 +12,66 @@ static const struct endpoint_row {
 	enum endpoint endpoint;
 	const char *method, *path;
 	unsigned int since; /* minor version of the API; our own are in all of them */
-	enum right right;
-} rows[] = {
-	{ENDPOINT_CLUSTER, "GET", API "cluster", 0, RIGHT_READ},
-	{ENDPOINT_RATIO, "GET", API "cluster/toratio", 2, RIGHT_READ},
-	{ENDPOINT_SERVERS, "GET", API "servers", 0, RIGHT_READ},
-	{ENDPOINT_SERVERS, "GET", API "servers/*", 0, RIGHT_READ},
-	{ENDPOINT_GROUPS, "GET", API "groups", 0, RIGHT_READ},
-	{ENDPOINT_GROUPS, "GET", API "groups/*", 0, RIGHT_READ},
-	{ENDPOINT_RESOURCES, "GET", API "resources", 0, RIGHT_READ},
-	{ENDPOINT_RESOURCES, "GET", API "resources/*", 0, RIGHT_READ},
-	{ENDPOINT_MONITORS, "GET", API "monitors", 0, RIGHT_READ},
-	{ENDPOINT_MONITORS, "GET", API "monitors/*", 0, RIGHT_READ},
-	{ENDPOINT_UPTIMES, "GET", API "metrics/groups/uptime", 3, RIGHT_READ},
-	{ENDPOINT_UPTIMES, "GET", API "metrics/groups/*/uptime", 3, RIGHT_READ},
-	{ENDPOINT_APPLIED, "GET", API "metrics/config/last-applied-date", 3, RIGHT_READ},
-	{ENDPOINT_EVENTS, "GET", API "events", 0, RIGHT_READ},
-	{ENDPOINT_EXPLAIN, "GET", API "explain", 0, RIGHT_READ},
-	{ENDPOINT_FAILOVERS, "GET", API "failovers", 0, RIGHT_READ},
-	{ENDPOINT_STATUS, "GET", API "status", 0, RIGHT_READ},
-	{ENDPOINT_SIMULATE, "GET", API "simulate", 0, RIGHT_READ},
-	{ENDPOINT_LOGIN, "GET", API "login", 0, RIGHT_READ},
-	{ENDPOINT_METRICS, "GET", "/metrics", 0, RIGHT_READ},
-	{ENDPOINT_HEALTH, "GET", "/healthz", 0, RIGHT_NONE},
-	{ENDPOINT_OPENAPI, "GET", "/openapi.json", 0, RIGHT_NONE},
-	{ENDPOINT_PAGE, "GET", "/", 0, RIGHT_NONE},
-	{ENDPOINT_PAGE, "GET", "/page/*", 0, RIGHT_NONE},
+	enum permission right;
+} routes[] = {
+	{ENDPOINT_CLUSTER, "GET", API "cluster", 0, PERMISSION_READ},
+	{ENDPOINT_RATIO, "GET", API "cluster/toratio", 2, PERMISSION_READ},
+	{ENDPOINT_SERVERS, "GET", API "servers", 0, PERMISSION_READ},
+	{ENDPOINT_SERVERS, "GET", API "servers/*", 0, PERMISSION_READ},
+	{ENDPOINT_GROUPS, "GET", API "groups", 0, PERMISSION_READ},
+	{ENDPOINT_GROUPS, "GET", API "groups/*", 0, PERMISSION_READ},
+	{ENDPOINT_RESOURCES, "GET", API "resources", 0, PERMISSION_READ},
+	{ENDPOINT_RESOURCES, "GET", API "resources/*", 0, PERMISSION_READ},
+	{ENDPOINT_MONITORS, "GET", API "monitors", 0, PERMISSION_READ},
+	{ENDPOINT_MONITORS, "GET", API "monitors/*", 0, PERMISSION_READ},
+	{ENDPOINT_UPTIMES, "GET", API "metrics/groups/uptime", 3, PERMISSION_READ},
+	{ENDPOINT_UPTIMES, "GET", API "metrics/groups/*/uptime", 3, PERMISSION_READ},
+	{ENDPOINT_APPLIED, "GET", API "metrics/config/last-applied-date", 3, PERMISSION_READ},
+	{ENDPOINT_EVENTS, "GET", API "events", 0, PERMISSION_READ},
+	{ENDPOINT_EXPLAIN, "GET", API "explain", 0, PERMISSION_READ},
+	{ENDPOINT_FAILOVERS, "GET", API "failovers", 0, PERMISSION_READ},
+	{ENDPOINT_STATUS, "GET", API "status", 0, PERMISSION_READ},
+	{ENDPOINT_SIMULATE, "GET", API "simulate", 0, PERMISSION_READ},
+	{ENDPOINT_LOGIN, "GET", API "login", 0, PERMISSION_READ},
+	{ENDPOINT_METRICS, "GET", "/metrics", 0, PERMISSION_READ},
+	{ENDPOINT_HEALTH, "GET", "/healthz", 0, PERMISSION_NONE},
+	{ENDPOINT_OPENAPI, "GET", "/openapi.json", 0, PERMISSION_NONE},
+	{ENDPOINT_PAGE, "GET", "/", 0, PERMISSION_NONE},
+	{ENDPOINT_PAGE, "GET", "/page/*", 0, PERMISSION_NONE},
 
-	{ENDPOINT_CLUSTER_START, "POST", API "cluster/start", 0, RIGHT_OPERATE},
-	{ENDPOINT_CLUSTER_STOP, "POST", API "cluster/stop", 0, RIGHT_OPERATE},
-	{ENDPOINT_CLUSTER_REBOOT, "POST", API "cluster/reboot", 0, RIGHT_OPERATE},
-	{ENDPOINT_CLUSTER_SHUTDOWN, "POST", API "cluster/shutdown", 0, RIGHT_OPERATE},
-	{ENDPOINT_CLUSTER_SUSPEND, "POST", API "cluster/suspend", 0, RIGHT_OPERATE},
-	{ENDPOINT_CLUSTER_RESUME, "POST", API "cluster/resume", 0, RIGHT_OPERATE},
-	{ENDPOINT_RATIO_SET, "POST", API "cluster/toratio/set", 2, RIGHT_OPERATE},
-	{ENDPOINT_RATIO_RESET, "POST", API "cluster/toratio/reset", 2, RIGHT_OPERATE},
-	{ENDPOINT_SERVER_START, "POST", API "servers/*/start", 0, RIGHT_OPERATE},
-	{ENDPOINT_SERVER_STOP, "POST", API "servers/*/stop", 0, RIGHT_OPERATE},
-	{ENDPOINT_SERVER_REBOOT, "POST", API "servers/*/reboot", 0, RIGHT_OPERATE},
-	{ENDPOINT_SERVER_SHUTDOWN, "POST", API "servers/*/shutdown", 0, RIGHT_OPERATE},
-	{ENDPOINT_GROUPS_START, "POST", API "groups/start", 0, RIGHT_OPERATE},
-	{ENDPOINT_GROUPS_STOP, "POST", API "groups/stop", 0, RIGHT_OPERATE},
-	{ENDPOINT_GROUP_START, "POST", API "groups/*/start", 0, RIGHT_OPERATE},
-	{ENDPOINT_GROUP_STOP, "POST", API "groups/*/stop", 0, RIGHT_OPERATE},
-	{ENDPOINT_GROUP_MOVE, "POST", API "groups/*/move", 0, RIGHT_OPERATE},
-	{ENDPOINT_RESOURCE_START, "POST", API "resources/*/start", 0, RIGHT_OPERATE},
-	{ENDPOINT_RESOURCE_STOP, "POST", API "resources/*/stop", 0, RIGHT_OPERATE},
-	{ENDPOINT_MONITOR_RESUME, "POST", API "monitors/*/resume", 0, RIGHT_OPERATE},
-	{ENDPOINT_MONITOR_SUSPEND, "POST", API "monitors/*/suspend", 0, RIGHT_OPERATE},
-	{ENDPOINT_MONITOR_FAIL, "POST", API "monitors/*/dummy-failure/start", 3, RIGHT_OPERATE},
-	{ENDPOINT_MONITOR_UNFAIL, "POST", API "monitors/*/dummy-failure/stop", 3, RIGHT_OPERATE},
-	{ENDPOINT_SERVER_FAIL, "POST", API "servers/*/dummy-failure/start", 3, RIGHT_OPERATE},
-	{ENDPOINT_SERVER_UNFAIL, "POST", API "servers/*/dummy-failure/stop", 3, RIGHT_OPERATE},
-	{ENDPOINT_SCRIPT_RUN, "POST", API "scripts/run", 2, RIGHT_OPERATE},
-	{ENDPOINT_FENCE_TEST, "POST", API "servers/*/fence/test", 0, RIGHT_OPERATE},
-	{ENDPOINT_FENCE_OFF, "POST", API "servers/*/fence/off", 0, RIGHT_OPERATE},
-	{ENDPOINT_FENCE_CONFIRM, "POST", API "servers/*/fence/confirm", 0, RIGHT_OPERATE},
+	{ENDPOINT_CLUSTER_START, "POST", API "cluster/start", 0, PERMISSION_OPERATE},
+	{ENDPOINT_CLUSTER_STOP, "POST", API "cluster/stop", 0, PERMISSION_OPERATE},
+	{ENDPOINT_CLUSTER_REBOOT, "POST", API "cluster/reboot", 0, PERMISSION_OPERATE},
+	{ENDPOINT_CLUSTER_SHUTDOWN, "POST", API "cluster/shutdown", 0, PERMISSION_OPERATE},
+	{ENDPOINT_CLUSTER_SUSPEND, "POST", API "cluster/suspend", 0, PERMISSION_OPERATE},
+	{ENDPOINT_CLUSTER_RESUME, "POST", API "cluster/resume", 0, PERMISSION_OPERATE},
+	{ENDPOINT_RATIO_SET, "POST", API "cluster/toratio/set", 2, PERMISSION_OPERATE},
+	{ENDPOINT_RATIO_RESET, "POST", API "cluster/toratio/reset", 2, PERMISSION_OPERATE},
+	{ENDPOINT_SERVER_START, "POST", API "servers/*/start", 0, PERMISSION_OPERATE},
+	{ENDPOINT_SERVER_STOP, "POST", API "servers/*/stop", 0, PERMISSION_OPERATE},
+	{ENDPOINT_SERVER_REBOOT, "POST", API "servers/*/reboot", 0, PERMISSION_OPERATE},
+	{ENDPOINT_SERVER_SHUTDOWN, "POST", API "servers/*/shutdown", 0, PERMISSION_OPERATE},
+	{ENDPOINT_GROUPS_START, "POST", API "groups/start", 0, PERMISSION_OPERATE},
+	{ENDPOINT_GROUPS_STOP, "POST", API "groups/stop", 0, PERMISSION_OPERATE},
+	{ENDPOINT_GROUP_START, "POST", API "groups/*/start", 0, PERMISSION_OPERATE},
+	{ENDPOINT_GROUP_STOP, "POST", API "groups/*/stop", 0, PERMISSION_OPERATE},
+	{ENDPOINT_GROUP_MOVE, "POST", API "groups/*/move", 0, PERMISSION_OPERATE},
+	{ENDPOINT_RESOURCE_START, "POST", API "resources/*/start", 0, PERMISSION_OPERATE},
+	{ENDPOINT_RESOURCE_STOP, "POST", API "resources/*/stop", 0, PERMISSION_OPERATE},
+	{ENDPOINT_MONITOR_RESUME, "POST", API "monitors/*/resume", 0, PERMISSION_OPERATE},
+	{ENDPOINT_MONITOR_SUSPEND, "POST", API "monitors/*/suspend", 0, PERMISSION_OPERATE},
+	{ENDPOINT_MONITOR_FAIL, "POST", API "monitors/*/dummy-failure/start", 3, PERMISSION_OPERATE},
+	{ENDPOINT_MONITOR_UNFAIL, "POST", API "monitors/*/dummy-failure/stop", 3, PERMISSION_OPERATE},
+	{ENDPOINT_SERVER_FAIL, "POST", API "servers/*/dummy-failure/start", 3, PERMISSION_OPERATE},
+	{ENDPOINT_SERVER_UNFAIL, "POST", API "servers/*/dummy-failure/stop", 3, PERMISSION_OPERATE},
+	{ENDPOINT_SCRIPT_RUN, "POST", API "scripts/run", 2, PERMISSION_OPERATE},
+	{ENDPOINT_FENCE_TEST, "POST", API "servers/*/fence/test", 0, PERMISSION_OPERATE},
+	{ENDPOINT_FENCE_OFF, "POST", API "servers/*/fence/off", 0, PERMISSION_OPERATE},
+	{ENDPOINT_FENCE_CONFIRM, "POST", API "servers/*/fence/confirm", 0, PERMISSION_OPERATE},
 };
 
 /* One slash behind the path is let pass, as by the servers that clients of this API know. */
-bool route_matches(const char *pattern, const char *path, struct route_part *ret_name)
+bool route_path_matches(const char *pattern, const char *path, struct route_part *ret_name)
 {
 	for (; *pattern; pattern++) {
 		if (*pattern != '*') {
@@ -88,38 +88,38 @@ bool route_matches(const char *pattern, const char *path, struct route_part *ret
 }
 
 /* No path has two rows of one method. */
-static const struct endpoint_row *look_up(const char *method, const char *path,
+static const struct endpoint_row *find_route_entry(const char *method, const char *path,
 					  struct route_part *ret_name)
 {
-	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+	for (size_t i = 0; i < sizeof routes / sizeof *routes; i++) {
 		*ret_name = (struct route_part){"", 0};
-		if (strcmp(rows[i].method, method) == 0 &&
-		    route_matches(rows[i].path, path, ret_name))
-			return &rows[i];
+		if (strcmp(routes[i].method, method) == 0 &&
+		    route_path_matches(routes[i].path, path, ret_name))
+			return &routes[i];
 	}
 	return NULL;
 }
 
-static int refuse_later(struct failure *f, unsigned int since, unsigned int version)
+static int reject_newer_api_feature(struct failure *f, unsigned int since, unsigned int version)
 {
 	return failure_set(f, FAILURE_URL,
 			   "this came with version 1.%u of the API; here version 1.%u is served",
 			   since, version);
 }
 
-static int take_name(const struct route_part *part, struct route *route, struct failure *f)
+static int parse_route_object_name(const struct route_part *part, struct route *route, struct failure *f)
 {
 	if (part->n < sizeof route->name) {
 		memcpy(route->name, part->text, part->n);
 		route->name[part->n] = '\0';
-		if (part->n == 0 || parse_name(route->name) >= 0)
+		if (part->n == 0 || parse_object_name(route->name) >= 0)
 			return 0;
 	}
 	return failure_set(f, FAILURE_URL, "\"%.*s\" cannot be a name", (int)part->n, part->text);
 }
 
 /* The guide has `name` for lists only; of one object it is no less clear. */
-static int take_select(const struct route_request *request, struct route *route, struct failure *f)
+static int parse_select_parameter(const struct route_request *request, struct route *route, struct failure *f)
 {
 	bool objects = route->endpoint >= ENDPOINT_SERVERS && route->endpoint <= ENDPOINT_MONITORS;
 	const char *select = request->select;
@@ -136,12 +136,12 @@ static int take_select(const struct route_request *request, struct route *route,
 	if (!*route->name)
 		return failure_set(f, FAILURE_URL, "select=resources needs the name of a group");
 	if (request->version < 1)
-		return refuse_later(f, 1, request->version);
+		return reject_newer_api_feature(f, 1, request->version);
 	route->select = SELECT_RESOURCES;
 	return 0;
 }
 
-int route_find(const struct route_request *request, struct route *ret, struct failure *f)
+int route_resolve_request(const struct route_request *request, struct route *ret, struct failure *f)
 {
 	bool post = strcmp(request->method, "POST") == 0;
 	const struct endpoint_row *row, *known;
@@ -151,25 +151,25 @@ int route_find(const struct route_request *request, struct route *ret, struct fa
 
 	if (!post && strcmp(request->method, "GET") != 0)
 		return failure_set(f, FAILURE_METHOD, "there are only GET and POST");
-	known = row = look_up(request->method, request->path, &name);
+	known = row = find_route_entry(request->method, request->path, &name);
 	if (!row)
-		known = look_up(post ? "GET" : "POST", request->path, &name);
+		known = find_route_entry(post ? "GET" : "POST", request->path, &name);
 	if (!known)
 		return failure_set(f, FAILURE_URL, "there is no path \"%s\"", request->path);
 	if (known->since > request->version)
-		return refuse_later(f, known->since, request->version);
+		return reject_newer_api_feature(f, known->since, request->version);
 	if (!row)
 		return failure_set(f, FAILURE_METHOD, "this path takes only %s", known->method);
 	route = (struct route){.endpoint = row->endpoint, .right = row->right};
-	r = take_name(&name, &route, f);
+	r = parse_route_object_name(&name, &route, f);
 	if (r >= 0)
-		r = take_select(request, &route, f);
+		r = parse_select_parameter(request, &route, f);
 	if (r >= 0)
 		*ret = route;
 	return r;
 }
 
-bool route_takes(enum endpoint endpoint, const char *parameter)
+bool route_accepts_parameter(enum endpoint endpoint, const char *parameter)
 {
 	static const struct {
 		enum endpoint first, last;
@@ -196,11 +196,11 @@ bool route_takes(enum endpoint endpoint, const char *parameter)
 	return false;
 }
 
-const char *route_allowed(const char *path, unsigned int version)
+const char *route_allowed_methods(const char *path, unsigned int version)
 {
 	struct route_part name;
-	const struct endpoint_row *get = look_up("GET", path, &name);
-	const struct endpoint_row *post = look_up("POST", path, &name);
+	const struct endpoint_row *get = find_route_entry("GET", path, &name);
+	const struct endpoint_row *post = find_route_entry("POST", path, &name);
 
 	if (get && get->since > version)
 		get = NULL;
@@ -211,11 +211,11 @@ const char *route_allowed(const char *path, unsigned int version)
 	return get ? "GET" : post ? "POST" : NULL;
 }
 
-bool route_lists(const char *methods, const char *method)
+bool route_method_in_list(const char *methods, const char *method)
 {
 	size_t n = strcspn(methods, " ");
 
 	if (strlen(method) == n && strncmp(methods, method, n) == 0)
 		return true;
-	return methods[n] && route_lists(methods + n + 1, method);
+	return methods[n] && route_method_in_list(methods + n + 1, method);
 }

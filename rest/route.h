@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum right { RIGHT_NONE, RIGHT_READ, RIGHT_OPERATE };
+enum permission { PERMISSION_NONE, PERMISSION_READ, PERMISSION_OPERATE };
 
 enum endpoint {
 	/* GET, answered from the status */
@@ -72,7 +72,7 @@ enum select { SELECT_ALL, SELECT_NAME, SELECT_RESOURCES };
 
 struct route {
 	enum endpoint endpoint;
-	enum right right;
+	enum permission right;
 	enum select select;
 	char name[ROUTE_NAME_SIZE]; /* of the object in the path; "": none */
 };
@@ -83,10 +83,10 @@ struct route_part {
 };
 
 /* '*' in the pattern stands for one part of the path, *ret_name. */
-bool route_matches(const char *pattern, const char *path, struct route_part *ret_name);
+bool route_path_matches(const char *pattern, const char *path, struct route_part *ret_name);
 
 /* Whether `methods`, such as "POST PUT", has this one. */
-bool route_lists(const char *methods, const char *method);
+bool route_method_in_list(const char *methods, const char *method);
 
 struct route_request {
 	const char *method;
@@ -96,12 +96,12 @@ struct route_request {
 };
 
 /* -EINVAL: *f says why (FAILURE_URL, FAILURE_METHOD). */
-_must_check_ int route_find(const struct route_request *request, struct route *ret,
+_must_check_ int route_resolve_request(const struct route_request *request, struct route *ret,
 			    struct failure *f);
 /* Whether the endpoint knows this parameter of a query. */
-bool route_takes(enum endpoint endpoint, const char *parameter);
+bool route_accepts_parameter(enum endpoint endpoint, const char *parameter);
 /* "GET", "POST" or "GET, POST": what the path takes, for the header Allow; NULL: there is no such
  * path. */
-const char *route_allowed(const char *path, unsigned int version);
+const char *route_allowed_methods(const char *path, unsigned int version);
 
 #endif

@@ -13,10 +13,10 @@
 #define FILE_MAX   (64 * 1024)
 #define NONCE_SIZE 12 /* of AES-GCM */
 #define TAG_SIZE   16
-#define PLAIN_MAX  (SEAL_TEXT_SIZE * 3 / 4 - NONCE_SIZE - TAG_SIZE)
+#define PLAIN_MAX  (TOKEN_TEXT_SIZE * 3 / 4 - NONCE_SIZE - TAG_SIZE)
 #define PURPOSE	   "holdfast-rest login 1" /* of the key, which has others */
 
-int seal_key(const char *path, uint8_t ret[SEAL_KEY_SIZE])
+int token_derive_key(const char *path, uint8_t ret[TOKEN_KEY_SIZE])
 {
 	char *text = NULL;
 	size_t n = 0;
@@ -30,16 +30,16 @@ int seal_key(const char *path, uint8_t ret[SEAL_KEY_SIZE])
 	if (r >= 0 && n > 0)
 		r = gnutls_hmac_fast(GNUTLS_MAC_SHA256, text, n, PURPOSE, strlen(PURPOSE), ret);
 	else
-		r = gnutls_rnd(GNUTLS_RND_KEY, ret, SEAL_KEY_SIZE);
+		r = gnutls_rnd(GNUTLS_RND_KEY, ret, TOKEN_KEY_SIZE);
 	if (text)
 		explicit_bzero(text, n);
 	free(text);
 	return r < 0 ? -EIO : 0;
 }
 
-static gnutls_aead_cipher_hd_t begin(const uint8_t key[SEAL_KEY_SIZE])
+static gnutls_aead_cipher_hd_t init_cipher(const uint8_t key[TOKEN_KEY_SIZE])
 {
-	gnutls_datum_t datum = {(unsigned char *)key, SEAL_KEY_SIZE};
+	gnutls_datum_t datum = {(unsigned char *)key, TOKEN_KEY_SIZE};
 	gnutls_aead_cipher_hd_t cipher;
 
 	return gnutls_aead_cipher_init(&cipher, GNUTLS_CIPHER_AES_256_GCM, &datum) < 0 ? NULL
@@ -47,27 +47,27 @@ static gnutls_aead_cipher_hd_t begin(const uint8_t key[SEAL_KEY_SIZE])
 }
 
 /* A nonce, then the time and the text, encrypted, and their tag. */
-int seal_close(const uint8_t key[SEAL_KEY_SIZE], const void *text, size_t n, uint64_t until_s,
-	       char ret[SEAL_TEXT_SIZE])
+int token_encrypt(const uint8_t key[TOKEN_KEY_SIZE], const void *text, size_t n, uint64_t until_s,
+	       char ret[TOKEN_TEXT_SIZE])
 {
-	unsigned char plain[PLAIN_MAX], sealed[NONCE_SIZE + PLAIN_MAX + TAG_SIZE];
+	unsigned char plain[PLAIN_MAX], token[NONCE_SIZE + PLAIN_MAX + TAG_SIZE];
 	const uint64_t until = htobe64(until_s);
-	size_t size = sizeof sealed - NONCE_SIZE, room = SEAL_TEXT_SIZE;
+	size_t size = sizeof token - NONCE_SIZE, capacity = TOKEN_TEXT_SIZE;
 	gnutls_aead_cipher_hd_t cipher;
-	gnutls_datum_t all = {sealed, 0}, base64 = {NULL, 0};
+	gnutls_datum_t all = {token, 0}, base64 = {NULL, 0};
 	int r;
 
 	if (n > sizeof plain - sizeof until)
 		return -EMSGSIZE;
-	cipher = begin(key);
+	cipher = init_cipher(key);
 	if (!cipher)
 		return -EIO;
 	memcpy(plain, &until, sizeof until);
 	memcpy(plain + sizeof until, text, n);
-	r = gnutls_rnd(GNUTLS_RND_NONCE, sealed, NONCE_SIZE);
+	r = gnutls_rnd(GNUTLS_RND_NONCE, token, NONCE_SIZE);
 	if (r >= 0)
-		r = gnutls_aead_cipher_encrypt(cipher, sealed, NONCE_SIZE, NULL, 0, TAG_SIZE, plain,
-					       n + sizeof until, sealed + NONCE_SIZE, &size);
+		r = gnutls_aead_cipher_encrypt(cipher, token, NONCE_SIZE, NULL, 0, TAG_SIZE, plain,
+					       n + sizeof until, token + NONCE_SIZE, &size);
 	gnutls_aead_cipher_deinit(cipher);
 	explicit_bzero(plain, sizeof plain);
 	all.size = (unsigned int)(NONCE_SIZE + size);
@@ -75,15 +75,15 @@ int seal_close(const uint8_t key[SEAL_KEY_SIZE], const void *text, size_t n, uin
 		r = gnutls_base64_encode2(&all, &base64);
 	if (r < 0)
 		return -EIO;
-	r = base64.size < room ? 0 : -EMSGSIZE;
+	r = base64.size < capacity ? 0 : -EMSGSIZE;
 	if (r >= 0)
-		(void)snprintf(ret, room, "%.*s", (int)base64.size, (char *)base64.data);
+		(void)snprintf(ret, capacity, "%.*s", (int)base64.size, (char *)base64.data);
 	gnutls_free(base64.data);
 	return r;
 }
 
 /* In place: *sealed becomes what was in it. */
-static int decrypt(const uint8_t key[SEAL_KEY_SIZE], gnutls_datum_t *sealed, uint64_t *ret_until_s)
+static int decrypt_in_place(const uint8_t key[TOKEN_KEY_SIZE], gnutls_datum_t *token, uint64_t *ret_until_s)
 {
 	unsigned char plain[PLAIN_MAX];
 	uint64_t until;
@@ -91,38 +91,38 @@ static int decrypt(const uint8_t key[SEAL_KEY_SIZE], gnutls_datum_t *sealed, uin
 	gnutls_aead_cipher_hd_t cipher;
 	int r;
 
-	if (sealed->size < NONCE_SIZE + sizeof until + TAG_SIZE ||
-	    sealed->size > NONCE_SIZE + sizeof plain + TAG_SIZE)
+	if (token->size < NONCE_SIZE + sizeof until + TAG_SIZE ||
+	    token->size > NONCE_SIZE + sizeof plain + TAG_SIZE)
 		return -EBADMSG;
-	cipher = begin(key);
+	cipher = init_cipher(key);
 	if (!cipher)
 		return -EIO;
-	r = gnutls_aead_cipher_decrypt(cipher, sealed->data, NONCE_SIZE, NULL, 0, TAG_SIZE,
-				       sealed->data + NONCE_SIZE, sealed->size - NONCE_SIZE, plain,
+	r = gnutls_aead_cipher_decrypt(cipher, token->data, NONCE_SIZE, NULL, 0, TAG_SIZE,
+				       token->data + NONCE_SIZE, token->size - NONCE_SIZE, plain,
 				       &n);
 	gnutls_aead_cipher_deinit(cipher);
 	if (r < 0)
 		return -EBADMSG;
 	memcpy(&until, plain, sizeof until);
 	*ret_until_s = be64toh(until);
-	sealed->size = (unsigned int)(n - sizeof until);
-	memcpy(sealed->data, plain + sizeof until, sealed->size);
+	token->size = (unsigned int)(n - sizeof until);
+	memcpy(token->data, plain + sizeof until, token->size);
 	explicit_bzero(plain, sizeof plain);
 	return 0;
 }
 
-int seal_open(const uint8_t key[SEAL_KEY_SIZE], const char *sealed, uint64_t now_s,
+int token_decrypt(const uint8_t key[TOKEN_KEY_SIZE], const char *token, uint64_t now_s,
 	      gnutls_datum_t *ret)
 {
-	const gnutls_datum_t base64 = {(unsigned char *)sealed, (unsigned int)strlen(sealed)};
+	const gnutls_datum_t base64 = {(unsigned char *)token, (unsigned int)strlen(token)};
 	gnutls_datum_t text = {NULL, 0};
 	uint64_t until_s = 0;
 	int r;
 
-	if (base64.size == 0 || base64.size >= SEAL_TEXT_SIZE ||
+	if (base64.size == 0 || base64.size >= TOKEN_TEXT_SIZE ||
 	    gnutls_base64_decode2(&base64, &text) < 0)
 		return -EBADMSG;
-	r = decrypt(key, &text, &until_s);
+	r = decrypt_in_place(key, &text, &until_s);
 	if (r >= 0 && now_s >= until_s)
 		r = -ETIMEDOUT;
 	if (r >= 0) {

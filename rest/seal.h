@@ -14,16 +14,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define SEAL_KEY_SIZE  32
-#define SEAL_TEXT_SIZE 1120 /* in base64, of the longest name and password */
+#define TOKEN_KEY_SIZE  32
+#define TOKEN_TEXT_SIZE 1120 /* in base64, of the longest name and password */
 
 /* From the file of the cluster's key; if it cannot be read, one that nobody else has. -errno. */
-_must_check_ int seal_key(const char *path, uint8_t ret[SEAL_KEY_SIZE]);
+_must_check_ int token_derive_key(const char *path, uint8_t ret[TOKEN_KEY_SIZE]);
 /* `until_s`: of the calendar. -errno. */
-_must_check_ int seal_close(const uint8_t key[SEAL_KEY_SIZE], const void *text, size_t n,
-			    uint64_t until_s, char ret[SEAL_TEXT_SIZE]);
+_must_check_ int token_encrypt(const uint8_t key[TOKEN_KEY_SIZE], const void *text, size_t n,
+			    uint64_t until_s, char ret[TOKEN_TEXT_SIZE]);
 /* What was in it, to be freed by gnutls_free(). -EBADMSG: it is not of this key; -ETIMEDOUT. */
-_must_check_ int seal_open(const uint8_t key[SEAL_KEY_SIZE], const char *sealed, uint64_t now_s,
+_must_check_ int token_decrypt(const uint8_t key[TOKEN_KEY_SIZE], const char *token, uint64_t now_s,
 			   gnutls_datum_t *ret);
 
 #endif

@@ -12,70 +12,70 @@
 #define JSON	   "application/json"
 #define PROMETHEUS "text/plain; version=0.0.4; charset=utf-8"
 #define CHALLENGE  "Basic realm=\"holdfast\", charset=\"UTF-8\""
-#define SCRIPTED   "Bearer" /* a browser does not ask for a password then, behind the page's back */
+#define SCRIPT_CHALLENGE   "Bearer" /* a browser does not ask for a password then, behind the page's back */
 
 /* ---- replies ---- */
 
 /* A page logs in by itself. */
-static const char *challenge_of(const struct request *r)
+static const char *choose_auth_challenge(const struct request *r)
 {
-	const char *for_what =
+	const char *fetch_dest =
 		MHD_lookup_connection_value(r->http, MHD_HEADER_KIND, "Sec-Fetch-Dest");
 
 	if (r->challenge)
 		return r->challenge;
-	return for_what && strcmp(for_what, "empty") == 0 ? SCRIPTED : CHALLENGE;
+	return fetch_dest && strcmp(fetch_dest, "empty") == 0 ? SCRIPT_CHALLENGE : CHALLENGE;
 }
 
-static void add_own_headers(struct request *r, struct MHD_Response *response)
+static void add_response_headers(struct request *r, struct MHD_Response *response)
 {
 	enum failure_kind kind = r->failure.kind;
 
-	page_add_headers(r, response);
+	web_ui_add_cors_headers(r, response);
 	if (kind == FAILURE_LOGIN)
 		(void)MHD_add_response_header(response, MHD_HTTP_HEADER_WWW_AUTHENTICATE,
-					      challenge_of(r));
+					      choose_auth_challenge(r));
 	if (kind == FAILURE_METHOD && r->allowed)
 		(void)MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, r->allowed);
 	if (kind == FAILURE_FULL)
 		(void)MHD_add_response_header(response, MHD_HTTP_HEADER_RETRY_AFTER, "1");
-	if (r->gateway->draining || r->connection->leaving || r->framing == FRAMING_UNCLEAR)
+	if (r->gateway->draining || r->connection->closing || r->framing == FRAMING_UNCLEAR)
 		(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
 }
 
 /* Replies with `response`, which is taken over. NULL: no memory, and the connection is closed. */
-static enum MHD_Result reply(struct request *r, struct MHD_Response *response)
+static enum MHD_Result queue_response(struct request *r, struct MHD_Response *response)
 {
 	unsigned int http = r->status ? r->status : failure_http_status(&r->failure);
 	enum MHD_Result sent;
 
 	if (!response)
 		return MHD_NO;
-	add_own_headers(r, response);
+	add_response_headers(r, response);
 	r->gateway->counters.requests[http / 100]++;
-	r->connection->deadline = ha_time_add(clock_boot(), REPLY_US);
+	r->connection->deadline = ha_time_add(clock_boottime(), REPLY_US);
 	sent = MHD_queue_response(r->http, http, response);
 	MHD_destroy_response(response);
 	return sent;
 }
 
 /* The envelope, with what `r->result` has beside it, or the blank objects of a failed GET. */
-static enum MHD_Result reply_result(struct request *r)
+static enum MHD_Result reply_with_envelope(struct request *r)
 {
 	struct MHD_Response *response = NULL;
 	json_t *json;
 
-	if (r->dialect)
-		return reply(r, r->dialect->reply(r));
-	json = json_pack("{s:o}", "result", failure_result(&r->failure, r->post));
+	if (r->compat_api)
+		return queue_response(r, r->compat_api->reply(r));
+	json = json_pack("{s:o}", "result", failure_to_result_json(&r->failure, r->post));
 	if (json && r->failure.kind != FAILURE_NONE && r->login && r->routed) {
 		json_decref(r->result);
-		r->result = show_blank(&r->route, r->gateway->config->api_version);
+		r->result = rest_build_blank_reply(&r->route, r->gateway->config->api_version);
 	}
 	if (json && (!r->result || json_object_update_missing(json, r->result) == 0))
-		response = http_json(json_incref(json), JSON);
+		response = http_json_response(json_incref(json), JSON);
 	json_decref(json);
-	return reply(r, response);
+	return queue_response(r, response);
 }
 
 /* ---- GET ---- */
@@ -87,62 +87,62 @@ static enum MHD_Result reply_metrics(struct request *r, const json_t *status)
 	size_t n = 0;
 
 	counters->connections = r->gateway->n_connections;
-	if (metrics_write(status, counters, &text, &n) < 0)
+	if (metrics_format_prometheus(status, counters, &text, &n) < 0)
 		return MHD_NO;
 	r->failure = (struct failure){0}; /* an agent that is not there is a value too */
-	return reply(r, http_text(text, n, PROMETHEUS));
+	return queue_response(r, http_text_response(text, n, PROMETHEUS));
 }
 
 /* These paths are of this node, for who watches it or sends clients to it. */
-static bool is_here(enum endpoint endpoint)
+static bool is_node_local_endpoint(enum endpoint endpoint)
 {
 	return endpoint == ENDPOINT_METRICS || endpoint == ENDPOINT_HEALTH;
 }
 
-static enum MHD_Result reply_status(struct request *r)
+static enum MHD_Result reply_from_status(struct request *r)
 {
-	const json_t *status = is_here(r->route.endpoint)
-				       ? status_soon(r->gateway, &r->failure)
-				       : status_get(r->gateway, false, &r->failure);
+	const json_t *status = is_node_local_endpoint(r->route.endpoint)
+				       ? status_cache_get_quickly(r->gateway, &r->failure)
+				       : status_cache_get(r->gateway, false, &r->failure);
 	json_t *json = NULL;
 
-	if (r->route.right == RIGHT_NONE)
+	if (r->route.right == PERMISSION_NONE)
 		r->failure.detail[0] = '\0'; /* strangers need not learn where the agent is */
 	if (r->route.endpoint == ENDPOINT_METRICS)
 		return reply_metrics(r, status);
 	if (!status ||
-	    show_reply(&r->route, r->gateway->config->api_version, status, &json, &r->failure) < 0)
-		return reply_result(r);
-	return reply(r, http_json(json, JSON));
+	    rest_build_get_reply(&r->route, r->gateway->config->api_version, status, &json, &r->failure) < 0)
+		return reply_with_envelope(r);
+	return queue_response(r, http_json_response(json, JSON));
 }
 
 static enum MHD_Result reply_openapi(struct request *r)
 {
 	char *text = strdup(rest_openapi_json);
 
-	return text ? reply(r, http_text(text, strlen(text), JSON)) : MHD_NO;
+	return text ? queue_response(r, http_text_response(text, strlen(text), JSON)) : MHD_NO;
 }
 
 /* ---- POST ---- */
 
-static enum MHD_Result operate(struct request *r)
+static enum MHD_Result handle_post_operation(struct request *r)
 {
-	order_run(r);
-	order_log(r, r->path);
-	return reply_result(r);
+	rest_run_operation(r);
+	rest_log_operation(r, r->path);
+	return reply_with_envelope(r);
 }
 
 /* ---- the head ---- */
 
 /* MHD_KeyValueIterator: what is misspelt must not be taken for all. */
-static enum MHD_Result check_query(void *cls, enum MHD_ValueKind, const char *key,
+static enum MHD_Result check_query_parameter(void *cls, enum MHD_ValueKind, const char *key,
 				   const char *value)
 {
 	struct request *r = cls;
 
-	if (value && route_takes(r->route.endpoint, key))
+	if (value && route_accepts_parameter(r->route.endpoint, key))
 		return MHD_YES;
-	(void)failure_set(&r->misrouted, FAILURE_URL,
+	(void)failure_set(&r->route_failure, FAILURE_URL,
 			  value ? "there is no parameter \"%s\" here"
 				: "the parameter \"%s\" has no value",
 			  key);
@@ -152,7 +152,7 @@ static enum MHD_Result check_query(void *cls, enum MHD_ValueKind, const char *ke
 
 /* MHD_KeyValueIterator: a body whose end is not clear could hide a request from a proxy before us,
  * or nobody would know when it is there (RFC 9112, 6.3). */
-static enum MHD_Result check_framing(void *cls, enum MHD_ValueKind, const char *key,
+static enum MHD_Result check_framing_header(void *cls, enum MHD_ValueKind, const char *key,
 				     const char *value)
 {
 	struct request *r = cls;
@@ -168,7 +168,7 @@ static enum MHD_Result check_framing(void *cls, enum MHD_ValueKind, const char *
 	return MHD_NO;
 }
 
-static void check_head(struct request *r)
+static void validate_and_route(struct request *r)
 {
 	const union MHD_ConnectionInfo *head =
 		MHD_get_connection_info(r->http, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
@@ -181,8 +181,8 @@ static void check_head(struct request *r)
 	enum scheme scheme = r->connection->scheme;
 	bool https = r->gateway->config->https;
 
-	(void)MHD_get_connection_values(r->http, MHD_HEADER_KIND, check_framing, r);
-	if (https != (scheme == SCHEME_HTTPS) && !(r->dialect && r->dialect->any_scheme))
+	(void)MHD_get_connection_values(r->http, MHD_HEADER_KIND, check_framing_header, r);
+	if (https != (scheme == SCHEME_HTTPS) && !(r->compat_api && r->compat_api->any_scheme))
 		(void)failure_set(&r->failure, FAILURE_METHOD, "%s is served here, not %s",
 				  https ? "https" : "http", https ? "http" : "https");
 	else if (head && head->header_size > HEAD_MAX)
@@ -191,87 +191,87 @@ static void check_head(struct request *r)
 		(void)failure_set(&r->failure, FAILURE_URL,
 				  "a body has one Content-Length, or Transfer-Encoding: chunked");
 	else
-		page_check_origin(r);
-	if (r->failure.kind != FAILURE_NONE || r->asks_first)
+		web_ui_check_origin(r);
+	if (r->failure.kind != FAILURE_NONE || r->is_preflight)
 		return;
-	if (r->dialect) {
+	if (r->compat_api) {
 		r->routed = true;
-		r->dialect->begin(r);
+		r->compat_api->begin(r);
 		return;
 	}
-	r->routed = route_find(&request, &r->route, &r->misrouted) >= 0;
+	r->routed = route_resolve_request(&request, &r->route, &r->route_failure) >= 0;
 	if (r->routed)
-		(void)MHD_get_connection_values(r->http, MHD_GET_ARGUMENT_KIND, check_query, r);
-	if (r->misrouted.kind == FAILURE_METHOD)
-		r->allowed = route_allowed(r->path, request.version);
+		(void)MHD_get_connection_values(r->http, MHD_GET_ARGUMENT_KIND, check_query_parameter, r);
+	if (r->route_failure.kind == FAILURE_METHOD)
+		r->allowed = route_allowed_methods(r->path, request.version);
 }
 
 /* ---- the way of a request ---- */
 
 /* What comes from somewhere else than the newest status. NULL: r->failure or r->result. */
-static struct MHD_Response *tell(struct request *r)
+static struct MHD_Response *handle_uncached_get(struct request *r)
 {
 	switch ((unsigned int)r->route.endpoint) {
 	case ENDPOINT_PAGE:
-		return page_reply(r);
+		return web_ui_serve_file(r);
 	case ENDPOINT_STATUS:
-		return live_begin(r);
+		return live_handle_status(r);
 	case ENDPOINT_LOGIN:
-		page_login(r);
+		web_ui_issue_token(r);
 		return NULL;
 	case ENDPOINT_FAILOVERS:
-		live_failovers(r);
+		live_handle_failovers(r);
 		return NULL;
 	case ENDPOINT_SIMULATE:
-		foresee(r);
+		rest_handle_simulate(r);
 		return NULL;
 	default:
-		return stream_begin(r);
+		return rest_get_events_or_explain(r);
 	}
 }
 
-static enum MHD_Result work(struct request *r)
+static enum MHD_Result dispatch_request(struct request *r)
 {
 	enum endpoint endpoint = r->route.endpoint;
-	struct MHD_Response *told;
+	struct MHD_Response *response;
 
-	if (r->asks_first)
-		return reply(r, page_allow(r));
+	if (r->is_preflight)
+		return queue_response(r, web_ui_accept_preflight(r));
 	if (r->failure.kind != FAILURE_NONE)
-		return reply_result(r);
+		return reply_with_envelope(r);
 	r->connection->deadline = HA_TIME_NEVER; /* what it waits for has limits of its own */
-	if (r->dialect)
-		return reply(r, r->dialect->reply(r));
+	if (r->compat_api)
+		return queue_response(r, r->compat_api->reply(r));
 	if (endpoint >= ENDPOINT_CLUSTER_START)
-		return operate(r);
+		return handle_post_operation(r);
 	if (endpoint == ENDPOINT_OPENAPI)
 		return reply_openapi(r);
 	if (endpoint < ENDPOINT_EVENTS)
-		return reply_status(r);
-	told = tell(r);
-	return told ? reply(r, told) : reply_result(r);
+		return reply_from_status(r);
+	response = handle_uncached_get(r);
+	return response ? queue_response(r, response) : reply_with_envelope(r);
 }
 
-static void check_right(struct request *r)
+static void check_permission(struct request *r)
 {
-	uint32_t needed = r->route.right == RIGHT_OPERATE ? LOGIN_MAY_OPERATE : LOGIN_MAY_READ;
+	uint32_t needed = r->route.right == PERMISSION_OPERATE ? LOGIN_MAY_OPERATE : LOGIN_MAY_READ;
 
 	if (!r->routed)
-		r->failure = r->misrouted;
+		r->failure = r->route_failure;
 	else if (!(r->login & needed))
 		(void)failure_set(&r->failure, FAILURE_RIGHT,
-				  r->route.right == RIGHT_OPERATE
+				  r->route.right == PERMISSION_OPERATE
 					  ? "this user is in none of the groups that may operate"
 					  : "this user is in none of the groups that may read");
 }
 
-static void body_too_large(struct request *r)
+static void set_body_too_large(struct request *r)
 {
 	(void)failure_set(&r->failure, FAILURE_BODY_SIZE, "at most %d bytes", OPERATE_BODY_MAX);
 }
 
 /* Of a body that nobody will read to its end. */
-static bool is_endless(const struct request *r)
+static bool is_body_unreadable(const struct request *r)
 {
 	const char *length = MHD_lookup_connection_value(r->http, MHD_HEADER_KIND,
 							 MHD_HTTP_HEADER_CONTENT_LENGTH);
@@ -284,44 +284,44 @@ static bool is_endless(const struct request *r)
 
 static bool needs_login(const struct request *r)
 {
-	return r->failure.kind == FAILURE_NONE && !r->asks_first &&
-	       !(r->routed && r->route.right == RIGHT_NONE);
+	return r->failure.kind == FAILURE_NONE && !r->is_preflight &&
+	       !(r->routed && r->route.right == PERMISSION_NONE);
 }
 
-static void identify(struct request *r)
+static void authenticate_and_authorize(struct request *r)
 {
 	if (!needs_login(r))
 		return;
 	r->connection->deadline = HA_TIME_NEVER;
-	if (!r->login && !identify_request(r->gateway->identify, r))
+	if (!r->login && !auth_authenticate_request(r->gateway->auth, r))
 		return;
-	if (!connection_logged_in(r->connection)) {
-		r->connection->leaving = true;
+	if (!connection_claim_user_slot(r->connection)) {
+		r->connection->closing = true;
 		(void)failure_set(&r->failure, FAILURE_FULL, "%u may be open at once",
 				  r->gateway->config->connections);
 		return;
 	}
-	check_right(r);
-	if (r->failure.kind == FAILURE_RIGHT && r->route.right == RIGHT_OPERATE)
-		order_log(r, r->path);
+	check_permission(r);
+	if (r->failure.kind == FAILURE_RIGHT && r->route.right == PERMISSION_OPERATE)
+		rest_log_operation(r, r->path);
 }
 
-static enum MHD_Result take_head(struct request *r)
+static enum MHD_Result handle_request_headers(struct request *r)
 {
-	identify(r);
-	r->connection->deadline = ha_time_add(clock_boot(), BODY_US);
-	if (!is_endless(r))
+	authenticate_and_authorize(r);
+	r->connection->deadline = ha_time_add(clock_boottime(), BODY_US);
+	if (!is_body_unreadable(r))
 		return MHD_YES;
 	if (r->failure.kind == FAILURE_NONE)
-		body_too_large(r);
-	return reply_result(r); /* and the library closes the connection */
+		set_body_too_large(r);
+	return reply_with_envelope(r); /* and the library closes the connection */
 }
 
-static enum MHD_Result collect(struct request *r, const char *data, size_t n)
+static enum MHD_Result append_body_chunk(struct request *r, const char *data, size_t n)
 {
 	r->received += n;
 	if (r->received > OPERATE_BODY_MAX && r->failure.kind == FAILURE_NONE)
-		body_too_large(r);
+		set_body_too_large(r);
 	if (r->failure.kind != FAILURE_NONE) /* read to its end, or the reply might get lost */
 		return r->received > BODY_DISCARD_MAX ? MHD_NO : MHD_YES;
 	if (!r->body)
@@ -334,11 +334,11 @@ static enum MHD_Result collect(struct request *r, const char *data, size_t n)
 
 /* ---- its beginning ---- */
 
-static const struct dialect *find_dialect(const char *path)
+static const struct compat_api *find_compat_api(const char *path)
 {
-	static const struct dialect *const dialects[] = {&element_dialect, &manager_dialect,
-							 &tcf_dialect, NULL};
-	const struct dialect *const *d = dialects;
+	static const struct compat_api *const dialects[] = {&rest_element_api, &rest_config_manager_api,
+							 &rest_federation_api, NULL};
+	const struct compat_api *const *d = dialects;
 
 	while (*d && strncmp(path, (*d)->path, strlen((*d)->path)) != 0)
 		d++;
@@ -346,7 +346,7 @@ static const struct dialect *find_dialect(const char *path)
 }
 
 /* A client may send all of the URL, as it would to a proxy (RFC 9112, 3.2.2). */
-static const char *path_of(const char *url)
+static const char *get_url_path(const char *url)
 {
 	size_t scheme = strncasecmp(url, "http://", 7) == 0    ? 7
 			: strncasecmp(url, "https://", 8) == 0 ? 8
@@ -355,7 +355,7 @@ static const char *path_of(const char *url)
 	return scheme ? url + scheme + strcspn(url + scheme, "/") : url;
 }
 
-static struct request *begin(struct gateway *g, struct MHD_Connection *http, const char *url,
+static struct request *create_request(struct gateway *g, struct MHD_Connection *http, const char *url,
 			     const char *method)
 {
 	const union MHD_ConnectionInfo *info =
@@ -369,14 +369,14 @@ static struct request *begin(struct gateway *g, struct MHD_Connection *http, con
 	r->connection->busy = true;
 	r->http = http;
 	r->method = method;
-	r->path = path_of(url);
+	r->path = get_url_path(url);
 	r->post = strcmp(method, "POST") == 0;
-	r->dialect = find_dialect(r->path);
-	check_head(r);
+	r->compat_api = find_compat_api(r->path);
+	validate_and_route(r);
 	return r;
 }
 
-enum MHD_Result serve_request(void *cls, struct MHD_Connection *http, const char *url,
+enum MHD_Result request_on_mhd_access(void *cls, struct MHD_Connection *http, const char *url,
 			      const char *method, const char *, const char *data, size_t *data_n,
 			      void **request)
 {
@@ -384,36 +384,36 @@ enum MHD_Result serve_request(void *cls, struct MHD_Connection *http, const char
 	size_t n = *data_n;
 	enum MHD_Result result = MHD_NO;
 
-	gateway_enter();
+	gateway_lock();
 	if (r) {
 		*data_n = 0;
-		result = n ? collect(r, data, n) : work(r);
-	} else if ((*request = r = begin(cls, http, url, method))) {
-		result = take_head(r);
+		result = n ? append_body_chunk(r, data, n) : dispatch_request(r);
+	} else if ((*request = r = create_request(cls, http, url, method))) {
+		result = handle_request_headers(r);
 	}
-	gateway_leave();
-	http_restart_timer(http); /* while we worked the client could not */
+	gateway_unlock();
+	http_restart_idle_timer(http); /* while we worked the client could not */
 	return result;
 }
 
-void serve_completed(void *, struct MHD_Connection *, void **request,
+void request_on_mhd_completed(void *, struct MHD_Connection *, void **request,
 		     enum MHD_RequestTerminationCode)
 {
 	struct request *r = *request;
 
 	if (!r)
 		return;
-	gateway_enter();
+	gateway_lock();
 	r->connection->busy = false;
-	connection_idle(r->connection);
+	connection_set_idle_deadline(r->connection);
 	if (r->stream)
-		*r->stream = (struct stream_place){.used = false};
-	gateway_leave();
+		*r->stream = (struct stream_slot){.used = false};
+	gateway_unlock();
 	json_decref(r->result);
 	free(r->body);
-	if (r->proof)
-		explicit_bzero(r->proof, strlen(r->proof));
-	free(r->proof);
+	if (r->authorization)
+		explicit_bzero(r->authorization, strlen(r->authorization));
+	free(r->authorization);
 	free(r);
 	*request = NULL;
 }

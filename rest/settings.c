@@ -20,7 +20,7 @@
 
 #define BACKLOG 256
 
-char *listen_name(const struct rest_config *config, uint32_t port, char buf[LISTEN_NAME_SIZE])
+char *settings_format_endpoint(const struct rest_config *config, uint32_t port, char buf[LISTEN_NAME_SIZE])
 {
 	bool v6 = strchr(config->address, ':') != NULL;
 
@@ -29,66 +29,66 @@ char *listen_name(const struct rest_config *config, uint32_t port, char buf[LIST
 	return buf;
 }
 
-static struct sockaddr_storage place_of(const char *address, uint32_t port)
+static struct sockaddr_storage make_socket_address(const char *address, uint32_t port)
 {
-	struct sockaddr_storage place;
+	struct sockaddr_storage endpoint;
 
-	(void)!address_parse(address, &place); /* the settings are checked */
-	address_set_port(&place, (uint16_t)port);
-	return place;
+	(void)!address_parse(address, &endpoint); /* the settings are checked */
+	address_set_port(&endpoint, (uint16_t)port);
+	return endpoint;
 }
 
-static int set(int fd, int level, int option, int value)
+static int set_int_sockopt(int fd, int level, int option, int value)
 {
 	return setsockopt(fd, level, option, &value, sizeof value) < 0 ? -errno : 0;
 }
 
-static int try_bind(int fd, const struct sockaddr_storage *place)
+static int try_bind(int fd, const struct sockaddr_storage *endpoint)
 {
-	return bind(fd, (const struct sockaddr *)place, address_size(place)) < 0 ? -errno : 0;
+	return bind(fd, (const struct sockaddr *)endpoint, address_size(endpoint)) < 0 ? -errno : 0;
 }
 
 /* A floating IP is of this server today and of another one tomorrow. */
-static int bind_to(int fd, const struct sockaddr_storage *place, const char *name)
+static int bind_with_freebind(int fd, const struct sockaddr_storage *endpoint, const char *name)
 {
-	int r = try_bind(fd, place);
+	int r = try_bind(fd, endpoint);
 
 	if (r != -EADDRNOTAVAIL)
 		return r;
-	r = set(fd, IPPROTO_IP, IP_FREEBIND, 1);
+	r = set_int_sockopt(fd, IPPROTO_IP, IP_FREEBIND, 1);
 	if (r >= 0)
-		r = try_bind(fd, place);
+		r = try_bind(fd, endpoint);
 	if (r >= 0)
 		log_warning("no interface has the address of %s. Serving it as soon as one has",
 			    name);
 	return r;
 }
 
-static int open_place(const struct sockaddr_storage *place, int old, const char *name, int *ret)
+static int create_listen_socket(const struct sockaddr_storage *endpoint, int old, const char *name, int *ret)
 {
 	_cleanup_close_ int fd =
-		socket(place->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+		socket(endpoint->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	int r;
 
 	if (fd < 0)
 		return -errno;
-	r = set(fd, SOL_SOCKET, SO_REUSEADDR, 1);
-	if (r >= 0 && place->ss_family == AF_INET6)
-		r = set(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0);
+	r = set_int_sockopt(fd, SOL_SOCKET, SO_REUSEADDR, 1);
+	if (r >= 0 && endpoint->ss_family == AF_INET6)
+		r = set_int_sockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0);
 	if (r >= 0)
-		r = bind_to(fd, place, name);
+		r = bind_with_freebind(fd, endpoint, name);
 	/* Sockets that share a port by this option must both have it: nobody else gets in between,
 	 * as they lose it again. */
-	if (r == -EADDRINUSE && old >= 0 && set(old, SOL_SOCKET, SO_REUSEPORT, 1) >= 0) {
-		r = set(fd, SOL_SOCKET, SO_REUSEPORT, 1);
+	if (r == -EADDRINUSE && old >= 0 && set_int_sockopt(old, SOL_SOCKET, SO_REUSEPORT, 1) >= 0) {
+		r = set_int_sockopt(fd, SOL_SOCKET, SO_REUSEPORT, 1);
 		if (r >= 0)
-			r = bind_to(fd, place, name);
+			r = bind_with_freebind(fd, endpoint, name);
 	}
 	if (r >= 0 && listen(fd, BACKLOG) < 0)
 		r = -errno;
 	if (old >= 0)
-		(void)set(old, SOL_SOCKET, SO_REUSEPORT, 0);
-	(void)set(fd, SOL_SOCKET, SO_REUSEPORT, 0);
+		(void)set_int_sockopt(old, SOL_SOCKET, SO_REUSEPORT, 0);
+	(void)set_int_sockopt(fd, SOL_SOCKET, SO_REUSEPORT, 0);
 	if (r >= 0)
 		*ret = TAKE_FD(fd);
 	return r;
@@ -98,15 +98,15 @@ static int open_place(const struct sockaddr_storage *place, int old, const char 
  * *ret: listens on this port of the address of `config`, non-blocking. `old`: a socket of ours, or
  * -1, which may still listen on the same port of other addresses. -EADDRINUSE, -errno, logged.
  */
-static int listen_open(const struct rest_config *config, uint32_t port, int old, int *ret)
+static int listen_on_port(const struct rest_config *config, uint32_t port, int old, int *ret)
 {
-	struct sockaddr_storage place = place_of(config->address, port);
+	struct sockaddr_storage endpoint = make_socket_address(config->address, port);
 	char name[LISTEN_NAME_SIZE];
-	int r = open_place(&place, old, listen_name(config, port, name), ret);
+	int r = create_listen_socket(&endpoint, old, settings_format_endpoint(config, port, name), ret);
 
 	if (r == -EAFNOSUPPORT && strcmp(config->address, "::") == 0) { /* a kernel without IPv6 */
-		place = place_of("0.0.0.0", port);
-		r = open_place(&place, old, name, ret);
+		endpoint = make_socket_address("0.0.0.0", port);
+		r = create_listen_socket(&endpoint, old, name, ret);
 	}
 	if (r == -EADDRINUSE)
 		log_err("another program listens on port %u of %s already", port, config->address);
@@ -138,7 +138,7 @@ struct settings *settings_free(struct settings *settings)
 	if (!settings)
 		return NULL;
 	(void)rest_config_free(settings->config);
-	certificate_done(&settings->certificate);
+	certificate_cleanup(&settings->certificate);
 	for (size_t i = 0; i < REST_PORTS; i++)
 		if (settings->listen_fd[i] >= 0)
 			(void)close(settings->listen_fd[i]);
@@ -161,7 +161,7 @@ static int read_config(const char *path, struct rest_config **ret)
 	return r;
 }
 
-static int read_groups(struct settings *s, const char *user)
+static int load_user_groups(struct settings *s, const char *user)
 {
 	int n = 32;
 
@@ -181,7 +181,7 @@ static int read_groups(struct settings *s, const char *user)
 	}
 }
 
-static int find_user(struct settings *s)
+static int resolve_gateway_user(struct settings *s)
 {
 	const char *user = s->config->user;
 	const struct passwd *account;
@@ -200,33 +200,33 @@ static int find_user(struct settings *s)
 	}
 	s->uid = account->pw_uid;
 	s->gid = account->pw_gid;
-	return read_groups(s, user);
+	return load_user_groups(s, user);
 }
 
 /* A name that nobody has gives nobody a right, and no reply says why. */
-static void warn_of_groups(const char *key, char *const *names)
+static void warn_about_missing_groups(const char *key, char *const *names)
 {
 	for (; names && *names; names++)
 		if (!getgrnam(*names))
 			log_warning("%s: there is no group \"%s\" on this node", key, *names);
 }
 
-static void warn_of_all_groups(const struct rest_config *config)
+static void check_configured_groups(const struct rest_config *config)
 {
-	warn_of_groups("read_groups", config->read_groups);
-	warn_of_groups("operate_groups", config->operate_groups);
+	warn_about_missing_groups("read_groups", config->read_groups);
+	warn_about_missing_groups("operate_groups", config->operate_groups);
 }
 
 /* A shared socket refuses nobody while one gateway follows another. */
-static int open_listener(struct settings *s, const struct settings *old, uint32_t port, int *ret)
+static int open_or_share_listener(struct settings *s, const struct settings *old, uint32_t port, int *ret)
 {
 	int ours = -1; /* that listens on this port */
 
 	for (size_t i = 0; old && i < REST_PORTS; i++)
-		if (rest_config_port(old->config, i) == port)
+		if (rest_config_get_port(old->config, i) == port)
 			ours = old->listen_fd[i];
 	if (ours < 0 || strcmp(s->config->address, old->config->address) != 0)
-		return listen_open(s->config, port, ours, ret);
+		return listen_on_port(s->config, port, ours, ret);
 	*ret = fcntl(ours, F_DUPFD_CLOEXEC, 3);
 	return *ret < 0 ? -errno : 0;
 }
@@ -236,10 +236,10 @@ static int open_listeners(struct settings *s, const struct settings *old)
 	int r = 0;
 
 	for (size_t i = 0; r >= 0 && i < REST_PORTS; i++) {
-		uint32_t port = rest_config_port(s->config, i);
+		uint32_t port = rest_config_get_port(s->config, i);
 
 		if (port > 0)
-			r = open_listener(s, old, port, &s->listen_fd[i]);
+			r = open_or_share_listener(s, old, port, &s->listen_fd[i]);
 	}
 	return r;
 }
@@ -255,16 +255,16 @@ int settings_load(const char *path, const struct settings *old, struct settings 
 	r = read_config(path, &s->config);
 	assert(r < 0 || s->config);
 	if (r >= 0)
-		r = find_user(s);
+		r = resolve_gateway_user(s);
 	if (r >= 0)
 		r = certificate_load(s->config, &s->certificate);
 	if (r >= 0)
 		r = open_listeners(s, old);
 	if (r >= 0)
-		r = seal_key(s->config->cluster_key, s->seal_key);
+		r = token_derive_key(s->config->cluster_key, s->token_key);
 	if (r < 0)
 		return r;
-	warn_of_all_groups(s->config);
+	check_configured_groups(s->config);
 	*ret = TAKE_PTR(s);
 	return 0;
 }
@@ -272,11 +272,11 @@ int settings_load(const char *path, const struct settings *old, struct settings 
 int settings_check(struct rest_config *config)
 {
 	struct settings s = {.config = config};
-	int r = find_user(&s);
+	int r = resolve_gateway_user(&s);
 
 	free(s.groups);
 	if (r >= 0)
 		r = certificate_check(config);
-	warn_of_all_groups(config);
+	check_configured_groups(config);
 	return r;
 }

@@ -16,7 +16,7 @@ struct settings {
 	uid_t uid;		   /* as whom the gateway runs: looked up before it is needed */
 	gid_t gid, *groups;
 	int n_groups;
-	uint8_t seal_key[SEAL_KEY_SIZE];
+	uint8_t token_key[TOKEN_KEY_SIZE];
 };
 
 /* `old`: what is in force, or NULL; its listening socket is shared if it fits. Whatever is wrong is
@@ -32,6 +32,6 @@ int settings_exit_code(int r);
 
 /* "10.0.0.1:29009" or "[::]:29009". Returns `buf`. */
 #define LISTEN_NAME_SIZE 64
-char *listen_name(const struct rest_config *config, uint32_t port, char buf[LISTEN_NAME_SIZE]);
+char *settings_format_endpoint(const struct rest_config *config, uint32_t port, char buf[LISTEN_NAME_SIZE]);
 
 #endif

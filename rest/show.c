@@ -10,11 +10,11 @@
 #include <time.h>
 
 /* What is shown, and the first member that the status should have and has not. */
-struct show {
+struct reply_builder {
 	const struct route *route;
 	unsigned int version;
 	const json_t *status;
-	const char *lacks;
+	const char *missing_field;
 };
 
 static void cleanup_json(json_t **json)
@@ -24,77 +24,77 @@ static void cleanup_json(json_t **json)
 
 /* ---- reading the status ---- */
 
-static json_t *member(struct show *s, const json_t *object, const char *key, json_type type)
+static json_t *require_field(struct reply_builder *s, const json_t *object, const char *key, json_type type)
 {
 	json_t *value = json_object_get(object, key);
 
 	if (value && json_typeof(value) == type)
 		return value;
-	if (!s->lacks)
-		s->lacks = key;
+	if (!s->missing_field)
+		s->missing_field = key;
 	return NULL;
 }
 
-static const char *text(struct show *s, const json_t *object, const char *key)
+static const char *require_string(struct reply_builder *s, const json_t *object, const char *key)
 {
-	const char *value = json_string_value(member(s, object, key, JSON_STRING));
+	const char *value = json_string_value(require_field(s, object, key, JSON_STRING));
 
 	return value ? value : "";
 }
 
-static json_int_t integer(struct show *s, const json_t *object, const char *key)
+static json_int_t require_integer(struct reply_builder *s, const json_t *object, const char *key)
 {
-	return json_integer_value(member(s, object, key, JSON_INTEGER));
+	return json_integer_value(require_field(s, object, key, JSON_INTEGER));
 }
 
 /* Clients compare with this word. */
-static const char *current(struct show *s, const json_t *object)
+static const char *get_current_node(struct reply_builder *s, const json_t *object)
 {
 	return json_is_null(json_object_get(object, "current")) ? "None"
-								: text(s, object, "current");
+								: require_string(s, object, "current");
 }
 
 /* ---- what each endpoint says of the status, or of one object in it ---- */
 
-static json_t *cluster(struct show *s, const json_t *status)
+static json_t *build_cluster_reply(struct reply_builder *s, const json_t *status)
 {
-	return json_pack("{s:s, s:s}", "name", text(s, status, "cluster"), "status",
-			 text(s, status, "status"));
+	return json_pack("{s:s, s:s}", "name", require_string(s, status, "cluster"), "status",
+			 require_string(s, status, "status"));
 }
 
-static json_t *ratio(struct show *s, const json_t *status)
+static json_t *build_ratio_reply(struct reply_builder *s, const json_t *status)
 {
-	return json_pack("{s:I}", "toratio", integer(s, status, "ratio"));
+	return json_pack("{s:I}", "toratio", require_integer(s, status, "ratio"));
 }
 
-static json_t *resource_names(struct show *s, const json_t *group)
+static json_t *build_resource_names(struct reply_builder *s, const json_t *group)
 {
 	json_t *rows = json_array(), *name;
 
-	(void)member(s, group, "resources", JSON_ARRAY);
+	(void)require_field(s, group, "resources", JSON_ARRAY);
 	field_each (name, group, "resources") {
-		if (!json_is_string(name) && !s->lacks)
-			s->lacks = "resources";
+		if (!json_is_string(name) && !s->missing_field)
+			s->missing_field = "resources";
 		(void)json_array_append_new(rows, json_pack("{s:O}", "name", name));
 	}
 	return rows;
 }
 
 /* By name the status of a monitor on the servers that are told apart. */
-static json_t *told_apart(struct show *s, const json_t *monitor)
+static json_t *index_monitor_status(struct reply_builder *s, const json_t *monitor)
 {
 	json_t *by_name = json_object();
 	const json_t *on;
 
-	(void)member(s, monitor, "servers", JSON_ARRAY);
+	(void)require_field(s, monitor, "servers", JSON_ARRAY);
 	field_each (on, monitor, "servers")
-		(void)json_object_set(by_name, text(s, on, "server"),
-				      member(s, on, "status", JSON_STRING));
+		(void)json_object_set(by_name, require_string(s, on, "server"),
+				      require_field(s, on, "status", JSON_STRING));
 	return by_name;
 }
 
 /* Strings are shared, not copied: of 512 monitors on 32 servers there are many. */
-static json_t *on_server(json_t *name, json_t *status)
+static json_t *build_node_status_entry(json_t *name, json_t *status)
 {
 	json_t *row = json_object();
 
@@ -104,13 +104,13 @@ static json_t *on_server(json_t *name, json_t *status)
 }
 
 /* The agent leaves out what is the same on most servers; clients of this API expect all. */
-static json_t *monitor_servers(struct show *s, const json_t *monitor)
+static json_t *build_monitor_node_list(struct reply_builder *s, const json_t *monitor)
 {
-	_cleanup_(cleanup_json) json_t *apart = told_apart(s, monitor);
-	json_t *elsewhere = member(s, monitor, "elsewhere", JSON_STRING);
+	_cleanup_(cleanup_json) json_t *by_node = index_monitor_status(s, monitor);
+	json_t *elsewhere = require_field(s, monitor, "elsewhere", JSON_STRING);
 	bool all = json_is_null(json_object_get(monitor, "nodes"));
-	const json_t *nodes = all ? member(s, s->status, "servers", JSON_ARRAY)
-				  : member(s, monitor, "nodes", JSON_ARRAY);
+	const json_t *nodes = all ? require_field(s, s->status, "servers", JSON_ARRAY)
+				  : require_field(s, monitor, "nodes", JSON_ARRAY);
 	json_t *rows = json_array();
 
 	for (size_t i = 0; i < json_array_size(nodes); i++) {
@@ -121,17 +121,17 @@ static json_t *monitor_servers(struct show *s, const json_t *monitor)
 		if (all)
 			name = json_object_get(name, "name");
 		if (!json_is_string(name)) {
-			s->lacks = "nodes";
+			s->missing_field = "nodes";
 			break;
 		}
-		status = json_object_get(apart, json_string_value(name));
-		(void)json_array_append_new(rows, on_server(name, status ? status : elsewhere));
+		status = json_object_get(by_node, json_string_value(name));
+		(void)json_array_append_new(rows, build_node_status_entry(name, status ? status : elsewhere));
 	}
 	return rows;
 }
 
 /* Clients of this API know the types of monitors by the names that CLUSTERPRO has for them. */
-static const char *monitor_type(const char *type)
+static const char *to_clusterpro_monitor_type(const char *type)
 {
 	static const struct {
 		const char *ours, *theirs;
@@ -146,55 +146,55 @@ static const char *monitor_type(const char *type)
 	return type;
 }
 
-static json_t *value_of(struct show *s, const struct status_field *field, const json_t *of)
+static json_t *build_field_value(struct reply_builder *s, const struct status_field *field, const json_t *source)
 {
 	bool monitor = s->route->endpoint == ENDPOINT_MONITORS;
 
 	if (field->type == STATUS_JSON)
-		return monitor ? monitor_servers(s, of) : resource_names(s, of);
-	if (field->none && json_is_null(json_object_get(of, field->name)))
+		return monitor ? build_monitor_node_list(s, source) : build_resource_names(s, source);
+	if (field->none && json_is_null(json_object_get(source, field->name)))
 		return json_string(field->none);
 	if (monitor && strcmp(field->name, "type") == 0)
-		return json_string(monitor_type(text(s, of, field->name)));
-	return json_incref(member(s, of, field->name, JSON_STRING));
+		return json_string(to_clusterpro_monitor_type(require_string(s, source, field->name)));
+	return json_incref(require_field(s, source, field->name, JSON_STRING));
 }
 
 /* One object, with what the table of the status has for this version of the API; as in the guide
  * first what it is. */
-static json_t *object(struct show *s, const struct status_field *fields, const json_t *of)
+static json_t *build_object_fields(struct reply_builder *s, const struct status_field *fields, const json_t *source)
 {
 	json_t *row = json_pack("{s:n, s:n}", "name", "type");
 
 	for (const struct status_field *f = fields; f->name; f++)
 		if (f->rest && f->rest <= s->version + 1)
-			(void)json_object_set_new(row, f->name, value_of(s, f, of));
+			(void)json_object_set_new(row, f->name, build_field_value(s, f, source));
 	if (json_is_null(json_object_get(row, "type")))
 		(void)json_object_del(row, "type");
 	return row;
 }
 
-static json_t *uptime(struct show *s, const json_t *object)
+static json_t *build_group_uptime(struct reply_builder *s, const json_t *object)
 {
-	json_int_t up_us = integer(s, object, "uptime_us");
+	json_int_t up_us = require_integer(s, object, "uptime_us");
 	json_int_t up = up_us > 0 ? up_us / (json_int_t)USEC_PER_SEC : 0;
 
-	return json_pack("{s:s, s:s, s:{s:I, s:I, s:I, s:I}}", "name", text(s, object, "name"),
-			 "current", current(s, object), "uptime", "days", up / 86400, "hours",
+	return json_pack("{s:s, s:s, s:{s:I, s:I, s:I, s:I}}", "name", require_string(s, object, "name"),
+			 "current", get_current_node(s, object), "uptime", "days", up / 86400, "hours",
 			 up / 3600 % 24, "minutes", up / 60 % 60, "seconds", up % 60);
 }
 
 /* As in "2023-07-17T01:19:03+09:00", on this server's clock. */
-static json_t *applied(struct show *s, const json_t *status)
+static json_t *build_applied_date(struct reply_builder *s, const json_t *status)
 {
 	const char *key = "config_applied_wall_us";
-	time_t seconds = (time_t)(integer(s, status, key) / (json_int_t)USEC_PER_SEC);
+	time_t seconds = (time_t)(require_integer(s, status, key) / (json_int_t)USEC_PER_SEC);
 	char date[32] = "", offset[8] = "", both[48];
 	struct tm tm;
 
 	if (seconds <= 0 || !localtime_r(&seconds, &tm) ||
 	    strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%S", &tm) == 0 ||
 	    strftime(offset, sizeof offset, "%z", &tm) != strlen("+0900"))
-		s->lacks = key;
+		s->missing_field = key;
 	(void)snprintf(both, sizeof both, "%s%.3s:%s", date, offset, offset + 3);
 	return json_pack("{s:s}", "last-applied-date", both);
 }
@@ -204,85 +204,85 @@ static json_t *applied(struct show *s, const json_t *status)
 static const struct shape {
 	const char *key;    /* in the reply */
 	const char *object; /* it is an array of these, as in the status; NULL: it is of all */
-	json_t *(*value)(struct show *s, const json_t *of);
+	json_t *(*value)(struct reply_builder *s, const json_t *source);
 	const struct status_field *fields; /* else */
 	bool blank;			   /* a failure carries it */
 } shapes[ENDPOINT_COUNT_] = {
-	[ENDPOINT_CLUSTER] = {"cluster", NULL, cluster, NULL, true},
-	[ENDPOINT_RATIO] = {"cluster", NULL, ratio, NULL, true},
+	[ENDPOINT_CLUSTER] = {"cluster", NULL, build_cluster_reply, NULL, true},
+	[ENDPOINT_RATIO] = {"cluster", NULL, build_ratio_reply, NULL, true},
 	[ENDPOINT_SERVERS] = {"servers", "server", NULL, fields_of_server, true},
 	[ENDPOINT_GROUPS] = {"groups", "group", NULL, fields_of_group, true},
 	[ENDPOINT_RESOURCES] = {"resources", "resource", NULL, fields_of_resource, true},
 	[ENDPOINT_MONITORS] = {"monitors", "monitor", NULL, fields_of_monitor, true},
-	[ENDPOINT_UPTIMES] = {"groups", "group", uptime, NULL, false},
-	[ENDPOINT_APPLIED] = {"config", NULL, applied, NULL, false},
+	[ENDPOINT_UPTIMES] = {"groups", "group", build_group_uptime, NULL, false},
+	[ENDPOINT_APPLIED] = {"config", NULL, build_applied_date, NULL, false},
 };
 
-static json_t *row(struct show *s, const struct shape *shape, const json_t *of)
+static json_t *build_selected_object(struct reply_builder *s, const struct shape *shape, const json_t *source)
 {
 	if (s->route->select == SELECT_NAME)
-		return json_pack("{s:s}", "name", text(s, of, "name"));
+		return json_pack("{s:s}", "name", require_string(s, source, "name"));
 	if (s->route->select == SELECT_RESOURCES)
-		return json_pack("{s:o}", "resources", resource_names(s, of));
-	return shape->fields ? object(s, shape->fields, of) : shape->value(s, of);
+		return json_pack("{s:o}", "resources", build_resource_names(s, source));
+	return shape->fields ? build_object_fields(s, shape->fields, source) : shape->value(s, source);
 }
 
 /* All objects, or the one that is asked for: else none. */
-static json_t *list(struct show *s, const struct shape *shape)
+static json_t *build_object_list(struct reply_builder *s, const struct shape *shape)
 {
 	const char *wanted = s->route->name;
 	json_t *array = json_array();
-	const json_t *of;
+	const json_t *source;
 
-	(void)member(s, s->status, shape->key, JSON_ARRAY);
-	field_each (of, s->status, shape->key)
-		if (!*wanted || strcmp(text(s, of, "name"), wanted) == 0)
-			(void)json_array_append_new(array, row(s, shape, of));
+	(void)require_field(s, s->status, shape->key, JSON_ARRAY);
+	field_each (source, s->status, shape->key)
+		if (!*wanted || strcmp(require_string(s, source, "name"), wanted) == 0)
+			(void)json_array_append_new(array, build_selected_object(s, shape, source));
 	return array;
 }
 
-static json_t *body(struct show *s, const struct shape *shape)
+static json_t *build_reply_body(struct reply_builder *s, const struct shape *shape)
 {
-	return shape->object ? list(s, shape) : shape->value(s, s->status);
+	return shape->object ? build_object_list(s, shape) : shape->value(s, s->status);
 }
 
-static json_t *success(void)
+static json_t *build_success_result(void)
 {
 	const struct failure none = {.kind = FAILURE_NONE};
 
-	return failure_result(&none, false);
+	return failure_to_result_json(&none, false);
 }
 
 /* Of a server that cannot keep a service running nobody should think that it is well. */
-static int show_health(const json_t *status, json_t **ret, struct failure *f)
+static int build_health_reply(const json_t *status, json_t **ret, struct failure *f)
 {
 	if (!json_is_true(json_object_get(status, "quorate")))
 		return failure_set(f, FAILURE_PROCESSING, "this node has no quorum");
 	if (!json_is_true(json_object_get(status, "lease_valid")))
 		return failure_set(f, FAILURE_PROCESSING, "this node may not run groups");
-	*ret = json_pack("{s:o, s:s}", "result", success(), "status", "ok");
+	*ret = json_pack("{s:o, s:s}", "result", build_success_result(), "status", "ok");
 	return *ret ? 0 : -ENOMEM;
 }
 
-int show_reply(const struct route *route, unsigned int version, const json_t *status, json_t **ret,
+int rest_build_get_reply(const struct route *route, unsigned int version, const json_t *status, json_t **ret,
 	       struct failure *f)
 {
-	struct show s = {.route = route, .version = version, .status = status};
+	struct reply_builder s = {.route = route, .version = version, .status = status};
 	const struct shape *shape = &shapes[route->endpoint];
 	_cleanup_(cleanup_json) json_t *value = NULL;
 	json_t *reply;
 
 	if (route->endpoint == ENDPOINT_HEALTH)
-		return show_health(status, ret, f);
-	value = body(&s, shape);
-	if (s.lacks)
+		return build_health_reply(status, ret, f);
+	value = build_reply_body(&s, shape);
+	if (s.missing_field)
 		return failure_set(f, FAILURE_ANALYZING,
-				   "the status of holdfastd has no valid \"%s\"", s.lacks);
+				   "the status of holdfastd has no valid \"%s\"", s.missing_field);
 	if (value && *route->name && json_array_size(value) == 0)
 		return failure_set(f, FAILURE_URL, "there is no %s \"%s\"",
 				   strcmp(shape->object, "server") == 0 ? "node" : shape->object,
 				   route->name);
-	reply = json_pack("{s:o, s:O}", "result", success(), shape->key, value);
+	reply = json_pack("{s:o, s:O}", "result", build_success_result(), shape->key, value);
 	if (!reply)
 		return -ENOMEM;
 	*ret = reply;
@@ -290,10 +290,10 @@ int show_reply(const struct route *route, unsigned int version, const json_t *st
 }
 
 /* A status of one object without a name goes the way of all others: so the keys are the same. */
-json_t *show_blank(const struct route *route, unsigned int version)
+json_t *rest_build_blank_reply(const struct route *route, unsigned int version)
 {
 	struct route all = *route;
-	struct show s = {.route = &all, .version = version};
+	struct reply_builder s = {.route = &all, .version = version};
 	_cleanup_(cleanup_json) json_t *nothing =
 		json_pack("{s:s, s:s, s:s, s:s, s:s, s:[], s:[], s:[], s:s}", "name", "", "type",
 			  "", "status", "", "current", "", "group", "", "resources", "nodes",
@@ -308,5 +308,5 @@ json_t *show_blank(const struct route *route, unsigned int version)
 	if (shape->object)
 		(void)json_object_set_new(status, shape->key, json_pack("[O]", nothing));
 	s.status = status;
-	return json_pack("{s:o}", shape->key, body(&s, shape));
+	return json_pack("{s:o}", shape->key, build_reply_body(&s, shape));
 }

@@ -13,13 +13,13 @@
  * why: there is no such object (FAILURE_URL), the status lacks something (FAILURE_ANALYZING), this
  * server is not well (FAILURE_PROCESSING, of ENDPOINT_HEALTH); -ENOMEM.
  */
-_must_check_ int show_reply(const struct route *route, unsigned int version, const json_t *status,
+_must_check_ int rest_build_get_reply(const struct route *route, unsigned int version, const json_t *status,
 			    json_t **ret, struct failure *f);
 /*
  * What a failed GET carries beside its "result": the guide's blank objects, e.g.
  * {"cluster": {"name": "", "status": ""}}. An empty object for endpoints that have none. NULL: no
  * memory.
  */
-_must_check_ json_t *show_blank(const struct route *route, unsigned int version);
+_must_check_ json_t *rest_build_blank_reply(const struct route *route, unsigned int version);
 
 #endif

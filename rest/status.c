@@ -15,9 +15,9 @@
 #define GIVE_UP_US   (5 * USEC_PER_SEC)
 #define SOON_US	     (700 * USEC_PER_MSEC) /* who collects metrics gives up after a few seconds */
 
-json_t *status_ask(const struct gateway *g, const struct operate_call *call, struct failure *f)
+json_t *status_fetch_from_agent(const struct gateway *g, const struct operate_call *call, struct failure *f)
 {
-	json_t *reply = ask_agent(g, call, f);
+	json_t *reply = rest_call_agent(g, call, f);
 	json_t *status = json_incref(json_object_get(reply, "status"));
 
 	if (reply && !json_is_object(status))
@@ -26,37 +26,37 @@ json_t *status_ask(const struct gateway *g, const struct operate_call *call, str
 	return status;
 }
 
-static void ask(const struct gateway *g, const char *member, struct answer *ret)
+static void fetch_node_status(const struct gateway *g, const char *member, struct agent_reply *ret)
 {
 	struct operate_call call = {.method = "GetStatus", .timeout_us = GIVE_UP_US};
 
-	*ret = (struct answer){0};
+	*ret = (struct agent_reply){0};
 	(void)snprintf(call.server, sizeof call.server, "%s", member);
-	ret->json = status_ask(g, &call, &ret->failure);
+	ret->json = status_fetch_from_agent(g, &call, &ret->failure);
 }
 
-static void ask_here(struct gateway *g, struct answer *ret)
+static void fetch_local_status(struct gateway *g, struct agent_reply *ret)
 {
-	ask(g, "", ret);
+	fetch_node_status(g, "", ret);
 }
 
 /* The one that was asked before first, if it is still a member. */
-static void ask_member(struct gateway *g, struct answer *ret)
+static void fetch_member_status(struct gateway *g, struct agent_reply *ret)
 {
 	char *member = g->status.member;
-	struct ctl_member found;
+	struct varlink_member found;
 	int r;
 
 	if (*member) {
-		ask(g, member, ret);
-		if (field_bool(ret->json, "quorate"))
+		fetch_node_status(g, member, ret);
+		if (field_get_bool(ret->json, "quorate"))
 			return;
 		json_decref(ret->json);
-		*ret = (struct answer){0};
+		*ret = (struct agent_reply){0};
 	}
-	gateway_leave();
-	r = ctl_find_member(g->config->socket, &found);
-	gateway_enter();
+	gateway_unlock();
+	r = varlink_find_member(g->config->socket, &found);
+	gateway_lock();
 	(void)snprintf(member, OPERATE_SERVER_SIZE, "%s", r > 0 ? found.name : "");
 	if (r == -EHOSTUNREACH)
 		(void)failure_set(&ret->failure, FAILURE_PROCESSING,
@@ -64,35 +64,35 @@ static void ask_member(struct gateway *g, struct answer *ret)
 				  "reached",
 				  found.self);
 	else /* if there is no other: this node has come back, or knows that all have stopped */
-		ask(g, member, ret);
+		fetch_node_status(g, member, ret);
 }
 
-void status_done(struct status *s)
+void status_cache_cleanup(struct status_cache *s)
 {
-	json_decref(s->here.json);
-	json_decref(s->elsewhere.json);
+	json_decref(s->local.json);
+	json_decref(s->remote.json);
 }
 
 /* ---- snapshots ---- */
 
-typedef void ask_somebody(struct gateway *g, struct answer *ret);
+typedef void status_fetch_fn(struct gateway *g, struct agent_reply *ret);
 
-static void renew(struct gateway *g, struct snapshot *s, ask_somebody *somebody)
+static void refresh_snapshot(struct gateway *g, struct snapshot *s, status_fetch_fn *fetch)
 {
-	ha_time began = clock_boot();
-	struct answer answer = {0};
+	ha_time began = clock_boottime();
+	struct agent_reply reply = {0};
 
-	s->asking = true;
-	somebody(g, &answer);
-	s->asking = false;
+	s->in_progress = true;
+	fetch(g, &reply);
+	s->in_progress = false;
 	json_decref(s->json);
-	*(struct answer *)s = answer;
-	s->asked_at = began;
-	s->took_us = ha_time_since(clock_boot(), began);
-	gateway_tell();
+	*(struct agent_reply *)s = reply;
+	s->requested_at = began;
+	s->took_us = ha_time_since(clock_boottime(), began);
+	gateway_cond_broadcast();
 }
 
-static uint64_t renew_after_us(const struct snapshot *s)
+static uint64_t get_snapshot_lifetime_us(const struct snapshot *s)
 {
 	uint64_t us = s->took_us * RENEW_FACTOR;
 
@@ -102,110 +102,110 @@ static uint64_t renew_after_us(const struct snapshot *s)
 }
 
 /* What was asked for before that is too old now. */
-static ha_time fresh_since(const struct gateway *g, const struct snapshot *s)
+static ha_time get_staleness_cutoff(const struct gateway *g, const struct snapshot *s)
 {
-	ha_time fresh = {clock_boot().us - renew_after_us(s)};
+	ha_time fresh = {clock_boottime().us - get_snapshot_lifetime_us(s)};
 
 	return ha_time_max(g->status.changed_at, fresh);
 }
 
-static void make_fresh(struct gateway *g, struct snapshot *s, ask_somebody *somebody)
+static void refresh_if_stale(struct gateway *g, struct snapshot *s, status_fetch_fn *fetch)
 {
-	ha_time since = fresh_since(g, s);
+	ha_time since = get_staleness_cutoff(g, s);
 
-	while (ha_time_before(s->asked_at, since)) {
-		if (s->asking)
-			gateway_wait();
+	while (ha_time_before(s->requested_at, since)) {
+		if (s->in_progress)
+			gateway_cond_wait();
 		else
-			renew(g, s, somebody);
+			refresh_snapshot(g, s, fetch);
 	}
 }
 
 /* Who asks for this node alone does not wait until others are found. */
-static struct snapshot *choose(struct status *s, bool here)
+static struct snapshot *choose_snapshot(struct status_cache *s, bool local)
 {
-	return here || !s->here.json || field_bool(s->here.json, "quorate") ? &s->here
-									    : &s->elsewhere;
+	return local || !s->local.json || field_get_bool(s->local.json, "quorate") ? &s->local
+									    : &s->remote;
 }
 
-static const struct snapshot *newest(struct gateway *g, bool here)
+static const struct snapshot *get_fresh_snapshot(struct gateway *g, bool local)
 {
-	struct status *s = &g->status;
+	struct status_cache *s = &g->status;
 
-	make_fresh(g, &s->here, ask_here);
-	if (choose(s, here) == &s->here)
-		return &s->here;
-	make_fresh(g, &s->elsewhere, ask_member);
-	return &s->elsewhere;
+	refresh_if_stale(g, &s->local, fetch_local_status);
+	if (choose_snapshot(s, local) == &s->local)
+		return &s->local;
+	refresh_if_stale(g, &s->remote, fetch_member_status);
+	return &s->remote;
 }
 
-const json_t *status_get(struct gateway *g, bool here, struct failure *f)
+const json_t *status_cache_get(struct gateway *g, bool local, struct failure *f)
 {
-	const struct snapshot *s = newest(g, here);
+	const struct snapshot *s = get_fresh_snapshot(g, local);
 
 	*f = s->failure;
 	return s->json;
 }
 
-static void *renew_beside(void *userdata)
+static void *run_refresh_thread(void *userdata)
 {
 	struct gateway *g = userdata;
 
-	gateway_enter();
-	renew(g, &g->status.here, ask_here);
-	gateway_leave();
+	gateway_lock();
+	refresh_snapshot(g, &g->status.local, fetch_local_status);
+	gateway_unlock();
 	return NULL;
 }
 
 /* Asks in a thread of its own: even a connection to an agent that hangs may take seconds. */
-static void begin_renewal(struct gateway *g)
+static void start_background_refresh(struct gateway *g)
 {
 	pthread_t thread;
 
-	g->status.here.asking = true;
-	if (pthread_create(&thread, NULL, renew_beside, g) == 0)
+	g->status.local.in_progress = true;
+	if (pthread_create(&thread, NULL, run_refresh_thread, g) == 0)
 		(void)pthread_detach(thread);
 	else
-		renew(g, &g->status.here, ask_here);
+		refresh_snapshot(g, &g->status.local, fetch_local_status);
 }
 
-const json_t *status_soon(struct gateway *g, struct failure *f)
+const json_t *status_cache_get_quickly(struct gateway *g, struct failure *f)
 {
-	struct snapshot *s = &g->status.here;
-	ha_time since = fresh_since(g, s), until = ha_time_add(clock_boot(), SOON_US);
+	struct snapshot *s = &g->status.local;
+	ha_time since = get_staleness_cutoff(g, s), until = ha_time_add(clock_boottime(), SOON_US);
 
-	while (ha_time_before(s->asked_at, since)) {
-		ha_time now = clock_boot();
+	while (ha_time_before(s->requested_at, since)) {
+		ha_time now = clock_boottime();
 
 		if (ha_time_reached(until, now)) {
 			(void)failure_set(f, FAILURE_PROCESSING, "holdfastd does not respond");
 			return NULL;
 		}
-		if (!s->asking)
-			begin_renewal(g);
+		if (!s->in_progress)
+			start_background_refresh(g);
 		else
-			gateway_wait_us(ha_time_since(until, now));
+			gateway_cond_timedwait(ha_time_since(until, now));
 	}
 	*f = s->failure;
 	return s->json;
 }
 
-void status_end(struct status *s)
+void status_cache_wait_idle(struct status_cache *s)
 {
-	gateway_enter();
-	while (s->here.asking)
-		gateway_wait();
-	gateway_leave();
+	gateway_lock();
+	while (s->local.in_progress)
+		gateway_cond_wait();
+	gateway_unlock();
 }
 
-void status_member(struct gateway *g, char ret[OPERATE_SERVER_SIZE])
+void status_cache_get_member(struct gateway *g, char ret[OPERATE_SERVER_SIZE])
 {
-	bool here = newest(g, false) == &g->status.here;
+	bool local = get_fresh_snapshot(g, false) == &g->status.local;
 
-	(void)snprintf(ret, OPERATE_SERVER_SIZE, "%s", here ? "" : g->status.member);
+	(void)snprintf(ret, OPERATE_SERVER_SIZE, "%s", local ? "" : g->status.member);
 }
 
-void status_changed(struct gateway *g)
+void status_cache_invalidate(struct gateway *g)
 {
-	g->status.changed_at = clock_boot();
+	g->status.changed_at = clock_boottime();
 }

@@ -11,9 +11,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ANSWER_US  (10 * USEC_PER_SEC)
-#define SILENCE_US (10 * USEC_PER_SEC) /* then a comment shows whether the client is still there */
-#define AGAIN_MS   1000
+#define CALL_TIMEOUT_US  (10 * USEC_PER_SEC)
+#define KEEPALIVE_US (10 * USEC_PER_SEC) /* then a comment shows whether the client is still there */
+#define RECONNECT_MS   1000
 #define BLOCK	   4096
 #define NUMBER_MAX (INT64_MAX / 2)
 
@@ -22,7 +22,7 @@
 struct stream {
 	const struct gateway *gateway;
 	struct connection *connection;
-	struct ctl_client *client; /* NULL: the agent has gone, and is asked again */
+	struct varlink_client *client; /* NULL: the agent has gone, and is asked again */
 	json_t *parameters; /* of the next question: what comes behind the events that we have */
 	char *text;	    /* to be sent: text[at..n) */
 	size_t at, n;
@@ -33,7 +33,7 @@ struct stream {
 
 /* Without a type, so that all come to the one listener that every client has. An id alone is no
  * event for him, but what he says when he connects anew: so he misses none, even if he had none. */
-static void write_event(struct stream *s, const json_t *event, FILE *out)
+static void write_sse_event(struct stream *s, const json_t *event, FILE *out)
 {
 	json_t *number = json_object_get(event, "number");
 
@@ -49,7 +49,7 @@ static void write_event(struct stream *s, const json_t *event, FILE *out)
 }
 
 /* The next text to be sent, once the one before is. */
-static void write_text(struct stream *s, const char *head, const json_t *events)
+static void prepare_stream_output(struct stream *s, const char *head, const json_t *events)
 {
 	FILE *out;
 	json_t *event;
@@ -60,82 +60,82 @@ static void write_text(struct stream *s, const char *head, const json_t *events)
 	if (out)
 		(void)fputs(head, out);
 	for (size_t i = 0; out && (event = json_array_get(events, i)); i++)
-		write_event(s, event, out);
+		write_sse_event(s, event, out);
 	if (!out || fclose(out) != 0) {
 		s->n = 0;
-		s->connection->leaving = true; /* he comes back, and says which events he has */
+		s->connection->closing = true; /* he comes back, and says which events he has */
 	}
 }
 
 /* Without the lock. */
-static int ask_events(struct stream *s, struct failure *f)
+static int subscribe_to_events(struct stream *s, struct failure *f)
 {
-	int r = ask_connect(s->gateway, "", &s->client, f);
+	int r = rest_connect_agent(s->gateway, "", &s->client, f);
 
-	if (r >= 0 && ctl_client_call_more(s->client, "GetEvents", json_copy(s->parameters)) < 0)
-		s->client = ctl_client_free(s->client);
+	if (r >= 0 && varlink_client_call_more(s->client, "GetEvents", json_copy(s->parameters)) < 0)
+		s->client = varlink_client_free(s->client);
 	return r;
 }
 
 /* Who has closed his end may still read. He is sent something: if he is gone, the answer to it ends
  * the connection, and what is sent after that shows it to the library. */
-static bool may_be_gone(struct stream *s)
+static bool has_hangup_changed(struct stream *s)
 {
 	struct pollfd end = {.fd = s->connection->fd, .events = POLLRDHUP};
-	short known = s->closed;
+	short previous = s->closed;
 
 	(void)poll(&end, 1, 0);
 	s->closed = end.revents;
-	return s->closed != known;
+	return s->closed != previous;
 }
 
 /* Waits a little for what the agent says. One that starts again is asked again: browsers would take
  * the end of the stream, and then an error, for the end of all. */
-static void hear(struct stream *s)
+static void poll_agent_events(struct stream *s)
 {
 	struct failure ignored;
-	char why[512] = "";
+	char comment[512] = "";
 	json_t *reply = NULL;
 	int r = -ETIMEDOUT;
 
-	gateway_leave();
+	gateway_unlock();
 	if (!s->client) {
-		(void)poll(NULL, 0, AGAIN_MS);
-		(void)ask_events(s, &ignored);
+		(void)poll(NULL, 0, RECONNECT_MS);
+		(void)subscribe_to_events(s, &ignored);
 	}
 	if (s->client)
-		r = ctl_client_next(s->client, TICK_US, &reply);
-	gateway_enter();
+		r = varlink_client_next_reply(s->client, TICK_US, &reply);
+	gateway_lock();
 	if (r == -EREMOTEIO) /* a comment, for people who look */
-		(void)snprintf(why, sizeof why, ": %s\n\n",
-			       field_string(ctl_client_error_parameters(s->client), "message"));
-	if (reply || *why)
-		write_text(s, why, json_object_get(reply, "events"));
+		(void)snprintf(comment, sizeof comment, ": %s\n\n",
+			       field_get_string(varlink_client_error_parameters(s->client), "message"));
+	if (reply || *comment)
+		prepare_stream_output(s, comment, json_object_get(reply, "events"));
 	if (!reply && r != -ETIMEDOUT)
-		s->client = ctl_client_free(s->client);
-	else if (ha_time_since(clock_boot(), s->sent_at) > SILENCE_US || may_be_gone(s))
-		write_text(s, ":\n\n", NULL);
+		s->client = varlink_client_free(s->client);
+	else if (ha_time_since(clock_boottime(), s->sent_at) > KEEPALIVE_US || has_hangup_changed(s))
+		prepare_stream_output(s, ":\n\n", NULL);
 	json_decref(reply);
 }
 
 /* MHD_ContentReaderCallback. The library has a lock on the response here, which is this thread's
  * alone. */
-static ssize_t read_stream(void *cls, uint64_t, char *buffer, size_t max)
+static ssize_t read_event_stream(void *cls, uint64_t, char *buffer, size_t max)
 {
 	struct stream *s = cls;
 	size_t n;
 
-	gateway_enter();
+	gateway_lock();
 	s->connection->deadline = HA_TIME_NEVER;
-	while (s->at == s->n && !s->gateway->draining && !s->connection->leaving)
-		hear(s);
-	gateway_leave();
+	while (s->at == s->n && !s->gateway->draining && !s->connection->closing)
+		poll_agent_events(s);
+	gateway_unlock();
 	n = s->n - s->at < max ? s->n - s->at : max;
 	if (n == 0)
 		return MHD_CONTENT_READER_END_OF_STREAM;
 	memcpy(buffer, s->text + s->at, n);
 	s->at += n;
-	s->sent_at = clock_boot();
+	s->sent_at = clock_boottime();
 	return (ssize_t)n;
 }
 
@@ -143,45 +143,45 @@ static void stream_free(void *cls)
 {
 	struct stream *s = cls;
 
-	(void)ctl_client_free(s->client);
+	(void)varlink_client_free(s->client);
 	json_decref(s->parameters);
 	free(s->text);
 	free(s);
 }
 
 /* NULL: there is none for this user. */
-static struct stream_place *take_place(struct gateway *g, const char *user)
+static struct stream_slot *claim_stream_slot(struct gateway *g, const char *user)
 {
-	struct stream_place *free = NULL;
-	unsigned int own = 0;
+	struct stream_slot *free = NULL;
+	unsigned int user_streams = 0;
 
-	for (struct stream_place *p = g->streams; p < g->streams + STREAMS_MAX; p++) {
+	for (struct stream_slot *p = g->streams; p < g->streams + STREAMS_MAX; p++) {
 		if (!p->used)
 			free = p;
 		else
-			own += strcmp(p->user, user) == 0;
+			user_streams += strcmp(p->user, user) == 0;
 	}
-	if (!free || own >= STREAMS_OF_ONE)
+	if (!free || user_streams >= STREAMS_PER_USER)
 		return NULL;
 	free->used = true;
 	(void)snprintf(free->user, sizeof free->user, "%s", user);
 	return free;
 }
 
-static struct MHD_Response *follow(struct request *r, json_t *parameters)
+static struct MHD_Response *start_event_stream(struct request *r, json_t *parameters)
 {
 	struct gateway *g = r->gateway;
 	struct MHD_Response *response;
-	char user[IDENTIFY_USER_SIZE];
+	char user[AUTH_USER_SIZE];
 	struct stream *s;
 	int e;
 
-	r->stream = take_place(g, identify_user(r, user));
+	r->stream = claim_stream_slot(g, auth_format_user_name(r, user));
 	s = r->stream ? calloc(1, sizeof *s) : NULL;
 	if (!s) {
 		(void)failure_set(&r->failure, FAILURE_FULL,
 				  "%d streams are open, or %d of this user", STREAMS_MAX,
-				  STREAMS_OF_ONE);
+				  STREAMS_PER_USER);
 		return NULL;
 	}
 	*s = (struct stream){.gateway = g,
@@ -189,15 +189,15 @@ static struct MHD_Response *follow(struct request *r, json_t *parameters)
 			     .parameters = json_incref(parameters),
 			     .only_new = !json_object_get(parameters, "since") &&
 					 !json_object_get(parameters, "limit"),
-			     .sent_at = clock_boot()};
+			     .sent_at = clock_boottime()};
 	if (s->only_new)
 		(void)json_object_set_new(parameters, "limit", json_integer(1));
-	write_text(s, "retry: 1000\n\n", NULL);
-	gateway_leave();
-	e = ask_events(s, &r->failure);
-	gateway_enter();
+	prepare_stream_output(s, "retry: 1000\n\n", NULL);
+	gateway_unlock();
+	e = subscribe_to_events(s, &r->failure);
+	gateway_lock();
 	response = e < 0 ? NULL
-			 : MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK, read_stream,
+			 : MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK, read_event_stream,
 							     s, stream_free);
 	if (!response) {
 		stream_free(s);
@@ -212,7 +212,7 @@ static struct MHD_Response *follow(struct request *r, json_t *parameters)
 
 /* ---- what is wanted ---- */
 
-static void take_number(struct request *r, const char *name, const char *text, json_t *parameters)
+static void parse_number_parameter(struct request *r, const char *name, const char *text, json_t *parameters)
 {
 	uint64_t value;
 
@@ -223,19 +223,19 @@ static void take_number(struct request *r, const char *name, const char *text, j
 }
 
 /* Each only where route_takes() has it. */
-static void take_query(struct request *r, const char *last, json_t *parameters)
+static void parse_query_parameters(struct request *r, const char *last, json_t *parameters)
 {
 	const char *group = request_query(r, "group");
 
 	/* It may be no UTF-8; without a name all groups would be meant. */
 	if (group && json_object_set_new(parameters, "group", json_string(group)) < 0)
 		(void)failure_set(&r->failure, FAILURE_URL, "there is no group \"%s\"", group);
-	take_number(r, "since", last ? last : request_query(r, "since"), parameters);
-	take_number(r, "limit", request_query(r, "limit"), parameters);
-	take_number(r, "number", request_query(r, "number"), parameters);
+	parse_number_parameter(r, "since", last ? last : request_query(r, "since"), parameters);
+	parse_number_parameter(r, "limit", request_query(r, "limit"), parameters);
+	parse_number_parameter(r, "number", request_query(r, "number"), parameters);
 }
 
-struct MHD_Response *stream_begin(struct request *r)
+struct MHD_Response *rest_get_events_or_explain(struct request *r)
 {
 	const char *accept = request_header(r, MHD_HTTP_HEADER_ACCEPT);
 	const char *last = request_header(r, "Last-Event-ID");
@@ -244,17 +244,17 @@ struct MHD_Response *stream_begin(struct request *r)
 	bool follows = events && accept && strstr(accept, "text/event-stream");
 	struct operate_call call = {.method = events ? "GetEvents" : "Explain",
 				    .parameters = json_object(),
-				    .timeout_us = ANSWER_US};
+				    .timeout_us = CALL_TIMEOUT_US};
 	struct MHD_Response *stream = NULL;
 
-	take_query(r, follows ? last : NULL, call.parameters);
+	parse_query_parameters(r, follows ? last : NULL, call.parameters);
 	if (!events && !json_object_get(call.parameters, "number")) /* of this node's own journal */
-		status_member(r->gateway, call.server);
+		status_cache_get_member(r->gateway, call.server);
 	if (follows && r->failure.kind == FAILURE_NONE) {
 		(void)json_object_set_new(call.parameters, "follow", json_true());
-		stream = follow(r, call.parameters);
+		stream = start_event_stream(r, call.parameters);
 	} else if (r->failure.kind == FAILURE_NONE) {
-		r->result = ask_question(r->gateway, &call, &r->failure);
+		r->result = rest_query_agent(r->gateway, &call, &r->failure);
 	}
 	json_decref(call.parameters);
 	return stream;

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <termios.h>
 
-const char *options_value(const struct options *options, const char *name)
+const char *setup_get_option(const struct setup_options *options, const char *name)
 {
 	size_t n = strlen(name);
 
@@ -16,7 +16,7 @@ const char *options_value(const struct options *options, const char *name)
 	return NULL;
 }
 
-int ask_line(const char *text, bool hidden, char ret[SETUP_ANSWER_SIZE])
+int prompt_read_line(const char *text, bool hidden, char ret[SETUP_ANSWER_SIZE])
 {
 	struct termios shown, quiet;
 	const char *line;
@@ -39,23 +39,23 @@ int ask_line(const char *text, bool hidden, char ret[SETUP_ANSWER_SIZE])
 	return 0;
 }
 
-int ask(const struct options *options, const struct question *question, struct plan *plan,
-	char why[SETUP_WHY])
+int prompt_until_valid(const struct setup_options *options, const struct setup_prompt *prompt, struct cluster_plan *plan,
+	char errmsg[SETUP_ERRMSG_SIZE])
 {
-	const char *option = options_value(options, question->option);
-	const char *given = option ? option : question->given;
+	const char *option = setup_get_option(options, prompt->option);
+	const char *preset = option ? option : prompt->preset;
 	char line[SETUP_ANSWER_SIZE] = "", text[2 * SETUP_ANSWER_SIZE];
 	int r;
 
-	(void)snprintf(text, sizeof text, *question->proposal ? "%s [%s]" : "%s", question->text,
-		       question->proposal);
+	(void)snprintf(text, sizeof text, *prompt->default_answer ? "%s [%s]" : "%s", prompt->text,
+		       prompt->default_answer);
 	for (;;) {
-		r = given || !options->asks ? 0 : ask_line(text, false, line);
+		r = preset || !options->interactive ? 0 : prompt_read_line(text, false, line);
 		if (r < 0)
 			return r;
-		r = question->take(plan, given ? given : *line ? line : question->proposal, why);
-		if (r >= 0 || given || !options->asks)
+		r = prompt->parse(plan, preset ? preset : *line ? line : prompt->default_answer, errmsg);
+		if (r >= 0 || preset || !options->interactive)
 			return r;
-		(void)fprintf(stderr, "%s\n", why);
+		(void)fprintf(stderr, "%s\n", errmsg);
 	}
 }

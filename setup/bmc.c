@@ -18,92 +18,92 @@
 /* ---- which it is ---- */
 
 /* It becomes a line of a file, or a string there. */
-static int take(const char *text, const char *what, char *ret, size_t size)
+static int copy_validated_value(const char *text, const char *field, char *ret, size_t size)
 {
 	if (!text || !*text || strlen(text) >= size)
 		return -EINVAL;
 	for (const char *p = text; *p; p++)
 		if ((unsigned char)*p < ' ' ||
-		    (strcmp(what, "password") != 0 && strchr("\"\\", *p)))
+		    (strcmp(field, "password") != 0 && strchr("\"\\", *p)))
 			return -EINVAL;
 	memcpy(ret, text, strlen(text) + 1);
 	return 0;
 }
 
-static int take_optional(const char *text, char *ret, size_t size)
+static int copy_optional_value(const char *text, char *ret, size_t size)
 {
-	return text && *text ? take(text, "", ret, size) : 0;
+	return text && *text ? copy_validated_value(text, "", ret, size) : 0;
 }
 
 /* By the option, or a person. */
-static int ask_part(const struct options *options, const char *option, const char *text, char *ret,
+static int prompt_bmc_field(const struct setup_options *options, const char *option, const char *text, char *ret,
 		    size_t size)
 {
-	const char *given = options_value(options, option);
+	const char *value = setup_get_option(options, option);
 	char line[SETUP_ANSWER_SIZE] = "";
 
-	if (!given && options->asks && ask_line(text, false, line) >= 0)
-		given = line;
-	return take(given, option, ret, size);
+	if (!value && options->interactive && prompt_read_line(text, false, line) >= 0)
+		value = line;
+	return copy_validated_value(value, option, ret, size);
 }
 
-static int ask_password(const struct options *options, struct bmc *bmc, char why[SETUP_WHY])
+static int prompt_bmc_password(const struct setup_options *options, struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE])
 {
-	const char *file = options_value(options, "bmc-password");
+	const char *file = setup_get_option(options, "bmc-password");
 	char line[SECRET_SIZE] = "";
 	int r;
 
 	if (file)
-		r = secret_read(file, line, why);
-	else if (options->asks)
-		r = ask_line("Its password", true, line);
+		r = secret_read_file(file, line, errmsg);
+	else if (options->interactive)
+		r = prompt_read_line("Its password", true, line);
 	else
-		return say_why(why, SETUP_WHY, -EINVAL,
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			       "the password of the BMC is missing. Write it to a file that only "
 			       "root can read: --bmc-password FILE");
 	if (r >= 0)
-		r = take(line, "password", bmc->password, sizeof bmc->password);
-	if (r == -EINVAL && !*why)
-		(void)snprintf(why, SETUP_WHY, "the password of the BMC is empty or too long");
+		r = copy_validated_value(line, "password", bmc->password, sizeof bmc->password);
+	if (r == -EINVAL && !*errmsg)
+		(void)snprintf(errmsg, SETUP_ERRMSG_SIZE, "the password of the BMC is empty or too long");
 	explicit_bzero(line, sizeof line);
 	return r;
 }
 
-static int take_protocol(const struct options *options, struct bmc *bmc, char why[SETUP_WHY])
+static int parse_protocol_options(const struct setup_options *options, struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE])
 {
-	const char *protocol = options_value(options, "bmc-protocol");
+	const char *protocol = setup_get_option(options, "bmc-protocol");
 
-	if (take_optional(options_value(options, "bmc-pin"), bmc->pin, sizeof bmc->pin) < 0)
-		return say_why(why, SETUP_WHY, -EINVAL, "--bmc-pin takes one pin: sha256//BASE64");
-	if (take_optional(options_value(options, "bmc-system"), bmc->system, sizeof bmc->system) <
+	if (copy_optional_value(setup_get_option(options, "bmc-pin"), bmc->pin, sizeof bmc->pin) < 0)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL, "--bmc-pin takes one pin: sha256//BASE64");
+	if (copy_optional_value(setup_get_option(options, "bmc-system"), bmc->system, sizeof bmc->system) <
 	    0)
-		return say_why(why, SETUP_WHY, -EINVAL,
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			       "--bmc-system takes a path such as /redfish/v1/Systems/1");
 	if (protocol && strcmp(protocol, "redfish") != 0 && strcmp(protocol, "ipmi") != 0)
-		return say_why(why, SETUP_WHY, -EINVAL, "--bmc-protocol is redfish or ipmi");
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL, "--bmc-protocol is redfish or ipmi");
 	if (*bmc->pin || *bmc->system) {
 		if (protocol && strcmp(protocol, "ipmi") == 0)
-			return say_why(why, SETUP_WHY, -EINVAL,
+			return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 				       "--bmc-pin and --bmc-system apply to Redfish only");
 		protocol = "redfish";
 	}
-	return take_optional(protocol, bmc->protocol, sizeof bmc->protocol);
+	return copy_optional_value(protocol, bmc->protocol, sizeof bmc->protocol);
 }
 
-int bmc_ask(const struct options *options, struct bmc *ret, char why[SETUP_WHY])
+int bmc_prompt_settings(const struct setup_options *options, struct bmc *ret, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	*ret = (struct bmc){0};
-	*why = '\0';
-	if (take_protocol(options, ret, why) < 0)
+	*errmsg = '\0';
+	if (parse_protocol_options(options, ret, errmsg) < 0)
 		return -EINVAL;
-	if (ask_part(options, "bmc", "Address of the BMC of this machine", ret->ip,
+	if (prompt_bmc_field(options, "bmc", "Address of the BMC of this machine", ret->ip,
 		     sizeof ret->ip) < 0)
-		return say_why(why, SETUP_WHY, -EINVAL,
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			       "the address of the BMC of this machine is missing: --bmc ADDRESS");
-	if (ask_part(options, "bmc-user", "Its user", ret->username, sizeof ret->username) < 0)
-		return say_why(why, SETUP_WHY, -EINVAL,
+	if (prompt_bmc_field(options, "bmc-user", "Its user", ret->username, sizeof ret->username) < 0)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			       "the user of the BMC is missing: --bmc-user NAME");
-	return ask_password(options, ret, why);
+	return prompt_bmc_password(options, ret, errmsg);
 }
 
 /* ---- whether it works ---- */
@@ -113,53 +113,53 @@ bool bmc_is_redfish(const struct bmc *bmc)
 	return strcmp(bmc->protocol, "redfish") == 0;
 }
 
-const char *bmc_agent(const struct bmc *bmc)
+const char *bmc_fence_agent_name(const struct bmc *bmc)
 {
 	return bmc_is_redfish(bmc) ? REDFISH_AGENT : IPMI_AGENT;
 }
 
 /* Returns the exit status of a fence agent, or -errno. `said` gets its output, or the reason. */
-static int run_agent(const char *agent, const char *input, char said[SETUP_WHY])
+static int run_fence_agent(const char *agent, const char *input, char captured[SETUP_ERRMSG_SIZE])
 {
 	char *argv[] = {(char *)agent, NULL};
-	_cleanup_close_ int fd = file_in_memory("bmc", input, strlen(input));
+	_cleanup_close_ int fd = file_create_memfd("bmc", input, strlen(input));
 	struct proc_program program = {
-		.name = agent, .argv = argv, .input = fd, .limit_us = TEST_US};
-	struct proc_output output = {.data = said, .size = SETUP_WHY - 1};
-	int r = fd < 0 ? fd : proc_run(&program, &output);
+		.name = agent, .argv = argv, .input = fd, .timeout_us = TEST_US};
+	struct proc_output output = {.data = captured, .size = SETUP_ERRMSG_SIZE - 1};
+	int r = fd < 0 ? fd : proc_run_command(&program, &output);
 
-	said[output.n] = '\0';
+	captured[output.n] = '\0';
 	if (r < 0)
-		(void)snprintf(said, SETUP_WHY, "%s: %s", agent,
+		(void)snprintf(captured, SETUP_ERRMSG_SIZE, "%s: %s", agent,
 			       r == -ENOENT  ? "not installed"
 			       : r == -ETIME ? "no answer in time"
 					     : strerror(-r));
 	else if (r != 0)
-		said[strcspn(said, "\n")] = '\0';
+		captured[strcspn(captured, "\n")] = '\0';
 	return r;
 }
 
-int bmc_detect(struct bmc *bmc, char why[SETUP_WHY])
+int bmc_detect_protocol(struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE])
 {
-	char input[128], said[SETUP_WHY];
+	char input[128], captured[SETUP_ERRMSG_SIZE];
 
 	if (*bmc->pin || strcmp(bmc->protocol, "ipmi") == 0)
 		return 0;
 	(void)snprintf(input, sizeof input, "action=certificate\nip=%s\n", bmc->ip);
-	if (run_agent(REDFISH_AGENT, input, said) == 0 &&
-	    sscanf(said, "ssl_pin=%63s fingerprint=%99s", bmc->pin, bmc->fingerprint) == 2) {
+	if (run_fence_agent(REDFISH_AGENT, input, captured) == 0 &&
+	    sscanf(captured, "ssl_pin=%63s fingerprint=%99s", bmc->pin, bmc->fingerprint) == 2) {
 		(void)snprintf(bmc->protocol, sizeof bmc->protocol, "redfish");
 		return 0;
 	}
 	if (bmc_is_redfish(bmc))
-		return say_why(why, SETUP_WHY, -EIO,
-			       "the BMC at %s cannot be used with Redfish: %.400s", bmc->ip, said);
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EIO,
+			       "the BMC at %s cannot be used with Redfish: %.400s", bmc->ip, captured);
 	(void)snprintf(bmc->protocol, sizeof bmc->protocol, "ipmi");
 	return 0;
 }
 
-int bmc_trust(const struct options *options, const struct bmc *bmc, const char *node,
-	      char why[SETUP_WHY])
+int bmc_confirm_certificate(const struct setup_options *options, const struct bmc *bmc, const char *node,
+	      char errmsg[SETUP_ERRMSG_SIZE])
 {
 	char answer[SETUP_ANSWER_SIZE] = "";
 
@@ -170,18 +170,18 @@ int bmc_trust(const struct options *options, const struct bmc *bmc, const char *
 		     "  public key to pin:   %s\n",
 		     node, bmc->ip, bmc->fingerprint, bmc->pin);
 	(void)fflush(stdout);
-	if (!options->asks ||
-	    (ask_line("Compare it with the one that the BMC shows. Trust it? [y/N]", false,
+	if (!options->interactive ||
+	    (prompt_read_line("Compare it with the one that the BMC shows. Trust it? [y/N]", false,
 		      answer) >= 0 &&
 	     (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0)))
 		return 0;
-	return say_why(why, SETUP_WHY, -ECANCELED,
+	return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -ECANCELED,
 		       "the certificate of the BMC of %s was not accepted. Its password was not "
 		       "sent to %s, and nothing was changed",
 		       node, bmc->ip);
 }
 
-static int ask_state(const struct bmc *bmc, char said[SETUP_WHY])
+static int query_power_state(const struct bmc *bmc, char captured[SETUP_ERRMSG_SIZE])
 {
 	char input[1024];
 	int n = snprintf(input, sizeof input, "action=status\nip=%s\nusername=%s\npassword=%s\n",
@@ -194,30 +194,30 @@ static int ask_state(const struct bmc *bmc, char said[SETUP_WHY])
 	else
 		(void)snprintf(input + n, sizeof input - (size_t)n, "workaround_flags=%s\n",
 			       bmc->flags);
-	r = run_agent(bmc_agent(bmc), input, said);
+	r = run_fence_agent(bmc_fence_agent_name(bmc), input, captured);
 	explicit_bzero(input, sizeof input);
 	return r;
 }
 
-int bmc_test(struct bmc *bmc, char why[SETUP_WHY])
+int bmc_test_access(struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	enum { IS_ON = 0, IS_OFF = 2 };
-	char said[SETUP_WHY];
-	int r = ask_state(bmc, said);
+	char captured[SETUP_ERRMSG_SIZE];
+	int r = query_power_state(bmc, captured);
 
 	if (r != IS_ON && r != IS_OFF && !bmc_is_redfish(bmc)) {
 		(void)snprintf(bmc->flags, sizeof bmc->flags, "opensesspriv"); /* many need it */
-		r = ask_state(bmc, said);
+		r = query_power_state(bmc, captured);
 	}
 	if (r == IS_ON)
 		return 0;
 	if (r == IS_OFF)
-		return say_why(why, SETUP_WHY, -EIO,
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EIO,
 			       "the BMC at %s reports power off, but its node is running. It must "
 			       "belong to another machine; check --bmc%s",
 			       bmc->ip, bmc_is_redfish(bmc) ? " and --bmc-system" : "");
-	return say_why(
-		why, SETUP_WHY, -EIO, "the BMC at %s cannot be used: %.300s. %s", bmc->ip, said,
+	return set_errmsg(
+		errmsg, SETUP_ERRMSG_SIZE, -EIO, "the BMC at %s cannot be used: %.300s. %s", bmc->ip, captured,
 		bmc_is_redfish(bmc)
 			? "The option --bmc-system sets systems_uri, --bmc-pin sets ssl_pin, "
 			  "and --bmc-protocol ipmi selects IPMI instead"
@@ -227,7 +227,7 @@ int bmc_test(struct bmc *bmc, char why[SETUP_WHY])
 
 /* ---- told to the other one ---- */
 
-json_t *bmc_print(const struct bmc *bmc)
+json_t *bmc_to_json(const struct bmc *bmc)
 {
 	if (!*bmc->ip)
 		return json_null();
@@ -237,12 +237,12 @@ json_t *bmc_print(const struct bmc *bmc)
 			 bmc->fingerprint);
 }
 
-static int take_member(const json_t *json, const char *name, char *ret, size_t size)
+static int copy_optional_field(const json_t *json, const char *name, char *ret, size_t size)
 {
-	return take_optional(json_string_value(json_object_get(json, name)), ret, size);
+	return copy_optional_value(json_string_value(json_object_get(json, name)), ret, size);
 }
 
-int bmc_parse(const json_t *json, struct bmc *ret)
+int bmc_from_json(const json_t *json, struct bmc *ret)
 {
 	const char *ip, *username, *password;
 
@@ -251,14 +251,14 @@ int bmc_parse(const json_t *json, struct bmc *ret)
 		return 0;
 	if (json_unpack((json_t *)json, "{s:s, s:s, s:s}", "ip", &ip, "username", &username,
 			"password", &password) < 0 ||
-	    take(ip, "ip", ret->ip, sizeof ret->ip) < 0 ||
-	    take(username, "username", ret->username, sizeof ret->username) < 0 ||
-	    take(password, "password", ret->password, sizeof ret->password) < 0 ||
-	    take_member(json, "flags", ret->flags, sizeof ret->flags) < 0 ||
-	    take_member(json, "protocol", ret->protocol, sizeof ret->protocol) < 0 ||
-	    take_member(json, "system", ret->system, sizeof ret->system) < 0 ||
-	    take_member(json, "pin", ret->pin, sizeof ret->pin) < 0 ||
-	    take_member(json, "fingerprint", ret->fingerprint, sizeof ret->fingerprint) < 0)
+	    copy_validated_value(ip, "ip", ret->ip, sizeof ret->ip) < 0 ||
+	    copy_validated_value(username, "username", ret->username, sizeof ret->username) < 0 ||
+	    copy_validated_value(password, "password", ret->password, sizeof ret->password) < 0 ||
+	    copy_optional_field(json, "flags", ret->flags, sizeof ret->flags) < 0 ||
+	    copy_optional_field(json, "protocol", ret->protocol, sizeof ret->protocol) < 0 ||
+	    copy_optional_field(json, "system", ret->system, sizeof ret->system) < 0 ||
+	    copy_optional_field(json, "pin", ret->pin, sizeof ret->pin) < 0 ||
+	    copy_optional_field(json, "fingerprint", ret->fingerprint, sizeof ret->fingerprint) < 0)
 		return -EINVAL;
 	return 0;
 }

@@ -18,7 +18,7 @@
 /* No letters that look like others. */
 static const char alphabet[] = "0123456789abcdefghjkmnpqrstvwxyz";
 
-void code_write(uint64_t random, char ret[CODE_SIZE])
+void join_code_format(uint64_t random, char ret[CODE_SIZE])
 {
 	char *to = ret;
 
@@ -31,7 +31,7 @@ void code_write(uint64_t random, char ret[CODE_SIZE])
 }
 
 /* The place of a character in the alphabet; -1: it has none. */
-static int digit(char c)
+static int parse_code_digit(char c)
 {
 	static const char typed[] = "ABCDEFGHJKMNPQRSTVWXYZoOiIlL",
 			  meant[] = "abcdefghjkmnpqrstvwxyz001111";
@@ -41,13 +41,13 @@ static int digit(char c)
 	return found ? (int)(found - alphabet) : -1;
 }
 
-int code_read(const char *text, char ret[CODE_SIZE])
+int join_code_parse(const char *text, char ret[CODE_SIZE])
 {
 	uint64_t bits = 0;
 	unsigned int n = 0;
 
 	for (; *text; text++) {
-		int d = digit(*text);
+		int d = parse_code_digit(*text);
 
 		if (*text == '-' || *text == ' ')
 			continue;
@@ -57,12 +57,12 @@ int code_read(const char *text, char ret[CODE_SIZE])
 	}
 	if (n < DIGITS)
 		return -EINVAL;
-	code_write(bits, ret);
+	join_code_format(bits, ret);
 	return 0;
 }
 
-void code_key(const char code[CODE_SIZE], uint8_t ret[CHANNEL_SECRET_BYTES])
+void join_code_derive_key(const char code[CODE_SIZE], uint8_t ret[PROXY_SECRET_BYTES])
 {
 	pbkdf2_hmac_sha256(strlen(code), (const uint8_t *)code, ROUNDS, strlen(SALT),
-			   (const uint8_t *)SALT, CHANNEL_SECRET_BYTES, ret);
+			   (const uint8_t *)SALT, PROXY_SECRET_BYTES, ret);
 }

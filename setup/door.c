@@ -21,26 +21,26 @@
 /* Anybody may knock, also such who only want to keep others out: each is spoken to by a process of
  * its own, and the oldest of too many gives way. */
 
-#define KNOCKS_MAX 16
-#define ANSWER_US  (USEC_PER_SEC)
+#define PENDING_MAX 16
+#define REPLY_US  (USEC_PER_SEC)
 
-struct knock {
+struct pending_conn {
 	int fd; /* -1: none */
 	pid_t pid;
-	char there[INET6_ADDRSTRLEN], here[INET6_ADDRSTRLEN];
+	char remote_address[INET6_ADDRSTRLEN], local_address[INET6_ADDRSTRLEN];
 };
 
-struct lobby {
+struct join_listener {
 	const uint8_t *key;
-	int door;
+	int listen_fd;
 	unsigned int n; /* ever */
-	struct knock knock[KNOCKS_MAX];
-	struct log_ratelimit strangers;
+	struct pending_conn pending[PENDING_MAX];
+	struct log_ratelimit reject_log_limit;
 };
 
 /* ---- the port ---- */
 
-static int open_door(int family, uint16_t port, int *ret)
+static int open_listen_socket(int family, uint16_t port, int *ret)
 {
 	_cleanup_close_ int fd = socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	struct sockaddr_storage any = {.ss_family = (sa_family_t)family};
@@ -51,116 +51,116 @@ static int open_door(int family, uint16_t port, int *ret)
 	    (family == AF_INET6 &&
 	     setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off) < 0) ||
 	    bind(fd, (const struct sockaddr *)&any, address_size(&any)) < 0 ||
-	    listen(fd, KNOCKS_MAX) < 0)
+	    listen(fd, PENDING_MAX) < 0)
 		return -errno;
 	*ret = TAKE_FD(fd);
 	return 0;
 }
 
-static int open_lobby(struct lobby *lobby, uint16_t port, char why[SETUP_WHY])
+static int open_join_listener(struct join_listener *listener, uint16_t port, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	struct sockaddr_storage any = {.ss_family = AF_INET};
-	char who[PORT_TEXT_SIZE] = "another program";
+	char holder_text[PORT_TEXT_SIZE] = "another program";
 	struct port_holder holder;
-	int r = open_door(AF_INET6, port, &lobby->door);
+	int r = open_listen_socket(AF_INET6, port, &listener->listen_fd);
 
 	if (r == -EAFNOSUPPORT || r == -EADDRNOTAVAIL)
-		r = open_door(AF_INET, port, &lobby->door);
+		r = open_listen_socket(AF_INET, port, &listener->listen_fd);
 	if (r >= 0)
 		return 0;
 	address_set_port(&any, port);
 	if (r == -EADDRINUSE && port_find_holder(true, &any, &holder) >= 0)
-		port_describe(&holder, who);
-	return say_why(why, SETUP_WHY, r,
+		port_describe_holder(&holder, holder_text);
+	return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r,
 		       r == -EADDRINUSE ? "TCP port %d is in use by %s. End it, and run this again"
 					: "cannot listen on TCP port %d, which %s may hold",
-		       port, who);
+		       port, holder_text);
 }
 
 /* ---- who knocks ---- */
 
-static void end_knock(struct knock *knock)
+static void close_pending_conn(struct pending_conn *conn)
 {
-	if (knock->fd < 0)
+	if (conn->fd < 0)
 		return;
-	(void)kill(knock->pid, SIGKILL);
-	(void)waitpid(knock->pid, NULL, 0);
-	cleanup_closep(&knock->fd);
-	knock->fd = -1;
+	(void)kill(conn->pid, SIGKILL);
+	(void)waitpid(conn->pid, NULL, 0);
+	cleanup_closep(&conn->fd);
+	conn->fd = -1;
 }
 
-static void let_in(struct lobby *lobby)
+static void accept_pending_conn(struct join_listener *listener)
 {
-	struct knock *knock = &lobby->knock[lobby->n % KNOCKS_MAX];
-	struct sockaddr_storage there = {0}, here = {0};
-	socklen_t n = sizeof there, m = sizeof here;
+	struct pending_conn *conn = &listener->pending[listener->n % PENDING_MAX];
+	struct sockaddr_storage remote = {0}, local = {0};
+	socklen_t n = sizeof remote, m = sizeof local;
 	_cleanup_close_ int tcp =
-		accept4(lobby->door, (struct sockaddr *)&there, &n, SOCK_CLOEXEC | SOCK_NONBLOCK);
+		accept4(listener->listen_fd, (struct sockaddr *)&remote, &n, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
-	if (tcp < 0 || getsockname(tcp, (struct sockaddr *)&here, &m) < 0)
+	if (tcp < 0 || getsockname(tcp, (struct sockaddr *)&local, &m) < 0)
 		return;
-	end_knock(knock);
-	address_text_unmapped(&there, knock->there);
-	address_text_unmapped(&here, knock->here);
-	knock->fd = tunnel_open(tcp, NULL, lobby->key, &knock->pid);
-	lobby->n++;
+	close_pending_conn(conn);
+	address_format_unmapped(&remote, conn->remote_address);
+	address_format_unmapped(&local, conn->local_address);
+	conn->fd = tunnel_spawn(tcp, NULL, listener->key, &conn->pid);
+	listener->n++;
 }
 
 /* 1: this one has the key. */
-static int hear(struct lobby *lobby, struct knock *knock, struct visitor *ret)
+static int check_tunnel_result(struct join_listener *listener, struct pending_conn *conn, struct join_connection *ret)
 {
-	char error[CTL_HOST_ERROR_SIZE] = "";
+	char error[VARLINK_HOST_ERROR_SIZE] = "";
 	unsigned int suppressed;
 
-	if (ctl_client_take(TAKE_FD(knock->fd), ANSWER_US, error, &ret->client) >= 0) {
-		memcpy(ret->there, knock->there, sizeof ret->there);
-		memcpy(ret->here, knock->here, sizeof ret->here);
+	if (varlink_client_from_fd(TAKE_FD(conn->fd), REPLY_US, error, &ret->client) >= 0) {
+		memcpy(ret->remote_address, conn->remote_address, sizeof ret->remote_address);
+		memcpy(ret->local_address, conn->local_address, sizeof ret->local_address);
 		return 1;
 	}
-	(void)waitpid(knock->pid, NULL, 0);
-	if (log_ratelimit(&lobby->strangers, clock_boot().us, &suppressed))
-		log_warning("%s was not let in: %s", knock->there,
+	(void)waitpid(conn->pid, NULL, 0);
+	if (log_ratelimit(&listener->reject_log_limit, clock_boottime().us, &suppressed))
+		log_warning("%s was not let in: %s", conn->remote_address,
 			    *error ? error : "it closed the connection");
 	return 0;
 }
 
 /* 1: `ret` has come. */
-static int serve(struct lobby *lobby, ha_time until, struct visitor *ret)
+static int poll_join_listener(struct join_listener *listener, ha_time until, struct join_connection *ret)
 {
-	struct pollfd p[KNOCKS_MAX + 1];
+	struct pollfd p[PENDING_MAX + 1];
 
-	for (size_t i = 0; i < KNOCKS_MAX; i++)
-		p[i] = (struct pollfd){.fd = lobby->knock[i].fd, .events = POLLIN};
-	p[KNOCKS_MAX] = (struct pollfd){.fd = lobby->door, .events = POLLIN};
-	if (poll(p, KNOCKS_MAX + 1, ha_time_poll_ms(until, clock_boot())) <= 0)
+	for (size_t i = 0; i < PENDING_MAX; i++)
+		p[i] = (struct pollfd){.fd = listener->pending[i].fd, .events = POLLIN};
+	p[PENDING_MAX] = (struct pollfd){.fd = listener->listen_fd, .events = POLLIN};
+	if (poll(p, PENDING_MAX + 1, ha_time_poll_timeout_ms(until, clock_boottime())) <= 0)
 		return 0;
-	for (size_t i = 0; i < KNOCKS_MAX; i++)
-		if (p[i].revents && hear(lobby, &lobby->knock[i], ret))
+	for (size_t i = 0; i < PENDING_MAX; i++)
+		if (p[i].revents && check_tunnel_result(listener, &listener->pending[i], ret))
 			return 1;
-	if (p[KNOCKS_MAX].revents)
-		let_in(lobby);
+	if (p[PENDING_MAX].revents)
+		accept_pending_conn(listener);
 	return 0;
 }
 
 /* The first who has the key. -ETIMEDOUT: nobody came; -errno: and why. */
-static int lobby_wait(uint16_t port, const uint8_t key[CHANNEL_SECRET_BYTES], struct visitor *ret,
-		      char why[SETUP_WHY])
+static int wait_for_joiner(uint16_t port, const uint8_t key[PROXY_SECRET_BYTES], struct join_connection *ret,
+		      char errmsg[SETUP_ERRMSG_SIZE])
 {
-	ha_time until = ha_time_add(clock_boot(), SETUP_CODE_US);
-	struct lobby lobby = {.key = key, .door = -1};
+	ha_time until = ha_time_add(clock_boottime(), SETUP_CODE_US);
+	struct join_listener listener = {.key = key, .listen_fd = -1};
 	int r;
 
-	for (size_t i = 0; i < KNOCKS_MAX; i++)
-		lobby.knock[i].fd = -1;
-	r = open_lobby(&lobby, port, why);
-	while (r == 0 && !ha_time_reached(until, clock_boot()))
-		r = serve(&lobby, until, ret);
-	cleanup_closep(&lobby.door);
-	for (size_t i = 0; i < KNOCKS_MAX; i++)
-		end_knock(&lobby.knock[i]);
+	for (size_t i = 0; i < PENDING_MAX; i++)
+		listener.pending[i].fd = -1;
+	r = open_join_listener(&listener, port, errmsg);
+	while (r == 0 && !ha_time_reached(until, clock_boottime()))
+		r = poll_join_listener(&listener, until, ret);
+	cleanup_closep(&listener.listen_fd);
+	for (size_t i = 0; i < PENDING_MAX; i++)
+		close_pending_conn(&listener.pending[i]);
 	if (r == 0)
-		return say_why(
-			why, SETUP_WHY, -ETIMEDOUT,
+		return set_errmsg(
+			errmsg, SETUP_ERRMSG_SIZE, -ETIMEDOUT,
 			"no node has joined within 10 minutes. Nothing was changed. For a new "
 			"code run this again");
 	return r < 0 ? r : 0;
@@ -171,96 +171,96 @@ static int lobby_wait(uint16_t port, const uint8_t key[CHANNEL_SECRET_BYTES], st
 #define CALL_US	 (30 * USEC_PER_SEC)
 #define START_US (120 * USEC_PER_SEC)
 
-int door_invite(const char *who, const char *address, uint16_t port, struct visitor *ret,
-		char why[SETUP_WHY])
+int join_invite_machine(const char *target, const char *address, uint16_t port, struct join_connection *ret,
+		char errmsg[SETUP_ERRMSG_SIZE])
 {
-	uint8_t key[CHANNEL_SECRET_BYTES];
+	uint8_t key[PROXY_SECRET_BYTES];
 	char code[CODE_SIZE], suffix[8] = "";
 	uint64_t random;
 	int r;
 
 	if (getrandom(&random, sizeof random, 0) != sizeof random)
-		return say_why(why, SETUP_WHY, -EIO, "the system has no random numbers");
-	code_write(random, code);
-	code_key(code, key);
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EIO, "the system has no random numbers");
+	join_code_format(random, code);
+	join_code_derive_key(code, key);
 	if (port != SETUP_PORT)
 		(void)snprintf(suffix, sizeof suffix, "/%u", port);
 	(void)printf("\nOn %s, run this as root within 10 minutes:\n\n    holdfast join %s%s\n\n"
 		     "It asks for this code: %s\n\n",
-		     who, address, suffix, code);
+		     target, address, suffix, code);
 	explicit_bzero(code, sizeof code);
 	(void)fflush(stdout);
-	r = lobby_wait(port, key, ret, why);
+	r = wait_for_joiner(port, key, ret, errmsg);
 	explicit_bzero(key, sizeof key);
 	return r;
 }
 
-int door_failed(const struct ctl_client *client, const char *name, int r, char why[SETUP_WHY])
+int join_format_call_error(const struct varlink_client *client, const char *name, int r, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	const char *text = NULL;
 
 	if (r == -EREMOTEIO)
 		text = json_string_value(
-			json_object_get(ctl_client_error_parameters(client), "why"));
-	return say_why(why, SETUP_WHY, r, "%s: %.500s", name,
+			json_object_get(varlink_client_error_parameters(client), "why"));
+	return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "%s: %.500s", name,
 		       text		 ? text
 		       : r == -ETIMEDOUT ? "no answer in time"
 					 : "the connection has ended");
 }
 
-int door_call(struct ctl_client *client, const char *method, json_t *parameters, json_t **ret)
+int join_call_machine(struct varlink_client *client, const char *method, json_t *parameters, json_t **ret)
 {
 	/* Before it describes itself a person there may have questions to answer. */
 	uint64_t limit_us = strcmp(method, SETUP_INTERFACE "Describe") == 0 ? SETUP_CODE_US
 			    : strcmp(method, SETUP_INTERFACE "Start") == 0  ? START_US
 									    : CALL_US;
 
-	return ctl_client_call(client, method, parameters, limit_us, ret);
+	return varlink_client_call(client, method, parameters, limit_us, ret);
 }
 
-void door_turn_away(struct ctl_client *client, const char *why)
+void join_reject_machine(struct varlink_client *client, const char *errmsg)
 {
 	json_t *reply = NULL;
 
-	(void)!ctl_client_call(client, SETUP_INTERFACE "Refuse", json_pack("{s:s}", "why", why),
+	(void)!varlink_client_call(client, SETUP_INTERFACE "Refuse", json_pack("{s:s}", "why", errmsg),
 			       USEC_PER_SEC, &reply); /* best effort: it sees the end, too */
 	json_decref(reply);
 }
 
-static int check_machine(const struct machine *machine, const struct machine *self,
-			 const char *version, char why[SETUP_WHY])
+static int validate_joiner(const struct machine *machine, const struct machine *self,
+			 const char *version, char errmsg[SETUP_ERRMSG_SIZE])
 {
-	if (machine_has(self, machine->there))
-		return say_why(why, SETUP_WHY, -EINVAL,
+	if (machine_has_address(self, machine->remote_address))
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			       "this is the machine that waits for others. Run 'holdfast join' on "
 			       "another one");
 	if (!version || strcmp(version, HOLDFAST_VERSION) != 0)
-		return say_why(why, SETUP_WHY, -EINVAL,
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			       "%s has version %.32s of Holdfast, %s has " HOLDFAST_VERSION
 			       ". Install the same version on both",
 			       machine->name, version ? version : "?", self->name);
-	if (!machine_has(machine, machine->there))
-		return say_why(why, SETUP_WHY, -EINVAL,
+	if (!machine_has_address(machine, machine->remote_address))
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			       "%s comes from %s, which is none of its addresses. The nodes must "
 			       "reach each other without address translation (NAT)",
-			       machine->name, machine->there);
+			       machine->name, machine->remote_address);
 	return 0;
 }
 
-int door_describe(const struct visitor *visitor, json_t *about, const struct machine *self,
-		  struct machine *ret, char why[SETUP_WHY])
+int join_fetch_machine_info(const struct join_connection *joiner, json_t *parameters, const struct machine *self,
+		  struct machine *ret, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	json_auto_t *reply = NULL;
-	int r = door_call(visitor->client, SETUP_INTERFACE "Describe", about, &reply);
+	int r = join_call_machine(joiner->client, SETUP_INTERFACE "Describe", parameters, &reply);
 
 	if (r < 0)
-		return door_failed(visitor->client, visitor->there, r, why);
-	if (machine_parse(json_object_get(reply, "machine"), ret) < 0)
-		return say_why(why, SETUP_WHY, -EBADMSG, "%s: it has another version of Holdfast",
-			       visitor->there);
-	memcpy(ret->there, visitor->there, sizeof ret->there);
-	memcpy(ret->here, visitor->here, sizeof ret->here);
-	ret->ahead_us = us_between((int64_t)clock_wall_us(),
+		return join_format_call_error(joiner->client, joiner->remote_address, r, errmsg);
+	if (machine_from_json(json_object_get(reply, "machine"), ret) < 0)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EBADMSG, "%s: it has another version of Holdfast",
+			       joiner->remote_address);
+	memcpy(ret->remote_address, joiner->remote_address, sizeof ret->remote_address);
+	memcpy(ret->local_address, joiner->local_address, sizeof ret->local_address);
+	ret->ahead_us = time_diff_saturated_us((int64_t)clock_wall_us(),
 				   json_integer_value(json_object_get(reply, "now_us")));
-	return check_machine(ret, self, json_string_value(json_object_get(reply, "version")), why);
+	return validate_joiner(ret, self, json_string_value(json_object_get(reply, "version")), errmsg);
 }

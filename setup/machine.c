@@ -18,49 +18,49 @@
 
 /* ---- addresses ---- */
 
-static void add(struct machine *machine, const struct own_address *address)
+static void add_machine_address(struct machine *machine, const struct machine_address *address)
 {
 	if (machine->n_addresses < ADDRESSES_MAX)
 		machine->address[machine->n_addresses++] = *address;
 }
 
-static void look_v4(struct machine *machine, const struct ifaddrs *i)
+static void collect_ipv4_address(struct machine *machine, const struct ifaddrs *i)
 {
-	const struct sockaddr_in *own = (const struct sockaddr_in *)i->ifa_addr,
+	const struct sockaddr_in *local = (const struct sockaddr_in *)i->ifa_addr,
 				 *mask = (const struct sockaddr_in *)i->ifa_netmask;
-	struct own_address a = {0};
+	struct machine_address a = {0};
 
-	if (!own || own->sin_family != AF_INET || !mask || !(i->ifa_flags & IFF_UP) ||
+	if (!local || local->sin_family != AF_INET || !mask || !(i->ifa_flags & IFF_UP) ||
 	    i->ifa_flags & IFF_LOOPBACK || strlen(i->ifa_name) >= sizeof a.interface ||
-	    !inet_ntop(AF_INET, &own->sin_addr, a.text, sizeof a.text))
+	    !inet_ntop(AF_INET, &local->sin_addr, a.text, sizeof a.text))
 		return;
 	memcpy(a.interface, i->ifa_name, strlen(i->ifa_name) + 1);
 	a.prefix = (uint8_t)__builtin_popcount(mask->sin_addr.s_addr);
-	add(machine, &a);
+	add_machine_address(machine, &a);
 }
 
 /* "fd00...01 02 40 00 80 eth0": address, index, prefix, scope, flags. Those that come and go by
  * themselves (RFC 8981), or cannot be used, are left out. */
-static void look_v6(struct machine *machine)
+static void collect_ipv6_addresses(struct machine *machine)
 {
 	enum { GLOBAL = 0x00, NOT_MEANT = 0x01 | 0x08 | 0x20 | 0x40 };
 	FILE *file = fopen("/proc/net/if_inet6", "re");
 	char line[128], hex[33], interface[IF_NAMESIZE];
 	unsigned int index, prefix, scope, flags;
-	struct in6_addr own;
+	struct in6_addr local;
 
 	while (file && fgets(line, sizeof line, file)) {
-		struct own_address a = {0};
+		struct machine_address a = {0};
 
 		/* NOLINTNEXTLINE(cert-err34-c): the kernel wrote it */
 		if (sscanf(line, "%32s %x %x %x %x %15s", hex, &index, &prefix, &scope, &flags,
 			   interface) != 6 ||
-		    scope != GLOBAL || flags & NOT_MEANT || hex_read(hex, sizeof own, &own) < 0 ||
-		    !inet_ntop(AF_INET6, &own, a.text, sizeof a.text))
+		    scope != GLOBAL || flags & NOT_MEANT || hex_decode(hex, sizeof local, &local) < 0 ||
+		    !inet_ntop(AF_INET6, &local, a.text, sizeof a.text))
 			continue;
 		a.prefix = (uint8_t)prefix;
 		memcpy(a.interface, interface, sizeof interface);
-		add(machine, &a);
+		add_machine_address(machine, &a);
 	}
 	if (file)
 		(void)fclose(file);
@@ -89,7 +89,7 @@ static int find_shared_devices(struct machine *machine)
 	return 0;
 }
 
-void machine_gateway(char ret[INET6_ADDRSTRLEN], char ret_interface[IF_NAMESIZE])
+void machine_find_gateway(char ret[INET6_ADDRSTRLEN], char ret_interface[IF_NAMESIZE])
 {
 	FILE *file = fopen("/proc/net/route", "re");
 	unsigned int to, gateway, flags, metric, mask, best = UINT32_MAX;
@@ -112,15 +112,15 @@ void machine_gateway(char ret[INET6_ADDRSTRLEN], char ret_interface[IF_NAMESIZE]
 
 /* ---- this machine ---- */
 
-static int look_at_name(struct machine *machine, char why[SETUP_WHY])
+static int read_host_name(struct machine *machine, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	char host[256] = "";
 
 	if (gethostname(host, sizeof host - 1) < 0)
-		return say_why(why, SETUP_WHY, -errno, "this machine has no host name");
-	if (parse_name(host) < 0 || strcmp(host, "localhost") == 0)
-		return say_why(
-			why, SETUP_WHY, -EINVAL,
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -errno, "this machine has no host name");
+	if (parse_object_name(host) < 0 || strcmp(host, "localhost") == 0)
+		return set_errmsg(
+			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			"the host name \"%s\" cannot be the name of a node, which has 1 to 31 "
 			"of the characters A-Z a-z 0-9 _ - . and is not localhost. To change "
 			"it: hostnamectl set-hostname NAME",
@@ -130,7 +130,7 @@ static int look_at_name(struct machine *machine, char why[SETUP_WHY])
 }
 
 /* From the cluster that its file is of: it may join that or another one. */
-static bool was_removed(void)
+static bool was_removed_from_cluster(void)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	struct config *config = NULL;
@@ -138,44 +138,44 @@ static bool was_removed(void)
 	bool removed;
 
 	if (!report || gethostname(name, sizeof name - 1) < 0 ||
-	    config_load(SETUP_FOLDER "/" SETUP_CONFIG, &config, report) < 0)
+	    config_load(SETUP_DIRECTORY "/" SETUP_CONFIG, &config, report) < 0)
 		return false;
-	removed = config_find_node(config, name) < 0 && config_find_place(config, name) >= 0;
+	removed = config_find_node(config, name) < 0 && config_find_node_slot(config, name) >= 0;
 	(void)config_free(config);
 	return removed;
 }
 
-int machine_look(bool fresh, struct machine *ret, char why[SETUP_WHY])
+int machine_inspect_local(bool require_unconfigured, struct machine *ret, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	struct ifaddrs *all = NULL;
 	int r;
 
 	*ret = (struct machine){0};
 	if (geteuid() != 0)
-		return say_why(why, SETUP_WHY, -EPERM, "permission denied: run this as root");
-	if (fresh && access(SETUP_FOLDER "/" SETUP_CONFIG, F_OK) == 0 && !was_removed())
-		return say_why(why, SETUP_WHY, -EEXIST,
-			       "this machine is in a cluster already: " SETUP_FOLDER
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EPERM, "permission denied: run this as root");
+	if (require_unconfigured && access(SETUP_DIRECTORY "/" SETUP_CONFIG, F_OK) == 0 && !was_removed_from_cluster())
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EEXIST,
+			       "this machine is in a cluster already: " SETUP_DIRECTORY
 			       "/" SETUP_CONFIG
 			       " exists. To change that cluster: holdfast config apply. To begin "
 			       "anew, stop holdfast and rename the file");
 	if (getifaddrs(&all) < 0)
-		return say_why(why, SETUP_WHY, -errno, "cannot read the addresses: %s",
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -errno, "cannot read the addresses: %s",
 			       strerror(errno));
 	for (const struct ifaddrs *i = all; i; i = i->ifa_next)
-		look_v4(ret, i);
+		collect_ipv4_address(ret, i);
 	freeifaddrs(all);
-	look_v6(ret);
+	collect_ipv6_addresses(ret);
 	if (ret->n_addresses == 0)
-		return say_why(why, SETUP_WHY, -ENETDOWN,
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -ENETDOWN,
 			       "no interface has an address. Connect this machine to a network");
 	r = find_shared_devices(ret);
 	if (r < 0)
-		return say_why(why, SETUP_WHY, r, "cannot read the interfaces: %s", strerror(-r));
-	return look_at_name(ret, why);
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "cannot read the interfaces: %s", strerror(-r));
+	return read_host_name(ret, errmsg);
 }
 
-bool machine_has(const struct machine *machine, const char *address)
+bool machine_has_address(const struct machine *machine, const char *address)
 {
 	for (uint8_t i = 0; i < machine->n_addresses; i++)
 		if (strcmp(machine->address[i].text, address) == 0)
@@ -185,12 +185,12 @@ bool machine_has(const struct machine *machine, const char *address)
 
 /* ---- told to the other one ---- */
 
-json_t *machine_print(const struct machine *machine)
+json_t *machine_to_json(const struct machine *machine)
 {
 	json_t *addresses = json_array();
 
 	for (uint8_t i = 0; i < machine->n_addresses; i++) {
-		const struct own_address *a = &machine->address[i];
+		const struct machine_address *a = &machine->address[i];
 
 		(void)json_array_append_new(addresses,
 					    json_pack("{s:s, s:i, s:s, s:i}", "address", a->text,
@@ -198,10 +198,10 @@ json_t *machine_print(const struct machine *machine)
 						      a->interface, "shares", a->shares));
 	}
 	return json_pack("{s:s, s:o, s:o}", "name", machine->name, "addresses", addresses, "bmc",
-			 bmc_print(&machine->bmc));
+			 bmc_to_json(&machine->bmc));
 }
 
-static int parse_address(const json_t *json, struct own_address *ret)
+static int address_from_json(const json_t *json, struct machine_address *ret)
 {
 	const char *text, *interface;
 	struct sockaddr_storage address;
@@ -212,24 +212,24 @@ static int parse_address(const json_t *json, struct own_address *ret)
 	    strlen(text) >= sizeof ret->text || strlen(interface) >= sizeof ret->interface ||
 	    address_parse(text, &address) < 0 || prefix < 0 || prefix > 128)
 		return -EINVAL;
-	*ret = (struct own_address){.prefix = (uint8_t)prefix, .shares = (uint16_t)shares};
+	*ret = (struct machine_address){.prefix = (uint8_t)prefix, .shares = (uint16_t)shares};
 	memcpy(ret->text, text, strlen(text) + 1);
 	memcpy(ret->interface, interface, strlen(interface) + 1);
 	return 0;
 }
 
-int machine_parse(const json_t *json, struct machine *ret)
+int machine_from_json(const json_t *json, struct machine *ret)
 {
 	const json_t *addresses = json_object_get(json, "addresses");
 	const char *name = json_string_value(json_object_get(json, "name"));
 	size_t n = json_array_size(addresses);
 
 	*ret = (struct machine){.n_addresses = (uint8_t)n};
-	if (!name || parse_name(name) < 0 || n == 0 || n > ADDRESSES_MAX)
+	if (!name || parse_object_name(name) < 0 || n == 0 || n > ADDRESSES_MAX)
 		return -EINVAL;
 	memcpy(ret->name, name, strlen(name) + 1);
 	for (size_t i = 0; i < n; i++)
-		if (parse_address(json_array_get(addresses, i), &ret->address[i]) < 0)
+		if (address_from_json(json_array_get(addresses, i), &ret->address[i]) < 0)
 			return -EINVAL;
-	return bmc_parse(json_object_get(json, "bmc"), &ret->bmc);
+	return bmc_from_json(json_object_get(json, "bmc"), &ret->bmc);
 }

@@ -12,7 +12,7 @@
 #include <sysexits.h>
 
 /* A root shell that was opened by su(1) does not find the programs of the system. */
-static void complete_path(void)
+static void append_system_dirs_to_path(void)
 {
 	const char *path = getenv("PATH");
 	char text[4096];
@@ -24,28 +24,28 @@ static void complete_path(void)
 
 int main(int argc, char **argv)
 {
-	struct options options = {.argv = argv + (argc > 1 ? 2 : 1)};
+	struct setup_options options = {.argv = argv + (argc > 1 ? 2 : 1)};
 	const char *command = argc > 1 ? argv[1] : "";
 
 	log_set_name("holdfast");
 	log_set_output(stderr);
-	if (file_open_standard() < 0)
+	if (file_ensure_stdio_open() < 0)
 		return EX_OSERR;
-	secret_guard_process();
+	secret_harden_process();
 	if (strcmp(command, "tunnel") == 0)
 		return tunnel_main();
 	(void)umask(022); /* all may read the configuration, also if root has a stricter one */
 	(void)signal(SIGPIPE, SIG_IGN);
-	complete_path();
-	options.asks = isatty(STDIN_FILENO) && !options_value(&options, "yes");
+	append_system_dirs_to_path();
+	options.interactive = isatty(STDIN_FILENO) && !setup_get_option(&options, "yes");
 	if (strcmp(command, "setup") == 0)
 		return setup_main(&options);
 	if (strcmp(command, "join") == 0)
 		return join_main(&options);
 	if (strcmp(command, "replace") == 0)
-		return replace_main(&options);
+		return node_replace_main(&options);
 	if (strcmp(command, "add") == 0)
-		return add_main(&options);
+		return node_add_main(&options);
 	(void)fputs("holdfast-setup is a part of holdfast(8), which starts it\n", stderr);
 	return EX_USAGE;
 }

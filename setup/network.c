@@ -26,37 +26,37 @@
  */
 
 #define PACKET_BYTES 1232 /* the largest heartbeat */
-#define EACH_US	     (100 * USEC_PER_MSEC)
-#define AFTER	     3 /* packets more, so that the other side hears that we have heard it */
+#define PROBE_INTERVAL_US	     (100 * USEC_PER_MSEC)
+#define EXTRA_PROBES	     3 /* packets more, so that the other side hears that we have heard it */
 
-struct packet {
+struct probe_packet {
 	uint64_t cookie;
-	uint8_t heard;
+	uint8_t peer_seen;
 	uint8_t rest[PACKET_BYTES - 9];
 };
 
-static int open_probe(const struct trial *probe)
+static int open_probe_socket(const struct link_probe *probe)
 {
 	_cleanup_close_ int fd = -1;
-	struct sockaddr_storage here, there;
+	struct sockaddr_storage local, remote;
 	const int on = 1;
 
-	if (address_parse(probe->here, &here) < 0 || address_parse(probe->there, &there) < 0)
+	if (address_parse(probe->local, &local) < 0 || address_parse(probe->remote, &remote) < 0)
 		return -EINVAL;
-	address_set_port(&here, SETUP_HEARTBEATS);
-	address_set_port(&there, SETUP_HEARTBEATS);
-	fd = socket(here.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	address_set_port(&local, SETUP_HEARTBEAT_PORT);
+	address_set_port(&remote, SETUP_HEARTBEAT_PORT);
+	fd = socket(local.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) < 0 ||
-	    bind(fd, (const struct sockaddr *)&here, address_size(&here)) < 0 ||
-	    connect(fd, (const struct sockaddr *)&there, address_size(&there)) < 0)
+	    bind(fd, (const struct sockaddr *)&local, address_size(&local)) < 0 ||
+	    connect(fd, (const struct sockaddr *)&remote, address_size(&remote)) < 0)
 		return -errno;
 	return TAKE_FD(fd);
 }
 
 /* A refusal is that of a packet that the other side was not ready for: the next ones may come. */
-static void listen_once(int fd, struct trial *probe, uint64_t cookie, bool *heard_us)
+static void receive_probes(int fd, struct link_probe *probe, uint64_t cookie, bool *peer_sees_us)
 {
-	struct packet packet;
+	struct probe_packet packet;
 
 	for (;;) {
 		ssize_t n = recv(fd, &packet, sizeof packet, 0);
@@ -65,37 +65,37 @@ static void listen_once(int fd, struct trial *probe, uint64_t cookie, bool *hear
 			return;
 		if (n != sizeof packet || packet.cookie != cookie)
 			continue;
-		probe->heard = true;
-		*heard_us |= packet.heard;
+		probe->reachable = true;
+		*peer_sees_us |= packet.peer_seen;
 	}
 }
 
-void network_probe(struct trial *probe, uint8_t n, uint64_t cookie)
+void network_probe_links(struct link_probe *probe, uint8_t n, uint64_t cookie)
 {
-	ha_time end = ha_time_add(clock_boot(), PROBE_US), now = clock_boot();
+	ha_time end = ha_time_add(clock_boottime(), PROBE_US), now = clock_boottime();
 	struct pollfd p[LINKS_MAX];
-	bool heard_us[LINKS_MAX] = {0};
-	unsigned int left = AFTER;
+	bool peer_sees_us[LINKS_MAX] = {0};
+	unsigned int left = EXTRA_PROBES;
 
 	for (uint8_t i = 0; i < n; i++)
-		p[i] = (struct pollfd){.fd = open_probe(&probe[i]), .events = POLLIN};
-	for (; left > 0 && ha_time_before(now, end); now = clock_boot()) {
-		ha_time next = ha_time_add(now, EACH_US);
+		p[i] = (struct pollfd){.fd = open_probe_socket(&probe[i]), .events = POLLIN};
+	for (; left > 0 && ha_time_before(now, end); now = clock_boottime()) {
+		ha_time next = ha_time_add(now, PROBE_INTERVAL_US);
 		bool all = true;
 
 		for (uint8_t i = 0; i < n; i++) {
-			struct packet packet = {.cookie = cookie, .heard = probe[i].heard};
+			struct probe_packet packet = {.cookie = cookie, .peer_seen = probe[i].reachable};
 
 			if (p[i].fd >= 0 && send(p[i].fd, &packet, sizeof packet, 0) < 0)
 				all = false;
-			all = all && probe[i].heard && heard_us[i];
+			all = all && probe[i].reachable && peer_sees_us[i];
 		}
 		left -= all;
-		while (ha_time_before(clock_boot(), next)) {
-			(void)poll(p, n, ha_time_poll_ms(next, clock_boot()));
+		while (ha_time_before(clock_boottime(), next)) {
+			(void)poll(p, n, ha_time_poll_timeout_ms(next, clock_boottime()));
 			for (uint8_t i = 0; i < n; i++)
 				if (p[i].revents)
-					listen_once(p[i].fd, &probe[i], cookie, &heard_us[i]);
+					receive_probes(p[i].fd, &probe[i], cookie, &peer_sees_us[i]);
 		}
 	}
 	for (uint8_t i = 0; i < n; i++)
@@ -105,80 +105,80 @@ void network_probe(struct trial *probe, uint8_t n, uint64_t cookie)
 /* ---- addresses that nobody answers for ---- */
 
 #define CANDIDATES 16
-#define ANSWER_US  (500 * USEC_PER_MSEC)
+#define REPLY_US  (500 * USEC_PER_MSEC)
 #define LIMIT_US   (5 * USEC_PER_SEC)
 
 /* Events that answer what was asked, until all have come or it is time. */
-static void collect(struct net *net, struct net_event *answers, uint16_t n, unsigned int left)
+static void collect_probe_results(struct net *net, struct net_event *results, uint16_t n, unsigned int left)
 {
-	ha_time end = ha_time_add(clock_boot(), LIMIT_US);
+	ha_time end = ha_time_add(clock_boottime(), LIMIT_US);
 	struct pollfd p = {.fd = net_fd(net), .events = POLLIN};
 	struct net_event event;
 
-	while (left > 0 && !ha_time_reached(end, clock_boot())) {
+	while (left > 0 && !ha_time_reached(end, clock_boottime())) {
 		(void)poll(&p, 1,
-			   ha_time_poll_ms(ha_time_min(end, net_deadline(net)), clock_boot()));
-		net_dispatch(net, clock_boot());
+			   ha_time_poll_timeout_ms(ha_time_min(end, net_deadline(net)), clock_boottime()));
+		net_dispatch(net, clock_boottime());
 		while (net_next_event(net, &event) > 0) {
-			if (event.type != NET_EVENT_ASKED || event.fip >= n)
+			if (event.type != NET_EVENT_QUERY_DONE || event.fip >= n)
 				continue;
-			answers[event.fip] = event;
+			results[event.fip] = event;
 			left--;
 		}
 	}
 }
 
 /* Asks the network for all of them at once. */
-static int ask_network(const struct net_fip_config *addresses, uint16_t n,
-		       struct net_event *answers)
+static int probe_addresses(const struct net_fip_config *addresses, uint16_t n,
+		       struct net_event *results)
 {
-	const struct net_question question = {.wait_us = ANSWER_US};
-	unsigned int asked = 0;
+	const struct net_query request = {.wait_us = REPLY_US};
+	unsigned int pending = 0;
 	struct net *net = NULL;
 	int r = net_new(&net);
 
 	if (r < 0)
 		return r;
 	for (uint16_t i = 0; i < n; i++) {
-		answers[i] = (struct net_event){.asked = NET_ASKED_UNCONFIRMED};
-		r = net_fip_ask(net, i, &addresses[i], &question, clock_boot());
-		answers[i].error = r;
-		asked += r >= 0;
+		results[i] = (struct net_event){.query_result = NET_QUERY_UNCONFIRMED};
+		r = net_fip_start_query(net, i, &addresses[i], &request, clock_boottime());
+		results[i].error = r;
+		pending += r >= 0;
 	}
-	collect(net, answers, n, asked);
+	collect_probe_results(net, results, n, pending);
 	(void)net_free(net);
 	return 0;
 }
 
 /* The upper end of a network is where neither machines nor their DHCP servers begin. */
-int vacant_find(const struct own_address *own, char ret[SETUP_ANSWER_SIZE])
+int network_find_free_address(const struct machine_address *local, char ret[SETUP_ANSWER_SIZE])
 {
 	struct net_fip_config address[CANDIDATES];
-	struct net_event answer[CANDIDATES];
+	struct net_event result[CANDIDATES];
 	char text[INET_ADDRSTRLEN];
 	struct in_addr from;
 	uint32_t last;
 
-	if (own->prefix < 16 || own->prefix > 27 || inet_pton(AF_INET, own->text, &from) != 1)
+	if (local->prefix < 16 || local->prefix > 27 || inet_pton(AF_INET, local->text, &from) != 1)
 		return -ENOENT;
-	last = (ntohl(from.s_addr) | (UINT32_MAX >> own->prefix)) - 5;
+	last = (ntohl(from.s_addr) | (UINT32_MAX >> local->prefix)) - 5;
 	for (uint32_t i = 0; i < CANDIDATES; i++)
 		address[i] = (struct net_fip_config){.family = AF_INET,
 						     .address.v4.s_addr = htonl(last - i)};
-	if (ask_network(address, CANDIDATES, answer) < 0)
+	if (probe_addresses(address, CANDIDATES, result) < 0)
 		return -ENOENT;
 	for (uint32_t i = 0; i < CANDIDATES; i++) {
-		if (answer[i].asked != NET_ASKED_NOBODY ||
+		if (result[i].query_result != NET_QUERY_FREE ||
 		    address[i].address.v4.s_addr == from.s_addr)
 			continue;
 		(void)inet_ntop(AF_INET, &address[i].address, text, sizeof text);
-		(void)snprintf(ret, SETUP_ANSWER_SIZE, "%s/%u", text, own->prefix);
+		(void)snprintf(ret, SETUP_ANSWER_SIZE, "%s/%u", text, local->prefix);
 		return 0;
 	}
 	return -ENOENT;
 }
 
-static int parse(const char *text, struct net_fip_config *ret)
+static int parse_floating_ip(const char *text, struct net_fip_config *ret)
 {
 	char address[INET6_ADDRSTRLEN];
 	const char *slash = strchr(text, '/');
@@ -194,26 +194,26 @@ static int parse(const char *text, struct net_fip_config *ret)
 	return inet_pton(ret->family, address, &ret->address) == 1 ? 0 : -EINVAL;
 }
 
-int vacant_check(const char *address, char why[SETUP_WHY])
+int network_check_address_free(const char *address, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	struct net_fip_config fip;
-	struct net_event answer;
-	int r = parse(address, &fip);
+	struct net_event result;
+	int r = parse_floating_ip(address, &fip);
 
 	if (r < 0)
-		return say_why(why, SETUP_WHY, r,
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r,
 			       "\"%.100s\" is not an address such as 10.0.0.100/24", address);
-	r = ask_network(&fip, 1, &answer);
-	if (r < 0 || answer.error < 0)
-		return say_why(
-			why, SETUP_WHY, -EINVAL,
+	r = probe_addresses(&fip, 1, &result);
+	if (r < 0 || result.error < 0)
+		return set_errmsg(
+			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			"the floating IP %s cannot be used: this machine has no interface in "
 			"its network",
 			address);
-	if (answer.asked == NET_ASKED_ANSWERED || answer.asked == NET_ASKED_CLAIMED)
-		return say_why(why, SETUP_WHY, -EINVAL,
+	if (result.query_result == NET_QUERY_IN_USE || result.query_result == NET_QUERY_CLAIMED)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			       "%s is in use (%s). Choose an address that no machine has, and that "
 			       "no DHCP server gives away",
-			       address, answer.text);
+			       address, result.text);
 	return 0;
 }

@@ -8,36 +8,36 @@
 
 /* ---- links ---- */
 
-bool plan_same_network(const struct own_address *a, const struct own_address *b)
+bool plan_is_same_network(const struct machine_address *a, const struct machine_address *b)
 {
 	int family = strchr(a->text, ':') ? AF_INET6 : AF_INET;
 	uint8_t x[16], y[16];
-	unsigned int whole = a->prefix / 8, rest = a->prefix % 8;
+	unsigned int full_bytes = a->prefix / 8, rest = a->prefix % 8;
 
 	if (inet_pton(family, a->text, x) != 1 || inet_pton(family, b->text, y) != 1 ||
-	    memcmp(x, y, whole) != 0)
+	    memcmp(x, y, full_bytes) != 0)
 		return false;
-	return rest == 0 || (x[whole] ^ y[whole]) >> (8 - rest) == 0;
+	return rest == 0 || (x[full_bytes] ^ y[full_bytes]) >> (8 - rest) == 0;
 }
 
 /* A network of containers, or of virtual machines, has the same address on each machine: it leads
  * nowhere. */
-static int find_partner(const struct machine *machine, const struct own_address *first)
+static int find_address_on_network(const struct machine *machine, const struct machine_address *first)
 {
-	bool joined_here = strcmp(first->text, machine->here) == 0;
+	bool joined_here = strcmp(first->text, machine->local_address) == 0;
 
 	for (uint8_t i = 0; i < machine->n_addresses; i++) {
-		const struct own_address *a = &machine->address[i];
+		const struct machine_address *a = &machine->address[i];
 
-		if (joined_here ? strcmp(a->text, machine->there) == 0
-				: strcmp(a->text, first->text) != 0 && plan_same_network(first, a))
+		if (joined_here ? strcmp(a->text, machine->remote_address) == 0
+				: strcmp(a->text, first->text) != 0 && plan_is_same_network(first, a))
 			return i;
 	}
 	return -ENOENT;
 }
 
 /* Two addresses of one interface fail together. */
-static bool has_link_on(const struct plan *plan, const struct machine *machine, int address)
+static bool has_link_on_interface(const struct cluster_plan *plan, const struct machine *machine, int address)
 {
 	for (uint8_t k = 0; k < plan->n_links; k++)
 		if (strcmp(machine->address[machine->link[k]].interface,
@@ -47,56 +47,56 @@ static bool has_link_on(const struct plan *plan, const struct machine *machine, 
 }
 
 /* So do two interfaces on one device. That is not obvious, so it is noted for the administrator. */
-static bool shares_device(struct plan *plan, const struct machine *machine, int address)
+static bool shares_device_with_link(struct cluster_plan *plan, const struct machine *machine, int address)
 {
-	const struct own_address *own = &machine->address[address];
+	const struct machine_address *candidate = &machine->address[address];
 
 	for (uint8_t k = 0; k < plan->n_links; k++) {
-		if (!(own->shares & 1U << machine->link[k]))
+		if (!(candidate->shares & 1U << machine->link[k]))
 			continue;
 		(void)snprintf(plan->skipped, sizeof plan->skipped,
 			       "%s of %s is not used for heartbeats: it depends on the same device "
 			       "as %s, so both would fail together",
-			       own->interface, machine->name,
+			       candidate->interface, machine->name,
 			       machine->address[machine->link[k]].interface);
 		return true;
 	}
 	return false;
 }
 
-static void try_link(struct plan *plan, uint8_t address)
+static void try_add_link(struct cluster_plan *plan, uint8_t address)
 {
 	int found[NODES_MAX] = {address};
 
 	for (uint8_t n = 0; n < plan->n_nodes; n++) {
 		if (n > 0)
-			found[n] = find_partner(&plan->node[n], &plan->node[0].address[address]);
-		if (found[n] < 0 || has_link_on(plan, &plan->node[n], found[n]))
+			found[n] = find_address_on_network(&plan->node[n], &plan->node[0].address[address]);
+		if (found[n] < 0 || has_link_on_interface(plan, &plan->node[n], found[n]))
 			return;
 	}
 	for (uint8_t n = 0; n < plan->n_nodes; n++)
-		if (shares_device(plan, &plan->node[n], found[n]))
+		if (shares_device_with_link(plan, &plan->node[n], found[n]))
 			return;
 	for (uint8_t n = 0; n < plan->n_nodes; n++)
 		plan->node[n].link[plan->n_links] = (uint8_t)found[n];
 	plan->n_links++;
 }
 
-int plan_links(struct plan *plan)
+int plan_choose_links(struct cluster_plan *plan)
 {
 	const struct machine *first = &plan->node[0];
 
 	plan->n_links = 0;
 	plan->skipped[0] = '\0';
 	/* Where others have come in it works for certain. */
-	for (int way = 0; way < 2; way++)
+	for (int pass = 0; pass < 2; pass++)
 		for (uint8_t i = 0; i < first->n_addresses && plan->n_links < LINKS_MAX; i++)
-			if (way || strcmp(first->address[i].text, plan->node[1].here) == 0)
-				try_link(plan, i);
+			if (pass || strcmp(first->address[i].text, plan->node[1].local_address) == 0)
+				try_add_link(plan, i);
 	return plan->n_links ? 0 : -ENOENT;
 }
 
-void plan_drop_link(struct plan *plan, uint8_t link)
+void plan_drop_link(struct cluster_plan *plan, uint8_t link)
 {
 	plan->n_links--;
 	for (uint8_t n = 0; n < plan->n_nodes; n++)
@@ -104,14 +104,14 @@ void plan_drop_link(struct plan *plan, uint8_t link)
 			plan->n_links - link);
 }
 
-const char *plan_link(const struct plan *plan, uint8_t node, uint8_t link)
+const char *plan_get_link_address(const struct cluster_plan *plan, uint8_t node, uint8_t link)
 {
 	return plan->node[node].address[plan->node[node].link[link]].text;
 }
 
 /* ---- the file ---- */
 
-static void print_devices(const struct plan *plan, FILE *out)
+static void print_fence_devices(const struct cluster_plan *plan, FILE *out)
 {
 	(void)fputs("fencing = {\n"
 		    "\tpriority_delay = \"5s\";\n"
@@ -123,7 +123,7 @@ static void print_devices(const struct plan *plan, FILE *out)
 		(void)fprintf(out,
 			      "\t\t{ name = \"bmc%u\"; agent = \"%s\";\n"
 			      "\t\t  parameters = { ip = \"%s\"; username = \"%s\";",
-			      n + 1U, bmc_agent(bmc), bmc->ip, bmc->username);
+			      n + 1U, bmc_fence_agent_name(bmc), bmc->ip, bmc->username);
 		if (*bmc->flags)
 			(void)fprintf(out, " workaround_flags = \"%s\";", bmc->flags);
 		if (*bmc->system)
@@ -131,20 +131,20 @@ static void print_devices(const struct plan *plan, FILE *out)
 		if (*bmc->pin)
 			(void)fprintf(out, "\n\t\t    ssl_pin = \"%s\";", bmc->pin);
 		(void)fprintf(out,
-			      " };\n\t\t  secrets = { password = \"" SETUP_FOLDER
+			      " };\n\t\t  secrets = { password = \"" SETUP_DIRECTORY
 			      "/bmc%u.secret\"; }; }%s\n",
 			      n + 1U, n + 1 < plan->n_nodes ? "," : "");
 	}
 	(void)fputs("\t);\n};\n", out);
 }
 
-static void print_nodes(const struct plan *plan, FILE *out)
+static void print_node_entries(const struct cluster_plan *plan, FILE *out)
 {
 	(void)fputs("nodes = (\n", out);
 	for (uint8_t n = 0; n < plan->n_nodes; n++) {
 		(void)fprintf(out, "\t{ name = \"%s\"; links = [", plan->node[n].name);
 		for (uint8_t k = 0; k < plan->n_links; k++)
-			(void)fprintf(out, "%s \"%s\"", k ? "," : "", plan_link(plan, n, k));
+			(void)fprintf(out, "%s \"%s\"", k ? "," : "", plan_get_link_address(plan, n, k));
 		(void)fputs(" ];", out);
 		if (plan->fence)
 			(void)fprintf(out, " fence = ( { devices = \"bmc%u\"; } );", n + 1U);
@@ -153,7 +153,7 @@ static void print_nodes(const struct plan *plan, FILE *out)
 	(void)fputs(");\n", out);
 }
 
-char *plan_print(const struct plan *plan)
+char *plan_format_config(const struct cluster_plan *plan)
 {
 	char *text = NULL;
 	size_t n = 0;
@@ -169,12 +169,12 @@ char *plan_print(const struct plan *plan)
 		plan->cluster);
 	if (*plan->arbiter)
 		(void)fprintf(out, " arbiter = \"%s\";%s", plan->arbiter,
-			      plan->arbiter_is_quick ? " detection_time = \"" PLAN_QUICK "\";"
+			      plan->arbiter_is_fast ? " detection_time = \"" PLAN_FAST_DETECTION "\";"
 						     : "");
 	(void)fputs(plan->fence ? " takeover = \"fence\"; };\n" : " };\n", out);
 	if (plan->fence)
-		print_devices(plan, out);
-	print_nodes(plan, out);
+		print_fence_devices(plan, out);
+	print_node_entries(plan, out);
 	if (*plan->address)
 		(void)fprintf(out,
 			      "groups = (\n\t{ name = \"main\"; resources = (\n"

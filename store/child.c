@@ -18,7 +18,7 @@
  */
 
 /* Undoes what a real-time agent may have set up before the fork. */
-static void become_plain(void)
+static void drop_realtime_and_signals(void)
 {
 	const struct sched_param normal = {0};
 	sigset_t all;
@@ -29,7 +29,7 @@ static void become_plain(void)
 	(void)setpriority(PRIO_PROCESS, 0, 0);
 }
 
-static bool answer(const struct store_child *child, uint32_t kind, int result)
+static bool send_write_result(const struct store_child *child, uint32_t kind, int result)
 {
 	const struct store_reply reply = {.kind = kind, .result = result};
 
@@ -37,13 +37,13 @@ static bool answer(const struct store_child *child, uint32_t kind, int result)
 }
 
 /* One message of each kind may wait: both are taken, the state is written first. */
-struct work {
+struct write_requests {
 	bool has_state, has_events;
 	struct store_message state, events;
 };
 
 /* False: the agent closed its end. */
-static bool take_work(const struct store_child *child, struct work *work)
+static bool receive_write_requests(const struct store_child *child, struct write_requests *work)
 {
 	work->has_state = work->has_events = false;
 	while (!work->has_state || !work->has_events) {
@@ -54,7 +54,7 @@ static bool take_work(const struct store_child *child, struct work *work)
 			continue;
 		if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
 			return true;
-		if (n <= 0 || (size_t)n != store_message_bytes(&message))
+		if (n <= 0 || (size_t)n != store_message_size(&message))
 			return false;
 		if (message.kind == STORE_MESSAGE_STATE) {
 			work->has_state = true;
@@ -67,37 +67,37 @@ static bool take_work(const struct store_child *child, struct work *work)
 	return true;
 }
 
-static void do_work(const struct store_child *child, const struct work *work)
+static void perform_writes(const struct store_child *child, const struct write_requests *work)
 {
 	int r;
 
 	if (work->has_state) {
 		r = state_file_write(child->io, &work->state.state.target,
 				     &work->state.state.state);
-		(void)answer(child, STORE_MESSAGE_STATE, r);
+		(void)send_write_result(child, STORE_MESSAGE_STATE, r);
 	}
 	if (work->has_events) {
-		r = ring_file_write(child->io, &work->events.events);
-		(void)answer(child, STORE_MESSAGE_EVENTS, r);
+		r = ring_file_write_batch(child->io, &work->events.events);
+		(void)send_write_result(child, STORE_MESSAGE_EVENTS, r);
 	}
 }
 
-bool store_child_serve(const struct store_child *child)
+bool store_child_process_requests(const struct store_child *child)
 {
-	static struct work work; /* too large for comfort on the stack */
-	bool more = take_work(child, &work);
+	static struct write_requests work; /* too large for comfort on the stack */
+	bool more = receive_write_requests(child, &work);
 
-	do_work(child, &work);
+	perform_writes(child, &work);
 	return more;
 }
 
-void store_child_run(const struct store_child *child)
+void store_child_main_loop(const struct store_child *child)
 {
 	struct pollfd pfd = {.fd = child->socket, .events = POLLIN};
 
-	become_plain();
-	store_lock_note(child->lock_fd, child->parent, getpid());
-	while (poll(&pfd, 1, -1) > 0 && store_child_serve(child))
+	drop_realtime_and_signals();
+	store_write_lock_holder(child->lock_fd, child->parent, getpid());
+	while (poll(&pfd, 1, -1) > 0 && store_child_process_requests(child))
 		continue;
 	_exit(0);
 }

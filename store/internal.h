@@ -47,11 +47,11 @@ _must_check_ int store_io_read(const struct store_io *io, int fd, void *buf, siz
 _must_check_ int store_io_write(const struct store_io *io, int fd, const void *buf, size_t n,
 				uint64_t offset);
 /* A new file that is written takes the place of the one named `to`, and stays there. */
-_must_check_ int store_io_put_in_place(const struct store_io *io, int fd, const char *from,
+_must_check_ int store_io_commit_rename(const struct store_io *io, int fd, const char *from,
 				       const char *to);
 
 /* A sentence for who started us. Both return `r`; the second one says why by it. */
-#define store_error(error, r, ...) say_why(error, STORE_ERROR_SIZE, r, __VA_ARGS__)
+#define store_error(error, r, ...) set_errmsg(error, STORE_ERROR_SIZE, r, __VA_ARGS__)
 #define store_fail(error, r, what) store_error(error, r, "%s: %s", what, strerror(-(r)))
 
 /* ---- state file ---- */
@@ -60,13 +60,13 @@ _must_check_ int store_io_put_in_place(const struct store_io *io, int fd, const 
 #define STATE_FILE_BYTES   (STATE_SLOTS * STATE_SLOT_BYTES)
 #define STATE_FILE_NEW	   STATE_FILE ".new"
 #define STATE_VERSION	   6U
-#define STATE_BEFORE_SITES 5U /* the oldest that is read, and written while it can say all */
+#define STATE_VERSION_NO_SITES 5U /* the oldest that is read, and written while it can say all */
 
 enum slot_condition {
 	SLOT_DAMAGED, /* a sector is not sound */
-	SLOT_FOREIGN, /* sound, but of a version or with values that this program does not know */
+	SLOT_UNSUPPORTED, /* sound, but of a version or with values that this program does not know */
 	SLOT_TORN,    /* sound sectors of more than one write */
-	SLOT_WHOLE,
+	SLOT_VALID,
 };
 
 struct slot_info {
@@ -79,14 +79,14 @@ struct slot_info {
 void state_slot_inspect(const uint8_t in[STATE_SLOT_BYTES], struct slot_info *ret);
 
 /* What a single sector tells, of a file in any condition; zeros for what is in others. */
-struct slot_remains {
+struct salvaged_values {
 	uint64_t generation, incarnation, epoch_reserve, lease_max_us;
 };
 /* False: it is not sound. */
-bool state_sector_remains(const uint8_t in[STATE_SECTOR_BYTES], struct slot_remains *ret);
+bool state_salvage_sector(const uint8_t in[STATE_SECTOR_BYTES], struct salvaged_values *ret);
 
 /* Would state_decode() take it back? */
-bool state_valid(const struct durable_state *state);
+bool state_is_valid(const struct durable_state *state);
 
 /*
  * Where the confirmed state is, and so where the next one goes. Starts with zeros when there is
@@ -95,7 +95,7 @@ bool state_valid(const struct durable_state *state);
 struct state_position {
 	uint64_t confirmed; /* generation; 0: none */
 	unsigned int slot;  /* that holds it */
-	bool settled;	    /* the file's entry in the directory is surely on disk */
+	bool dir_synced;	    /* the file's entry in the directory is surely on disk */
 };
 
 struct state_target {
@@ -103,8 +103,8 @@ struct state_target {
 	uint32_t slot;
 	bool sync_directory;
 };
-void state_position_target(const struct state_position *position, struct state_target *ret);
-void state_position_done(struct state_position *position, const struct state_target *target,
+void state_choose_write_target(const struct state_position *position, struct state_target *ret);
+void state_record_write_result(struct state_position *position, const struct state_target *target,
 			 uint64_t generation, int result);
 
 /*
@@ -119,7 +119,7 @@ _must_check_ int state_file_load(const struct store_io *io, struct durable_state
  * Writes the loaded slot again and syncs: what was read may have been in the page cache only.
  * Must be done before the other slot is written.
  */
-_must_check_ int state_file_settle(const struct store_io *io, struct state_position *position);
+_must_check_ int state_file_resync_slot(const struct store_io *io, struct state_position *position);
 /* Writes and syncs; creates the file if there is none. */
 _must_check_ int state_file_write(const struct store_io *io, const struct state_target *target,
 				  const struct durable_state *state);
@@ -138,7 +138,7 @@ struct ring_record {
 	uint64_t sequence;  /* place in the ring: without gaps, from 1 in each file */
 	uint64_t confirmed; /* all up to here were on disk before this one was written */
 };
-void ring_record_code(struct codec *c, struct ring_record *record);
+void codec_ring_record(struct codec *c, struct ring_record *record);
 void event_record_sanitize(struct event_record *record);
 
 void ring_header_encode(uint32_t records, uint8_t out[RING_HEADER_BYTES]);
@@ -154,7 +154,7 @@ struct ring_image {
 	uint32_t dropped;   /* torn records of the last batch */
 	struct event_record *items;
 };
-void ring_image_done(struct ring_image *image);
+void ring_image_free_items(struct ring_image *image);
 
 /* 1, or 0: there is no file. -EBADMSG: damaged, see `error`. */
 _must_check_ int ring_file_load(const struct store_io *io, struct ring_image *ret,
@@ -169,7 +169,7 @@ struct ring_batch {
 	uint64_t first;	  /* sequence of the first; all before it are confirmed */
 	struct event_record items[STORE_BATCH];
 };
-_must_check_ int ring_file_write(const struct store_io *io, const struct ring_batch *batch);
+_must_check_ int ring_file_write_batch(const struct store_io *io, const struct ring_batch *batch);
 
 /* ---- records in memory ---- */
 
@@ -178,11 +178,11 @@ struct event_ring {
 	uint64_t record_size; /* another one: of another build */
 	uint64_t capacity;
 	uint64_t next;	/* index of the next record; that of the oldest one is being written over */
-	uint32_t calls; /* of those who wait for records: a futex */
+	uint32_t wakeups; /* of those who wait for records: a futex */
 	struct event_record items[];
 };
 
-static inline size_t ring_size(uint64_t capacity)
+static inline size_t event_ring_size_bytes(uint64_t capacity)
 {
 	return sizeof(struct event_ring) + capacity * sizeof(struct event_record);
 }
@@ -190,7 +190,7 @@ static inline size_t ring_size(uint64_t capacity)
 struct event_memory {
 	uint32_t capacity, n_blocks;
 	uint64_t first, next;	 /* indexes of its records: from first to next - 1, oldest first */
-	uint64_t looked;	 /* records and blocks that event_memory_origin_next() looked at */
+	uint64_t search_steps;	 /* records and blocks that event_memory_origin_next() looked at */
 	struct event_ring *ring; /* what other processes see, with these: */
 	struct event_record *items;
 	struct event_block *blocks;
@@ -199,12 +199,12 @@ struct event_memory {
 _must_check_ int event_memory_new(uint32_t capacity, struct event_memory **ret);
 struct event_memory *event_memory_free(struct event_memory *memory);
 /* NULL: it is not there. */
-const struct event_record *event_memory_at(const struct event_memory *memory, uint64_t index);
+const struct event_record *event_memory_get_record(const struct event_memory *memory, uint64_t index);
 void event_memory_append(struct event_memory *memory, const struct event_record *record);
 /* See store_call_readers(). */
-void event_memory_call(struct event_memory *memory);
+void event_memory_wake_readers(struct event_memory *memory);
 /* Index of the first record with a number above `number`; `next` if there is none. */
-uint64_t event_memory_above(const struct event_memory *memory, uint64_t number);
+uint64_t event_memory_find_above(const struct event_memory *memory, uint64_t number);
 /* See store_origin_newest() and store_origin_next(). */
 uint64_t event_memory_origin_newest(const struct event_memory *memory, uint8_t origin);
 const struct event_record *event_memory_origin_next(struct event_memory *memory, uint8_t origin,
@@ -213,11 +213,11 @@ const struct event_record *event_memory_origin_next(struct event_memory *memory,
 /* ---- lock ---- */
 
 /* Opens and locks; waits a little if only the store process of a dead agent holds it. */
-_must_check_ int store_lock(int directory_fd, const char *name, int *ret_fd,
+_must_check_ int store_lock_directory(int directory_fd, const char *name, int *ret_fd,
 			    char error[STORE_ERROR_SIZE]);
 /* Writes down who holds it, for the message that another agent shows. `child` 0: none. May wait
  * for the disk: after the start only the store process does it. */
-void store_lock_note(int lock_fd, pid_t agent, pid_t child);
+void store_write_lock_holder(int lock_fd, pid_t agent, pid_t child);
 
 /* ---- child process ---- */
 
@@ -237,7 +237,7 @@ struct store_message {
 };
 
 /* Of events only those that there are go to the child: a state is a hundred times as large. */
-static inline size_t store_message_bytes(const struct store_message *m)
+static inline size_t store_message_size(const struct store_message *m)
 {
 	size_t n = m->events.n < STORE_BATCH ? m->events.n : STORE_BATCH;
 
@@ -258,16 +258,16 @@ struct store_child {
 	const struct store_io *io;
 };
 /* Starts a process that runs store_child_run(), as proc_fork(); `child->socket` is its own then. */
-_must_check_ pid_t store_spawn(const struct store_child *child, int *ret_fd);
+_must_check_ pid_t store_spawn_child(const struct store_child *child, int *ret_fd);
 /* Serves until the parent is gone or has shut the socket down. */
-void store_child_run(const struct store_child *child) __attribute__((noreturn));
+void store_child_main_loop(const struct store_child *child) __attribute__((noreturn));
 /* Does what waits in the socket. False: the parent closed its end. */
-bool store_child_serve(const struct store_child *child);
+bool store_child_process_requests(const struct store_child *child);
 
 /* Opens the state directory; the sentence is in `error`. */
 _must_check_ int store_open_directory(const char *directory, int *ret_fd,
 				      char error[STORE_ERROR_SIZE]);
 /* Puts the directory before the sentence that a lower layer left in `error`; returns `r`. */
-int store_with_directory(const char *directory, int r, char error[STORE_ERROR_SIZE]);
+int store_prefix_error_with_dir(const char *directory, int r, char error[STORE_ERROR_SIZE]);
 
 #endif

@@ -15,7 +15,7 @@
 
 /* The real system calls of the store. */
 
-static int io_open(void *userdata, const char *name, int flags)
+static int io_open_regular_file(void *userdata, const char *name, int flags)
 {
 	int fd = openat(*(const int *)userdata, name, flags | O_CLOEXEC | O_NOFOLLOW, 0600);
 	struct stat st;
@@ -48,7 +48,7 @@ static int io_sync(void *, int fd)
 	return fdatasync(fd) < 0 ? -errno : 0;
 }
 
-static int io_size(void *, int fd, uint64_t *ret_bytes)
+static int io_get_file_size(void *, int fd, uint64_t *ret_bytes)
 {
 	struct stat st;
 
@@ -85,11 +85,11 @@ static void io_close(void *, int fd)
 void store_io_init(struct store_io *io, const int *directory_fd)
 {
 	*io = (struct store_io){
-		.open = io_open,
+		.open = io_open_regular_file,
 		.pread = io_pread,
 		.pwrite = io_pwrite,
 		.sync = io_sync,
-		.size = io_size,
+		.size = io_get_file_size,
 		.rename = io_rename,
 		.link = io_link,
 		.sync_directory = io_sync_directory,
@@ -104,7 +104,7 @@ void store_file_close(const struct store_file *file)
 		file->io->close(file->io->userdata, file->fd);
 }
 
-struct piece {
+struct io_range {
 	int fd;
 	void *data;
 	size_t n;
@@ -112,15 +112,15 @@ struct piece {
 };
 
 /* Reads or writes all of the piece. */
-static int transfer(const struct store_io *io, const struct piece *piece, bool writes)
+static int transfer_full_range(const struct store_io *io, const struct io_range *range, bool writes)
 {
-	uint8_t *p = piece->data;
+	uint8_t *p = range->data;
 
-	for (size_t done = 0; done < piece->n;) {
-		size_t left = piece->n - done;
-		uint64_t at = piece->offset + done;
-		ssize_t r = writes ? io->pwrite(io->userdata, piece->fd, p + done, left, at)
-				   : io->pread(io->userdata, piece->fd, p + done, left, at);
+	for (size_t done = 0; done < range->n;) {
+		size_t left = range->n - done;
+		uint64_t at = range->offset + done;
+		ssize_t r = writes ? io->pwrite(io->userdata, range->fd, p + done, left, at)
+				   : io->pread(io->userdata, range->fd, p + done, left, at);
 
 		if (r == 0)
 			return -EIO;
@@ -133,15 +133,15 @@ static int transfer(const struct store_io *io, const struct piece *piece, bool w
 
 int store_io_read(const struct store_io *io, int fd, void *buf, size_t n, uint64_t offset)
 {
-	return transfer(io, &(struct piece){fd, buf, n, offset}, false);
+	return transfer_full_range(io, &(struct io_range){fd, buf, n, offset}, false);
 }
 
 int store_io_write(const struct store_io *io, int fd, const void *buf, size_t n, uint64_t offset)
 {
-	return transfer(io, &(struct piece){fd, codec_source(buf), n, offset}, true);
+	return transfer_full_range(io, &(struct io_range){fd, codec_unconst(buf), n, offset}, true);
 }
 
-int store_io_put_in_place(const struct store_io *io, int fd, const char *from, const char *to)
+int store_io_commit_rename(const struct store_io *io, int fd, const char *from, const char *to)
 {
 	int r = io->sync(io->userdata, fd);
 
@@ -162,35 +162,35 @@ int store_io_put_in_place(const struct store_io *io, int fd, const char *from, c
 #define WAIT_STEPS   250 /* 5 s */
 
 /* The note is "agent %10d store %10d\n": of a fixed length, so that nothing has to be cut off. */
-#define NOTE_AGENT_AT 6
-#define NOTE_STORE_AT 23
+#define AGENT_PID_OFFSET 6
+#define STORE_PID_OFFSET 23
 
 struct holder {
 	int64_t agent, store; /* process ids; 0: not known */
 };
 
-static struct holder read_holder(int fd)
+static struct holder read_lock_holder(int fd)
 {
 	struct holder holder = {0};
 	char text[64];
 	ssize_t n = pread(fd, text, sizeof text - 1, 0);
 
-	if (n > NOTE_STORE_AT) {
+	if (n > STORE_PID_OFFSET) {
 		text[n] = '\0';
-		holder.agent = strtol(text + NOTE_AGENT_AT, NULL, 10); /* 0 if it is none */
-		holder.store = strtol(text + NOTE_STORE_AT, NULL, 10);
+		holder.agent = strtol(text + AGENT_PID_OFFSET, NULL, 10); /* 0 if it is none */
+		holder.store = strtol(text + STORE_PID_OFFSET, NULL, 10);
 	}
 	return holder;
 }
 
-static bool process_lives(int64_t pid)
+static bool is_process_alive(int64_t pid)
 {
 	return pid > 0 && pid <= INT32_MAX && (kill((pid_t)pid, 0) == 0 || errno == EPERM);
 }
 
-static int say_busy(const struct holder *holder, const char *name, char error[STORE_ERROR_SIZE])
+static int format_lock_busy_error(const struct holder *holder, const char *name, char error[STORE_ERROR_SIZE])
 {
-	if (process_lives(holder->agent) || holder->store == 0)
+	if (is_process_alive(holder->agent) || holder->store == 0)
 		return store_error(error, -EBUSY,
 				   "another holdfastd (process %" PRId64
 				   ") runs on this node and locks '%s'",
@@ -201,7 +201,7 @@ static int say_busy(const struct holder *holder, const char *name, char error[ST
 			   holder->agent, holder->store, name);
 }
 
-int store_lock(int directory_fd, const char *name, int *ret_fd, char error[STORE_ERROR_SIZE])
+int store_lock_directory(int directory_fd, const char *name, int *ret_fd, char error[STORE_ERROR_SIZE])
 {
 	_cleanup_close_ int fd =
 		openat(directory_fd, name, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
@@ -218,16 +218,16 @@ int store_lock(int directory_fd, const char *name, int *ret_fd, char error[STORE
 		if (r != -EWOULDBLOCK && r != -EINTR)
 			return store_error(error, r, "cannot lock '%s': %s", name, strerror(-r));
 		/* A store process whose agent died ends by itself, after its last write. */
-		holder = read_holder(fd);
-		if (step == WAIT_STEPS || process_lives(holder.agent))
-			return say_busy(&holder, name, error);
+		holder = read_lock_holder(fd);
+		if (step == WAIT_STEPS || is_process_alive(holder.agent))
+			return format_lock_busy_error(&holder, name, error);
 		(void)nanosleep(&pause, NULL);
 	}
 	*ret_fd = TAKE_FD(fd);
 	return 0;
 }
 
-void store_lock_note(int lock_fd, pid_t agent, pid_t child)
+void store_write_lock_holder(int lock_fd, pid_t agent, pid_t child)
 {
 	char text[64];
 	int n = snprintf(text, sizeof text, "agent %10d store %10d\n", (int)agent, (int)child);

@@ -16,16 +16,16 @@
  * read at any time: see event_ring_open().
  */
 
-#define BLOCK 32 /* records */
+#define BLOCK_RECORDS 32 /* records */
 
 struct event_block {
 	uint64_t newest[NODES_MAX]; /* of each origin, up to the end of this block */
 };
 
 /* Allocates the whole ring now: a page that cannot be had later would kill the agent. */
-static int make_ring(struct event_memory *memory)
+static int create_shared_ring(struct event_memory *memory)
 {
-	size_t size = ring_size(memory->capacity);
+	size_t size = event_ring_size_bytes(memory->capacity);
 	struct event_ring *ring;
 	int r;
 
@@ -53,9 +53,9 @@ int event_memory_new(uint32_t capacity, struct event_memory **ret)
 	if (!memory)
 		return -ENOMEM;
 	memory->capacity = capacity;
-	memory->n_blocks = capacity / BLOCK + 2; /* the first and the last may be there in part */
+	memory->n_blocks = capacity / BLOCK_RECORDS + 2; /* the first and the last may be there in part */
 	memory->blocks = calloc(memory->n_blocks, sizeof *memory->blocks);
-	r = memory->blocks ? make_ring(memory) : -ENOMEM;
+	r = memory->blocks ? create_shared_ring(memory) : -ENOMEM;
 	if (r < 0) {
 		event_memory_free(memory);
 		return r;
@@ -69,7 +69,7 @@ struct event_memory *event_memory_free(struct event_memory *memory)
 	if (!memory)
 		return NULL;
 	if (memory->ring)
-		(void)munmap(memory->ring, ring_size(memory->capacity));
+		(void)munmap(memory->ring, event_ring_size_bytes(memory->capacity));
 	if (memory->fd > 0)
 		(void)close(memory->fd);
 	free(memory->blocks);
@@ -77,25 +77,25 @@ struct event_memory *event_memory_free(struct event_memory *memory)
 	return NULL;
 }
 
-const struct event_record *event_memory_at(const struct event_memory *memory, uint64_t index)
+const struct event_record *event_memory_get_record(const struct event_memory *memory, uint64_t index)
 {
 	if (index < memory->first || index >= memory->next)
 		return NULL;
 	return &memory->items[index % memory->capacity];
 }
 
-static struct event_block *block_at(const struct event_memory *memory, uint64_t block)
+static struct event_block *get_index_block(const struct event_memory *memory, uint64_t block)
 {
 	return &memory->blocks[block % memory->n_blocks];
 }
 
 void event_memory_append(struct event_memory *memory, const struct event_record *record)
 {
-	struct event_block *block = block_at(memory, memory->next / BLOCK);
+	struct event_block *block = get_index_block(memory, memory->next / BLOCK_RECORDS);
 	uint8_t origin = record->event.origin;
 
-	if (memory->next % BLOCK == 0 && memory->next > 0)
-		*block = *block_at(memory, memory->next / BLOCK - 1);
+	if (memory->next % BLOCK_RECORDS == 0 && memory->next > 0)
+		*block = *get_index_block(memory, memory->next / BLOCK_RECORDS - 1);
 	if (origin < NODES_MAX && record->origin_number > block->newest[origin])
 		block->newest[origin] = record->origin_number;
 	memory->items[memory->next % memory->capacity] = *record;
@@ -106,14 +106,14 @@ void event_memory_append(struct event_memory *memory, const struct event_record 
 }
 
 /* Numbers grow with the index, so halving finds one. */
-uint64_t event_memory_above(const struct event_memory *memory, uint64_t number)
+uint64_t event_memory_find_above(const struct event_memory *memory, uint64_t number)
 {
 	uint64_t low = memory->first, high = memory->next;
 
 	while (low < high) {
 		uint64_t middle = low + (high - low) / 2;
 
-		if (event_memory_at(memory, middle)->number <= number)
+		if (event_memory_get_record(memory, middle)->number <= number)
 			low = middle + 1;
 		else
 			high = middle;
@@ -125,19 +125,19 @@ uint64_t event_memory_origin_newest(const struct event_memory *memory, uint8_t o
 {
 	if (origin >= NODES_MAX || memory->next == 0)
 		return 0;
-	return block_at(memory, (memory->next - 1) / BLOCK)->newest[origin];
+	return get_index_block(memory, (memory->next - 1) / BLOCK_RECORDS)->newest[origin];
 }
 
 /* The first block that ends with a higher number of `origin` than `after`. There is one. */
-static uint64_t find_block(struct event_memory *memory, uint8_t origin, uint64_t after)
+static uint64_t find_block_for_origin(struct event_memory *memory, uint8_t origin, uint64_t after)
 {
-	uint64_t low = memory->first / BLOCK, high = (memory->next - 1) / BLOCK;
+	uint64_t low = memory->first / BLOCK_RECORDS, high = (memory->next - 1) / BLOCK_RECORDS;
 
 	while (low < high) {
 		uint64_t middle = low + (high - low) / 2;
 
-		memory->looked++;
-		if (block_at(memory, middle)->newest[origin] <= after)
+		memory->search_steps++;
+		if (get_index_block(memory, middle)->newest[origin] <= after)
 			low = middle + 1;
 		else
 			high = middle;
@@ -149,24 +149,24 @@ const struct event_record *event_memory_origin_next(struct event_memory *memory,
 						    uint64_t after)
 {
 	while (after < event_memory_origin_newest(memory, origin)) {
-		uint64_t block = find_block(memory, origin, after);
+		uint64_t block = find_block_for_origin(memory, origin, after);
 
-		for (uint64_t i = block * BLOCK; i < (block + 1) * BLOCK; i++) {
-			const struct event_record *record = event_memory_at(memory, i);
+		for (uint64_t i = block * BLOCK_RECORDS; i < (block + 1) * BLOCK_RECORDS; i++) {
+			const struct event_record *record = event_memory_get_record(memory, i);
 
-			memory->looked++;
+			memory->search_steps++;
 			if (record && record->event.origin == origin &&
 			    record->origin_number > after)
 				return record;
 		}
 		/* The origin's records in this block have left the ring: try the next one. */
-		after = block_at(memory, block)->newest[origin];
+		after = get_index_block(memory, block)->newest[origin];
 	}
 	return NULL;
 }
 
-void event_memory_call(struct event_memory *memory)
+void event_memory_wake_readers(struct event_memory *memory)
 {
-	(void)__atomic_add_fetch(&memory->ring->calls, 1, __ATOMIC_RELEASE);
-	(void)syscall(SYS_futex, &memory->ring->calls, FUTEX_WAKE, INT_MAX, NULL, NULL, 0);
+	(void)__atomic_add_fetch(&memory->ring->wakeups, 1, __ATOMIC_RELEASE);
+	(void)syscall(SYS_futex, &memory->ring->wakeups, FUTEX_WAKE, INT_MAX, NULL, NULL, 0);
 }

@@ -23,7 +23,7 @@ int event_ring_open(int fd, const struct event_ring **ret)
 	if (ring == MAP_FAILED)
 		return -errno;
 	if (ring->record_size != sizeof *ring->items || ring->capacity > size ||
-	    ring_size(ring->capacity) != size) {
+	    event_ring_size_bytes(ring->capacity) != size) {
 		(void)munmap((void *)(uintptr_t)ring, size);
 		return -EBADMSG;
 	}
@@ -33,31 +33,31 @@ int event_ring_open(int fd, const struct event_ring **ret)
 
 void event_ring_close(const struct event_ring *ring)
 {
-	(void)munmap((void *)(uintptr_t)ring, ring_size(ring->capacity));
+	(void)munmap((void *)(uintptr_t)ring, event_ring_size_bytes(ring->capacity));
 }
 
-uint64_t event_ring_end(const struct event_ring *ring)
+uint64_t event_ring_end_position(const struct event_ring *ring)
 {
 	return __atomic_load_n(&ring->next, __ATOMIC_ACQUIRE);
 }
 
-uint64_t event_ring_first(const struct event_ring *ring)
+uint64_t event_ring_first_position(const struct event_ring *ring)
 {
-	uint64_t end = event_ring_end(ring);
+	uint64_t end = event_ring_end_position(ring);
 
 	return end >= ring->capacity ? end - ring->capacity + 1 : 0;
 }
 
-bool event_ring_read(const struct event_ring *ring, uint64_t place, struct event_record *ret)
+bool event_ring_read(const struct event_ring *ring, uint64_t position, struct event_record *ret)
 {
-	*ret = ring->items[place % ring->capacity];
+	*ret = ring->items[position % ring->capacity];
 	__atomic_thread_fence(__ATOMIC_ACQUIRE);
-	return place >= event_ring_first(ring);
+	return position >= event_ring_first_position(ring);
 }
 
-uint64_t event_ring_above(const struct event_ring *ring, uint64_t number)
+uint64_t event_ring_find_above(const struct event_ring *ring, uint64_t number)
 {
-	uint64_t low = event_ring_first(ring), high = event_ring_end(ring);
+	uint64_t low = event_ring_first_position(ring), high = event_ring_end_position(ring);
 	struct event_record record;
 
 	while (low < high) {
@@ -71,13 +71,13 @@ uint64_t event_ring_above(const struct event_ring *ring, uint64_t number)
 	return low;
 }
 
-void event_ring_wait(const struct event_ring *ring, uint64_t place)
+void event_ring_wait(const struct event_ring *ring, uint64_t position)
 {
 	for (;;) {
-		uint32_t calls = __atomic_load_n(&ring->calls, __ATOMIC_ACQUIRE);
+		uint32_t wakeups = __atomic_load_n(&ring->wakeups, __ATOMIC_ACQUIRE);
 
-		if (event_ring_end(ring) > place)
+		if (event_ring_end_position(ring) > position)
 			return;
-		(void)syscall(SYS_futex, &ring->calls, FUTEX_WAIT, calls, NULL, NULL, 0);
+		(void)syscall(SYS_futex, &ring->wakeups, FUTEX_WAIT, wakeups, NULL, NULL, 0);
 	}
 }

@@ -27,7 +27,7 @@
 
 /* ---- the child ---- */
 
-static void reap(pid_t *pid)
+static void reap_if_exited(pid_t *pid)
 {
 	if (*pid > 0 && waitpid(*pid, NULL, WNOHANG) != 0)
 		*pid = 0; /* ended, or (ECHILD) somebody else reaped it */
@@ -38,7 +38,7 @@ _Static_assert(SOCKET_MESSAGES * sizeof(struct store_message) <= 2 * 212992,
 	       "a message is too large for the socket buffers of an untuned system");
 
 /* A kernel limit below our need would make a state wait behind events. */
-static int size_socket(int fd)
+static int ensure_socket_buffer(int fd)
 {
 	const int want = SOCKET_MESSAGES * (int)sizeof(struct store_message);
 	int have = 0;
@@ -52,7 +52,7 @@ static int size_socket(int fd)
 	return have >= want ? 0 : -ENOBUFS;
 }
 
-int store_open_descriptors(struct store *store)
+int store_create_poll_fds(struct store *store)
 {
 	struct epoll_event interest = {.events = EPOLLIN};
 
@@ -66,9 +66,9 @@ int store_open_descriptors(struct store *store)
 											  : 0;
 }
 
-static bool may_start(struct store *store)
+static bool is_child_restart_allowed(struct store *store)
 {
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 
 	if (ha_time_since(now, store->starts_since) >= STARTS_WINDOW_US) {
 		store->starts_since = now;
@@ -88,14 +88,14 @@ int store_start_child(struct store *store)
 	pid_t pid;
 	int r;
 
-	reap(&store->zombie);
-	if (!may_start(store))
+	reap_if_exited(&store->zombie);
+	if (!is_child_restart_allowed(store))
 		return -EAGAIN;
 	store->starts++;
-	pid = store_spawn(&child, &ours);
+	pid = store_spawn_child(&child, &ours);
 	if (pid < 0)
 		return pid;
-	r = size_socket(ours);
+	r = ensure_socket_buffer(ours);
 	if (r >= 0 && epoll_ctl(store->epoll_fd, EPOLL_CTL_ADD, ours, &interest) < 0)
 		r = -errno;
 	if (r < 0) {
@@ -110,7 +110,7 @@ int store_start_child(struct store *store)
 /* ---- events ---- */
 
 /* Counts what fell out of memory before it was written. Not while records are on their way. */
-static void settle_lost(struct store *store)
+static void count_overwritten_events(struct store *store)
 {
 	uint64_t first = store->memory->first;
 
@@ -120,60 +120,60 @@ static void settle_lost(struct store *store)
 	}
 }
 
-static void events_done(struct store *store, int result)
+static void complete_event_batch(struct store *store, int result)
 {
 	if (result >= 0) {
 		store->unconfirmed = store->flight_first + store->in_flight;
 		store->next_sequence += store->in_flight;
 	}
 	store->in_flight = 0;
-	settle_lost(store);
+	count_overwritten_events(store);
 }
 
 /* The child is gone: nothing on its way will be answered. */
-static void bury_child(struct store *store)
+static void handle_child_death(struct store *store)
 {
 	(void)epoll_ctl(store->epoll_fd, EPOLL_CTL_DEL, store->socket, NULL);
 	(void)close(store->socket);
 	store->socket = -1;
-	reap(&store->zombie);
+	reap_if_exited(&store->zombie);
 	store->zombie = store->child;
 	store->child = 0;
-	reap(&store->zombie);
-	store->say_dead = true;
+	reap_if_exited(&store->zombie);
+	store->death_unreported = true;
 	store->lost_state = store->sent_generation != 0;
 	(void)eventfd_write(store->report_fd, 1);
-	events_done(store, -EPIPE);
+	complete_event_batch(store, -EPIPE);
 }
 
 /* Starts a child if there is none. A message that found a dead one is sent to a new one. */
-static int send_message(struct store *store, const struct store_message *message)
+static int send_to_child(struct store *store, const struct store_message *message)
 {
 	for (int attempt = 0; attempt < 2; attempt++) {
 		int r = store->socket < 0 ? store_start_child(store) : 0;
 
 		if (r < 0)
 			return r;
-		if (send(store->socket, message, store_message_bytes(message),
+		if (send(store->socket, message, store_message_size(message),
 			 MSG_DONTWAIT | MSG_NOSIGNAL) >= 0)
 			return 0;
 		r = -errno;
 		if (r != -EPIPE && r != -ECONNRESET)
 			return r;
-		bury_child(store);
+		handle_child_death(store);
 	}
 	return -EPIPE;
 }
 
-static void send_batch(struct store *store)
+static void send_event_batch(struct store *store)
 {
 	uint64_t waiting;
 	uint32_t n;
 
-	settle_lost(store);
+	count_overwritten_events(store);
 	waiting = store->memory->next - store->unconfirmed;
 	n = waiting < STORE_BATCH ? (uint32_t)waiting : STORE_BATCH;
-	if (n == 0 || store->in_flight || store->hold_events)
+	if (n == 0 || store->in_flight || store->defer_events)
 		return;
 	struct store_message message; /* not cleared: it is large */
 	message.kind = STORE_MESSAGE_EVENTS;
@@ -181,8 +181,8 @@ static void send_batch(struct store *store)
 	message.events.n = n;
 	message.events.first = store->next_sequence;
 	for (uint32_t i = 0; i < n; i++)
-		message.events.items[i] = *event_memory_at(store->memory, store->unconfirmed + i);
-	if (send_message(store, &message) < 0)
+		message.events.items[i] = *event_memory_get_record(store->memory, store->unconfirmed + i);
+	if (send_to_child(store, &message) < 0)
 		return; /* they wait for the next append */
 	store->flight_first = store->unconfirmed;
 	store->in_flight = n;
@@ -191,30 +191,30 @@ static void send_batch(struct store *store)
 void store_send_events(struct store *store)
 {
 	/* A dead child is first told to the caller, who may have a state to write. */
-	if (!store->say_dead)
-		send_batch(store);
+	if (!store->death_unreported)
+		send_event_batch(store);
 }
 
 uint64_t store_append_event(struct store *store, const struct event_record *record)
 {
-	struct event_record kept = *record;
+	struct event_record stored = *record;
 
-	kept.number = store->next_number++;
-	if (kept.origin_number == 0)
-		kept.origin_number = kept.number;
-	event_record_sanitize(&kept);
-	event_memory_append(store->memory, &kept);
+	stored.number = store->next_number++;
+	if (stored.origin_number == 0)
+		stored.origin_number = stored.number;
+	event_record_sanitize(&stored);
+	event_memory_append(store->memory, &stored);
 	store_send_events(store);
-	return kept.number;
+	return stored.number;
 }
 
-uint64_t store_events_lost(const struct store *store)
+uint64_t store_count_lost_events(const struct store *store)
 {
-	uint64_t kept = store->memory->first;
+	uint64_t stored = store->memory->first;
 	uint64_t from =
 		store->in_flight ? store->flight_first + store->in_flight : store->unconfirmed;
 
-	return store->lost + (kept > from ? kept - from : 0);
+	return store->lost + (stored > from ? stored - from : 0);
 }
 
 /* ---- state ---- */
@@ -226,11 +226,11 @@ int store_write_state(struct store *store, const struct durable_state *state)
 
 	if (store->sent_generation)
 		return -EBUSY;
-	if (state->generation <= store->newest_generation || !state_valid(state))
+	if (state->generation <= store->newest_generation || !state_is_valid(state))
 		return -EINVAL;
-	state_position_target(&store->position, &message.state.target);
+	state_choose_write_target(&store->position, &message.state.target);
 	message.state.state = *state;
-	r = send_message(store, &message);
+	r = send_to_child(store, &message);
 	if (r < 0)
 		return r;
 	store->target = message.state.target;
@@ -239,29 +239,29 @@ int store_write_state(struct store *store, const struct durable_state *state)
 	return 0;
 }
 
-static void state_done(struct store *store, int result, struct store_answer *ret)
+static void complete_state_write(struct store *store, int result, struct store_result *ret)
 {
-	*ret = (struct store_answer){.generation = store->sent_generation, .result = result};
-	state_position_done(&store->position, &store->target, store->sent_generation, result);
+	*ret = (struct store_result){.generation = store->sent_generation, .result = result};
+	state_record_write_result(&store->position, &store->target, store->sent_generation, result);
 	store->sent_generation = 0;
 	store->lost_state = false;
 	if (result >= 0)
-		store->hold_events = false;
+		store->defer_events = false;
 }
 
 /* ---- answers ---- */
 
-static int take_reply(struct store *store, const struct store_reply *reply,
-		      struct store_answer *ret)
+static int handle_child_reply(struct store *store, const struct store_reply *reply,
+		      struct store_result *ret)
 {
 	if (reply->kind == STORE_MESSAGE_STATE && store->sent_generation) {
-		state_done(store, reply->result, ret);
+		complete_state_write(store, reply->result, ret);
 		store_send_events(store);
 		return 1;
 	}
 	if (reply->kind == STORE_MESSAGE_EVENTS && store->in_flight) {
-		events_done(store, reply->result);
-		*ret = (struct store_answer){.result = reply->result};
+		complete_event_batch(store, reply->result);
+		*ret = (struct store_result){.result = reply->result};
 		if (reply->result >= 0)
 			store_send_events(store);
 		return 1;
@@ -270,87 +270,87 @@ static int take_reply(struct store *store, const struct store_reply *reply,
 }
 
 /* What has to be told about a child that died: -EPIPE, or 1 with the answer that it owes. */
-static int take_report(struct store *store, struct store_answer *ret)
+static int report_child_death(struct store *store, struct store_result *ret)
 {
 	eventfd_t count;
 
 	if (store->lost_state) {
-		state_done(store, -EPIPE, ret);
+		complete_state_write(store, -EPIPE, ret);
 		return 1;
 	}
-	store->say_dead = false;
+	store->death_unreported = false;
 	(void)eventfd_read(store->report_fd, &count);
 	return -EPIPE;
 }
 
-int store_dispatch(struct store *store, struct store_answer *ret)
+int store_dispatch(struct store *store, struct store_result *ret)
 {
 	struct store_reply reply;
 	ssize_t n;
 
-	reap(&store->zombie);
-	if (store->say_dead)
-		return take_report(store, ret);
+	reap_if_exited(&store->zombie);
+	if (store->death_unreported)
+		return report_child_death(store, ret);
 	if (store->socket < 0)
 		return 0;
 	n = recv(store->socket, &reply, sizeof reply, MSG_DONTWAIT);
 	if (n == sizeof reply)
-		return take_reply(store, &reply, ret);
+		return handle_child_reply(store, &reply, ret);
 	if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR))
 		return 0;
-	bury_child(store);
-	return take_report(store, ret);
+	handle_child_death(store);
+	return report_child_death(store, ret);
 }
 
 /* ---- the end ---- */
 
-static bool busy(const struct store *store)
+static bool has_writes_in_flight(const struct store *store)
 {
-	return store->socket >= 0 && !store->say_dead &&
+	return store->socket >= 0 && !store->death_unreported &&
 	       (store->sent_generation || store->in_flight);
 }
 
 /* Until all answers are in, a write fails, the child is dead, or `until`. */
-static void finish_writes(struct store *store, ha_time until)
+static void wait_for_pending_writes(struct store *store, ha_time until)
 {
 	store_send_events(store);
-	while (busy(store) && ha_time_before(clock_boot(), until)) {
+	while (has_writes_in_flight(store) && ha_time_before(clock_boottime(), until)) {
 		struct pollfd pfd = {.fd = store->socket, .events = POLLIN};
-		uint64_t left_ms = ha_time_since(until, clock_boot()) / USEC_PER_MSEC;
-		struct store_answer answer;
+		uint64_t left_ms = ha_time_since(until, clock_boottime()) / USEC_PER_MSEC;
+		struct store_result result;
 
 		(void)poll(&pfd, 1, left_ms > 1000 ? 1000 : (int)left_ms + 1);
-		if (store_dispatch(store, &answer) < 0)
+		if (store_dispatch(store, &result) < 0)
 			break;
 	}
 }
 
-static void wait_for_end(pid_t *pid, ha_time until)
+static void wait_for_child_exit(pid_t *pid, ha_time until)
 {
 	const struct timespec step = {.tv_nsec = REAP_STEP_NS};
 
-	for (reap(pid); *pid > 0 && ha_time_before(clock_boot(), until); reap(pid))
+	for (reap_if_exited(pid); *pid > 0 && ha_time_before(clock_boottime(), until); reap_if_exited(pid))
 		(void)nanosleep(&step, NULL);
 }
 
 struct store *store_free(struct store *store, uint64_t wait_us)
 {
-	ha_time until = ha_time_add(clock_boot(), wait_us);
+	ha_time until = ha_time_add(clock_boottime(), wait_us);
 
 	if (!store)
 		return NULL;
 	if (store->memory)
-		finish_writes(store, until);
+		wait_for_pending_writes(store, until);
 	if (store->socket >= 0) {
 		(void)close(store->socket);
-		wait_for_end(&store->child, until);
+		wait_for_child_exit(&store->child, until);
 		if (store->child > 0) {
 			/* A disk that hangs may keep even this from ending it. */
 			(void)kill(store->child, SIGKILL);
-			wait_for_end(&store->child, ha_time_add(clock_boot(), REAP_WAIT_US));
+			wait_for_child_exit(&store->child, ha_time_add(clock_boottime(), REAP_WAIT_US));
 		}
 	}
-	reap(&store->zombie);
+	reap_if_exited(&store->zombie);
 	event_memory_free(store->memory);
 	cleanup_closep(&store->report_fd);
 	cleanup_closep(&store->epoll_fd);
@@ -362,7 +362,7 @@ struct store *store_free(struct store *store, uint64_t wait_us)
 
 /* ---- finding records in memory, whose numbers have gaps ---- */
 
-uint64_t store_next_number(const struct store *store)
+uint64_t store_next_event_number(const struct store *store)
 {
 	return store->next_number;
 }
@@ -372,22 +372,22 @@ int store_events_fd(const struct store *store)
 	return store->memory->fd;
 }
 
-void store_call_readers(const struct store *store)
+void store_wake_event_readers(const struct store *store)
 {
-	event_memory_call(store->memory);
+	event_memory_wake_readers(store->memory);
 }
 
 const struct event_record *store_event_after(const struct store *store, uint64_t number)
 {
-	return event_memory_at(store->memory, event_memory_above(store->memory, number));
+	return event_memory_get_record(store->memory, event_memory_find_above(store->memory, number));
 }
 
-uint64_t store_origin_newest(const struct store *store, uint8_t origin)
+uint64_t store_newest_from_origin(const struct store *store, uint8_t origin)
 {
 	return event_memory_origin_newest(store->memory, origin);
 }
 
-const struct event_record *store_origin_next(const struct store *store, uint8_t origin,
+const struct event_record *store_next_from_origin(const struct store *store, uint8_t origin,
 					     uint64_t after)
 {
 	return event_memory_origin_next(store->memory, origin, after);

@@ -14,7 +14,7 @@ struct store {
 	int socket;    /* -1: no child */
 	pid_t child;   /* 0: none */
 	pid_t zombie;  /* a former child that was not reaped yet; 0: none */
-	bool say_dead; /* store_dispatch() has to return -EPIPE */
+	bool death_unreported; /* store_dispatch() has to return -EPIPE */
 	ha_time starts_since;
 	unsigned int starts; /* of children since then */
 
@@ -33,11 +33,11 @@ struct store {
 	uint64_t next_sequence; /* of that record */
 	uint32_t in_flight;	/* records on their way, from flight_first on */
 	uint64_t flight_first;
-	bool hold_events; /* until the first state is on disk */
+	bool defer_events; /* until the first state is on disk */
 	uint64_t lost;
 };
 
-_must_check_ int store_open_descriptors(struct store *store);
+_must_check_ int store_create_poll_fds(struct store *store);
 _must_check_ int store_start_child(struct store *store);
 /* Hands waiting records to the child, if there are any and none are on their way. */
 void store_send_events(struct store *store);

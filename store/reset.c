@@ -14,7 +14,7 @@
 
 #define KEPT_FILES_MAX 100
 
-static int check_options(const struct state_reset_options *options, char error[STORE_ERROR_SIZE])
+static int check_reset_options(const struct state_reset_options *options, char error[STORE_ERROR_SIZE])
 {
 	const char *bad = NULL;
 
@@ -33,17 +33,17 @@ static int check_options(const struct state_reset_options *options, char error[S
 			   bad);
 }
 
-static uint64_t larger(uint64_t a, uint64_t b)
+static uint64_t max_u64(uint64_t a, uint64_t b)
 {
 	return a > b ? a : b;
 }
 
 /* Everything of the old file that is still sound, as far as the file goes. */
-static int read_remains(const struct store_io *io, struct slot_remains *ret)
+static int salvage_damaged_file(const struct store_io *io, struct salvaged_values *ret)
 {
 	_cleanup_(store_file_close) struct store_file file = {.io = io, .fd = -1};
 	uint8_t sector[STATE_SECTOR_BYTES];
-	struct slot_remains remains;
+	struct salvaged_values salvaged;
 
 	memset(ret, 0, sizeof *ret);
 	file.fd = io->open(io->userdata, STATE_FILE, O_RDONLY);
@@ -53,29 +53,29 @@ static int read_remains(const struct store_io *io, struct slot_remains *ret)
 		return file.fd;
 	for (uint64_t at = 0; at < STATE_FILE_BYTES; at += sizeof sector) {
 		if (store_io_read(io, file.fd, sector, sizeof sector, at) < 0 ||
-		    !state_sector_remains(sector, &remains))
+		    !state_salvage_sector(sector, &salvaged))
 			continue; /* what cannot be read is no worse than what is not sound */
-		ret->generation = larger(ret->generation, remains.generation);
-		ret->incarnation = larger(ret->incarnation, remains.incarnation);
-		ret->epoch_reserve = larger(ret->epoch_reserve, remains.epoch_reserve);
-		ret->lease_max_us = larger(ret->lease_max_us, remains.lease_max_us);
+		ret->generation = max_u64(ret->generation, salvaged.generation);
+		ret->incarnation = max_u64(ret->incarnation, salvaged.incarnation);
+		ret->epoch_reserve = max_u64(ret->epoch_reserve, salvaged.epoch_reserve);
+		ret->lease_max_us = max_u64(ret->lease_max_us, salvaged.lease_max_us);
 	}
 	return 1;
 }
 
-static void make_state(const struct state_reset_options *options,
-		       const struct slot_remains *remains, struct durable_state *state)
+static void build_reset_state(const struct state_reset_options *options,
+		       const struct salvaged_values *salvaged, struct durable_state *state)
 {
 	memset(state, 0, sizeof *state);
-	state->generation = remains->generation + 1;
+	state->generation = salvaged->generation + 1;
 	state->incarnation =
-		larger(options->incarnation, remains->incarnation) + STATE_RESET_INCARNATIONS;
-	state->epoch_reserve = larger(options->epoch, remains->epoch_reserve) + STATE_RESET_EPOCHS;
-	state->lease_max_us = larger(options->lease_max_us, remains->lease_max_us);
+		max_u64(options->incarnation, salvaged->incarnation) + STATE_RESET_INCARNATIONS;
+	state->epoch_reserve = max_u64(options->epoch, salvaged->epoch_reserve) + STATE_RESET_EPOCHS;
+	state->lease_max_us = max_u64(options->lease_max_us, salvaged->lease_max_us);
 }
 
 /* A second name for the old file, which the new one is then renamed over. */
-static int keep_old(const struct store_io *io)
+static int keep_damaged_file(const struct store_io *io)
 {
 	for (int i = 1; i <= KEPT_FILES_MAX; i++) {
 		char name[32];
@@ -89,27 +89,27 @@ static int keep_old(const struct store_io *io)
 	return -EEXIST;
 }
 
-static int reset(const struct store_io *io, const struct state_reset_options *options,
+static int reset_state_file(const struct store_io *io, const struct state_reset_options *options,
 		 struct durable_state *ret, char error[STORE_ERROR_SIZE])
 {
 	char damage[STORE_ERROR_SIZE];
 	struct durable_state state;
-	struct slot_remains remains;
+	struct salvaged_values salvaged;
 	int r, found;
 
 	r = state_file_load(io, &state, NULL, damage);
-	if (r > 0 && !state.forgetful)
+	if (r > 0 && !state.lost_state)
 		return store_error(error, -EEXIST,
 				   "the state file '" STATE_FILE "' is sound (generation %" PRIu64
 				   "): there is nothing to reset",
 				   state.generation);
-	found = read_remains(io, &remains);
+	found = salvage_damaged_file(io, &salvaged);
 	if (found < 0)
 		return store_fail(error, found, "cannot open the state file '" STATE_FILE "'");
-	make_state(options, &remains, &state);
-	if (!state_valid(&state))
+	build_reset_state(options, &salvaged, &state);
+	if (!state_is_valid(&state))
 		return store_fail(error, -ERANGE, "the epoch in the damaged file is too large");
-	r = found ? keep_old(io) : 0;
+	r = found ? keep_damaged_file(io) : 0;
 	if (r < 0)
 		return store_fail(error, r,
 				  "cannot keep the damaged file as '" STATE_FILE ".damaged-N'");
@@ -128,16 +128,16 @@ int state_reset(const char *directory, const char *lock_name,
 	struct store_io io;
 	int r;
 
-	r = check_options(options, error);
+	r = check_reset_options(options, error);
 	if (r < 0)
 		return r;
 	r = store_open_directory(directory, &fd, error);
 	if (r >= 0)
-		r = store_lock(fd, lock_name ? lock_name : STORE_LOCK_FILE, &lock_fd, error);
+		r = store_lock_directory(fd, lock_name ? lock_name : STORE_LOCK_FILE, &lock_fd, error);
 	if (r >= 0) {
-		store_lock_note(lock_fd, getpid(), 0);
+		store_write_lock_holder(lock_fd, getpid(), 0);
 		store_io_init(&io, &fd);
-		r = reset(&io, options, ret, error);
+		r = reset_state_file(&io, options, ret, error);
 	}
-	return r < 0 ? store_with_directory(directory, r, error) : 0;
+	return r < 0 ? store_prefix_error_with_dir(directory, r, error) : 0;
 }

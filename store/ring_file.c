@@ -21,45 +21,45 @@
 	"It contains only the history of events. Move it away and start holdfastd again, " \
 	"which creates a new one (RECOVERY in holdfastd(8))"
 
-static uint32_t ring_place(uint64_t sequence, uint32_t records)
+static uint32_t slot_for_sequence(uint64_t sequence, uint32_t records)
 {
 	assert(records > 0);
 	return (uint32_t)((sequence - 1) % records);
 }
 
-static uint64_t place_offset(uint32_t place)
+static uint64_t slot_file_offset(uint32_t slot)
 {
-	return RING_HEADER_BYTES + (uint64_t)place * EVENT_RECORD_BYTES;
+	return RING_HEADER_BYTES + (uint64_t)slot * EVENT_RECORD_BYTES;
 }
 
-static uint64_t file_bytes(uint32_t records)
+static uint64_t ring_file_size(uint32_t records)
 {
-	return place_offset(records);
+	return slot_file_offset(records);
 }
 
 /* ---- writing ---- */
 
-static int create_records(const struct store_io *io, int fd, uint32_t records,
+static int write_initial_records(const struct store_io *io, int fd, uint32_t records,
 			  const struct event_record *items, uint32_t n)
 {
 	uint8_t chunk[CREATE_RECORDS * EVENT_RECORD_BYTES];
 
-	for (uint32_t place = 0; place < records; place += CREATE_RECORDS) {
+	for (uint32_t slot = 0; slot < records; slot += CREATE_RECORDS) {
 		uint32_t count =
-			records - place < CREATE_RECORDS ? records - place : CREATE_RECORDS;
+			records - slot < CREATE_RECORDS ? records - slot : CREATE_RECORDS;
 		struct codec w = codec_writer(chunk, sizeof chunk);
 		int r;
 
 		memset(chunk, 0, sizeof chunk);
-		for (uint32_t i = 0; i < count && place + i < n; i++) {
-			struct ring_record record = {.record = items[place + i],
-						     .sequence = (uint64_t)place + i + 1,
-						     .confirmed = (uint64_t)place + i};
+		for (uint32_t i = 0; i < count && slot + i < n; i++) {
+			struct ring_record record = {.record = items[slot + i],
+						     .sequence = (uint64_t)slot + i + 1,
+						     .confirmed = (uint64_t)slot + i};
 
-			ring_record_code(&w, &record);
+			codec_ring_record(&w, &record);
 		}
 		r = store_io_write(io, fd, chunk, (size_t)count * EVENT_RECORD_BYTES,
-				   place_offset(place));
+				   slot_file_offset(slot));
 		if (r < 0)
 			return r;
 	}
@@ -80,19 +80,19 @@ int ring_file_create(const struct store_io *io, uint32_t records, const struct e
 	r = store_io_write(io, file.fd, header, sizeof header, 0);
 	if (r < 0)
 		return r;
-	r = create_records(io, file.fd, records, items, n);
+	r = write_initial_records(io, file.fd, records, items, n);
 	if (r < 0)
 		return r;
-	return store_io_put_in_place(io, file.fd, EVENTS_FILE_NEW, EVENTS_FILE);
+	return store_io_commit_rename(io, file.fd, EVENTS_FILE_NEW, EVENTS_FILE);
 }
 
-int ring_file_write(const struct store_io *io, const struct ring_batch *batch)
+int ring_file_write_batch(const struct store_io *io, const struct ring_batch *batch)
 {
 	_cleanup_(store_file_close) struct store_file file = {.io = io, .fd = -1};
 	uint8_t data[STORE_BATCH * EVENT_RECORD_BYTES];
 	struct codec w = codec_writer(data, sizeof data);
-	uint32_t place = ring_place(batch->first, batch->records);
-	uint32_t head = batch->records - place < batch->n ? batch->records - place : batch->n;
+	uint32_t slot = slot_for_sequence(batch->first, batch->records);
+	uint32_t before_wrap = batch->records - slot < batch->n ? batch->records - slot : batch->n;
 	uint64_t size;
 	int r;
 
@@ -101,7 +101,7 @@ int ring_file_write(const struct store_io *io, const struct ring_batch *batch)
 					     .sequence = batch->first + i,
 					     .confirmed = batch->first - 1};
 
-		ring_record_code(&w, &record);
+		codec_ring_record(&w, &record);
 	}
 	file.fd = io->open(io->userdata, EVENTS_FILE, O_RDWR);
 	if (file.fd < 0)
@@ -109,14 +109,14 @@ int ring_file_write(const struct store_io *io, const struct ring_batch *batch)
 	r = io->size(io->userdata, file.fd, &size);
 	if (r < 0)
 		return r;
-	if (size != file_bytes(batch->records))
+	if (size != ring_file_size(batch->records))
 		return -EBADMSG;
-	r = store_io_write(io, file.fd, data, (size_t)head * EVENT_RECORD_BYTES,
-			   place_offset(place));
+	r = store_io_write(io, file.fd, data, (size_t)before_wrap * EVENT_RECORD_BYTES,
+			   slot_file_offset(slot));
 	if (r < 0)
 		return r;
-	r = store_io_write(io, file.fd, data + (size_t)head * EVENT_RECORD_BYTES,
-			   (size_t)(batch->n - head) * EVENT_RECORD_BYTES, place_offset(0));
+	r = store_io_write(io, file.fd, data + (size_t)before_wrap * EVENT_RECORD_BYTES,
+			   (size_t)(batch->n - before_wrap) * EVENT_RECORD_BYTES, slot_file_offset(0));
 	if (r < 0)
 		return r;
 	return io->sync(io->userdata, file.fd);
@@ -124,7 +124,7 @@ int ring_file_write(const struct store_io *io, const struct ring_batch *batch)
 
 /* ---- reading ---- */
 
-enum place_condition { PLACE_EMPTY, PLACE_BAD, PLACE_SOUND };
+enum ring_slot_state { RING_SLOT_EMPTY, RING_SLOT_CORRUPT, RING_SLOT_VALID };
 
 struct scan {
 	uint32_t records;
@@ -132,65 +132,65 @@ struct scan {
 	const uint8_t *data; /* of place 0 */
 };
 
-static enum place_condition read_place(const struct scan *scan, uint32_t place,
+static enum ring_slot_state decode_ring_slot(const struct scan *scan, uint32_t slot,
 				       struct ring_record *record)
 {
-	const uint8_t *p = scan->data + (size_t)place * EVENT_RECORD_BYTES;
+	const uint8_t *p = scan->data + (size_t)slot * EVENT_RECORD_BYTES;
 	struct codec r = codec_reader(p, EVENT_RECORD_BYTES);
 
-	ring_record_code(&r, record);
-	if (!r.bad && record->sequence > record->confirmed && record->sequence <= SEQUENCE_MAX &&
-	    ring_place(record->sequence, scan->records) == place)
-		return PLACE_SOUND;
+	codec_ring_record(&r, record);
+	if (!r.failed && record->sequence > record->confirmed && record->sequence <= SEQUENCE_MAX &&
+	    slot_for_sequence(record->sequence, scan->records) == slot)
+		return RING_SLOT_VALID;
 	for (size_t i = 0; i < EVENT_RECORD_BYTES; i++)
 		if (p[i])
-			return PLACE_BAD;
-	return PLACE_EMPTY;
+			return RING_SLOT_CORRUPT;
+	return RING_SLOT_EMPTY;
 }
 
-static int damaged(char error[STORE_ERROR_SIZE], uint32_t place, const char *what)
+static int format_damage_error(char error[STORE_ERROR_SIZE], uint32_t slot, const char *problem)
 {
 	return store_error(error, -EBADMSG,
 			   "the event file '" EVENTS_FILE "' is damaged: record %" PRIu32
 			   " (byte %" PRIu64 "): %s. " HISTORY_ONLY,
-			   place, place_offset(place), what);
+			   slot, slot_file_offset(slot), problem);
 }
 
-static bool holds(const struct scan *scan, uint64_t sequence)
+static bool ring_has_sequence(const struct scan *scan, uint64_t sequence)
 {
 	struct ring_record record;
 
-	return read_place(scan, ring_place(sequence, scan->records), &record) == PLACE_SOUND &&
+	return decode_ring_slot(scan, slot_for_sequence(sequence, scan->records), &record) == RING_SLOT_VALID &&
 	       record.sequence == sequence;
 }
 
 /* The oldest record: the last batch may have overwritten some, as far as it came. */
-static uint64_t oldest_sequence(const struct scan *scan)
+static uint64_t find_oldest_sequence(const struct scan *scan)
 {
-	uint64_t hurt = scan->confirmed + STORE_BATCH; /* it may have touched up to here */
-	uint64_t sequence = hurt > scan->records ? hurt - scan->records + 1 : 1;
+	uint64_t batch_end = scan->confirmed + STORE_BATCH; /* it may have touched up to here */
+	uint64_t sequence = batch_end > scan->records ? batch_end - scan->records + 1 : 1;
 
-	while (sequence > 1 && holds(scan, sequence - 1))
+	while (sequence > 1 && ring_has_sequence(scan, sequence - 1))
 		sequence--;
 	return sequence;
 }
 
 /* The records up to `confirmed` that the ring still must have, oldest first. */
-static int take_confirmed(const struct scan *scan, struct ring_image *image,
+static int load_confirmed_records(const struct scan *scan, struct ring_image *image,
 			  char error[STORE_ERROR_SIZE])
 {
-	uint64_t sequence = oldest_sequence(scan);
+	uint64_t sequence = find_oldest_sequence(scan);
 	struct ring_record record;
 
 	for (; sequence <= scan->confirmed; sequence++) {
-		uint32_t place = ring_place(sequence, scan->records);
+		uint32_t slot = slot_for_sequence(sequence, scan->records);
 
-		if (read_place(scan, place, &record) != PLACE_SOUND)
-			return damaged(error, place, "wrong checksum");
+		if (decode_ring_slot(scan, slot, &record) != RING_SLOT_VALID)
+			return format_damage_error(error, slot, "wrong checksum");
 		if (record.sequence != sequence)
-			return damaged(error, place, "it is not the one that belongs there");
+			return format_damage_error(error, slot, "it is not the one that belongs there");
 		if (image->n && record.record.number <= image->items[image->n - 1].number)
-			return damaged(error, place, "its number does not follow");
+			return format_damage_error(error, slot, "its number does not follow");
 		image->items[image->n++] = record.record;
 	}
 	image->last = scan->confirmed;
@@ -198,25 +198,25 @@ static int take_confirmed(const struct scan *scan, struct ring_image *image,
 }
 
 /* What the last batch left after the confirmed records: taken as far as it is whole. */
-static void take_last_batch(const struct scan *scan, struct ring_image *image)
+static void load_last_batch(const struct scan *scan, struct ring_image *image)
 {
 	uint32_t present = 0, taken = 0;
-	bool whole = true;
+	bool contiguous = true;
 
 	for (uint64_t i = 1; i <= STORE_BATCH; i++) {
 		uint64_t sequence = scan->confirmed + i;
-		uint32_t place = ring_place(sequence, scan->records);
+		uint32_t slot = slot_for_sequence(sequence, scan->records);
 		struct ring_record record;
-		enum place_condition condition = read_place(scan, place, &record);
+		enum ring_slot_state condition = decode_ring_slot(scan, slot, &record);
 
-		present += condition == PLACE_BAD;
-		if (condition != PLACE_SOUND || record.sequence != sequence) {
-			whole = false;
+		present += condition == RING_SLOT_CORRUPT;
+		if (condition != RING_SLOT_VALID || record.sequence != sequence) {
+			contiguous = false;
 			continue;
 		}
 		present++;
-		whole &= !image->n || record.record.number > image->items[image->n - 1].number;
-		if (!whole)
+		contiguous &= !image->n || record.record.number > image->items[image->n - 1].number;
+		if (!contiguous)
 			continue;
 		image->items[image->n++] = record.record;
 		image->last = sequence;
@@ -226,23 +226,23 @@ static void take_last_batch(const struct scan *scan, struct ring_image *image)
 }
 
 /* Places that no batch has reached must be empty, and no record may be from the future. */
-static int check_rest(const struct scan *scan, char error[STORE_ERROR_SIZE])
+static int check_unwritten_slots(const struct scan *scan, char error[STORE_ERROR_SIZE])
 {
-	uint64_t hurt = scan->confirmed + STORE_BATCH;
+	uint64_t batch_end = scan->confirmed + STORE_BATCH;
 	struct ring_record record;
 
-	for (uint32_t place = 0; place < scan->records; place++) {
-		enum place_condition condition = read_place(scan, place, &record);
+	for (uint32_t slot = 0; slot < scan->records; slot++) {
+		enum ring_slot_state condition = decode_ring_slot(scan, slot, &record);
 
-		if (condition == PLACE_SOUND && record.sequence > hurt)
-			return damaged(error, place, "it is newer than the ring");
-		if (place >= hurt && condition != PLACE_EMPTY)
-			return damaged(error, place, "the ring has not come that far");
+		if (condition == RING_SLOT_VALID && record.sequence > batch_end)
+			return format_damage_error(error, slot, "it is newer than the ring");
+		if (slot >= batch_end && condition != RING_SLOT_EMPTY)
+			return format_damage_error(error, slot, "the ring has not come that far");
 	}
 	return 0;
 }
 
-static int scan_records(struct scan *scan, struct ring_image *image, char error[STORE_ERROR_SIZE])
+static int load_ring_records(struct scan *scan, struct ring_image *image, char error[STORE_ERROR_SIZE])
 {
 	struct ring_record record;
 	int r;
@@ -250,23 +250,23 @@ static int scan_records(struct scan *scan, struct ring_image *image, char error[
 	image->items = calloc(scan->records, sizeof *image->items);
 	if (!image->items)
 		return -ENOMEM;
-	for (uint32_t place = 0; place < scan->records; place++)
-		if (read_place(scan, place, &record) == PLACE_SOUND &&
+	for (uint32_t slot = 0; slot < scan->records; slot++)
+		if (decode_ring_slot(scan, slot, &record) == RING_SLOT_VALID &&
 		    record.confirmed > scan->confirmed)
 			scan->confirmed = record.confirmed;
-	r = check_rest(scan, error);
+	r = check_unwritten_slots(scan, error);
 	if (r < 0)
 		return r;
-	r = take_confirmed(scan, image, error);
+	r = load_confirmed_records(scan, image, error);
 	if (r < 0)
 		return r;
-	take_last_batch(scan, image);
+	load_last_batch(scan, image);
 	image->records = scan->records;
 	image->confirmed = scan->confirmed;
 	return 0;
 }
 
-static int read_header(const struct store_io *io, int fd, uint32_t *ret_records,
+static int read_ring_header(const struct store_io *io, int fd, uint32_t *ret_records,
 		       char error[STORE_ERROR_SIZE])
 {
 	uint8_t header[RING_HEADER_BYTES];
@@ -282,7 +282,7 @@ static int read_header(const struct store_io *io, int fd, uint32_t *ret_records,
 		r = store_io_read(io, fd, header, sizeof header, 0);
 	if (r >= 0)
 		r = ring_header_decode(header, ret_records);
-	if (r >= 0 && size == file_bytes(*ret_records))
+	if (r >= 0 && size == ring_file_size(*ret_records))
 		return 0;
 	if (r >= 0)
 		r = -EBADMSG;
@@ -294,7 +294,7 @@ static int read_header(const struct store_io *io, int fd, uint32_t *ret_records,
 						   : "cannot be read");
 }
 
-void ring_image_done(struct ring_image *image)
+void ring_image_free_items(struct ring_image *image)
 {
 	free(image->items);
 	image->items = NULL;
@@ -303,7 +303,7 @@ void ring_image_done(struct ring_image *image)
 int ring_file_load(const struct store_io *io, struct ring_image *ret, char error[STORE_ERROR_SIZE])
 {
 	_cleanup_(store_file_close) struct store_file file = {.io = io, .fd = -1};
-	_cleanup_(ring_image_done) struct ring_image image = {0};
+	_cleanup_(ring_image_free_items) struct ring_image image = {0};
 	_cleanup_free_ uint8_t *data = NULL;
 	struct scan scan = {0};
 	int r;
@@ -312,7 +312,7 @@ int ring_file_load(const struct store_io *io, struct ring_image *ret, char error
 	file.fd = io->open(io->userdata, EVENTS_FILE, O_RDONLY);
 	if (file.fd == -ENOENT)
 		return 0;
-	r = file.fd < 0 ? file.fd : read_header(io, file.fd, &scan.records, error);
+	r = file.fd < 0 ? file.fd : read_ring_header(io, file.fd, &scan.records, error);
 	if (r >= 0) {
 		data = malloc((size_t)scan.records * EVENT_RECORD_BYTES);
 		r = data ? store_io_read(io, file.fd, data,
@@ -322,7 +322,7 @@ int ring_file_load(const struct store_io *io, struct ring_image *ret, char error
 	}
 	if (r >= 0) {
 		scan.data = data;
-		r = scan_records(&scan, &image, error);
+		r = load_ring_records(&scan, &image, error);
 	}
 	if (r < 0)
 		return error[0] ? r

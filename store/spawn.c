@@ -3,21 +3,21 @@
 
 #include "include/proc.h"
 
-static void run(int fd, void *userdata)
+static void store_child_entry(int fd, void *userdata)
 {
 	struct store_child child = *(const struct store_child *)userdata;
 
 	child.socket = fd;
-	store_child_run(&child);
+	store_child_main_loop(&child);
 }
 
 /* A file of its own, so that a test can put the store process into its own one at link time. */
-pid_t store_spawn(const struct store_child *child, int *ret_fd)
+pid_t store_spawn_child(const struct store_child *child, int *ret_fd)
 {
-	return proc_fork(&(struct proc_child){.name = "holdfast-store",
-					      .run = run,
+	return proc_fork_helper(&(struct proc_child){.name = "holdfast-store",
+					      .run = store_child_entry,
 					      .userdata = (void *)(uintptr_t)child,
-					      .keep = {child->lock_fd, child->directory_fd},
-					      .deaf = true},
+					      .keep_fds = {child->lock_fd, child->directory_fd},
+					      .ignore_signals = true},
 			 ret_fd);
 }

@@ -9,14 +9,14 @@
 
 /* What the sectors of a slot hold in a row: the state (docs/disk-formats.md). Pure. */
 
-#define HEAD_BYTES     96
+#define HEADER_BYTES     96
 #define GROUP_BYTES    (NAME_SIZE + 12 + 13 + 7)
 #define NODE_BYTES     (NAME_SIZE + 12 + 13 + 10)
 #define RESOURCE_BYTES (NAME_SIZE + 2)
 #define MONITOR_BYTES  (NAME_SIZE + 12 + 13 + 8)
 #define VOLUME_BYTES   (NAME_SIZE + 4 + 12 + 13 + 22)
 
-_Static_assert(HEAD_BYTES + GROUPS_MAX * (GROUP_BYTES + RESOURCES_MAX / 8) +
+_Static_assert(HEADER_BYTES + GROUPS_MAX * (GROUP_BYTES + RESOURCES_MAX / 8) +
 			       NODES_MAX * NODE_BYTES + RESOURCES_MAX * RESOURCE_BYTES +
 			       MONITORS_MAX * MONITOR_BYTES + 1 + NODES_MAX * 17 + 2 +
 			       VOLUMES_MAX * VOLUME_BYTES <=
@@ -24,14 +24,14 @@ _Static_assert(HEAD_BYTES + GROUPS_MAX * (GROUP_BYTES + RESOURCES_MAX / 8) +
 	       "a full state does not fit into a slot");
 
 /* How the state begins, see state_code(). Returns the version of the format. */
-static uint32_t state_code_promises(struct codec *c, struct durable_state *state)
+static uint32_t codec_state_promises(struct codec *c, struct durable_state *state)
 {
-	bool sites = !c->reads && cluster_says_site(&state->cluster);
-	uint32_t version = sites ? STATE_VERSION : STATE_BEFORE_SITES;
+	bool sites = !c->is_reader && cluster_needs_site_format(&state->cluster);
+	uint32_t version = sites ? STATE_VERSION : STATE_VERSION_NO_SITES;
 	uint32_t checksum = 0; /* which is the slot's business */
 
 	codec_u32(c, &version);
-	codec_check(c, version == STATE_VERSION || version == STATE_BEFORE_SITES);
+	codec_validate(c, version == STATE_VERSION || version == STATE_VERSION_NO_SITES);
 	codec_u32(c, &checksum);
 	codec_u64(c, &state->incarnation);
 	codec_u64(c, &state->epoch_reserve);
@@ -40,42 +40,42 @@ static uint32_t state_code_promises(struct codec *c, struct durable_state *state
 }
 
 /* Returns how many rows there are. */
-static unsigned int code_count(struct codec *c, uint16_t *n, unsigned int max)
+static unsigned int codec_record_count(struct codec *c, uint16_t *n, unsigned int max)
 {
 	codec_u16(c, n);
-	codec_check(c, *n <= max);
+	codec_validate(c, *n <= max);
 	return *n <= max ? *n : 0;
 }
 
-static void code_volumes(struct codec *c, struct durable_state *state)
+static void codec_volume_records(struct codec *c, struct durable_state *state)
 {
-	unsigned int volumes = code_count(c, &state->n_volumes, VOLUMES_MAX);
+	unsigned int volumes = codec_record_count(c, &state->n_volumes, VOLUMES_MAX);
 
 	for (unsigned int i = 0; i < volumes; i++) {
 		codec_bytes(c, state->volumes[i].name, NAME_SIZE);
 		codec_u32(c, &state->volumes[i].id);
-		code_volume_intent(c, &state->volumes[i].intent);
+		codec_volume_record(c, &state->volumes[i].desired);
 	}
 }
 
-void state_code(struct codec *c, struct durable_state *state)
+void codec_durable_state(struct codec *c, struct durable_state *state)
 {
 	unsigned int groups, nodes, monitors, resources;
-	uint32_t version = state_code_promises(c, state);
+	uint32_t version = codec_state_promises(c, state);
 
-	groups = code_count(c, &state->n_groups, GROUPS_MAX);
-	nodes = code_count(c, &state->n_nodes, NODES_MAX);
-	monitors = code_count(c, &state->n_monitors, MONITORS_MAX);
-	resources = code_count(c, &state->n_resources, RESOURCES_MAX);
+	groups = codec_record_count(c, &state->n_groups, GROUPS_MAX);
+	nodes = codec_record_count(c, &state->n_nodes, NODES_MAX);
+	monitors = codec_record_count(c, &state->n_monitors, MONITORS_MAX);
+	resources = codec_record_count(c, &state->n_resources, RESOURCES_MAX);
 	codec_u64(c, &state->ratio_left_us);
-	code_cluster_intent(c, &state->cluster, version != STATE_BEFORE_SITES);
+	codec_cluster_record(c, &state->cluster, version != STATE_VERSION_NO_SITES);
 	for (unsigned int i = 0; i < groups; i++) {
 		codec_bytes(c, state->group_names[i], NAME_SIZE);
-		(void)code_group_intent(c, &state->group_intents[i]);
+		(void)codec_group_record(c, &state->desired_groups[i]);
 	}
 	for (unsigned int i = 0; i < nodes; i++) {
 		codec_bytes(c, state->node_names[i], NAME_SIZE);
-		code_node_intent(c, &state->node_intents[i]);
+		codec_node_record(c, &state->desired_nodes[i]);
 	}
 	for (unsigned int i = 0; i < resources; i++) {
 		codec_bytes(c, state->resource_names[i], NAME_SIZE);
@@ -83,33 +83,33 @@ void state_code(struct codec *c, struct durable_state *state)
 	}
 	for (unsigned int i = 0; i < monitors; i++) {
 		codec_bytes(c, state->monitor_names[i], NAME_SIZE);
-		code_monitor_intent(c, &state->monitor_intents[i]);
+		codec_monitor_record(c, &state->desired_monitors[i]);
 	}
-	codec_bool(c, &state->forgetful);
+	codec_bool(c, &state->lost_state);
 	for (unsigned int i = 0; i < nodes; i++) {
-		codec_u64(c, &state->known[i]);
-		codec_u64(c, &state->known_stamp[i].us);
-		codec_bool(c, &state->known_blank[i]);
+		codec_u64(c, &state->last_seen[i]);
+		codec_u64(c, &state->last_seen_stamp[i].us);
+		codec_bool(c, &state->last_seen_never_joined[i]);
 	}
-	code_volumes(c, state);
-	codec_zeros(c, codec_left(c));
-	codec_check(c, !c->bad && state_valid(state));
+	codec_volume_records(c, state);
+	codec_zeros(c, codec_bytes_left(c));
+	codec_validate(c, !c->failed && state_is_valid(state));
 }
 
 /* ---- values ---- */
 
-static bool node_valid(uint8_t node)
+static bool is_valid_node_index(uint8_t node)
 {
 	return node < NODES_MAX || node == NODE_NONE;
 }
 
-static bool row_valid(const struct version *version, const struct request_id *request)
+static bool is_record_header_valid(const struct record_version *version, const struct request_id *request)
 {
-	return version->epoch <= EPOCH_MAX && node_valid(request->node);
+	return version->epoch <= EPOCH_MAX && is_valid_node_index(request->node);
 }
 
 /* Ended and filled up with zeros; which characters a name may have is the configuration's rule. */
-static bool name_valid(const char name[NAME_SIZE])
+static bool is_stored_name_valid(const char name[NAME_SIZE])
 {
 	size_t n = strnlen(name, NAME_SIZE);
 
@@ -119,72 +119,72 @@ static bool name_valid(const char name[NAME_SIZE])
 	return n > 0 && n < NAME_SIZE;
 }
 
-static bool head_valid(const struct durable_state *state)
+static bool is_state_header_valid(const struct durable_state *state)
 {
-	const struct cluster_intent *row = &state->cluster;
+	const struct cluster_desired *record = &state->cluster;
 
 	return state->generation > 0 && state->incarnation <= EPOCH_MAX &&
 	       state->epoch_reserve <= EPOCH_MAX && state->n_groups <= GROUPS_MAX &&
 	       state->n_nodes <= NODES_MAX && state->n_monitors <= MONITORS_MAX &&
 	       state->n_resources <= RESOURCES_MAX && state->n_volumes <= VOLUMES_MAX &&
 	       state->ratio_left_us <= RATIO_TIME_MAX_US &&
-	       row_valid(&row->version, &row->request) && row->mode < CLUSTER_MODE_COUNT_ &&
-	       row->ratio <= RATIO_MAX && row->config_generation <= EPOCH_MAX &&
-	       row->site < SITE_ROLE_COUNT_;
+	       is_record_header_valid(&record->version, &record->request) && record->mode < CLUSTER_MODE_COUNT_ &&
+	       record->ratio <= RATIO_MAX && record->config_generation <= EPOCH_MAX &&
+	       record->site < SITE_ROLE_COUNT_;
 }
 
-static bool group_valid(const struct durable_state *state, unsigned int i)
+static bool is_group_record_valid(const struct durable_state *state, unsigned int i)
 {
-	const struct group_intent *row = &state->group_intents[i];
+	const struct group_desired *record = &state->desired_groups[i];
 
-	return name_valid(state->group_names[i]) && row_valid(&row->version, &row->request) &&
-	       row->wanted < WANTED_COUNT_ && row->cause < CAUSE_COUNT_ && node_valid(row->owner) &&
-	       node_valid(row->target);
+	return is_stored_name_valid(state->group_names[i]) && is_record_header_valid(&record->version, &record->request) &&
+	       record->target_state < TARGET_STATE_COUNT_ && record->cause < CAUSE_COUNT_ && is_valid_node_index(record->owner) &&
+	       is_valid_node_index(record->target);
 }
 
-static bool node_row_valid(const struct durable_state *state, unsigned int i)
+static bool is_node_record_valid(const struct durable_state *state, unsigned int i)
 {
-	const struct node_intent *row = &state->node_intents[i];
+	const struct node_desired *record = &state->desired_nodes[i];
 
-	return name_valid(state->node_names[i]) && row_valid(&row->version, &row->request) &&
-	       state->known[i] <= EPOCH_MAX && state->known_stamp[i].us <= EPOCH_MAX &&
-	       row->wanted < WANTED_COUNT_ && row->power < POWER_ACTION_COUNT_;
+	return is_stored_name_valid(state->node_names[i]) && is_record_header_valid(&record->version, &record->request) &&
+	       state->last_seen[i] <= EPOCH_MAX && state->last_seen_stamp[i].us <= EPOCH_MAX &&
+	       record->target_state < TARGET_STATE_COUNT_ && record->power < POWER_ACTION_COUNT_;
 }
 
-static bool resource_valid(const struct durable_state *state, unsigned int i)
+static bool is_resource_entry_valid(const struct durable_state *state, unsigned int i)
 {
-	return name_valid(state->resource_names[i]) && state->resource_groups[i] < state->n_groups;
+	return is_stored_name_valid(state->resource_names[i]) && state->resource_groups[i] < state->n_groups;
 }
 
-static bool monitor_valid(const struct durable_state *state, unsigned int i)
+static bool is_monitor_record_valid(const struct durable_state *state, unsigned int i)
 {
-	const struct monitor_intent *row = &state->monitor_intents[i];
+	const struct monitor_desired *record = &state->desired_monitors[i];
 
-	return name_valid(state->monitor_names[i]) && row_valid(&row->version, &row->request);
+	return is_stored_name_valid(state->monitor_names[i]) && is_record_header_valid(&record->version, &record->request);
 }
 
-static bool volume_valid(const struct volume_row *volume)
+static bool is_volume_record_valid(const struct stored_volume_record *volume)
 {
-	const struct volume_intent *row = &volume->intent;
+	const struct volume_desired *record = &volume->desired;
 
-	return name_valid(volume->name) && row_valid(&row->version, &row->request) &&
-	       node_valid(row->by) && row->word <= EPOCH_MAX;
+	return is_stored_name_valid(volume->name) && is_record_header_valid(&record->version, &record->request) &&
+	       is_valid_node_index(record->last_owner) && record->report_seq <= EPOCH_MAX;
 }
 
-bool state_valid(const struct durable_state *state)
+bool state_is_valid(const struct durable_state *state)
 {
-	bool ok = head_valid(state);
+	bool ok = is_state_header_valid(state);
 
 	for (unsigned int i = 0; ok && i < state->n_groups; i++)
-		ok = group_valid(state, i);
+		ok = is_group_record_valid(state, i);
 	for (unsigned int i = 0; ok && i < state->n_nodes; i++)
-		ok = node_row_valid(state, i);
+		ok = is_node_record_valid(state, i);
 	for (unsigned int i = 0; ok && i < state->n_resources; i++)
-		ok = resource_valid(state, i);
+		ok = is_resource_entry_valid(state, i);
 	for (unsigned int i = 0; ok && i < state->n_monitors; i++)
-		ok = monitor_valid(state, i);
+		ok = is_monitor_record_valid(state, i);
 	for (unsigned int i = 0; ok && i < state->n_volumes; i++)
-		ok = volume_valid(&state->volumes[i]);
+		ok = is_volume_record_valid(&state->volumes[i]);
 	return ok;
 }
 
@@ -195,15 +195,15 @@ bool state_valid(const struct durable_state *state)
  * it belongs to; the payloads of all sectors in a row are the state. Pure.
  */
 
-#define PAYLOAD_CRC 4 /* where its own checksum is, after the version */
+#define PAYLOAD_CRC_OFFSET 4 /* where its own checksum is, after the version */
 
 struct sector {
 	uint16_t index;
 	uint64_t generation, base;
-	uint8_t *load; /* STATE_SECTOR_LOAD bytes */
+	uint8_t *payload; /* STATE_SECTOR_LOAD bytes */
 };
 
-static void code_sector(struct codec *c, struct sector *sector)
+static void codec_state_sector(struct codec *c, struct sector *sector)
 {
 	const uint8_t *start = c->at;
 
@@ -212,34 +212,34 @@ static void code_sector(struct codec *c, struct sector *sector)
 	codec_zeros(c, 2);
 	codec_u64(c, &sector->generation);
 	codec_u64(c, &sector->base);
-	codec_bytes(c, sector->load, STATE_SECTOR_LOAD);
+	codec_bytes(c, sector->payload, STATE_SECTOR_PAYLOAD);
 	codec_checksum(c, start);
-	codec_check(c, sector->generation > 0);
+	codec_validate(c, sector->generation > 0);
 }
 
-static uint32_t payload_crc(const uint8_t payload[STATE_PAYLOAD_BYTES])
+static uint32_t compute_payload_crc(const uint8_t payload[STATE_PAYLOAD_BYTES])
 {
-	uint32_t crc = crc32c(0, payload, PAYLOAD_CRC);
+	uint32_t crc = crc32c(0, payload, PAYLOAD_CRC_OFFSET);
 
-	return crc32c(crc, payload + PAYLOAD_CRC + 4, STATE_PAYLOAD_BYTES - PAYLOAD_CRC - 4);
+	return crc32c(crc, payload + PAYLOAD_CRC_OFFSET + 4, STATE_PAYLOAD_BYTES - PAYLOAD_CRC_OFFSET - 4);
 }
 
-void state_encode(const struct durable_state *state, uint64_t base, uint8_t out[STATE_SLOT_BYTES])
+void state_encode_slot(const struct durable_state *state, uint64_t base, uint8_t out[STATE_SLOT_BYTES])
 {
 	uint8_t payload[STATE_PAYLOAD_BYTES];
 	struct codec w = codec_writer(payload, sizeof payload);
-	struct codec crc = codec_writer(payload + PAYLOAD_CRC, 4);
+	struct codec crc = codec_writer(payload + PAYLOAD_CRC_OFFSET, 4);
 
-	state_code(&w, codec_source(state));
-	codec_put_u32(&crc, payload_crc(payload));
+	codec_durable_state(&w, codec_unconst(state));
+	codec_put_u32(&crc, compute_payload_crc(payload));
 	w = codec_writer(out, STATE_SLOT_BYTES);
 	for (uint16_t i = 0; i < STATE_SECTORS; i++)
-		code_sector(&w, &(struct sector){i, state->generation, base,
-						 payload + (size_t)i * STATE_SECTOR_LOAD});
+		codec_state_sector(&w, &(struct sector){i, state->generation, base,
+						 payload + (size_t)i * STATE_SECTOR_PAYLOAD});
 }
 
 /* Inspects, and gives the state if the slot is whole. */
-static void slot_read(const uint8_t in[STATE_SLOT_BYTES], struct slot_info *info,
+static void inspect_and_decode_slot(const uint8_t in[STATE_SLOT_BYTES], struct slot_info *info,
 		      struct durable_state *state)
 {
 	uint8_t payload[STATE_PAYLOAD_BYTES];
@@ -251,10 +251,10 @@ static void slot_read(const uint8_t in[STATE_SLOT_BYTES], struct slot_info *info
 	for (unsigned int i = 0; i < STATE_SECTORS; i++) {
 		struct codec c =
 			codec_reader(in + (size_t)i * STATE_SECTOR_BYTES, STATE_SECTOR_BYTES);
-		struct sector sector = {.load = payload + (size_t)i * STATE_SECTOR_LOAD};
+		struct sector sector = {.payload = payload + (size_t)i * STATE_SECTOR_PAYLOAD};
 
-		code_sector(&c, &sector);
-		if (c.bad || sector.index != i) {
+		codec_state_sector(&c, &sector);
+		if (c.failed || sector.index != i) {
 			info->sector = damaged ? info->sector : i;
 			damaged = true;
 			continue;
@@ -270,47 +270,47 @@ static void slot_read(const uint8_t in[STATE_SLOT_BYTES], struct slot_info *info
 	if (damaged || mixed)
 		return;
 	info->version = codec_get_u32(&r);
-	if (codec_get_u32(&r) != payload_crc(payload))
+	if (codec_get_u32(&r) != compute_payload_crc(payload))
 		return; /* two writes of one generation */
 	r = codec_reader(payload, sizeof payload);
 	state->generation = info->generation;
-	state_code(&r, state);
-	info->condition = r.bad ? SLOT_FOREIGN : SLOT_WHOLE;
+	codec_durable_state(&r, state);
+	info->condition = r.failed ? SLOT_UNSUPPORTED : SLOT_VALID;
 }
 
 void state_slot_inspect(const uint8_t in[STATE_SLOT_BYTES], struct slot_info *ret)
 {
 	struct durable_state state;
 
-	slot_read(in, ret, &state);
+	inspect_and_decode_slot(in, ret, &state);
 }
 
-int state_decode(const uint8_t in[STATE_SLOT_BYTES], struct durable_state *ret)
+int state_decode_slot(const uint8_t in[STATE_SLOT_BYTES], struct durable_state *ret)
 {
 	struct durable_state state;
 	struct slot_info info;
 
-	slot_read(in, &info, &state);
-	if (info.condition != SLOT_WHOLE)
+	inspect_and_decode_slot(in, &info, &state);
+	if (info.condition != SLOT_VALID)
 		return -EBADMSG;
 	*ret = state;
 	return 0;
 }
 
-bool state_sector_remains(const uint8_t in[STATE_SECTOR_BYTES], struct slot_remains *ret)
+bool state_salvage_sector(const uint8_t in[STATE_SECTOR_BYTES], struct salvaged_values *ret)
 {
-	uint8_t load[STATE_SECTOR_LOAD];
+	uint8_t payload[STATE_SECTOR_PAYLOAD];
 	struct codec c = codec_reader(in, STATE_SECTOR_BYTES);
-	struct sector sector = {.load = load};
+	struct sector sector = {.payload = payload};
 	struct durable_state state;
 
-	code_sector(&c, &sector);
-	if (c.bad)
+	codec_state_sector(&c, &sector);
+	if (c.failed)
 		return false;
-	*ret = (struct slot_remains){.generation = sector.generation};
-	c = codec_reader(load, sizeof load);
-	(void)state_code_promises(&c, &state);
-	if (sector.index > 0 || c.bad)
+	*ret = (struct salvaged_values){.generation = sector.generation};
+	c = codec_reader(payload, sizeof payload);
+	(void)codec_state_promises(&c, &state);
+	if (sector.index > 0 || c.failed)
 		return true;
 	ret->incarnation = state.incarnation;
 	ret->epoch_reserve = state.epoch_reserve;

@@ -18,7 +18,7 @@
 	" Do not delete it or restore an old copy: groups could run on two nodes at once. " \
 	"To replace it, follow RECOVERY in holdfastd(8) ('holdfastd --reset-state')"
 
-static int open_state(const struct store_io *io, const char *name, int flags,
+static int open_state_file(const struct store_io *io, const char *name, int flags,
 		      struct store_file *file)
 {
 	*file = (struct store_file){.io = io, .fd = io->open(io->userdata, name, flags)};
@@ -30,19 +30,19 @@ static uint64_t slot_offset(unsigned int slot)
 	return (uint64_t)slot * STATE_SLOT_BYTES;
 }
 
-void state_position_target(const struct state_position *position, struct state_target *ret)
+void state_choose_write_target(const struct state_position *position, struct state_target *ret)
 {
 	*ret = (struct state_target){
 		.base = position->confirmed,
 		.slot = position->slot ^ 1U,
-		.sync_directory = !position->settled,
+		.sync_directory = !position->dir_synced,
 	};
 }
 
-void state_position_done(struct state_position *position, const struct state_target *target,
+void state_record_write_result(struct state_position *position, const struct state_target *target,
 			 uint64_t generation, int result)
 {
-	position->settled = result >= 0;
+	position->dir_synced = result >= 0;
 	if (result < 0)
 		return;
 	position->confirmed = generation;
@@ -55,13 +55,13 @@ int state_file_create(const struct store_io *io, const struct durable_state *sta
 	uint8_t slot[STATE_SLOT_BYTES];
 	int r;
 
-	r = open_state(io, STATE_FILE_NEW, O_RDWR | O_CREAT | O_TRUNC, &file);
+	r = open_state_file(io, STATE_FILE_NEW, O_RDWR | O_CREAT | O_TRUNC, &file);
 	if (r < 0)
 		return r;
-	state_encode(state, base, slot);
+	state_encode_slot(state, base, slot);
 	for (unsigned int i = 0; r >= 0 && i < STATE_SLOTS; i++)
 		r = store_io_write(io, file.fd, slot, sizeof slot, slot_offset(i));
-	return r < 0 ? r : store_io_put_in_place(io, file.fd, STATE_FILE_NEW, STATE_FILE);
+	return r < 0 ? r : store_io_commit_rename(io, file.fd, STATE_FILE_NEW, STATE_FILE);
 }
 
 int state_file_write(const struct store_io *io, const struct state_target *target,
@@ -72,7 +72,7 @@ int state_file_write(const struct store_io *io, const struct state_target *targe
 	uint64_t size;
 	int r;
 
-	r = open_state(io, STATE_FILE, O_RDWR, &file);
+	r = open_state_file(io, STATE_FILE, O_RDWR, &file);
 	if (r == -ENOENT)
 		return state_file_create(io, state, target->base);
 	if (r < 0)
@@ -82,7 +82,7 @@ int state_file_write(const struct store_io *io, const struct state_target *targe
 		return r;
 	if (size != STATE_FILE_BYTES)
 		return -EBADMSG; /* somebody else's doing: not a place for a promise */
-	state_encode(state, target->base, slot);
+	state_encode_slot(state, target->base, slot);
 	r = store_io_write(io, file.fd, slot, sizeof slot, slot_offset(target->slot));
 	if (r < 0)
 		return r;
@@ -92,13 +92,13 @@ int state_file_write(const struct store_io *io, const struct state_target *targe
 	return io->sync_directory(io->userdata);
 }
 
-int state_file_settle(const struct store_io *io, struct state_position *position)
+int state_file_resync_slot(const struct store_io *io, struct state_position *position)
 {
 	_cleanup_(store_file_close) struct store_file file = {.io = io, .fd = -1};
 	uint8_t slot[STATE_SLOT_BYTES];
 	int r;
 
-	r = open_state(io, STATE_FILE, O_RDWR, &file);
+	r = open_state_file(io, STATE_FILE, O_RDWR, &file);
 	if (r < 0)
 		return r;
 	r = store_io_read(io, file.fd, slot, sizeof slot, slot_offset(position->slot));
@@ -111,19 +111,19 @@ int state_file_settle(const struct store_io *io, struct state_position *position
 	if (r < 0)
 		return r;
 	r = io->sync_directory(io->userdata);
-	position->settled = r >= 0;
+	position->dir_synced = r >= 0;
 	return r;
 }
 
-static const uint8_t *slot_at(const uint8_t *file, unsigned int slot)
+static const uint8_t *slot_in_image(const uint8_t *file, unsigned int slot)
 {
 	return file + slot_offset(slot);
 }
 
-static int check_sound(unsigned int slot, const struct slot_info *info,
+static int check_slot_usable(unsigned int slot, const struct slot_info *info,
 		       char error[STORE_ERROR_SIZE])
 {
-	bool old = info->version < STATE_BEFORE_SITES;
+	bool old = info->version < STATE_VERSION_NO_SITES;
 
 	if (info->condition == SLOT_DAMAGED)
 		return store_error(error, -EBADMSG,
@@ -132,7 +132,7 @@ static int check_sound(unsigned int slot, const struct slot_info *info,
 				   slot, info->sector,
 				   (size_t)slot_offset(slot) +
 					   (size_t)info->sector * STATE_SECTOR_BYTES);
-	if (info->condition == SLOT_FOREIGN)
+	if (info->condition == SLOT_UNSUPPORTED)
 		return store_error(error, -EBADMSG,
 				   "the state file '" STATE_FILE "' was written by %s version of "
 				   "Holdfast (format %" PRIu32 "), which " HOLDFAST_VERSION
@@ -145,16 +145,16 @@ static int check_sound(unsigned int slot, const struct slot_info *info,
 }
 
 /* Which slot holds the newest state that may have been confirmed. */
-static int choose_slot(const uint8_t *image, unsigned int *ret, char error[STORE_ERROR_SIZE])
+static int choose_newest_slot(const uint8_t *image, unsigned int *ret, char error[STORE_ERROR_SIZE])
 {
 	struct slot_info info[STATE_SLOTS];
-	unsigned int whole;
+	unsigned int valid_slot;
 
 	for (unsigned int i = 0; i < STATE_SLOTS; i++) {
 		int r;
 
-		state_slot_inspect(slot_at(image, i), &info[i]);
-		r = check_sound(i, &info[i], error);
+		state_slot_inspect(slot_in_image(image, i), &info[i]);
+		r = check_slot_usable(i, &info[i], error);
 		if (r < 0)
 			return r;
 	}
@@ -162,9 +162,9 @@ static int choose_slot(const uint8_t *image, unsigned int *ret, char error[STORE
 		return store_error(error, -EBADMSG,
 				   "the state file '" STATE_FILE "' is damaged: both slots hold "
 				   "parts of several writes." HOW_TO_RECOVER);
-	if (info[0].condition == SLOT_WHOLE && info[1].condition == SLOT_WHOLE) {
+	if (info[0].condition == SLOT_VALID && info[1].condition == SLOT_VALID) {
 		if (info[0].generation == info[1].generation &&
-		    memcmp(slot_at(image, 0), slot_at(image, 1), STATE_SLOT_BYTES) != 0)
+		    memcmp(slot_in_image(image, 0), slot_in_image(image, 1), STATE_SLOT_BYTES) != 0)
 			return store_error(error, -EBADMSG,
 					   "the state file '" STATE_FILE "' is damaged: two states "
 					   "of generation %" PRIu64 "." HOW_TO_RECOVER,
@@ -172,23 +172,23 @@ static int choose_slot(const uint8_t *image, unsigned int *ret, char error[STORE
 		*ret = info[1].generation > info[0].generation;
 		return 0;
 	}
-	whole = info[1].condition == SLOT_WHOLE;
-	if (info[whole ^ 1U].base > info[whole].generation)
+	valid_slot = info[1].condition == SLOT_VALID;
+	if (info[valid_slot ^ 1U].base > info[valid_slot].generation)
 		return store_error(error, -EBADMSG,
 				   "the state file '" STATE_FILE "' is damaged: generation "
 				   "%" PRIu64 " is lost, slot %u holds %" PRIu64 "." HOW_TO_RECOVER,
-				   info[whole ^ 1U].base, whole, info[whole].generation);
-	*ret = whole;
+				   info[valid_slot ^ 1U].base, valid_slot, info[valid_slot].generation);
+	*ret = valid_slot;
 	return 0;
 }
 
-static int read_file(const struct store_io *io, uint8_t *ret, char error[STORE_ERROR_SIZE])
+static int read_state_image(const struct store_io *io, uint8_t *ret, char error[STORE_ERROR_SIZE])
 {
 	_cleanup_(store_file_close) struct store_file file = {.io = io, .fd = -1};
 	uint64_t size;
 	int r;
 
-	r = open_state(io, STATE_FILE, O_RDONLY, &file);
+	r = open_state_file(io, STATE_FILE, O_RDONLY, &file);
 	if (r == -ENOENT)
 		return 0;
 	if (r == -EINVAL || r == -ELOOP)
@@ -220,7 +220,7 @@ int state_file_load(const struct store_io *io, struct durable_state *ret,
 
 	if (!image)
 		return store_error(error, -ENOMEM, "the state file '" STATE_FILE "': no memory");
-	r = read_file(io, image, error);
+	r = read_state_image(io, image, error);
 	if (r == 0) {
 		memset(ret, 0, sizeof *ret);
 		if (ret_position)
@@ -228,10 +228,10 @@ int state_file_load(const struct store_io *io, struct durable_state *ret,
 	}
 	if (r <= 0)
 		return r;
-	r = choose_slot(image, &slot, error);
+	r = choose_newest_slot(image, &slot, error);
 	if (r < 0)
 		return r;
-	r = state_decode(slot_at(image, slot), ret);
+	r = state_decode_slot(slot_in_image(image, slot), ret);
 	if (r < 0) /* it was whole a moment ago */
 		return store_error(error, r, "the state file '" STATE_FILE "' is damaged");
 	if (ret_position)

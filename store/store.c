@@ -11,7 +11,7 @@
 
 /* Start-up of the store: lock, child, both files. Writing is in parent.c. */
 
-int store_with_directory(const char *directory, int r, char error[STORE_ERROR_SIZE])
+int store_prefix_error_with_dir(const char *directory, int r, char error[STORE_ERROR_SIZE])
 {
 	char prefix[104];
 	size_t n = (size_t)snprintf(prefix, sizeof prefix, "%.100s: ", directory);
@@ -34,7 +34,7 @@ int store_open_directory(const char *directory, int *ret_fd, char error[STORE_ER
 	return 0;
 }
 
-static int load_state(struct store *store, struct durable_state *ret, char error[STORE_ERROR_SIZE])
+static int load_and_resync_state(struct store *store, struct durable_state *ret, char error[STORE_ERROR_SIZE])
 {
 	int r, found;
 
@@ -42,14 +42,14 @@ static int load_state(struct store *store, struct durable_state *ret, char error
 	if (found <= 0)
 		return found;
 	store->newest_generation = ret->generation;
-	r = state_file_settle(&store->io, &store->position);
+	r = state_file_resync_slot(&store->io, &store->position);
 	if (r < 0)
 		return store_fail(error, r, "cannot write the state file '" STATE_FILE "'");
 	return 1;
 }
 
 /* See STORE_NUMBER_GAP. The limit only keeps a senseless incarnation from an overflow. */
-static uint64_t first_number(const struct ring_image *image, uint64_t last_incarnation)
+static uint64_t first_event_number(const struct ring_image *image, uint64_t last_incarnation)
 {
 	const uint64_t limit = UINT64_MAX / 2 / STORE_NUMBERS_PER_RUN;
 	uint64_t incarnation = last_incarnation < limit ? last_incarnation + 1 : limit;
@@ -60,7 +60,7 @@ static uint64_t first_number(const struct ring_image *image, uint64_t last_incar
 }
 
 /* Records after image->confirmed may be in the page cache only: they are written again. */
-static void take_image(struct store *store, const struct ring_image *image)
+static void load_image_into_memory(struct store *store, const struct ring_image *image)
 {
 	for (uint32_t i = 0; i < image->n; i++)
 		event_memory_append(store->memory, &image->items[i]);
@@ -73,7 +73,7 @@ static void take_image(struct store *store, const struct ring_image *image)
 }
 
 /* Makes a ring of the configured size of what there is, so that nothing waits any more. */
-static int renew_ring(struct store *store, struct ring_image *image, char error[STORE_ERROR_SIZE])
+static int recreate_ring_file(struct store *store, struct ring_image *image, char error[STORE_ERROR_SIZE])
 {
 	uint32_t n = image->n < store->ring_records ? image->n : store->ring_records;
 	int r = ring_file_create(&store->io, store->ring_records,
@@ -85,10 +85,10 @@ static int renew_ring(struct store *store, struct ring_image *image, char error[
 	return 0;
 }
 
-static int load_events(struct store *store, const struct durable_state *state,
+static int load_event_ring(struct store *store, const struct durable_state *state,
 		       char error[STORE_ERROR_SIZE])
 {
-	_cleanup_(ring_image_done) struct ring_image image = {0};
+	_cleanup_(ring_image_free_items) struct ring_image image = {0};
 	int r, found;
 
 	found = ring_file_load(&store->io, &image, error);
@@ -103,16 +103,16 @@ static int load_events(struct store *store, const struct durable_state *state,
 	if (r < 0)
 		return store_fail(error, r, "event ring");
 	if (!found || image.records != store->ring_records) {
-		r = renew_ring(store, &image, error);
+		r = recreate_ring_file(store, &image, error);
 		if (r < 0)
 			return r;
 	}
-	take_image(store, &image);
-	store->next_number = first_number(&image, state->incarnation);
+	load_image_into_memory(store, &image);
+	store->next_number = first_event_number(&image, state->incarnation);
 	return 0;
 }
 
-static int check_config(const struct store_config *config, char error[STORE_ERROR_SIZE])
+static int check_ring_size(const struct store_config *config, char error[STORE_ERROR_SIZE])
 {
 	if (config->ring_records == 0 ||
 	    (config->ring_records >= STORE_RING_MIN && config->ring_records <= STORE_RING_MAX))
@@ -121,13 +121,13 @@ static int check_config(const struct store_config *config, char error[STORE_ERRO
 			   config->ring_records, STORE_RING_MIN, STORE_RING_MAX);
 }
 
-static int set_up(struct store *store, const struct store_config *config,
+static int lock_and_start_child(struct store *store, const struct store_config *config,
 		  char error[STORE_ERROR_SIZE])
 {
 	const char *lock_name = config->lock_name ? config->lock_name : STORE_LOCK_FILE;
 	int r;
 
-	r = check_config(config, error);
+	r = check_ring_size(config, error);
 	if (r < 0)
 		return r;
 	store->ring_records = config->ring_records ? config->ring_records : EVENT_RING_DEFAULT;
@@ -138,11 +138,11 @@ static int set_up(struct store *store, const struct store_config *config,
 		store->io = *config->io;
 	else
 		store_io_init(&store->io, &store->directory_fd);
-	r = store_lock(store->directory_fd, lock_name, &store->lock_fd, error);
+	r = store_lock_directory(store->directory_fd, lock_name, &store->lock_fd, error);
 	if (r < 0)
 		return r;
-	store_lock_note(store->lock_fd, getpid(), 0);
-	r = store_open_descriptors(store);
+	store_write_lock_holder(store->lock_fd, getpid(), 0);
+	r = store_create_poll_fds(store);
 	if (r < 0)
 		return store_fail(error, r, "descriptors");
 	r = store_start_child(store);
@@ -160,15 +160,15 @@ int store_new(const struct store_config *config, struct store **ret,
 		return store_fail(error, -ENOMEM, "store");
 	store->directory_fd = store->lock_fd = store->epoll_fd = -1;
 	store->report_fd = store->socket = -1;
-	r = set_up(store, config, error);
+	r = lock_and_start_child(store, config, error);
 	if (r >= 0)
-		r = load_state(store, ret_state, error);
+		r = load_and_resync_state(store, ret_state, error);
 	if (r >= 0) {
-		store->hold_events = r == 0; /* the first start */
-		r = load_events(store, ret_state, error);
+		store->defer_events = r == 0; /* the first start */
+		r = load_event_ring(store, ret_state, error);
 	}
 	if (r < 0) {
-		(void)store_with_directory(config->directory, r, error);
+		(void)store_prefix_error_with_dir(config->directory, r, error);
 		store_free(store, 0);
 		return r;
 	}

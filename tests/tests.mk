@@ -40,7 +40,7 @@ check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files
 	$(call pytest,-n $(JOBS) -m "not root and not netns" tests/unit tests/stories tests/golden)
 
 state-schema: $(B)/test/test_layout ## record additions to the core state in tests/golden/core-state.txt
-	$(Q)GOLDEN_UPDATE=1 $< '*recorded_schema'
+	$(Q)GOLDEN_UPDATE=1 $< '*schema_matches_golden_file'
 
 check-sim: $(B)/bin/holdfast-sim ## cluster simulation and its mutants
 	$(needs) check

@@ -17,7 +17,7 @@ struct trace_reader {
 	size_t map_bytes;
 	struct trace_scratch scratch;
 	struct core_config config; /* of the newest entry that has one */
-	bool leftovers[RESOURCES_MAX];
+	bool orphans[RESOURCES_MAX];
 };
 
 /* Pointers in it are valid until the next call. */
@@ -30,30 +30,30 @@ struct trace_entry {
 };
 
 /* 1: an entry; 0: the end, or only a part of an entry is left; -EBADMSG. */
-static inline int next_entry(struct codec *r, uint8_t *ret_kind, struct codec *ret_body)
+static inline int read_entry_frame(struct codec *r, uint8_t *ret_kind, struct codec *ret_body)
 {
 	uint32_t n;
 
-	if (codec_left(r) < TRACE_HEAD_BYTES)
+	if (codec_bytes_left(r) < TRACE_HEADER_BYTES)
 		return 0;
 	*ret_kind = codec_get_u8(r);
 	n = codec_get_u32(r);
 	if (n > TRACE_ENTRY_MAX)
 		return -EBADMSG;
-	if (n > codec_left(r))
+	if (n > codec_bytes_left(r))
 		return 0;
-	*ret_body = codec_reader(codec_take(r, n), n);
+	*ret_body = codec_reader(codec_advance(r, n), n);
 	return 1;
 }
 
-static inline bool is_read(const struct codec *body)
+static inline bool is_fully_decoded(const struct codec *body)
 {
-	return !body->bad && codec_left(body) == 0;
+	return !body->failed && codec_bytes_left(body) == 0;
 }
 
 /* ---- what was read must make sense, as far as core_new() does not look itself ---- */
 
-static inline bool target_valid(const struct core_config *config,
+static inline bool is_recovery_target_valid(const struct core_config *config,
 				const struct core_monitor_config *m)
 {
 	switch ((enum recovery_target)m->recovery) {
@@ -69,13 +69,13 @@ static inline bool target_valid(const struct core_config *config,
 	}
 }
 
-static inline bool monitors_ok(const struct core_config *config)
+static inline bool are_monitors_valid(const struct core_config *config)
 {
 	for (uint16_t i = 0; i < config->n_monitors; i++) {
 		const struct core_monitor_config *m = &config->monitors[i];
 
-		if (!target_valid(config, m) || m->final >= FINAL_ACTION_COUNT_ ||
-		    (m->gated >= config->n_groups && m->gated != UINT16_MAX) ||
+		if (!is_recovery_target_valid(config, m) || m->final >= FINAL_ACTION_COUNT_ ||
+		    (m->gated_group >= config->n_groups && m->gated_group != UINT16_MAX) ||
 		    (m->active_group >= config->n_groups && m->active_group != UINT16_MAX) ||
 		    (m->active_resource >= config->n_resources && m->active_resource != UINT16_MAX))
 			return false;
@@ -84,7 +84,7 @@ static inline bool monitors_ok(const struct core_config *config)
 }
 
 /* Whether the indexes that a request of this kind names exist; the others may be anything. */
-static inline bool request_ok(const struct hb_limits *limits, const struct core_event *event)
+static inline bool is_request_valid(const struct hb_limits *limits, const struct core_event *event)
 {
 	switch ((enum request_kind)event->request.kind) {
 	case REQUEST_GROUP_START:
@@ -129,13 +129,13 @@ static inline bool request_ok(const struct hb_limits *limits, const struct core_
 }
 
 /* As who reads the disk lets them through. */
-static inline bool beats_ok(const struct hb_limits *limits, const struct core_event *e)
+static inline bool are_qdisk_slots_valid(const struct hb_limits *limits, const struct core_event *e)
 {
 	for (uint8_t n = 0; n < limits->n_nodes && e->disk.result >= 0; n++) {
-		const struct disk_beat *b = &e->disk.beats[n];
+		const struct qdisk_heartbeat *b = &e->disk.slots[n];
 
 		if (b->incarnation > EPOCH_MAX || b->number > EPOCH_MAX || b->claim > EPOCH_MAX ||
-		    b->hold_us > EPOCH_MAX / RATIO_MAX || b->renewal > EPOCH_MAX ||
+		    b->lock_us > EPOCH_MAX / RATIO_MAX || b->renewal > EPOCH_MAX ||
 		    b->epoch > EPOCH_MAX || b->installed > EPOCH_MAX || b->mode >= NODE_MODE_COUNT_)
 			return false;
 	}
@@ -143,17 +143,17 @@ static inline bool beats_ok(const struct hb_limits *limits, const struct core_ev
 }
 
 /* Whether what an event names exists. */
-static inline bool event_ok(const struct hb_limits *limits, const struct core_event *e)
+static inline bool is_event_valid(const struct hb_limits *limits, const struct core_event *e)
 {
 	switch ((unsigned int)e->type) {
-	case CORE_EVENT_VECTOR:
-		return e->vector.link < LINKS_MAX;
+	case CORE_EVENT_HEARTBEAT:
+		return e->heartbeat.link < LINKS_MAX;
 	case CORE_EVENT_REQUEST:
 		return (e->request.target < limits->n_nodes || e->request.target == NODE_NONE) &&
-		       request_ok(limits, e);
-	case CORE_EVENT_PROBE_ANSWER:
-		return e->probe.answer.from < limits->n_nodes && e->probe.link < LINKS_MAX;
-	case CORE_EVENT_KERNEL:
+		       is_request_valid(limits, e);
+	case CORE_EVENT_PROBE_REPLY:
+		return e->probe.reply.from < limits->n_nodes && e->probe.link < LINKS_MAX;
+	case CORE_EVENT_BPF_STATE:
 		return e->kernel.refused_epoch == 0 || e->kernel.refused_by < limits->n_nodes;
 	case CORE_EVENT_RESOURCE_LOST:
 		return e->resource_lost.resource < limits->n_resources;
@@ -163,23 +163,23 @@ static inline bool event_ok(const struct hb_limits *limits, const struct core_ev
 	case CORE_EVENT_FENCE_CHECK:
 		return e->fence_check.target < limits->n_nodes &&
 		       e->fence_check.check < FENCE_CHECK_COUNT_;
-	case CORE_EVENT_OBSTACLE:
-		return e->obstacle.group < limits->n_groups &&
-		       e->obstacle.obstacle < OBSTACLE_COUNT_;
+	case CORE_EVENT_PREREQ:
+		return e->prereq.group < limits->n_groups &&
+		       e->prereq.prereq < PREREQ_COUNT_;
 	case CORE_EVENT_STORAGE:
 		return e->storage.group < limits->n_groups &&
 		       e->storage.access < STORAGE_ACCESS_COUNT_;
-	case CORE_EVENT_FOUND:
-		return e->found.resource < limits->n_resources && e->found.found <= FOUND_STANDBY;
+	case CORE_EVENT_UNMANAGED:
+		return e->unmanaged.resource < limits->n_resources && e->unmanaged.unmanaged <= UNMANAGED_STANDBY;
 	case CORE_EVENT_DISK:
-		return beats_ok(limits, e);
-	case CORE_EVENT_ASKED:
-		return e->asked.result < ASKED_RESULT_COUNT_;
+		return are_qdisk_slots_valid(limits, e);
+	case CORE_EVENT_ADDRESS_PROBED:
+		return e->asked.result < ADDRESS_PROBE_RESULT_COUNT_;
 	case CORE_EVENT_VOLUME:
-		return e->volume.volume < limits->n_volumes && e->volume.copy < COPY_STATE_COUNT_ &&
+		return e->volume.volume < limits->n_volumes && e->volume.state < REPLICA_STATE_COUNT_ &&
 		       e->volume.percent <= 100;
-	case CORE_EVENT_SITE_WORD:
-		return e->site_word.role < SITE_ROLE_COUNT_ && e->site_word.pledged_us <= EPOCH_MAX;
+	case CORE_EVENT_SITE_REPORT:
+		return e->site_report.role < SITE_ROLE_COUNT_ && e->site_report.peer_lease_us <= EPOCH_MAX;
 	case CORE_EVENT_SITE_RECORD:
 		return e->site_record.record.wait_us <= EPOCH_MAX;
 	default:
@@ -188,31 +188,31 @@ static inline bool event_ok(const struct hb_limits *limits, const struct core_ev
 }
 
 /* A configuration, into the reader. */
-static inline bool read_config(struct trace_reader *reader, struct codec *body, ha_time *ret_now)
+static inline bool read_config_entry(struct trace_reader *reader, struct codec *body, ha_time *ret_now)
 {
 	memset(&reader->config, 0, sizeof reader->config);
-	memset(reader->leftovers, 0, sizeof reader->leftovers);
+	memset(reader->orphans, 0, sizeof reader->orphans);
 	codec_u64(body, &ret_now->us);
-	trace_code_config(body, &reader->config, reader->leftovers, &reader->scratch.limits);
-	return is_read(body) && monitors_ok(&reader->config);
+	trace_serialize_config(body, &reader->config, reader->orphans, &reader->scratch.limits);
+	return is_fully_decoded(body) && are_monitors_valid(&reader->config);
 }
 
-static inline int read_start(struct trace_reader *reader, struct trace_start *start)
+static inline int read_start_entries(struct trace_reader *reader, struct trace_start *start)
 {
 	struct codec body, ahead;
 	uint8_t kind;
 
 	codec_magic(&reader->r, TRACE_MAGIC);
-	if (reader->r.bad || next_entry(&reader->r, &kind, &body) != 1 ||
-	    kind != TRACE_KIND_CONFIG || !read_config(reader, &body, &start->now))
+	if (reader->r.failed || read_entry_frame(&reader->r, &kind, &body) != 1 ||
+	    kind != TRACE_KIND_CONFIG || !read_config_entry(reader, &body, &start->now))
 		return -EBADMSG;
 	start->config = reader->config;
-	memcpy(start->leftovers, reader->leftovers, sizeof start->leftovers);
+	memcpy(start->orphans, reader->orphans, sizeof start->orphans);
 	ahead = reader->r;
-	if (next_entry(&ahead, &kind, &body) != 1 || kind != TRACE_KIND_DURABLE)
+	if (read_entry_frame(&ahead, &kind, &body) != 1 || kind != TRACE_KIND_DURABLE)
 		return 0;
-	trace_code_durable(&body, &start->durable);
-	if (!is_read(&body))
+	trace_serialize_durable_state(&body, &start->durable);
+	if (!is_fully_decoded(&body))
 		return -EBADMSG;
 	start->has_durable = true;
 	reader->r = ahead;
@@ -230,7 +230,7 @@ static inline int trace_open_bytes(const uint8_t *data, size_t n, struct trace_s
 	if (!start || !reader)
 		return -ENOMEM;
 	reader->r = codec_reader(data, n);
-	r = read_start(reader, start);
+	r = read_start_entries(reader, start);
 	if (r < 0)
 		return r;
 	*ret_start = *start;
@@ -273,28 +273,28 @@ static inline struct trace_reader *trace_close(struct trace_reader *reader)
 }
 
 /* 1 and the next entry; 0 at the end; -EBADMSG. A last entry that was cut off is the end. */
-static inline int trace_next(struct trace_reader *reader, struct trace_entry *ret)
+static inline int trace_read_entry(struct trace_reader *reader, struct trace_entry *ret)
 {
 	struct trace_entry entry = {0};
 	struct codec body;
 	uint8_t kind;
-	int r = next_entry(&reader->r, &kind, &body);
+	int r = read_entry_frame(&reader->r, &kind, &body);
 
 	if (r <= 0)
 		return r;
 	if (kind == TRACE_KIND_CONFIG) {
-		if (!read_config(reader, &body, &entry.now))
+		if (!read_config_entry(reader, &body, &entry.now))
 			return -EBADMSG;
 		entry.config = &reader->config;
 	} else if (kind == TRACE_KIND_EVENT) {
 		codec_u64(&body, &entry.now.us);
-		trace_code_event(&body, &reader->scratch, &entry.event);
-		if (!is_read(&body) || !event_ok(&reader->scratch.limits, &entry.event))
+		trace_serialize_event(&body, &reader->scratch, &entry.event);
+		if (!is_fully_decoded(&body) || !is_event_valid(&reader->scratch.limits, &entry.event))
 			return -EBADMSG;
 	} else if (kind == TRACE_KIND_SENT) {
 		codec_u64(&body, &entry.now.us);
 		entry.sent = true;
-		if (!is_read(&body))
+		if (!is_fully_decoded(&body))
 			return -EBADMSG;
 	} else {
 		return -EBADMSG;

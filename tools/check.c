@@ -25,14 +25,14 @@ static json_t *span_to_json(const struct config_span *span)
 			 (json_int_t)span->typical_us, "worst_us", (json_int_t)span->worst_us);
 }
 
-static json_t *groups_to_json(const struct config *config, const struct config_times *times)
+static json_t *groups_to_json(const struct config *config, const struct config_failover_times *times)
 {
 	json_t *groups = json_array();
 
 	for (uint16_t i = 0; i < config->n_groups; i++) {
 		const struct group_config *group = &config->groups[i];
 		bool programs;
-		uint64_t limit = config_group_start_limit(config, i, &programs);
+		uint64_t limit = config_group_max_start_us(config, i, &programs);
 		json_int_t wait = group->n_start_after ? (json_int_t)group->start_wait_us : 0;
 		json_t *outage = group->n_nodes < 2 ? json_null() : span_to_json(&times->takeover);
 
@@ -40,25 +40,25 @@ static json_t *groups_to_json(const struct config *config, const struct config_t
 			groups, json_pack("{s:s, s:b, s:o, s:I, s:I, s:b}", "name", group->name,
 					  "programs", programs, "outage", outage, "start_limit_us",
 					  (json_int_t)limit, "start_wait_us", wait, "unenforced",
-					  config_group_unenforced(config, i)));
+					  config_is_group_unenforced(config, i)));
 	}
 	return groups;
 }
 
 static json_t *budget_to_json(const struct config *config)
 {
-	struct config_times times;
+	struct config_failover_times times;
 
-	config_times(config, &times);
+	config_compute_failover_times(config, &times);
 	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:I, s:o}", "detection",
 			 span_to_json(&times.detection), "view", span_to_json(&times.view), "lease",
 			 span_to_json(&times.lease), "fenced", span_to_json(&times.fenced),
 			 "takeover", span_to_json(&times.takeover), "alone_us",
-			 (json_int_t)times.alone_us, "groups", groups_to_json(config, &times));
+			 (json_int_t)times.solo_start_us, "groups", groups_to_json(config, &times));
 }
 
 /* `config` is NULL if the file has errors. */
-static int print_json(const char *path, const struct config *config,
+static int print_check_json(const char *path, const struct config *config,
 		      const struct config_report *report)
 {
 	_cleanup_free_ char *resolved = config ? config_print(config) : NULL;
@@ -82,9 +82,9 @@ static int print_json(const char *path, const struct config *config,
 	return 0;
 }
 
-static int print_text(const struct config *config, bool print)
+static int print_check_text(const struct config *config, bool print)
 {
-	_cleanup_free_ char *text = print ? config_print(config) : config_budget(config);
+	_cleanup_free_ char *text = print ? config_print(config) : config_format_failover_times(config);
 
 	if (!text)
 		return -ENOMEM;
@@ -93,30 +93,30 @@ static int print_text(const struct config *config, bool print)
 }
 
 /* What fence agents and resource agents of this machine say of their parameters; runs them. */
-static void check_agents(const struct config *config, bool needs_disks,
+static void check_with_external_agents(const struct config *config, bool needs_disks,
 			 struct config_report *report)
 {
-	fence_inspect(config, report);
+	fence_check_device_parameters(config, report);
 	resource_check_quorum_disk(config, false, report);
 	disk_audit_all(config, needs_disks, report);
-	resource_inspect(config, report);
+	resource_check_on_machine(config, report);
 	config_report_sort(report);
 }
 
 /* With the configuration that this machine runs with: what must not change. */
-static void compare(const char *path, const struct config *config, struct config_report *report)
+static void check_against_active_config(const char *path, const struct config *config, struct config_report *report)
 {
 	_cleanup_free_ struct config_report *ignored = calloc(1, sizeof *ignored);
 	struct config *present = NULL;
 
 	if (ignored && config_load(path, &present, ignored) >= 0 &&
 	    strcmp(present->cluster_name, config->cluster_name) == 0)
-		config_check_storage(present, config, NODE_NONE, report);
+		config_check_storage_change(present, config, NODE_NONE, report);
 	(void)config_free(present);
 }
 
 /* By what it says alone, on whatever machine. */
-static int load_alone(const char *path, struct config **ret, struct config_report *report)
+static int load_without_host_checks(const char *path, struct config **ret, struct config_report *report)
 {
 	_cleanup_free_ char *text = NULL;
 	mode_t mode;
@@ -127,11 +127,11 @@ static int load_alone(const char *path, struct config **ret, struct config_repor
 	return r < 0 ? r : config_load_text(path, text, ret, report);
 }
 
-int check_main(int argc, char **argv)
+int config_check_main(int argc, char **argv)
 {
 	const char *path = argc > 1 ? argv[1] : NULL, *how = argc > 2 ? argv[2] : "";
-	bool alone = strcmp(how, "--file") == 0;
-	bool print = strcmp(how, "--print") == 0, json = alone || strcmp(how, "--json") == 0;
+	bool file_only = strcmp(how, "--file") == 0;
+	bool print = strcmp(how, "--print") == 0, json = file_only || strcmp(how, "--json") == 0;
 	_cleanup_free_ char *text = NULL;
 	struct config_report report;
 	struct config *config = NULL;
@@ -139,26 +139,26 @@ int check_main(int argc, char **argv)
 
 	if (!path || argc > 4 || (*how && !print && !json))
 		return EX_USAGE;
-	loaded = alone ? load_alone(path, &config, &report)
-		       : config_load_keep(path, &config, &report, &text);
-	if (config && !alone) {
-		config_try_arbiters(config, false, &report);
-		config_check_probes(config, &report);
+	loaded = file_only ? load_without_host_checks(path, &config, &report)
+		       : config_load_with_text(path, &config, &report, &text);
+	if (config && !file_only) {
+		config_ping_arbiters(config, false, &report);
+		config_check_fips_probeable(config, &report);
 		config_check_quorum_device(config, &report);
 		if (argc > 3)
-			compare(argv[3], config, &report);
-		check_agents(config, strcmp(argv[0], "check-without-disks") != 0, &report);
+			check_against_active_config(argv[3], config, &report);
+		check_with_external_agents(config, strcmp(argv[0], "check-without-disks") != 0, &report);
 	}
 	if (config && report.errors > 0) {
 		config = config_free(config);
 		loaded = -EINVAL;
 	}
 	if (json)
-		r = print_json(path, config, &report);
+		r = print_check_json(path, config, &report);
 	else {
 		config_report_write(&report, path, stderr);
 		if (config)
-			r = print_text(config, print);
+			r = print_check_text(config, print);
 	}
 	(void)config_free(config);
 	if (r < 0) {
@@ -172,29 +172,29 @@ int check_main(int argc, char **argv)
 
 /* ---- apply --offline: checked, and put in its place ---- */
 
-static bool agent_answers(const struct config *config)
+static bool is_agent_running(const struct config *config)
 {
-	struct ctl_client *client = NULL;
-	int r = ctl_client_connect(config->socket_path, &client);
+	struct varlink_client *client = NULL;
+	int r = varlink_client_connect(config->socket_path, &client);
 
-	(void)ctl_client_free(client);
+	(void)varlink_client_free(client);
 	return r >= 0;
 }
 
 /* With what agents have written into the former file. NULL: no memory. */
-static char *keep_managed(const char *path, const char *text)
+static char *merge_managed_section(const char *path, const char *text)
 {
-	_cleanup_free_ char *former = NULL;
+	_cleanup_free_ char *old = NULL;
 	size_t n = 0;
 
-	if (file_load(path, CONFIG_FILE_MAX, &former, &n, &(mode_t){0}) < 0)
+	if (file_load(path, CONFIG_FILE_MAX, &old, &n, &(mode_t){0}) < 0)
 		return strdup(text); /* there is none */
-	return config_join(text, former);
+	return config_replace_managed_part(text, old);
 }
 
-static int put_in_place(const char *path, const char *text)
+static int replace_config_file(const char *path, const char *text)
 {
-	int r = file_replace(path, text, strlen(text));
+	int r = file_replace_with_backup(path, text, strlen(text));
 
 	if (r < 0) {
 		log_err("cannot write %s: %s", path, strerror(-r));
@@ -206,33 +206,33 @@ static int put_in_place(const char *path, const char *text)
 	return EX_OK;
 }
 
-int install_main(int argc, char **argv)
+int config_install_main(int argc, char **argv)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
-	_cleanup_free_ char *text = NULL, *whole = NULL;
+	_cleanup_free_ char *text = NULL, *merged = NULL;
 	const char *path = argc > 2 ? argv[2] : CONFIG_PATH;
 	struct config *config = NULL;
 	int r, code = EX_TEMPFAIL;
 
 	if (argc < 2 || argc > 3 || !report)
 		return EX_USAGE;
-	r = config_load_keep(argv[1], &config, report, &text);
+	r = config_load_with_text(argv[1], &config, report, &text);
 	config_report_write(report, argv[1], stderr);
 	if (r < 0)
 		return r == -EINVAL ? CHECK_EXIT_ERRORS : EX_NOINPUT;
-	if (agent_answers(config))
+	if (is_agent_running(config))
 		log_err("holdfastd runs on this node: apply it without --offline");
 	else
-		whole = keep_managed(path, text);
-	if (whole)
-		code = put_in_place(path, whole);
+		merged = merge_managed_section(path, text);
+	if (merged)
+		code = replace_config_file(path, merged);
 	(void)config_free(config);
 	return code;
 }
 
 /* ---- diff: two texts as JSON on standard input, lines as JSON on standard output ---- */
 
-static int load(const json_t *input, const char *which, struct config **ret)
+static int load_config_field(const json_t *input, const char *which, struct config **ret)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	const char *text = json_string_value(json_object_get(input, which));
@@ -243,7 +243,7 @@ static int load(const json_t *input, const char *which, struct config **ret)
 	return r;
 }
 
-static json_t *to_array(char *text)
+static json_t *lines_to_json_array(char *text)
 {
 	json_t *list = json_array();
 	char *save = NULL;
@@ -255,19 +255,19 @@ static json_t *to_array(char *text)
 
 static int print_differences(const struct config *from, const struct config *to)
 {
-	_cleanup_free_ char *text = config_differences(from, to);
-	json_t *answer;
+	_cleanup_free_ char *text = config_format_differences(from, to);
+	json_t *reply;
 	int r;
 
 	if (!text)
 		return EX_OSERR;
-	answer = json_pack("{s:o}", "differences", to_array(text));
-	r = json_dumpf(answer, stdout, JSON_ENSURE_ASCII);
-	json_decref(answer);
+	reply = json_pack("{s:o}", "differences", lines_to_json_array(text));
+	r = json_dumpf(reply, stdout, JSON_ENSURE_ASCII);
+	json_decref(reply);
 	return r < 0 || fflush(stdout) != 0 ? EX_IOERR : EX_OK;
 }
 
-int diff_main(int argc, char **)
+int config_diff_main(int argc, char **)
 {
 	struct config *from = NULL, *to = NULL;
 	json_t *input = argc == 1 ? json_loadf(stdin, 0, NULL) : NULL;
@@ -275,7 +275,7 @@ int diff_main(int argc, char **)
 
 	if (!input)
 		return EX_USAGE;
-	if (load(input, "from", &from) >= 0 && load(input, "to", &to) >= 0)
+	if (load_config_field(input, "from", &from) >= 0 && load_config_field(input, "to", &to) >= 0)
 		code = print_differences(from, to);
 	(void)config_free(from);
 	(void)config_free(to);

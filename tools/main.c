@@ -12,10 +12,10 @@ static const struct {
 	const char *word;
 	int (*run)(int argc, char **argv);
 } tools[] = {
-	{"check", check_main},	     {"check-without-disks", check_main},
-	{"diff", diff_main},	     {"install", install_main},
-	{"simulate", simulate_main}, {"remove", remove_main},
-	{"storage", storage_main},   {"group", group_main},
+	{"check", config_check_main},	     {"check-without-disks", config_check_main},
+	{"diff", config_diff_main},	     {"install", config_install_main},
+	{"simulate", simulate_main}, {"remove", edit_remove_node_main},
+	{"storage", edit_set_storage_main},   {"group", edit_add_group_main},
 };
 
 int main(int argc, char **argv)
@@ -23,7 +23,7 @@ int main(int argc, char **argv)
 	log_set_name("holdfast");
 	log_set_output(stderr);
 	program_invocation_short_name = (char *)"holdfast"; /* before the words of errx() */
-	if (file_open_standard() < 0)
+	if (file_ensure_stdio_open() < 0)
 		return EX_OSERR;
 	for (size_t i = 0; argc > 1 && i < sizeof tools / sizeof *tools; i++)
 		if (strcmp(argv[1], tools[i].word) == 0)

@@ -8,10 +8,10 @@
 #include <string.h>
 #include <sysexits.h>
 
-#define WHY_SIZE 600
+#define ERRMSG_SIZE 600
 
 /* Whatever the text looks like: all others are what they were. */
-static bool others_stay(const struct config *from, const struct config *to, const char *name)
+static bool are_other_nodes_unchanged(const struct config *from, const struct config *to, const char *name)
 {
 	for (uint8_t n = 0; n < from->n_nodes; n++)
 		if (n >= to->n_nodes || strcmp(from->nodes[n].name, to->nodes[n].name) != 0 ||
@@ -21,51 +21,51 @@ static bool others_stay(const struct config *from, const struct config *to, cons
 	return to->n_nodes == from->n_nodes;
 }
 
-static int load(const char *text, struct config **ret, char why[WHY_SIZE])
+static int parse_config_text(const char *text, struct config **ret, char errmsg[ERRMSG_SIZE])
 {
-	_cleanup_free_ struct config_report *report = need(calloc(1, sizeof *report));
+	_cleanup_free_ struct config_report *report = check_alloc(calloc(1, sizeof *report));
 	int r = config_load_text("", text, ret, report);
 
 	for (size_t i = report->n; r < 0 && i > 0; i--)
 		if (!report->problem[i - 1].warning)
-			(void)snprintf(why, WHY_SIZE, "%s", report->problem[i - 1].text);
+			(void)snprintf(errmsg, ERRMSG_SIZE, "%s", report->problem[i - 1].text);
 	return r;
 }
 
-static bool has_copy(const struct volume_config *volume, int node)
+static bool has_replica_on_node(const struct volume_config *volume, int node)
 {
 	return node >= 0 && memchr(volume->nodes, node, volume->n_nodes);
 }
 
 /* The first volume that it has a copy of, and whose data are still wanted; NULL: none. */
-static const struct volume_config *find_copy(const struct config *config, const char *name)
+static const struct volume_config *find_volume_on_node(const struct config *config, const char *name)
 {
 	int n = config_find_node(config, name);
 
 	for (uint8_t i = 0; i < config->n_volumes; i++)
-		if (has_copy(&config->volumes[i], n) && !config->volumes[i].purged_s)
+		if (has_replica_on_node(&config->volumes[i], n) && !config->volumes[i].purged_s)
 			return &config->volumes[i];
 	return NULL;
 }
 
 /* The command that takes its copy of the volume away, or who could have that. */
-static void explain_copy(const struct config *config, const struct volume_config *volume,
-			 const char *name, char why[WHY_SIZE])
+static void format_replica_advice(const struct config *config, const struct volume_config *volume,
+			 const char *name, char errmsg[ERRMSG_SIZE])
 {
 	const char *to = NULL;
 
 	for (uint8_t n = 0; !to && n < config->n_nodes; n++)
 		if (!config->nodes[n].witness && !config->nodes[n].removed &&
-		    config_copy_of(config, volume, n) == CONFIG_COPY_NONE)
+		    config_get_replica_role(config, volume, n) == CONFIG_REPLICA_NONE)
 			to = config->nodes[n].name;
 	if (to)
-		(void)snprintf(why, WHY_SIZE,
+		(void)snprintf(errmsg, ERRMSG_SIZE,
 			       "%s has a copy of volume %s. Move that first, while everything "
 			       "runs: holdfast volume move %s %s %s --wait",
 			       name, volume->name, volume->name, name, to);
 	else
 		(void)snprintf(
-			why, WHY_SIZE,
+			errmsg, ERRMSG_SIZE,
 			"%s has a copy of volume %s, and no other node can have it. Add one: "
 			"holdfast node add. To let another machine take the place of %s: switch "
 			"%s off, then holdfast node replace %s. Or remove the volume with all its "
@@ -75,50 +75,50 @@ static void explain_copy(const struct config *config, const struct volume_config
 
 /* The text as it is once the agents have forgotten the purged volumes of that node. Their numbers
  * are added to `ids`. */
-static char *forget_purged(const char *text, const struct config *config, const char *name,
+static char *drop_purged_volumes(const char *text, const struct config *config, const char *name,
 			   json_t *ids)
 {
-	_cleanup_free_ struct config *copy = need(malloc(sizeof *copy));
+	_cleanup_free_ struct config *copy = check_alloc(malloc(sizeof *copy));
 	_cleanup_free_ char *managed = NULL;
 	int n = config_find_node(config, name);
 
 	memcpy(copy, config, sizeof *copy); /* only its own part is freed */
 	copy->n_volumes = 0;
 	for (uint8_t i = 0; i < config->n_volumes; i++)
-		if (has_copy(&config->volumes[i], n) && config->volumes[i].purged_s)
+		if (has_replica_on_node(&config->volumes[i], n) && config->volumes[i].purged_s)
 			(void)json_array_append_new(ids, json_integer(config->volumes[i].id));
 		else
 			copy->volumes[copy->n_volumes++] = config->volumes[i];
 	if (copy->n_volumes == config->n_volumes)
-		return need(strdup(text));
-	managed = need(config_print_managed(copy));
-	return need(config_join(text, managed));
+		return check_alloc(strdup(text));
+	managed = check_alloc(config_print_managed(copy));
+	return check_alloc(config_replace_managed_part(text, managed));
 }
 
 /* The new text, or NULL and why not. */
-static char *remove_node(const char *text, const char *name, json_t *answer, char why[WHY_SIZE])
+static char *remove_node_from_config(const char *text, const char *name, json_t *reply, char errmsg[ERRMSG_SIZE])
 {
 	_cleanup_free_ char *rest = NULL, *next = NULL;
-	json_t *purged = need(json_array());
+	json_t *purged = check_alloc(json_array());
 	struct config *from = NULL, *to = NULL;
 	const struct volume_config *volume = NULL;
-	char problem[WHY_SIZE] = "";
+	char problem[ERRMSG_SIZE] = "";
 	bool ok = false;
 
-	if (load(text, &from, problem) >= 0) {
-		volume = find_copy(from, name);
-		rest = forget_purged(text, from, name, purged);
-		next = config_remove_node(rest, name);
+	if (parse_config_text(text, &from, problem) >= 0) {
+		volume = find_volume_on_node(from, name);
+		rest = drop_purged_volumes(text, from, name, purged);
+		next = config_text_remove_node(rest, name);
 	}
-	(void)json_object_set_new(answer, "purged", purged);
+	(void)json_object_set_new(reply, "purged", purged);
 	if (volume)
-		explain_copy(from, volume, name, why);
-	else if (!from || (next && load(next, &to, problem) < 0))
-		(void)snprintf(why, WHY_SIZE, "without %s the configuration has an error: %.500s",
+		format_replica_advice(from, volume, name, errmsg);
+	else if (!from || (next && parse_config_text(next, &to, problem) < 0))
+		(void)snprintf(errmsg, ERRMSG_SIZE, "without %s the configuration has an error: %.500s",
 			       name, problem);
-	else if (!next || !others_stay(from, to, name))
+	else if (!next || !are_other_nodes_unchanged(from, to, name))
 		(void)snprintf(
-			why, WHY_SIZE,
+			errmsg, ERRMSG_SIZE,
 			"the entry of %s is not found in the configuration. In a copy of it, "
 			"replace that entry by { name = \"%s\"; removed = true; } and apply it: "
 			"holdfast config apply COPY",
@@ -134,25 +134,25 @@ static char *remove_node(const char *text, const char *name, json_t *answer, cha
 
 /* "vg0" or "vg0/pool", before what agents write. "": nothing is to be changed, or volumes cannot be
  * had, which the agent tells. */
-static char *set_storage(const char *text, const char *place, json_t *, char why[WHY_SIZE])
+static char *set_volume_storage(const char *text, const char *location, json_t *, char errmsg[ERRMSG_SIZE])
 {
-	_cleanup_free_ char *managed = config_join("", text), *next = NULL;
+	_cleanup_free_ char *managed = config_replace_managed_part("", text), *next = NULL;
 	int n = managed ? (int)(strlen(text) - strlen(managed)) : 0;
-	int group = (int)strcspn(place, "/");
-	const char *pool = place[group] ? place + group + 1 : "";
+	int group = (int)strcspn(location, "/");
+	const char *pool = location[group] ? location + group + 1 : "";
 	struct config *from = NULL, *to = NULL;
 	bool same, needs;
 
-	if (!managed || load(text, &from, why) < 0)
+	if (!managed || parse_config_text(text, &from, errmsg) < 0)
 		return NULL;
 	needs = !from->storage.volume_group && !config_has_arbiter(from);
 	same = !from->storage.volume_group ||
 	       ((int)strlen(from->storage.volume_group) == group &&
-		strncmp(from->storage.volume_group, place, (size_t)group) == 0 &&
+		strncmp(from->storage.volume_group, location, (size_t)group) == 0 &&
 		(!*pool ||
 		 (from->storage.thin_pool && strcmp(from->storage.thin_pool, pool) == 0)));
 	if (!same)
-		(void)snprintf(why, WHY_SIZE,
+		(void)snprintf(errmsg, ERRMSG_SIZE,
 			       "the configuration has volume group \"%s\" for volumes. To change "
 			       "storage, edit a copy of it: holdfast config apply COPY",
 			       from->storage.volume_group);
@@ -160,10 +160,10 @@ static char *set_storage(const char *text, const char *place, json_t *, char why
 	if (!same || !needs)
 		return same ? strdup("") : NULL;
 	if (asprintf(&next, "%.*s%sstorage = { volume_group = \"%.*s\";%s%s%s };\n%s", n, text,
-		     n && text[n - 1] != '\n' ? "\n" : "", group, place,
+		     n && text[n - 1] != '\n' ? "\n" : "", group, location,
 		     *pool ? " thin_pool = \"" : "", pool, *pool ? "\";" : "", managed) < 0)
 		next = NULL;
-	if (!next || load(next, &to, why) < 0)
+	if (!next || parse_config_text(next, &to, errmsg) < 0)
 		return NULL;
 	(void)config_free(to);
 	return TAKE_PTR(next);
@@ -171,12 +171,12 @@ static char *set_storage(const char *text, const char *place, json_t *, char why
 
 /* ---- one more group ---- */
 
-static char *add_group(const char *text, const char *group, json_t *, char why[WHY_SIZE])
+static char *add_group_to_config(const char *text, const char *group, json_t *, char errmsg[ERRMSG_SIZE])
 {
-	_cleanup_free_ char *next = need(config_add_group(text, group));
+	_cleanup_free_ char *next = check_alloc(config_text_add_group(text, group));
 	struct config *to = NULL;
 
-	if (load(next, &to, why) < 0)
+	if (parse_config_text(next, &to, errmsg) < 0)
 		return NULL;
 	(void)config_free(to);
 	return TAKE_PTR(next);
@@ -185,40 +185,40 @@ static char *add_group(const char *text, const char *group, json_t *, char why[W
 /* ---- the command line ---- */
 
 /* `make` may add to the answer. */
-static int change(int argc, const char *key, const char *error,
-		  char *(*make)(const char *text, const char *value, json_t *answer,
-				char why[WHY_SIZE]))
+static int run_config_edit(int argc, const char *key, const char *error,
+		  char *(*make)(const char *text, const char *value, json_t *reply,
+				char errmsg[ERRMSG_SIZE]))
 {
-	json_t *input = argc == 1 ? json_loadf(stdin, 0, NULL) : NULL, *answer;
+	json_t *input = argc == 1 ? json_loadf(stdin, 0, NULL) : NULL, *reply;
 	const char *text = json_string_value(json_object_get(input, "text"));
 	const char *value = json_string_value(json_object_get(input, key));
-	char why[WHY_SIZE] = "";
+	char errmsg[ERRMSG_SIZE] = "";
 	int r;
 
 	if (!text || !value)
 		return EX_USAGE;
-	answer = need(json_object());
-	_cleanup_free_ char *next = make(text, value, answer, why);
-	(void)json_object_set_new(answer, next ? "text" : "error",
+	reply = check_alloc(json_object());
+	_cleanup_free_ char *next = make(text, value, reply, errmsg);
+	(void)json_object_set_new(reply, next ? "text" : "error",
 				  next ? json_string(next)
-				       : json_pack("{s:s, s:s}", "name", error, "message", why));
-	r = json_dumpf(answer, stdout, JSON_ENSURE_ASCII);
-	json_decref(answer);
+				       : json_pack("{s:s, s:s}", "name", error, "message", errmsg));
+	r = json_dumpf(reply, stdout, JSON_ENSURE_ASCII);
+	json_decref(reply);
 	json_decref(input);
 	return r < 0 || fflush(stdout) != 0 ? EX_IOERR : EX_OK;
 }
 
-int remove_main(int argc, char **)
+int edit_remove_node_main(int argc, char **)
 {
-	return change(argc, "node", "NotRemoved", remove_node);
+	return run_config_edit(argc, "node", "NotRemoved", remove_node_from_config);
 }
 
-int storage_main(int argc, char **)
+int edit_set_storage_main(int argc, char **)
 {
-	return change(argc, "storage", "NotChanged", set_storage);
+	return run_config_edit(argc, "storage", "NotChanged", set_volume_storage);
 }
 
-int group_main(int argc, char **)
+int edit_add_group_main(int argc, char **)
 {
-	return change(argc, "group", "NotChanged", add_group);
+	return run_config_edit(argc, "group", "NotChanged", add_group_to_config);
 }

@@ -7,7 +7,7 @@
 
 /* The end of memory is the end of the program, which holds nothing that must be put in order. Other
  * errors that cannot be mended end it by errx(). */
-static inline void *need(void *memory)
+static inline void *check_alloc(void *memory)
 {
 	if (!memory)
 		err(EX_OSERR, "cannot go on");
@@ -25,18 +25,18 @@ static inline void *need(void *memory)
  * warns of a shared disk that does not exist.
  */
 #define CHECK_EXIT_ERRORS 2
-int check_main(int argc, char **argv);
+int config_check_main(int argc, char **argv);
 /* diff: {"from": TEXT, "to": TEXT} from standard input, {"differences": [LINE, ...]} as answer. */
-int diff_main(int argc, char **argv);
+int config_diff_main(int argc, char **argv);
 /* remove: {"text": TEXT, "node": NAME} from standard input, {"text": TEXT} without it as answer. */
-int remove_main(int argc, char **argv);
+int edit_remove_node_main(int argc, char **argv);
 /* storage: {"text": TEXT, "storage": "GROUP" or "GROUP/POOL"}: with these for volumes; "": TEXT has
  * them, or cannot have volumes. */
-int storage_main(int argc, char **argv);
+int edit_set_storage_main(int argc, char **argv);
 /* group: {"text": TEXT, "group": ENTRY}: with one more group. */
-int group_main(int argc, char **argv);
+int edit_add_group_main(int argc, char **argv);
 /* install FILE [CONFIG]: a checked file takes the place of CONFIG where no agent runs. */
-int install_main(int argc, char **argv);
+int config_install_main(int argc, char **argv);
 
 /* simulate [json] [OPTION=VALUE]...: the options of `holdfast simulate`. Reads {"config": TEXT,
  * "status": STATUS} from standard input. */

@@ -15,7 +15,7 @@ int address_parse(const char *text, struct sockaddr_storage *ret)
 	return inet_pton(ret->ss_family, text, to) == 1 ? 0 : -EINVAL;
 }
 
-const char *address_text(const void *address, char ret[INET6_ADDRSTRLEN])
+const char *address_format(const void *address, char ret[INET6_ADDRSTRLEN])
 {
 	const struct sockaddr_in *v4 = address;
 	const struct sockaddr_in6 *v6 = address;
@@ -27,14 +27,14 @@ const char *address_text(const void *address, char ret[INET6_ADDRSTRLEN])
 	return ret;
 }
 
-void address_text_unmapped(const struct sockaddr_storage *address, char ret[INET6_ADDRSTRLEN])
+void address_format_unmapped(const struct sockaddr_storage *address, char ret[INET6_ADDRSTRLEN])
 {
 	const struct in6_addr *v6 = &((const struct sockaddr_in6 *)address)->sin6_addr;
 
 	if (address->ss_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(v6))
 		(void)inet_ntop(AF_INET, &v6->s6_addr[12], ret, INET6_ADDRSTRLEN);
 	else
-		(void)address_text(address, ret);
+		(void)address_format(address, ret);
 }
 
 socklen_t address_size(const struct sockaddr_storage *address)

@@ -12,9 +12,9 @@
 /* A numeric address without a port. -EINVAL. */
 _must_check_ int address_parse(const char *text, struct sockaddr_storage *ret);
 /* Without its port; "" if it is of neither family. Returns `ret`. */
-const char *address_text(const void *address, char ret[INET6_ADDRSTRLEN]);
+const char *address_format(const void *address, char ret[INET6_ADDRSTRLEN]);
 /* As address_text(), of who has connected: a socket for both families maps IPv4 into IPv6. */
-void address_text_unmapped(const struct sockaddr_storage *address, char ret[INET6_ADDRSTRLEN]);
+void address_format_unmapped(const struct sockaddr_storage *address, char ret[INET6_ADDRSTRLEN]);
 /* For bind(), connect() and sendto(). */
 socklen_t address_size(const struct sockaddr_storage *address);
 void address_set_port(struct sockaddr_storage *address, uint16_t port);

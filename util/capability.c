@@ -6,7 +6,7 @@
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 
-int capability_bound(uint64_t kept)
+int capability_limit_bounding_set(uint64_t kept)
 {
 	for (int i = 0; i <= CAP_LAST_CAP; i++)
 		if (!(kept & CAPABILITY(i)) && prctl(PR_CAPBSET_DROP, i) < 0 && errno != EINVAL &&
@@ -15,7 +15,7 @@ int capability_bound(uint64_t kept)
 	return 0;
 }
 
-int capability_drop(uint64_t kept)
+int capability_drop_except(uint64_t kept)
 {
 	struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
 	struct __user_cap_data_struct data[_LINUX_CAPABILITY_U32S_3] = {0};

@@ -13,8 +13,8 @@
 
 /* No program that is executed from now on gives back any but those of `kept`. Where the system does
  * not let us say so, PR_SET_NO_NEW_PRIVS has to see to it. -errno. */
-_must_check_ int capability_bound(uint64_t kept);
+_must_check_ int capability_limit_bounding_set(uint64_t kept);
 /* This process has none but those of `kept` that it had. -errno. */
-_must_check_ int capability_drop(uint64_t kept);
+_must_check_ int capability_drop_except(uint64_t kept);
 
 #endif

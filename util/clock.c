@@ -3,7 +3,7 @@
 
 #include <time.h>
 
-static uint64_t read_us(clockid_t id)
+static uint64_t read_clock_us(clockid_t id)
 {
 	struct timespec ts = {0};
 
@@ -11,12 +11,12 @@ static uint64_t read_us(clockid_t id)
 	return (uint64_t)ts.tv_sec * USEC_PER_SEC + (uint64_t)ts.tv_nsec / 1000;
 }
 
-ha_time clock_boot(void)
+ha_time clock_boottime(void)
 {
-	return (ha_time){read_us(CLOCK_BOOTTIME)};
+	return (ha_time){read_clock_us(CLOCK_BOOTTIME)};
 }
 
 uint64_t clock_wall_us(void)
 {
-	return read_us(CLOCK_REALTIME);
+	return read_clock_us(CLOCK_REALTIME);
 }

@@ -7,7 +7,7 @@
 #include "util/time.h"
 
 /* CLOCK_BOOTTIME: goes on while the machine is suspended, never steps. */
-ha_time clock_boot(void);
+ha_time clock_boottime(void);
 
 /* CLOCK_REALTIME in microseconds since 1970, for people only. */
 uint64_t clock_wall_us(void);

@@ -33,9 +33,9 @@
 
 struct codec {
 	uint8_t *at, *end;
-	bool reads; /* else it writes */
-	bool bad;
-	size_t sure; /* bytes that codec_need() found to be there: codec_take() skips its check */
+	bool is_reader; /* else it writes */
+	bool failed;
+	size_t reserved; /* bytes that codec_need() found to be there: codec_take() skips its check */
 };
 
 static inline struct codec codec_writer(void *data, size_t n)
@@ -47,33 +47,33 @@ static inline struct codec codec_reader(const void *data, size_t n)
 {
 	uint8_t *at = (uint8_t *)(uintptr_t)data; /* a reader writes nothing there */
 
-	return (struct codec){.at = at, .end = at + n, .reads = true};
+	return (struct codec){.at = at, .end = at + n, .is_reader = true};
 }
 
 /* A record to be written, for a function that could also read it. */
-static inline void *codec_source(const void *record)
+static inline void *codec_unconst(const void *record)
 {
 	return (void *)(uintptr_t)record;
 }
 
-static inline size_t codec_left(const struct codec *c)
+static inline size_t codec_bytes_left(const struct codec *c)
 {
 	return (size_t)(c->end - c->at);
 }
 
 /* The next `n` bytes, which the codec skips; NULL: there are not so many. */
-static inline uint8_t *codec_take(struct codec *c, size_t n)
+static inline uint8_t *codec_advance(struct codec *c, size_t n)
 {
 	uint8_t *p = c->at;
 
-	if (n <= c->sure) {
-		c->sure -= n;
-	} else if (n <= codec_left(c)) {
-		c->sure = 0;
+	if (n <= c->reserved) {
+		c->reserved -= n;
+	} else if (n <= codec_bytes_left(c)) {
+		c->reserved = 0;
 	} else {
-		c->bad = true;
+		c->failed = true;
 		c->end = p; /* nothing more */
-		c->sure = 0;
+		c->reserved = 0;
 		return NULL;
 	}
 	c->at += n;
@@ -84,28 +84,28 @@ static inline uint8_t *codec_take(struct codec *c, size_t n)
  * Looks once whether the next `n` bytes are there, instead of at each field in them: the compiler
  * knows the rest. False: they are not, and the codec is bad.
  */
-static inline bool codec_need(struct codec *c, size_t n)
+static inline bool codec_reserve(struct codec *c, size_t n)
 {
-	bool there = n <= codec_left(c);
+	bool fits = n <= codec_bytes_left(c);
 
-	c->sure = there ? n : 0;
-	c->bad = c->bad || !there;
-	return there;
+	c->reserved = fits ? n : 0;
+	c->failed = c->failed || !fits;
+	return fits;
 }
 
 /* A codec over the next `n` bytes. Bad if there are not that many. */
-static inline struct codec codec_part(struct codec *c, size_t n)
+static inline struct codec codec_slice(struct codec *c, size_t n)
 {
-	uint8_t *p = codec_take(c, n);
+	uint8_t *p = codec_advance(c, n);
 
-	return (struct codec){.at = p, .end = p ? p + n : p, .reads = c->reads, .bad = !p};
+	return (struct codec){.at = p, .end = p ? p + n : p, .is_reader = c->is_reader, .failed = !p};
 }
 
 /* What must be true of something that was read. */
-static inline void codec_check(struct codec *c, bool ok)
+static inline void codec_validate(struct codec *c, bool ok)
 {
-	if (c->reads && !ok)
-		c->bad = true;
+	if (c->is_reader && !ok)
+		c->failed = true;
 }
 
 /* ---- fields ---- */
@@ -118,9 +118,9 @@ static inline void codec_check(struct codec *c, bool ok)
 
 static inline void codec_u8(struct codec *c, uint8_t *v)
 {
-	uint8_t *p = codec_take(c, 1);
+	uint8_t *p = codec_advance(c, 1);
 
-	if (c->reads)
+	if (c->is_reader)
 		*v = p ? *p : 0;
 	else if (p)
 		*p = *v;
@@ -129,10 +129,10 @@ static inline void codec_u8(struct codec *c, uint8_t *v)
 #define CODEC_NUMBER(bits)                                                   \
 	static inline void codec_u##bits(struct codec *c, uint##bits##_t *v) \
 	{                                                                    \
-		uint8_t *p = codec_take(c, sizeof *v);                       \
+		uint8_t *p = codec_advance(c, sizeof *v);                       \
 		uint##bits##_t wire = 0;                                     \
                                                                              \
-		if (c->reads) {                                              \
+		if (c->is_reader) {                                              \
 			if (p)                                               \
 				memcpy(&wire, p, sizeof wire);               \
 			*v = be##bits##toh(wire);                            \
@@ -149,46 +149,46 @@ CODEC_NUMBER(64)
 /* One byte: 0 or 1. */
 static inline void codec_bool(struct codec *c, bool *v)
 {
-	uint8_t byte = !c->reads && *v;
+	uint8_t byte = !c->is_reader && *v;
 
 	codec_u8(c, &byte);
-	if (c->reads)
+	if (c->is_reader)
 		*v = byte;
-	codec_check(c, byte <= 1);
+	codec_validate(c, byte <= 1);
 }
 
 static inline void codec_bytes(struct codec *c, void *v, size_t n)
 {
-	uint8_t *p = codec_take(c, n);
+	uint8_t *p = codec_advance(c, n);
 
-	if (c->reads && !p)
+	if (c->is_reader && !p)
 		memset(v, 0, n);
 	else if (p && n)
-		memcpy(c->reads ? v : p, c->reads ? p : v, n);
+		memcpy(c->is_reader ? v : p, c->is_reader ? p : v, n);
 }
 
 /* Bytes that are always the same, as what begins a file. */
 static inline void codec_magic(struct codec *c, const char *bytes)
 {
 	size_t n = strlen(bytes);
-	uint8_t *p = codec_take(c, n);
+	uint8_t *p = codec_advance(c, n);
 
-	if (p && !c->reads)
+	if (p && !c->is_reader)
 		memcpy(p, bytes, n);
-	codec_check(c, p && memcmp(p, bytes, n) == 0);
+	codec_validate(c, p && memcmp(p, bytes, n) == 0);
 }
 
 /* Zeros; a reader is bad if anything else is there. */
 static inline void codec_zeros(struct codec *c, size_t n)
 {
-	uint8_t *p = codec_take(c, n), any = 0;
+	uint8_t *p = codec_advance(c, n), any = 0;
 
 	for (size_t i = 0; p && i < n; i++) {
-		if (!c->reads)
+		if (!c->is_reader)
 			p[i] = 0;
 		any |= p[i];
 	}
-	codec_check(c, !any);
+	codec_validate(c, !any);
 }
 
 #pragma GCC diagnostic pop
@@ -196,15 +196,15 @@ static inline void codec_zeros(struct codec *c, size_t n)
 /* ---- one byte of several fields, from its lowest bit up ---- */
 
 struct codec_bits {
-	uint8_t *place; /* NULL: a reader's, or there is no room */
+	uint8_t *dest; /* NULL: a reader's, or there is no room */
 	unsigned int value, width;
 };
 
-static inline struct codec_bits codec_bits(struct codec *c)
+static inline struct codec_bits codec_bits_begin(struct codec *c)
 {
-	uint8_t *p = codec_take(c, 1);
+	uint8_t *p = codec_advance(c, 1);
 
-	return (struct codec_bits){.place = c->reads ? NULL : p, .value = c->reads && p ? *p : 0};
+	return (struct codec_bits){.dest = c->is_reader ? NULL : p, .value = c->is_reader && p ? *p : 0};
 }
 
 static inline void codec_bits_u8(const struct codec *c, struct codec_bits *b, unsigned int width,
@@ -212,7 +212,7 @@ static inline void codec_bits_u8(const struct codec *c, struct codec_bits *b, un
 {
 	unsigned int mask = (1U << width) - 1;
 
-	if (c->reads)
+	if (c->is_reader)
 		*v = (uint8_t)(b->value >> b->width & mask);
 	else
 		b->value |= (*v & mask) << b->width;
@@ -221,7 +221,7 @@ static inline void codec_bits_u8(const struct codec *c, struct codec_bits *b, un
 
 static inline void codec_bit(const struct codec *c, struct codec_bits *b, bool *v)
 {
-	if (c->reads)
+	if (c->is_reader)
 		*v = b->value >> b->width & 1;
 	else
 		b->value |= (unsigned int)*v << b->width;
@@ -231,9 +231,9 @@ static inline void codec_bit(const struct codec *c, struct codec_bits *b, bool *
 /* A reader is bad if bits are set that nobody asked for. */
 static inline void codec_bits_end(struct codec *c, const struct codec_bits *b)
 {
-	if (b->place)
-		*b->place = (uint8_t)b->value;
-	codec_check(c, b->value >> b->width == 0);
+	if (b->dest)
+		*b->dest = (uint8_t)b->value;
+	codec_validate(c, b->value >> b->width == 0);
 }
 
 /* ---- by value, for what goes one way only ---- */
@@ -259,16 +259,16 @@ CODEC_VALUE(64)
 
 static inline void codec_put_bytes(struct codec *c, const void *v, size_t n)
 {
-	codec_bytes(c, codec_source(v), n);
+	codec_bytes(c, codec_unconst(v), n);
 }
 
 /* Ends what began at `start`: the CRC-32C of all bytes since. */
 static inline void codec_checksum(struct codec *c, const uint8_t *start)
 {
-	uint32_t right = crc32c(0, start, (size_t)(c->at - start)), sum = right;
+	uint32_t expected = crc32c(0, start, (size_t)(c->at - start)), sum = expected;
 
 	codec_u32(c, &sum);
-	codec_check(c, sum == right);
+	codec_validate(c, sum == expected);
 }
 
 #endif

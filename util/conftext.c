@@ -12,7 +12,7 @@
 #define DIGITS	   "0123456789"
 #define NAME_START "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ*"
 
-const char *conftext_behind(const char *at)
+const char *conftext_token_end(const char *at)
 {
 	if (*at == '#' || strncmp(at, "//", 2) == 0)
 		return at + strcspn(at, "\n");
@@ -40,7 +40,7 @@ struct scan {
 };
 
 /* 0 for NULL. */
-static unsigned int line_of(const char *text, const char *at)
+static unsigned int line_number_at(const char *text, const char *at)
 {
 	unsigned int line = at != NULL;
 
@@ -49,17 +49,17 @@ static unsigned int line_of(const char *text, const char *at)
 	return line;
 }
 
-#define refuse(scan, at, ...)                               \
-	((scan)->problem->line = line_of((scan)->text, at), \
-	 say_why((scan)->problem->why, sizeof(scan)->problem->why, -EINVAL, __VA_ARGS__))
+#define reject_text(scan, at, ...)                               \
+	((scan)->problem->line = line_number_at((scan)->text, at), \
+	 set_errmsg((scan)->problem->errmsg, sizeof(scan)->problem->errmsg, -EINVAL, __VA_ARGS__))
 
 /* The library knows @include at the beginning of a line only, whatever surrounds it. */
-static int check_includes(struct scan *scan)
+static int reject_includes(struct scan *scan)
 {
 	for (const char *at = scan->text; *at; at += strcspn(at, "\n")) {
 		at += strspn(at, " \t\n");
 		if (strncmp(at, "@include", strlen("@include")) == 0)
-			return refuse(scan, at,
+			return reject_text(scan, at,
 				      "@include is not supported. The whole configuration must be "
 				      "in one file");
 	}
@@ -67,22 +67,22 @@ static int check_includes(struct scan *scan)
 }
 
 /* `end`: NULL if the string is not closed. */
-static int check_string(struct scan *scan, const char *at, const char *end)
+static int check_string_token(struct scan *scan, const char *at, const char *end)
 {
 	for (const char *c = at; *c && c != end; c++)
 		if (*c == '\\' && c[1] && strncmp(++c, "x00", 3) == 0)
-			return refuse(scan, c, "\\x00 is not allowed in a string");
-	return end ? 0 : refuse(scan, at, "string is not closed: '\"' is missing");
+			return reject_text(scan, c, "\\x00 is not allowed in a string");
+	return end ? 0 : reject_text(scan, at, "string is not closed: '\"' is missing");
 }
 
-static int check_number(struct scan *scan, const char *at, size_t n)
+static int check_number_token(struct scan *scan, const char *at, size_t n)
 {
 	if (n > DIGITS_MAX)
-		return refuse(scan, at,
+		return reject_text(scan, at,
 			      "number %.*s%s is too long: no number here has more than %d digits",
 			      n > 20 ? 20 : (int)n, at, n > 20 ? "..." : "", DIGITS_MAX);
 	if (n > 1 && at[0] == '0' && strchr(DIGITS, at[1]))
-		return refuse(scan, at,
+		return reject_text(scan, at,
 			      "number %.*s must not begin with 0: it could be read as octal",
 			      (int)n, at);
 	return 0;
@@ -91,38 +91,38 @@ static int check_number(struct scan *scan, const char *at, size_t n)
 static int check_token(struct scan *scan, const char *at, const char *end)
 {
 	if (*at == '"')
-		return check_string(scan, at, end);
+		return check_string_token(scan, at, end);
 	if (!end)
-		return refuse(scan, at, "comment is not closed: \"*/\" is missing");
+		return reject_text(scan, at, "comment is not closed: \"*/\" is missing");
 	if (strchr(DIGITS, *at))
-		return check_number(scan, at, (size_t)(end - at));
+		return check_number_token(scan, at, (size_t)(end - at));
 	if (strchr("{([", *at)) {
 		if (scan->depth == DEPTH_MAX)
-			return refuse(scan, at, "brackets are nested more than %d deep", DEPTH_MAX);
+			return reject_text(scan, at, "brackets are nested more than %d deep", DEPTH_MAX);
 		scan->keys[++scan->depth] = 0;
 	}
 	if (strchr("})]", *at) && scan->depth)
 		scan->depth--;
 	if (strchr("=:", *at) && ++scan->keys[scan->depth] > KEYS_MAX)
-		return refuse(scan, at, "more than %d keys in one group: is a '}' missing above?",
+		return reject_text(scan, at, "more than %d keys in one group: is a '}' missing above?",
 			      KEYS_MAX);
 	return 0;
 }
 
-int conftext_check(const char *name, const char *text, size_t max, struct conftext_problem *problem)
+int conftext_precheck(const char *name, const char *text, size_t max, struct conftext_problem *problem)
 {
 	struct scan scan = {.text = text, .problem = problem};
 
 	if (strnlen(text, max + 1) > max)
-		return refuse(&scan, NULL, "%.100s is larger than %zu bytes", name, max);
+		return reject_text(&scan, NULL, "%.100s is larger than %zu bytes", name, max);
 	if (strncmp(text, "\xef\xbb\xbf", 3) == 0)
-		return refuse(
+		return reject_text(
 			&scan, text,
 			"the file begins with a byte order mark. Save it as UTF-8 without one");
-	if (check_includes(&scan) < 0)
+	if (reject_includes(&scan) < 0)
 		return -EINVAL;
 	for (const char *at = text, *end; *at; at = end) {
-		end = conftext_behind(at);
+		end = conftext_token_end(at);
 		if (check_token(&scan, at, end) < 0)
 			return -EINVAL;
 	}

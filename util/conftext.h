@@ -16,14 +16,14 @@
 
 struct conftext_problem {
 	unsigned int line; /* 0: of no line */
-	char why[160];
+	char errmsg[160];
 };
 
 /* `name` stands in messages; `max`: bytes it may have. -EINVAL: *problem is the first one. */
-_must_check_ int conftext_check(const char *name, const char *text, size_t max,
+_must_check_ int conftext_precheck(const char *name, const char *text, size_t max,
 				struct conftext_problem *problem);
 /* Where the token ends that begins at `at`, which is not the end of the text: a comment, string,
  * name, number, or any one character. NULL: a comment or string is not closed. */
-const char *conftext_behind(const char *at);
+const char *conftext_token_end(const char *at);
 
 #endif

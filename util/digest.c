@@ -26,15 +26,15 @@ void digest_hmac(const void *key, size_t key_n, const void *data, size_t n,
 	explicit_bzero(&hmac, sizeof hmac);
 }
 
-void digest_expand(const uint8_t key[DIGEST_BYTES], const char *const *words,
+void digest_derive_key(const uint8_t key[DIGEST_BYTES], const char *const *labels,
 		   uint8_t ret[DIGEST_BYTES])
 {
 	struct hmac_sha256_ctx hmac;
 	const uint8_t block = 1;
 
 	hmac_sha256_set_key(&hmac, DIGEST_BYTES, key);
-	for (; *words; words++)
-		hmac_sha256_update(&hmac, strlen(*words) + 1, (const uint8_t *)*words);
+	for (; *labels; labels++)
+		hmac_sha256_update(&hmac, strlen(*labels) + 1, (const uint8_t *)*labels);
 	hmac_sha256_update(&hmac, sizeof block, &block);
 	hmac_sha256_digest(&hmac, DIGEST_BYTES, ret);
 	explicit_bzero(&hmac, sizeof hmac);

@@ -16,7 +16,7 @@ void digest_hmac(const void *key, size_t key_n, const void *data, size_t n,
  * HKDF-Expand (RFC 5869) of one block: a key of its own for what `words` name. Each counts with its
  * NUL, so that no two lists are the same; a NULL ends them.
  */
-void digest_expand(const uint8_t key[DIGEST_BYTES], const char *const *words,
+void digest_derive_key(const uint8_t key[DIGEST_BYTES], const char *const *labels,
 		   uint8_t ret[DIGEST_BYTES]);
 /* In a time that does not tell where two secrets differ. */
 _Bool digest_equal(const void *a, const void *b, size_t n);

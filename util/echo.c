@@ -20,7 +20,7 @@
 #define PROTOCOL_ICMP	1
 
 /* RFC 1071, over big-endian words; 0 over data with a right checksum in it. */
-static uint16_t checksum(const uint8_t *data, size_t n)
+static uint16_t internet_checksum(const uint8_t *data, size_t n)
 {
 	uint32_t sum = 0;
 
@@ -33,7 +33,7 @@ static uint16_t checksum(const uint8_t *data, size_t n)
 	return (uint16_t)~sum;
 }
 
-static void echo_put(const struct echo *echo, uint8_t type, uint16_t sum, uint8_t ret[ECHO_SIZE])
+static void encode_echo_packet(const struct echo *echo, uint8_t type, uint16_t sum, uint8_t ret[ECHO_SIZE])
 {
 	struct codec w = codec_writer(ret, ECHO_SIZE);
 
@@ -46,11 +46,11 @@ static void echo_put(const struct echo *echo, uint8_t type, uint16_t sum, uint8_
 	codec_put_u64(&w, echo->cookie);
 }
 
-void echo_build(const struct echo *echo, bool v6, uint8_t ret[ECHO_SIZE])
+void echo_build_request(const struct echo *echo, bool v6, uint8_t ret[ECHO_SIZE])
 {
-	echo_put(echo, v6 ? ECHO_REQUEST_V6 : ECHO_REQUEST, 0, ret);
+	encode_echo_packet(echo, v6 ? ECHO_REQUEST_V6 : ECHO_REQUEST, 0, ret);
 	if (!v6)
-		echo_put(echo, ECHO_REQUEST, checksum(ret, ECHO_SIZE), ret);
+		encode_echo_packet(echo, ECHO_REQUEST, internet_checksum(ret, ECHO_SIZE), ret);
 }
 
 /* Bytes of the IP header, 0: it is none of an ICMP packet. */
@@ -64,7 +64,7 @@ static size_t ip_header_size(const uint8_t *data, size_t n)
 	return size >= 20 && size <= n ? size : 0;
 }
 
-int echo_parse(const uint8_t *data, size_t n, bool v6, bool ip_header, struct echo *ret)
+int echo_parse_reply(const uint8_t *data, size_t n, bool v6, bool ip_header, struct echo *ret)
 {
 	struct codec r;
 	struct echo echo = {0};
@@ -76,7 +76,7 @@ int echo_parse(const uint8_t *data, size_t n, bool v6, bool ip_header, struct ec
 		if (skip == 0)
 			return -EBADMSG;
 	}
-	if (n - skip < ECHO_SIZE || (!v6 && checksum(data + skip, n - skip) != 0))
+	if (n - skip < ECHO_SIZE || (!v6 && internet_checksum(data + skip, n - skip) != 0))
 		return -EBADMSG;
 	r = codec_reader(data + skip, n - skip);
 	type = codec_get_u8(&r);
@@ -95,7 +95,7 @@ int echo_parse(const uint8_t *data, size_t n, bool v6, bool ip_header, struct ec
 /* ---- sockets ---- */
 
 /* Without a filter a raw socket would get every ICMP packet of the machine. */
-static int filter_replies(const struct echo_socket *s)
+static int set_reply_filter(const struct echo_socket *s)
 {
 	struct icmp_filter v4 = {.data = ~(1U << ICMP_ECHOREPLY)};
 	struct icmp6_filter v6;
@@ -107,7 +107,7 @@ static int filter_replies(const struct echo_socket *s)
 	return setsockopt(s->fd, IPPROTO_ICMPV6, ICMP6_FILTER, &v6, sizeof v6) < 0 ? -errno : 0;
 }
 
-int echo_open(bool v6, struct echo_socket *ret)
+int echo_open_socket(bool v6, struct echo_socket *ret)
 {
 	int family = v6 ? AF_INET6 : AF_INET, protocol = v6 ? (int)IPPROTO_ICMPV6 : IPPROTO_ICMP;
 	const int flags = SOCK_CLOEXEC | SOCK_NONBLOCK;
@@ -122,7 +122,7 @@ int echo_open(bool v6, struct echo_socket *ret)
 	if (ret->fd < 0)
 		return -errno;
 	if (ret->raw)
-		r = filter_replies(ret);
+		r = set_reply_filter(ret);
 	if (r < 0) {
 		(void)close(ret->fd);
 		ret->fd = -1;
@@ -130,20 +130,20 @@ int echo_open(bool v6, struct echo_socket *ret)
 	return r;
 }
 
-int echo_ask(const struct echo_socket *s, const struct sockaddr_storage *to,
+int echo_send_request(const struct echo_socket *s, const struct sockaddr_storage *to,
 	     const struct echo *echo)
 {
 	int flags = MSG_DONTWAIT | (echo->confirm ? MSG_CONFIRM : 0);
 	socklen_t size = address_size(to);
 	uint8_t packet[ECHO_SIZE];
 
-	echo_build(echo, s->v6, packet);
+	echo_build_request(echo, s->v6, packet);
 	if (sendto(s->fd, packet, sizeof packet, flags, (const struct sockaddr *)to, size) < 0)
 		return -errno;
 	return 0;
 }
 
-int echo_answer(const struct echo_socket *s, struct sockaddr_storage *ret_from, struct echo *ret)
+int echo_receive_reply(const struct echo_socket *s, struct sockaddr_storage *ret_from, struct echo *ret)
 {
 	socklen_t size = sizeof *ret_from;
 	uint8_t data[256];
@@ -153,5 +153,5 @@ int echo_answer(const struct echo_socket *s, struct sockaddr_storage *ret_from, 
 	if (n < 0 && errno == EAGAIN)
 		return -EAGAIN;
 	/* an error that an earlier packet met: that one is not answered */
-	return n >= 0 && echo_parse(data, (size_t)n, s->v6, s->raw && !s->v6, ret) >= 0;
+	return n >= 0 && echo_parse_reply(data, (size_t)n, s->v6, s->raw && !s->v6, ret) >= 0;
 }

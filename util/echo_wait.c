@@ -9,19 +9,19 @@
 
 #define TRIES	    3
 #define TRY_MS	    400
-#define SHARE_OF    20 /* questions, */
-#define SHARE_WAITS 4  /* and so many times as long as between two of them for late answers */
+#define SAMPLE_REQUESTS    20 /* questions, */
+#define SAMPLE_EXTRA_INTERVALS 4  /* and so many times as long as between two of them for late answers */
 
-static bool answers_now(const struct echo_socket *s, uint64_t cookie)
+static bool wait_for_reply(const struct echo_socket *s, uint64_t cookie)
 {
-	ha_time end = ha_time_add(clock_boot(), TRY_MS * USEC_PER_MSEC);
+	ha_time end = ha_time_add(clock_boottime(), TRY_MS * USEC_PER_MSEC);
 	struct pollfd ready = {.fd = s->fd, .events = POLLIN};
 	struct sockaddr_storage from;
 	struct echo echo;
 
 	for (;;) {
-		uint64_t left = ha_time_since(end, clock_boot());
-		int r = echo_answer(s, &from, &echo);
+		uint64_t left = ha_time_since(end, clock_boottime());
+		int r = echo_receive_reply(s, &from, &echo);
 
 		if (r > 0 && echo.cookie == cookie)
 			return true;
@@ -32,25 +32,25 @@ static bool answers_now(const struct echo_socket *s, uint64_t cookie)
 	}
 }
 
-bool echo_answers(const struct sockaddr_storage *to)
+bool echo_is_reachable(const struct sockaddr_storage *to)
 {
 	struct echo echo = {.id = (uint16_t)getpid()};
 	struct echo_socket s;
 	bool good = false;
 
 	if (getrandom(&echo.cookie, sizeof echo.cookie, 0) < 0 ||
-	    echo_open(to->ss_family == AF_INET6, &s) < 0)
+	    echo_open_socket(to->ss_family == AF_INET6, &s) < 0)
 		return true;
 	for (int i = 0; i < TRIES && !good; i++) {
 		echo.sequence++;
-		if (echo_ask(&s, to, &echo) >= 0)
-			good = answers_now(&s, echo.cookie);
+		if (echo_send_request(&s, to, &echo) >= 0)
+			good = wait_for_reply(&s, echo.cookie);
 	}
 	(void)close(s.fd);
 	return good;
 }
 
-unsigned int echo_percent(const struct sockaddr_storage *to, unsigned int every_ms)
+unsigned int echo_measure_reply_rate(const struct sockaddr_storage *to, unsigned int every_ms)
 {
 	struct echo echo = {.id = (uint16_t)getpid()}, answer;
 	unsigned int answered = 0;
@@ -59,16 +59,16 @@ unsigned int echo_percent(const struct sockaddr_storage *to, unsigned int every_
 	int r;
 
 	if (getrandom(&echo.cookie, sizeof echo.cookie, 0) < 0 ||
-	    echo_open(to->ss_family == AF_INET6, &s) < 0)
+	    echo_open_socket(to->ss_family == AF_INET6, &s) < 0)
 		return 100;
-	for (int i = 0; i < SHARE_OF + SHARE_WAITS; i++) {
+	for (int i = 0; i < SAMPLE_REQUESTS + SAMPLE_EXTRA_INTERVALS; i++) {
 		echo.sequence++;
-		if (i < SHARE_OF)
-			(void)!echo_ask(&s, to, &echo); /* no route: that is silence */
+		if (i < SAMPLE_REQUESTS)
+			(void)!echo_send_request(&s, to, &echo); /* no route: that is silence */
 		(void)poll(NULL, 0, (int)every_ms);
-		while ((r = echo_answer(&s, &from, &answer)) != -EAGAIN)
+		while ((r = echo_receive_reply(&s, &from, &answer)) != -EAGAIN)
 			answered += r > 0 && answer.cookie == echo.cookie;
 	}
 	(void)close(s.fd);
-	return answered < SHARE_OF ? answered * 100 / SHARE_OF : 100;
+	return answered < SAMPLE_REQUESTS ? answered * 100 / SAMPLE_REQUESTS : 100;
 }

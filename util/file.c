@@ -43,7 +43,7 @@ int file_read_all(int fd, size_t max, char **ret_text, size_t *ret_n)
 }
 
 /* Takes over `file`, the result of open(). */
-static int load(int file, size_t max, char **ret_text, size_t *ret_n, mode_t *ret_mode)
+static int read_and_close(int file, size_t max, char **ret_text, size_t *ret_n, mode_t *ret_mode)
 {
 	_cleanup_close_ int fd = file;
 	struct stat st;
@@ -57,15 +57,15 @@ static int load(int file, size_t max, char **ret_text, size_t *ret_n, mode_t *re
 
 int file_load(const char *path, size_t max, char **ret_text, size_t *ret_n, mode_t *ret_mode)
 {
-	return load(open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), max, ret_text, ret_n, ret_mode);
+	return read_and_close(open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), max, ret_text, ret_n, ret_mode);
 }
 
 int file_load_input(const char *path, size_t max, char **ret_text, size_t *ret_n, mode_t *ret_mode)
 {
-	return load(open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY), max, ret_text, ret_n, ret_mode);
+	return read_and_close(open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY), max, ret_text, ret_n, ret_mode);
 }
 
-bool file_line(const char *path, char *ret, size_t size)
+bool file_read_line(const char *path, char *ret, size_t size)
 {
 	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
 	ssize_t n = fd < 0 ? -1 : read(fd, ret, size - 1);
@@ -94,7 +94,7 @@ int file_write_all(int fd, const void *data, size_t n)
 	return 0;
 }
 
-int file_in_memory(const char *name, const void *data, size_t n)
+int file_create_memfd(const char *name, const void *data, size_t n)
 {
 	_cleanup_close_ int fd = memfd_create(name, MFD_CLOEXEC);
 	int r;
@@ -107,18 +107,18 @@ int file_in_memory(const char *name, const void *data, size_t n)
 	return lseek(fd, 0, SEEK_SET) < 0 ? -errno : TAKE_FD(fd);
 }
 
-int file_sync_folder(const char *path)
+int file_sync_parent_dir(const char *path)
 {
-	char folder[PATH_MAX];
+	char dir[PATH_MAX];
 	_cleanup_close_ int fd = -1;
 	char *slash;
 
-	if (snprintf(folder, sizeof folder, "%s", path) >= (int)sizeof folder)
+	if (snprintf(dir, sizeof dir, "%s", path) >= (int)sizeof dir)
 		return -ENAMETOOLONG;
-	slash = strrchr(folder, '/');
+	slash = strrchr(dir, '/');
 	if (slash)
-		slash[slash == folder ? 1 : 0] = '\0';
-	fd = open(slash ? folder : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+		slash[slash == dir ? 1 : 0] = '\0';
+	fd = open(slash ? dir : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0 || fsync(fd) < 0)
 		return -errno;
 	return 0;
@@ -127,13 +127,13 @@ int file_sync_folder(const char *path)
 /* ---- replacing ---- */
 
 /* What the new file gets from the old one, if there is one. */
-struct looks {
+struct file_attrs {
 	mode_t mode;
 	uid_t uid;
 	gid_t gid;
 };
 
-static int write_new(const char *path, const char *text, size_t n, const struct looks *looks)
+static int write_temp_file(const char *path, const char *text, size_t n, const struct file_attrs *attrs)
 {
 	_cleanup_close_ int fd = -1;
 	int r;
@@ -143,9 +143,9 @@ static int write_new(const char *path, const char *text, size_t n, const struct 
 	if (fd < 0)
 		return -errno;
 	r = file_write_all(fd, text, n);
-	if (r >= 0 && fchown(fd, looks->uid, looks->gid) < 0)
+	if (r >= 0 && fchown(fd, attrs->uid, attrs->gid) < 0)
 		r = -errno;
-	if (r >= 0 && fchmod(fd, looks->mode) < 0)
+	if (r >= 0 && fchmod(fd, attrs->mode) < 0)
 		r = -errno;
 	if (r >= 0 && fsync(fd) < 0)
 		r = -errno;
@@ -154,18 +154,18 @@ static int write_new(const char *path, const char *text, size_t n, const struct 
 	return r;
 }
 
-int file_put(const char *path, const char *text, size_t n, const char *previous)
+int file_write_atomic(const char *path, const char *text, size_t n, const char *previous)
 {
-	struct looks looks = {.mode = 0600, .uid = geteuid(), .gid = getegid()};
-	char fresh[PATH_MAX];
+	struct file_attrs attrs = {.mode = 0600, .uid = geteuid(), .gid = getegid()};
+	char temp_path[PATH_MAX];
 	struct stat st;
 	int r;
 
-	if (snprintf(fresh, sizeof fresh, "%s.new", path) >= (int)sizeof fresh)
+	if (snprintf(temp_path, sizeof temp_path, "%s.new", path) >= (int)sizeof temp_path)
 		return -ENAMETOOLONG;
 	if (stat(path, &st) >= 0)
-		looks = (struct looks){st.st_mode & 07777, st.st_uid, st.st_gid};
-	r = write_new(fresh, text, n, &looks);
+		attrs = (struct file_attrs){st.st_mode & 07777, st.st_uid, st.st_gid};
+	r = write_temp_file(temp_path, text, n, &attrs);
 	if (r < 0)
 		return r;
 	if (previous) {
@@ -173,45 +173,45 @@ int file_put(const char *path, const char *text, size_t n, const char *previous)
 		if (link(path, previous) < 0 && errno != ENOENT)
 			r = -errno;
 	}
-	if (r >= 0 && rename(fresh, path) < 0)
+	if (r >= 0 && rename(temp_path, path) < 0)
 		r = -errno;
 	if (r < 0) {
-		(void)unlink(fresh);
+		(void)unlink(temp_path);
 		return r;
 	}
-	return file_sync_folder(path);
+	return file_sync_parent_dir(path);
 }
 
 /* Behind a symbolic link the file itself is replaced. */
-static int find_file(const char *given, char path[PATH_MAX], char previous[PATH_MAX])
+static int resolve_replace_paths(const char *name, char path[PATH_MAX], char previous[PATH_MAX])
 {
-	if (!realpath(given, path)) {
+	if (!realpath(name, path)) {
 		if (errno != ENOENT)
 			return -errno;
-		if (snprintf(path, PATH_MAX, "%s", given) >= PATH_MAX)
+		if (snprintf(path, PATH_MAX, "%s", name) >= PATH_MAX)
 			return -ENAMETOOLONG;
 	}
 	return snprintf(previous, PATH_MAX, "%s.previous", path) >= PATH_MAX ? -ENAMETOOLONG : 0;
 }
 
-int file_replace(const char *path, const char *text, size_t n)
+int file_replace_with_backup(const char *path, const char *text, size_t n)
 {
 	char real[PATH_MAX], previous[PATH_MAX];
-	int r = find_file(path, real, previous);
+	int r = resolve_replace_paths(path, real, previous);
 
-	return r < 0 ? r : file_put(real, text, n, previous);
+	return r < 0 ? r : file_write_atomic(real, text, n, previous);
 }
 
 /* ---- descriptors ---- */
 
 union control {
-	struct cmsghdr head;
-	char bytes[CMSG_SPACE(sizeof((struct file_parcel *)NULL)->fd)];
+	struct cmsghdr header;
+	char bytes[CMSG_SPACE(sizeof((struct passed_fds *)NULL)->fd)];
 };
 
-int file_send(int socket, const void *data, size_t n, struct file_parcel parcel)
+int file_send_with_fds(int socket, const void *data, size_t n, struct passed_fds fds)
 {
-	const size_t bytes = parcel.n * sizeof *parcel.fd;
+	const size_t bytes = fds.n * sizeof *fds.fd;
 	union control control = {.bytes = {0}};
 	struct iovec part = {(void *)(uintptr_t)data, n};
 	const struct msghdr message = {.msg_iov = &part,
@@ -219,13 +219,13 @@ int file_send(int socket, const void *data, size_t n, struct file_parcel parcel)
 				       .msg_control = &control,
 				       .msg_controllen = bytes ? CMSG_SPACE(bytes) : 0};
 
-	control.head = (struct cmsghdr){
+	control.header = (struct cmsghdr){
 		.cmsg_len = CMSG_LEN(bytes), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
-	memcpy(CMSG_DATA(&control.head), parcel.fd, bytes);
+	memcpy(CMSG_DATA(&control.header), fds.fd, bytes);
 	return sendmsg(socket, &message, MSG_NOSIGNAL | MSG_DONTWAIT) < 0 ? -errno : 0;
 }
 
-ssize_t file_receive(int socket, void *data, size_t size, int flags, struct file_parcel *ret)
+ssize_t file_receive_with_fds(int socket, void *data, size_t size, int flags, struct passed_fds *ret)
 {
 	union control control;
 	struct iovec part = {data, size};
@@ -234,19 +234,19 @@ ssize_t file_receive(int socket, void *data, size_t size, int flags, struct file
 				 .msg_control = &control,
 				 .msg_controllen = CMSG_LEN(sizeof ret->fd)};
 	ssize_t n = recvmsg(socket, &message, flags | MSG_CMSG_CLOEXEC);
-	const struct cmsghdr *head = n > 0 ? CMSG_FIRSTHDR(&message) : NULL;
+	const struct cmsghdr *cmsg = n > 0 ? CMSG_FIRSTHDR(&message) : NULL;
 
 	ret->n = 0;
-	if (head && head->cmsg_level == SOL_SOCKET && head->cmsg_type == SCM_RIGHTS) {
-		size_t bytes = head->cmsg_len - CMSG_LEN(0);
+	if (cmsg && cmsg->cmsg_level == SOL_SOCKET && cmsg->cmsg_type == SCM_RIGHTS) {
+		size_t bytes = cmsg->cmsg_len - CMSG_LEN(0);
 
 		ret->n = (unsigned int)(bytes / sizeof *ret->fd); /* no more fit */
-		memcpy(ret->fd, CMSG_DATA(head), bytes);
+		memcpy(ret->fd, CMSG_DATA(cmsg), bytes);
 	}
 	return n;
 }
 
-int file_open_standard(void)
+int file_ensure_stdio_open(void)
 {
 	int fd;
 

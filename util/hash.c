@@ -30,20 +30,20 @@ uint64_t hash64_u64(uint64_t hash, uint64_t v)
  * Eight bytes at a time: a state slot has 80 KiB, and each promise writes one. Row 0 is the usual
  * table of bytes; entry i of row k is entry i of row k - 1 with one more byte of zeros behind it.
  */
-static uint32_t table[8][256];
+static uint32_t crc_table[8][256];
 
-static __attribute__((constructor)) void make_table(void)
+static __attribute__((constructor)) void init_crc32c_table(void)
 {
 	for (uint32_t i = 0; i < 256; i++) {
 		uint32_t crc = i;
 
 		for (int bit = 0; bit < 8; bit++)
 			crc = crc >> 1 ^ (crc & 1 ? POLYNOMIAL : 0);
-		table[0][i] = crc;
+		crc_table[0][i] = crc;
 	}
 	for (size_t k = 1; k < 8; k++)
 		for (size_t i = 0; i < 256; i++)
-			table[k][i] = table[k - 1][i] >> 8 ^ table[0][table[k - 1][i] & 0xff];
+			crc_table[k][i] = crc_table[k - 1][i] >> 8 ^ crc_table[0][crc_table[k - 1][i] & 0xff];
 }
 
 uint32_t crc32c(uint32_t crc, const void *data, size_t n)
@@ -57,11 +57,11 @@ uint32_t crc32c(uint32_t crc, const void *data, size_t n)
 		memcpy(&v, p, sizeof v);
 		v = le64toh(v) ^ crc;
 		/* no loop: gcc -O2 leaves it as it is, and that is half as fast */
-		crc = table[7][v & 0xff] ^ table[6][v >> 8 & 0xff] ^ table[5][v >> 16 & 0xff] ^
-		      table[4][v >> 24 & 0xff] ^ table[3][v >> 32 & 0xff] ^
-		      table[2][v >> 40 & 0xff] ^ table[1][v >> 48 & 0xff] ^ table[0][v >> 56];
+		crc = crc_table[7][v & 0xff] ^ crc_table[6][v >> 8 & 0xff] ^ crc_table[5][v >> 16 & 0xff] ^
+		      crc_table[4][v >> 24 & 0xff] ^ crc_table[3][v >> 32 & 0xff] ^
+		      crc_table[2][v >> 40 & 0xff] ^ crc_table[1][v >> 48 & 0xff] ^ crc_table[0][v >> 56];
 	}
 	for (; n > 0; n--, p++)
-		crc = crc >> 8 ^ table[0][(crc ^ *p) & 0xff];
+		crc = crc >> 8 ^ crc_table[0][(crc ^ *p) & 0xff];
 	return ~crc;
 }

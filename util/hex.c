@@ -7,7 +7,7 @@
 
 static const char digits[] = "0123456789abcdef";
 
-void hex_write(const void *data, size_t n, char *ret)
+void hex_encode(const void *data, size_t n, char *ret)
 {
 	const uint8_t *bytes = data;
 
@@ -18,7 +18,7 @@ void hex_write(const void *data, size_t n, char *ret)
 	ret[2 * n] = '\0';
 }
 
-int hex_read(const char *text, size_t n, void *ret)
+int hex_decode(const char *text, size_t n, void *ret)
 {
 	uint8_t *bytes = ret;
 

@@ -9,8 +9,8 @@
 #include <stddef.h>
 
 /* `ret` has room for 2 * n + 1. */
-void hex_write(const void *data, size_t n, char *ret);
+void hex_encode(const void *data, size_t n, char *ret);
 /* `n` bytes out of just so many digits. -EINVAL. */
-_must_check_ int hex_read(const char *text, size_t n, void *ret);
+_must_check_ int hex_decode(const char *text, size_t n, void *ret);
 
 #endif

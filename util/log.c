@@ -29,14 +29,14 @@ void log_set_output(FILE *out)
 }
 
 /* A reader of our standard error that hangs must not hang us: what has no room is dropped. */
-static _Bool error_has_room(void)
+static _Bool is_stderr_writable(void)
 {
 	struct pollfd p = {.fd = STDERR_FILENO, .events = POLLOUT};
 
 	return poll(&p, 1, 0) <= 0 ? 0 : (p.revents & POLLOUT) != 0;
 }
 
-static void write_line(enum log_level level, const char *line)
+static void write_log_line(enum log_level level, const char *line)
 {
 	if (output)
 		(void)fprintf(output, "%s: %s\n", program_name, line);
@@ -46,7 +46,7 @@ static void write_line(enum log_level level, const char *line)
 		(void)fprintf(stderr, "<%d>%s\n", (int)level, line);
 }
 
-static void count_dropped(void)
+static void count_dropped_line(void)
 {
 	dropped = dropped_by == getpid() ? dropped + 1 : 1;
 	dropped_by = getpid();
@@ -56,17 +56,17 @@ void log_report_dropped(void)
 {
 	char line[96];
 
-	if (dropped == 0 || output || !error_has_room())
+	if (dropped == 0 || output || !is_stderr_writable())
 		return;
 	(void)snprintf(line, sizeof line,
 		       "%lu log line%s dropped because the log was not read fast enough", dropped,
 		       dropped == 1 ? " was" : "s were");
 	if (dropped_by == getpid())
-		write_line(LOG_LEVEL_WARNING, line);
+		write_log_line(LOG_LEVEL_WARNING, line);
 	dropped = 0;
 }
 
-void log_at(enum log_level level, const char *format, ...)
+void log_at_level(enum log_level level, const char *format, ...)
 {
 	char text[1024], line[sizeof text];
 	va_list ap;
@@ -79,14 +79,14 @@ void log_at(enum log_level level, const char *format, ...)
 	va_end(ap);
 	/* Text that somebody has sent cannot end the line and begin one of its own. */
 	if (n > 0)
-		(void)utf8_clean(line, sizeof line, text, strlen(text));
+		(void)utf8_sanitize(line, sizeof line, text, strlen(text));
 	else
 		line[0] = '\0';
 	log_report_dropped();
-	if (n < 0 || (!output && !error_has_room()))
-		count_dropped();
+	if (n < 0 || (!output && !is_stderr_writable()))
+		count_dropped_line();
 	else
-		write_line(level, line);
+		write_log_line(level, line);
 }
 
 _Bool log_ratelimit(struct log_ratelimit *limit, unsigned long long now_us,

@@ -34,13 +34,13 @@ void log_set_output(FILE *out);
  * does this before each line; a daemon also calls it periodically. */
 void log_report_dropped(void);
 
-void log_at(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void log_at_level(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-#define log_err(...)	 log_at(LOG_LEVEL_ERR, __VA_ARGS__)
-#define log_warning(...) log_at(LOG_LEVEL_WARNING, __VA_ARGS__)
-#define log_notice(...)	 log_at(LOG_LEVEL_NOTICE, __VA_ARGS__)
-#define log_info(...)	 log_at(LOG_LEVEL_INFO, __VA_ARGS__)
-#define log_debug(...)	 log_at(LOG_LEVEL_DEBUG, __VA_ARGS__)
+#define log_err(...)	 log_at_level(LOG_LEVEL_ERR, __VA_ARGS__)
+#define log_warning(...) log_at_level(LOG_LEVEL_WARNING, __VA_ARGS__)
+#define log_notice(...)	 log_at_level(LOG_LEVEL_NOTICE, __VA_ARGS__)
+#define log_info(...)	 log_at_level(LOG_LEVEL_INFO, __VA_ARGS__)
+#define log_debug(...)	 log_at_level(LOG_LEVEL_DEBUG, __VA_ARGS__)
 
 /*
  * Token bucket for lines that a stranger can cause. Returns true when the caller may log;

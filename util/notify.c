@@ -22,7 +22,7 @@ struct notify {
 };
 
 /* A datagram socket connected to a path; a leading '@' means the abstract namespace. */
-static int connect_to(const char *path)
+static int connect_unix_dgram(const char *path)
 {
 	_cleanup_close_ int fd = -1;
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -48,8 +48,8 @@ int notify_new(struct notify **ret)
 
 	if (!notify)
 		return -ENOMEM;
-	notify->manager = connect_to(getenv("NOTIFY_SOCKET"));
-	notify->journal = connect_to(JOURNAL_SOCKET);
+	notify->manager = connect_unix_dgram(getenv("NOTIFY_SOCKET"));
+	notify->journal = connect_unix_dgram(JOURNAL_SOCKET);
 	*ret = notify;
 	return 0;
 }
@@ -66,12 +66,12 @@ struct notify *notify_free(struct notify *notify)
 	return NULL;
 }
 
-bool notify_is_heard(const struct notify *notify)
+bool notify_has_service_manager(const struct notify *notify)
 {
 	return notify->manager >= 0;
 }
 
-void notify_manager(struct notify *notify, const char *format, ...)
+void notify_service_manager(struct notify *notify, const char *format, ...)
 {
 	char text[MANAGER_TEXT_SIZE];
 	va_list ap;
@@ -89,17 +89,17 @@ void notify_manager(struct notify *notify, const char *format, ...)
 		return;
 }
 
-void notify_manager_fd(struct notify *notify, const char *text, int fd)
+void notify_service_manager_fd(struct notify *notify, const char *text, int fd)
 {
-	const struct file_parcel parcel = {1, {fd}};
-	int r = notify->manager < 0 ? 0 : file_send(notify->manager, text, strlen(text), parcel);
+	const struct passed_fds fds = {1, {fd}};
+	int r = notify->manager < 0 ? 0 : file_send_with_fds(notify->manager, text, strlen(text), fds);
 
 	if (r < 0)
 		log_warning("cannot pass a descriptor to systemd: %s", strerror(-r));
 }
 
 /* The journal's native format: NAME=value for one line, else NAME, a length and the bytes. */
-static void put_field(struct codec *w, const struct notify_field *field)
+static void encode_journal_field(struct codec *w, const struct notify_field *field)
 {
 	size_t n = strlen(field->value);
 	uint64_t length = htole64(n);
@@ -122,13 +122,13 @@ int notify_journal(struct notify *notify, const struct notify_field *fields, siz
 
 	/* It may have been restarted, or have come after us. */
 	if (notify->journal < 0)
-		notify->journal = connect_to(JOURNAL_SOCKET);
+		notify->journal = connect_unix_dgram(JOURNAL_SOCKET);
 	if (notify->journal < 0)
 		return -ENOTCONN;
 	for (size_t i = 0; i < n; i++)
 		if (fields[i].value)
-			put_field(&w, &fields[i]);
-	if (w.bad)
+			encode_journal_field(&w, &fields[i]);
+	if (w.failed)
 		return -EMSGSIZE;
 	if (send(notify->journal, entry, (size_t)(w.at - entry), MSG_NOSIGNAL | MSG_DONTWAIT) >= 0)
 		return 0;

@@ -20,14 +20,14 @@ _must_check_ int notify_new(struct notify **ret);
 struct notify *notify_free(struct notify *notify);
 
 /* To the service manager: "READY=1", "STATUS=..." lines. */
-void notify_manager(struct notify *notify, const char *format, ...)
+void notify_service_manager(struct notify *notify, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 
 /* There is a service manager that hears it. */
-bool notify_is_heard(const struct notify *notify);
+bool notify_has_service_manager(const struct notify *notify);
 
 /* As notify_manager(), with a descriptor, which stays ours. */
-void notify_manager_fd(struct notify *notify, const char *text, int fd);
+void notify_service_manager_fd(struct notify *notify, const char *text, int fd);
 
 struct notify_field {
 	const char *name;

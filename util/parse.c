@@ -79,7 +79,7 @@ static int read_thousandths(const char **s, uint64_t *ret_value)
 	return 0;
 }
 
-static const struct unit *find_unit(const char *name)
+static const struct unit *find_duration_unit(const char *name)
 {
 	for (size_t i = 0; i < sizeof units / sizeof *units; i++)
 		if (strcmp(units[i].name, name) == 0)
@@ -90,8 +90,8 @@ static const struct unit *find_unit(const char *name)
 int parse_duration_us(const char *s, uint64_t *ret_us)
 {
 	const struct unit *unit;
-	uint64_t whole = 0, thousandths = 0, part;
-	int r = read_digits(&s, &whole);
+	uint64_t integer = 0, thousandths = 0, part;
+	int r = read_digits(&s, &integer);
 
 	if (r < 0)
 		return r;
@@ -100,21 +100,21 @@ int parse_duration_us(const char *s, uint64_t *ret_us)
 		return r;
 	while (*s == ' ')
 		s++;
-	if (*s == '\0' && whole == 0 && thousandths == 0) {
+	if (*s == '\0' && integer == 0 && thousandths == 0) {
 		*ret_us = 0;
 		return 0;
 	}
-	unit = find_unit(s);
+	unit = find_duration_unit(s);
 	if (!unit)
 		return -EINVAL;
-	if (whole > DURATION_MAX_US / unit->us)
+	if (integer > DURATION_MAX_US / unit->us)
 		return -ERANGE;
 	part = thousandths * unit->us;
 	if (part % 1000)
 		return -EINVAL;
-	if (whole * unit->us + part / 1000 > DURATION_MAX_US)
+	if (integer * unit->us + part / 1000 > DURATION_MAX_US)
 		return -ERANGE;
-	*ret_us = whole * unit->us + part / 1000;
+	*ret_us = integer * unit->us + part / 1000;
 	return 0;
 }
 
@@ -175,8 +175,8 @@ static const struct {
 
 int parse_size(const char *s, uint64_t *ret_bytes)
 {
-	uint64_t whole = 0, thousandths = 0;
-	int r = read_digits(&s, &whole);
+	uint64_t integer = 0, thousandths = 0;
+	int r = read_digits(&s, &integer);
 
 	if (r >= 0)
 		r = read_thousandths(&s, &thousandths);
@@ -187,9 +187,9 @@ int parse_size(const char *s, uint64_t *ret_bytes)
 	for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
 		if (strcmp(s, sizes[i].name) != 0)
 			continue;
-		if (whole >= (1ULL << 62) / sizes[i].bytes)
+		if (integer >= (1ULL << 62) / sizes[i].bytes)
 			return -ERANGE;
-		*ret_bytes = whole * sizes[i].bytes + thousandths * sizes[i].bytes / 1000;
+		*ret_bytes = integer * sizes[i].bytes + thousandths * sizes[i].bytes / 1000;
 		return 0;
 	}
 	return -EINVAL;
@@ -205,7 +205,7 @@ char *format_size(char buf[SIZE_STRLEN], uint64_t bytes)
 	return buf;
 }
 
-int parse_name(const char *s)
+int parse_object_name(const char *s)
 {
 	static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 				      "0123456789_-.";

@@ -38,6 +38,6 @@ char *format_size(char buf[SIZE_STRLEN], uint64_t bytes);
  * A name for a node, group, resource or monitor: 1..31 of A-Z a-z 0-9 _ - . and not starting
  * with '-' or '.'. Returns 0 or -EINVAL.
  */
-_must_check_ int parse_name(const char *s);
+_must_check_ int parse_object_name(const char *s);
 
 #endif

@@ -15,61 +15,61 @@
 
 /* A line of /proc/net/udp and its like. The words of the address are printed as the processor has
  * them in memory. */
-struct row {
+struct socket_entry {
 	uint32_t address[4];
 	size_t n; /* words */
 	unsigned long port, state, uid, inode;
 };
 
 /* "0100007F:1CF2": eight digits a word, then the port. */
-static void read_address(const char *text, struct row *row)
+static void parse_proc_address(const char *text, struct socket_entry *entry)
 {
 	const char *colon = strchr(text, ':');
 	char word[9] = "";
 
-	for (; colon && row->n < 4 && colon - text >= 8; text += 8) {
+	for (; colon && entry->n < 4 && colon - text >= 8; text += 8) {
 		memcpy(word, text, 8);
-		row->address[row->n++] = (uint32_t)strtoul(word, NULL, 16);
+		entry->address[entry->n++] = (uint32_t)strtoul(word, NULL, 16);
 	}
-	row->port = colon ? strtoul(colon + 1, NULL, 16) : 0;
+	entry->port = colon ? strtoul(colon + 1, NULL, 16) : 0;
 }
 
 /* The line is cut into its words. Of the headline nothing is a number, so its port is 0. */
-static struct row read_row(char *line)
+static struct socket_entry parse_socket_entry(char *line)
 {
 	enum { LOCAL = 1, STATE = 3, UID = 7, INODE = 9 };
-	struct row row = {0};
+	struct socket_entry entry = {0};
 	char *save = NULL;
 	int i = 0;
 
 	for (char *s = strtok_r(line, " ", &save); s; s = strtok_r(NULL, " ", &save), i++)
 		if (i == LOCAL)
-			read_address(s, &row);
+			parse_proc_address(s, &entry);
 		else if (i == STATE)
-			row.state = strtoul(s, NULL, 16);
+			entry.state = strtoul(s, NULL, 16);
 		else if (i == UID)
-			row.uid = strtoul(s, NULL, 10);
+			entry.uid = strtoul(s, NULL, 10);
 		else if (i == INODE)
-			row.inode = strtoul(s, NULL, 10);
-	return row;
+			entry.inode = strtoul(s, NULL, 10);
+	return entry;
 }
 
 /* The row is of the same address, or of all. */
-static bool covers(const struct row *row, const struct sockaddr_storage *address)
+static bool entry_covers_address(const struct socket_entry *entry, const struct sockaddr_storage *address)
 {
 	const struct sockaddr_in *v4 = (const struct sockaddr_in *)address;
 	const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)address;
 	static const uint32_t any[4];
 
-	if (memcmp(row->address, any, 4 * row->n) == 0)
+	if (memcmp(entry->address, any, 4 * entry->n) == 0)
 		return true;
 	if (address->ss_family == AF_INET)
-		return row->n == 1 && row->address[0] == v4->sin_addr.s_addr;
-	return row->n == 4 && memcmp(row->address, &v6->sin6_addr, sizeof v6->sin6_addr) == 0;
+		return entry->n == 1 && entry->address[0] == v4->sin_addr.s_addr;
+	return entry->n == 4 && memcmp(entry->address, &v6->sin6_addr, sizeof v6->sin6_addr) == 0;
 }
 
-static int find_socket(const char *path, const struct sockaddr_storage *address, bool tcp,
-		       struct row *ret)
+static int find_bound_socket(const char *path, const struct sockaddr_storage *address, bool tcp,
+		       struct socket_entry *ret)
 {
 	/* both families have the port at the same place */
 	in_port_t port = ntohs(((const struct sockaddr_in *)address)->sin_port);
@@ -80,9 +80,9 @@ static int find_socket(const char *path, const struct sockaddr_storage *address,
 	if (!file)
 		return -errno;
 	while (r < 0 && fgets(line, sizeof line, file)) {
-		*ret = read_row(line);
+		*ret = parse_socket_entry(line);
 		if (ret->port == port && (!tcp || ret->state == TCP_LISTENING) &&
-		    covers(ret, address))
+		    entry_covers_address(ret, address))
 			r = 0;
 	}
 	(void)fclose(file);
@@ -91,12 +91,12 @@ static int find_socket(const char *path, const struct sockaddr_storage *address,
 
 /* ---- processes ---- */
 
-static bool is_socket(const char *target, int, const char *, const void *inode)
+static bool is_link_to_socket(const char *target, int, const char *, const void *inode)
 {
-	char wanted[40];
+	char expected[40];
 
-	(void)snprintf(wanted, sizeof wanted, "socket:[%lu]", *(const unsigned long *)inode);
-	return strcmp(target, wanted) == 0;
+	(void)snprintf(expected, sizeof expected, "socket:[%lu]", *(const unsigned long *)inode);
+	return strcmp(target, expected) == 0;
 }
 
 int port_find_holder(bool tcp, const struct sockaddr_storage *address, struct port_holder *ret)
@@ -104,21 +104,21 @@ int port_find_holder(bool tcp, const struct sockaddr_storage *address, struct po
 	const char *const files[] = {tcp ? "/proc/net/tcp" : "/proc/net/udp",
 				     tcp ? "/proc/net/tcp6" : "/proc/net/udp6"};
 	struct port_holder holder = {0};
-	struct row row = {0};
+	struct socket_entry entry = {0};
 	int r = -ENOENT;
 
 	/* A socket for both families holds the port of the other family, too. */
 	for (size_t i = 0; i < 2 && r < 0; i++)
-		r = find_socket(files[i], address, tcp, &row);
+		r = find_bound_socket(files[i], address, tcp, &entry);
 	if (r < 0)
 		return r;
-	holder.uid = (uid_t)row.uid;
-	holder.pid = program_find_holder(is_socket, &row.inode, holder.name);
+	holder.uid = (uid_t)entry.uid;
+	holder.pid = program_find_file_holder(is_link_to_socket, &entry.inode, holder.name);
 	*ret = holder;
 	return 0;
 }
 
-void port_describe(const struct port_holder *holder, char ret[PORT_TEXT_SIZE])
+void port_describe_holder(const struct port_holder *holder, char ret[PORT_TEXT_SIZE])
 {
 	const struct passwd *user = getpwuid(holder->uid);
 	char name[36], process[40] = "a process";
@@ -136,6 +136,6 @@ bool port_needs_root(uint16_t port)
 {
 	char line[16];
 
-	return file_line("/proc/sys/net/ipv4/ip_unprivileged_port_start", line, sizeof line) &&
+	return file_read_line("/proc/sys/net/ipv4/ip_unprivileged_port_start", line, sizeof line) &&
 	       port < strtoul(line, NULL, 10);
 }

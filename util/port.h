@@ -22,7 +22,7 @@ _must_check_ int port_find_holder(bool tcp, const struct sockaddr_storage *addre
 				  struct port_holder *ret);
 /* "process 4711 (nc) of user bob" */
 #define PORT_TEXT_SIZE 96
-void port_describe(const struct port_holder *holder, char ret[PORT_TEXT_SIZE]);
+void port_describe_holder(const struct port_holder *holder, char ret[PORT_TEXT_SIZE]);
 
 /* Whether only root can listen there (net.ipv4.ip_unprivileged_port_start), so that nobody else
  * can come between. false where nobody can tell. */

@@ -12,9 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 
-int program_find(const char *name, char ret[PATH_MAX])
+int program_find_executable(const char *name, char ret[PATH_MAX])
 {
-	static const char *const places[] = {"", "../libexec/holdfast/", "../bin/"};
+	static const char *const dirs[] = {"", "../libexec/holdfast/", "../bin/"};
 	char self[PATH_MAX] = "", path[PATH_MAX];
 	int r = -ENOENT;
 	char *slash;
@@ -25,8 +25,8 @@ int program_find(const char *name, char ret[PATH_MAX])
 	if (!slash)
 		return -ENOENT;
 	slash[1] = '\0';
-	for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
-		if (snprintf(path, sizeof path, "%s%s%s", self, places[i], name) >=
+	for (size_t i = 0; i < sizeof dirs / sizeof *dirs; i++) {
+		if (snprintf(path, sizeof path, "%s%s%s", self, dirs[i], name) >=
 		    (int)sizeof path)
 			continue;
 		if (faccessat(AT_FDCWD, path, X_OK, AT_EACCESS) == 0) {
@@ -41,7 +41,7 @@ int program_find(const char *name, char ret[PATH_MAX])
 
 /* ---- programs of others ---- */
 
-static bool holds(pid_t pid, program_match_fn *is_it, const void *what)
+static bool process_has_file_open(pid_t pid, program_match_fn *match, const void *userdata)
 {
 	char path[32], target[PATH_MAX];
 	const struct dirent *entry;
@@ -56,13 +56,13 @@ static bool holds(pid_t pid, program_match_fn *is_it, const void *what)
 		ssize_t n = readlinkat(dirfd(fds), entry->d_name, target, sizeof target - 1);
 
 		target[n > 0 ? n : 0] = '\0';
-		found = n > 0 && is_it(target, dirfd(fds), entry->d_name, what);
+		found = n > 0 && match(target, dirfd(fds), entry->d_name, userdata);
 	}
 	(void)closedir(fds);
 	return found;
 }
 
-pid_t program_find_holder(program_match_fn *is_it, const void *what, char ret[PROGRAM_NAME_SIZE])
+pid_t program_find_file_holder(program_match_fn *match, const void *userdata, char ret[PROGRAM_NAME_SIZE])
 {
 	DIR *proc = opendir("/proc");
 	const struct dirent *entry;
@@ -74,12 +74,12 @@ pid_t program_find_holder(program_match_fn *is_it, const void *what, char ret[PR
 		return 0;
 	while (!found && (entry = readdir(proc)))
 		found = parse_u64(entry->d_name, 1, INT_MAX, &pid) >= 0 &&
-			holds((pid_t)pid, is_it, what);
+			process_has_file_open((pid_t)pid, match, userdata);
 	(void)closedir(proc);
 	if (!found)
 		return 0;
 	(void)snprintf(path, sizeof path, "/proc/%d/comm", (int)pid);
-	(void)file_line(path, ret, PROGRAM_NAME_SIZE);
+	(void)file_read_line(path, ret, PROGRAM_NAME_SIZE);
 	for (char *s = ret; *s; s++) /* the user of the process chooses this name */
 		if (*s < ' ' || *s > '~')
 			*s = '?';

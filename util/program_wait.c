@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-const char *program_reason(int error, char ret[PROGRAM_REASON_SIZE])
+const char *program_strerror(int error, char ret[PROGRAM_REASON_SIZE])
 {
 	char self[PATH_MAX] = "";
 
@@ -31,7 +31,7 @@ const char *program_reason(int error, char ret[PROGRAM_REASON_SIZE])
 }
 
 /* 0 or an error number, like what it calls. */
-static int set_files(posix_spawn_file_actions_t *files, int in, int out, int error)
+static int set_spawn_stdio(posix_spawn_file_actions_t *files, int in, int out, int error)
 {
 	int r = posix_spawn_file_actions_adddup2(files, in, STDIN_FILENO);
 
@@ -42,11 +42,11 @@ static int set_files(posix_spawn_file_actions_t *files, int in, int out, int err
 	return r == 0 ? posix_spawn_file_actions_addclosefrom_np(files, 3) : r;
 }
 
-int program_complete(char *const argv[], int in, int out, int error)
+int program_run_and_wait(char *const argv[], int in, int out, int error)
 {
 	posix_spawn_file_actions_t files;
 	char path[PATH_MAX];
-	int r = program_find(argv[0], path), status = 0;
+	int r = program_find_executable(argv[0], path), status = 0;
 	pid_t pid = -1;
 
 	if (r < 0)
@@ -54,7 +54,7 @@ int program_complete(char *const argv[], int in, int out, int error)
 	r = posix_spawn_file_actions_init(&files);
 	if (r != 0)
 		return -r;
-	r = set_files(&files, in, out, error);
+	r = set_spawn_stdio(&files, in, out, error);
 	if (r == 0)
 		r = posix_spawn(&pid, path, &files, NULL, argv, environ);
 	(void)posix_spawn_file_actions_destroy(&files);

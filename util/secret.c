@@ -14,7 +14,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 
-void secret_guard_process(void)
+void secret_harden_process(void)
 {
 	/* 1 and not 0: then no dump goes to a program (core_pattern "|"), either. Children keep
 	 * this limit, but lose PR_SET_DUMPABLE when they execute. */
@@ -48,31 +48,31 @@ void secret_arena_close(struct secret_arena *arena)
 	*arena = (struct secret_arena){0};
 }
 
-#define refuse(why, error, ...) say_why(why, SECRET_WHY, -(error), __VA_ARGS__)
+#define reject_path(why, error, ...) set_errmsg(why, SECRET_ERRMSG_SIZE, -(error), __VA_ARGS__)
 
-enum kind { KIND_FILE, KIND_SECRET, KIND_FOLDER };
+enum path_kind { KIND_FILE, KIND_SECRET, KIND_DIRECTORY };
 
 /* What `st` says of the thing itself, or of a folder above it. */
-static int check_step(const char *path, const struct stat *st, bool last, enum kind kind,
-		      char why[SECRET_WHY])
+static int check_component_perms(const char *path, const struct stat *st, bool last, enum path_kind kind,
+		      char errmsg[SECRET_ERRMSG_SIZE])
 {
 	if (st->st_uid != 0)
-		return refuse(why, EINVAL,
+		return reject_path(errmsg, EINVAL,
 			      "%.250s does not belong to root. To fix: chown root %.250s", path,
 			      path);
 	/* In a sticky folder nobody can replace what is root's. */
 	if ((st->st_mode & (S_IWGRP | S_IWOTH)) && (last || !(st->st_mode & S_ISVTX)))
-		return refuse(why, EINVAL,
+		return reject_path(errmsg, EINVAL,
 			      "%.250s can be written by users other than root. To fix: chmod go-w "
 			      "%.250s",
 			      path, path);
 	if (!last)
 		return 0;
-	if (kind == KIND_FOLDER ? !S_ISDIR(st->st_mode) : !S_ISREG(st->st_mode))
-		return refuse(why, EINVAL, "%.250s is no %s", path,
-			      kind == KIND_FOLDER ? "folder" : "file");
+	if (kind == KIND_DIRECTORY ? !S_ISDIR(st->st_mode) : !S_ISREG(st->st_mode))
+		return reject_path(errmsg, EINVAL, "%.250s is no %s", path,
+			      kind == KIND_DIRECTORY ? "folder" : "file");
 	if (kind == KIND_SECRET && (st->st_mode & (S_IRGRP | S_IROTH)))
-		return refuse(why, EINVAL,
+		return reject_path(errmsg, EINVAL,
 			      "%.250s can be read by users other than root. To fix: chmod go-rwx "
 			      "%.250s",
 			      path, path);
@@ -81,7 +81,7 @@ static int check_step(const char *path, const struct stat *st, bool last, enum k
 
 /* The path and all folders above it, as they are named: a link on the way is followed, and lies in
  * one of them. */
-static int check_steps(const char *path, enum kind kind, char why[SECRET_WHY])
+static int check_ancestor_perms(const char *path, enum path_kind kind, char errmsg[SECRET_ERRMSG_SIZE])
 {
 	char step[PATH_MAX];
 	bool last = true;
@@ -89,11 +89,11 @@ static int check_steps(const char *path, enum kind kind, char why[SECRET_WHY])
 	int r = 0;
 
 	if (snprintf(step, sizeof step, "%s", path) >= (int)sizeof step)
-		return refuse(why, ENAMETOOLONG, "%.250s... is too long", path);
+		return reject_path(errmsg, ENAMETOOLONG, "%.250s... is too long", path);
 	for (char *slash = step; r >= 0 && slash; last = false) {
 		if (stat(*step ? step : "/", &st) < 0)
-			return refuse(why, errno, "%.250s: %s", step, strerror(errno));
-		r = check_step(*step ? step : "/", &st, last, kind, why);
+			return reject_path(errmsg, errno, "%.250s: %s", step, strerror(errno));
+		r = check_component_perms(*step ? step : "/", &st, last, kind, errmsg);
 		slash = strrchr(step, '/');
 		if (slash)
 			*slash = '\0';
@@ -101,60 +101,60 @@ static int check_steps(const char *path, enum kind kind, char why[SECRET_WHY])
 	return r;
 }
 
-static int check(const char *path, enum kind kind, char real[PATH_MAX], char why[SECRET_WHY])
+static int check_root_only_path(const char *path, enum path_kind kind, char real[PATH_MAX], char errmsg[SECRET_ERRMSG_SIZE])
 {
 	int r;
 
 	if (path[0] != '/')
-		return refuse(why, EINVAL, "%.250s is no absolute path", path);
+		return reject_path(errmsg, EINVAL, "%.250s is no absolute path", path);
 	if (!realpath(path, real))
-		return refuse(why, errno, "%.250s: %s", path, strerror(errno));
-	r = check_steps(real, kind, why);
-	return r < 0 || strcmp(path, real) == 0 ? r : check_steps(path, kind, why);
+		return reject_path(errmsg, errno, "%.250s: %s", path, strerror(errno));
+	r = check_ancestor_perms(real, kind, errmsg);
+	return r < 0 || strcmp(path, real) == 0 ? r : check_ancestor_perms(path, kind, errmsg);
 }
 
-int secret_path_check(const char *path, bool secret, char ret_path[PATH_MAX], char why[SECRET_WHY])
+int secret_check_path_perms(const char *path, bool secret, char ret_path[PATH_MAX], char errmsg[SECRET_ERRMSG_SIZE])
 {
 	char real[PATH_MAX];
-	int r = check(path, secret ? KIND_SECRET : KIND_FILE, real, why);
+	int r = check_root_only_path(path, secret ? KIND_SECRET : KIND_FILE, real, errmsg);
 
 	if (r >= 0)
 		memcpy(ret_path, real, sizeof real);
 	return r;
 }
 
-int secret_folder_check(const char *path, char why[SECRET_WHY])
+int secret_check_dir_perms(const char *path, char errmsg[SECRET_ERRMSG_SIZE])
 {
 	char real[PATH_MAX];
 
-	return check(path, KIND_FOLDER, real, why);
+	return check_root_only_path(path, KIND_DIRECTORY, real, errmsg);
 }
 
-int secret_read(const char *path, char value[SECRET_SIZE], char why[SECRET_WHY])
+int secret_read_file(const char *path, char value[SECRET_SIZE], char errmsg[SECRET_ERRMSG_SIZE])
 {
 	char real[PATH_MAX];
 	_cleanup_close_ int fd = -1;
 	size_t line;
 	ssize_t n;
-	int r = secret_path_check(path, true, real, why);
+	int r = secret_check_path_perms(path, true, real, errmsg);
 
 	if (r < 0)
 		return r;
 	fd = open(real, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 	if (fd < 0)
-		return refuse(why, errno, "%.200s: %s", path, strerror(errno));
+		return reject_path(errmsg, errno, "%.200s: %s", path, strerror(errno));
 	n = file_read(fd, value, SECRET_SIZE - 1);
 	if (n < 0)
-		return refuse(why, (int)-n, "%.200s: %s", path, strerror((int)-n));
+		return reject_path(errmsg, (int)-n, "%.200s: %s", path, strerror((int)-n));
 	value[n] = '\0';
 	line = strcspn(value, "\n");
 	if (line == SECRET_SIZE - 1)
-		r = refuse(why, EINVAL, "the first line of %.200s is longer than %d bytes", path,
+		r = reject_path(errmsg, EINVAL, "the first line of %.200s is longer than %d bytes", path,
 			   SECRET_SIZE - 2);
 	else if (line < (size_t)n && value[line] != '\n')
-		r = refuse(why, EINVAL, "the first line of %.200s has a NUL byte", path);
+		r = reject_path(errmsg, EINVAL, "the first line of %.200s has a NUL byte", path);
 	else if (line == 0)
-		r = refuse(why, EINVAL, "the first line of %.200s is empty", path);
+		r = reject_path(errmsg, EINVAL, "the first line of %.200s is empty", path);
 	explicit_bzero(r < 0 ? value : value + line, (size_t)n - (r < 0 ? 0 : line) + 1);
 	return r;
 }

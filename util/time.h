@@ -44,7 +44,7 @@ static inline uint64_t ha_time_since(ha_time later, ha_time earlier)
 }
 
 /* `later - earlier` of two numbers that came from outside, and may be anything. Saturates. */
-static inline int64_t us_between(int64_t earlier, int64_t later)
+static inline int64_t time_diff_saturated_us(int64_t earlier, int64_t later)
 {
 	int64_t us;
 
@@ -54,7 +54,7 @@ static inline int64_t us_between(int64_t earlier, int64_t later)
 }
 
 /* The time until then for poll(2), which may return a little later, and at most a minute. */
-static inline int ha_time_poll_ms(ha_time until, ha_time now)
+static inline int ha_time_poll_timeout_ms(ha_time until, ha_time now)
 {
 	uint64_t us = ha_time_since(until, now);
 

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-size_t utf8_next(const char *s, size_t n, uint32_t *ret_code)
+size_t utf8_decode_char(const char *s, size_t n, uint32_t *ret_code)
 {
 	static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000}; /* that needs such a length */
 	uint8_t first = n ? (uint8_t)*s : 0xff;
@@ -23,20 +23,20 @@ size_t utf8_next(const char *s, size_t n, uint32_t *ret_code)
 	return length;
 }
 
-size_t utf8_printable(const char *s, size_t n)
+size_t utf8_printable_length(const char *s, size_t n)
 {
 	uint32_t code = 0;
-	size_t length = utf8_next(s, n, &code);
+	size_t length = utf8_decode_char(s, n, &code);
 
 	return code < 0x20 || (code >= 0x7f && code < 0xa0) ? 0 : length;
 }
 
-size_t utf8_clean(char *to, size_t size, const char *from, size_t n)
+size_t utf8_sanitize(char *to, size_t size, const char *from, size_t n)
 {
 	size_t at = 0, step = 0;
 
 	for (; n > 0; at += step, from += step, n -= step) {
-		size_t length = utf8_printable(from, n);
+		size_t length = utf8_printable_length(from, n);
 
 		step = length ? length : 1;
 		if (at + step >= size)
@@ -47,7 +47,7 @@ size_t utf8_clean(char *to, size_t size, const char *from, size_t n)
 	return at;
 }
 
-size_t utf8_part(const char *s, size_t n, size_t max)
+size_t utf8_prefix_length(const char *s, size_t n, size_t max)
 {
 	size_t k = n < max ? n : max;
 
@@ -61,6 +61,6 @@ bool utf8_is_printable(const char *s)
 	size_t left = strlen(s), n = 1;
 
 	for (; left && n; s += n, left -= n)
-		n = utf8_printable(s, left);
+		n = utf8_printable_length(s, left);
 	return n > 0;
 }

@@ -15,42 +15,42 @@
 #include <sys/sysmacros.h>
 
 /* The first device has two names: this one, by which it was known when there was but one. */
-#define OLD_MAJOR 10
-#define OLD_MINOR 130
-#define FIRST	  "/sys/class/watchdog/watchdog0"
+#define LEGACY_MAJOR 10
+#define LEGACY_MINOR 130
+#define WATCHDOG0_SYSFS	  "/sys/class/watchdog/watchdog0"
 
-static int kernel_open(const char *path, int flags)
+static int open_device(const char *path, int flags)
 {
 	return open(path, flags);
 }
 
-static int kernel_ioctl(int fd, unsigned long request, void *argument)
+static int ioctl_device(int fd, unsigned long request, void *argument)
 {
 	return ioctl(fd, request, argument);
 }
 
-static int kernel_attribute(int fd, const char *name, int flags)
+static int open_sysfs_attribute(int fd, const char *name, int flags)
 {
 	char path[128];
 	struct stat st;
 
 	if (fstat(fd, &st) < 0 || !S_ISCHR(st.st_mode))
 		return -1;
-	if (st.st_rdev == makedev(OLD_MAJOR, OLD_MINOR))
-		(void)snprintf(path, sizeof path, FIRST "/%s", name);
+	if (st.st_rdev == makedev(LEGACY_MAJOR, LEGACY_MINOR))
+		(void)snprintf(path, sizeof path, WATCHDOG0_SYSFS "/%s", name);
 	else
 		(void)snprintf(path, sizeof path, "/sys/dev/char/%u:%u/%s", major(st.st_rdev),
 			       minor(st.st_rdev), name);
 	return open(path, flags | O_CLOEXEC);
 }
 
-const struct watchdog_io watchdog_io_kernel = {.open = kernel_open,
-					       .ioctl = kernel_ioctl,
+const struct watchdog_io watchdog_io_kernel = {.open = open_device,
+					       .ioctl = ioctl_device,
 					       .write = write,
 					       .close = close,
-					       .attribute = kernel_attribute};
+					       .attribute = open_sysfs_attribute};
 
-static int set_timeout(struct watchdog *w, unsigned int timeout_s)
+static int set_device_timeout(struct watchdog *w, unsigned int timeout_s)
 {
 	int want = (int)timeout_s, have = 0;
 
@@ -60,12 +60,12 @@ static int set_timeout(struct watchdog *w, unsigned int timeout_s)
 		return -errno;
 	if (have <= 0)
 		return -ERANGE;
-	w->wanted_s = timeout_s;
+	w->requested_s = timeout_s;
 	w->timeout_s = (unsigned int)have;
 	return 0;
 }
 
-static bool flag_of(const struct watchdog *w, const char *name)
+static bool read_sysfs_flag(const struct watchdog *w, const char *name)
 {
 	_cleanup_close_ int fd = w->io->attribute(w->fd, name, O_RDONLY);
 	char c = '0';
@@ -74,21 +74,21 @@ static bool flag_of(const struct watchdog *w, const char *name)
 }
 
 /* A file that is no watchdog does not know WDIOC_GETSUPPORT. */
-static int identify(struct watchdog *w)
+static int read_device_info(struct watchdog *w)
 {
 	struct watchdog_info info = {0};
 
 	if (w->io->ioctl(w->fd, WDIOC_GETSUPPORT, &info) < 0)
 		return -ENOTTY;
 	w->options = info.options;
-	w->closes = info.options & WDIOF_MAGICCLOSE;
-	w->nowayout = flag_of(w, "nowayout");
+	w->has_magic_close = info.options & WDIOF_MAGICCLOSE;
+	w->nowayout = read_sysfs_flag(w, "nowayout");
 	(void)snprintf(w->identity, sizeof w->identity, "%.*s", (int)sizeof info.identity,
 		       (const char *)info.identity);
 	return 0;
 }
 
-static unsigned int present_timeout(const struct watchdog *w)
+static unsigned int read_current_timeout(const struct watchdog *w)
 {
 	int have = 0;
 
@@ -96,37 +96,37 @@ static unsigned int present_timeout(const struct watchdog *w)
 									    : (unsigned int)have;
 }
 
-static int prepare(struct watchdog *w, const char *path, struct watchdog_times times,
-		   char error[WATCHDOG_WHY])
+static int configure_device(struct watchdog *w, const char *path, struct watchdog_times times,
+		   char error[WATCHDOG_ERRMSG_SIZE])
 {
-	int r = identify(w);
+	int r = read_device_info(w);
 
 	if (r < 0) {
-		(void)snprintf(error, WATCHDOG_WHY, "%.60s is not a watchdog", path);
+		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE, "%.60s is not a watchdog", path);
 		return r;
 	}
-	w->wanted_s = w->timeout_s = present_timeout(w);
+	w->requested_s = w->timeout_s = read_current_timeout(w);
 	if (w->timeout_s != times.timeout_s)
-		r = set_timeout(w, times.timeout_s);
+		r = set_device_timeout(w, times.timeout_s);
 	if (r < 0) {
-		(void)snprintf(error, WATCHDOG_WHY, "%.40s does not take a time of %u s: %s", path,
+		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE, "%.40s does not take a time of %u s: %s", path,
 			       times.timeout_s, strerror(-r));
 		return r;
 	}
-	if (w->timeout_s < times.least_s)
-		(void)snprintf(error, WATCHDOG_WHY, "%.30s takes %u s at most, %u s are needed",
-			       path, w->timeout_s, times.least_s);
-	else if (times.most_s && w->timeout_s > times.most_s)
-		(void)snprintf(error, WATCHDOG_WHY,
+	if (w->timeout_s < times.min_s)
+		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE, "%.30s takes %u s at most, %u s are needed",
+			       path, w->timeout_s, times.min_s);
+	else if (times.max_s && w->timeout_s > times.max_s)
+		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE,
 			       "%.30s takes %u s at least, no more than %u s are safe", path,
-			       w->timeout_s, times.most_s);
+			       w->timeout_s, times.max_s);
 	else
 		return 0;
 	return -ERANGE;
 }
 
 int watchdog_open(const struct watchdog_io *io, const char *path, struct watchdog_times times,
-		  struct watchdog *ret, char error[WATCHDOG_WHY])
+		  struct watchdog *ret, char error[WATCHDOG_ERRMSG_SIZE])
 {
 	struct watchdog w = {.io = io};
 	int r;
@@ -134,13 +134,13 @@ int watchdog_open(const struct watchdog_io *io, const char *path, struct watchdo
 	w.fd = io->open(path, O_RDWR | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
 	if (w.fd < 0) {
 		r = -errno;
-		(void)snprintf(error, WATCHDOG_WHY,
+		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE,
 			       r == -EBUSY ? "%.60s is in use by another program"
 					   : "cannot open %.60s: %s",
 			       path, strerror(-r));
 		return r;
 	}
-	r = prepare(&w, path, times, error);
+	r = configure_device(&w, path, times, error);
 	if (r == -ENOTTY) {
 		(void)io->close(w.fd); /* whatever it is, nothing is written to it */
 		return r;
@@ -149,7 +149,7 @@ int watchdog_open(const struct watchdog_io *io, const char *path, struct watchdo
 		watchdog_close(&w);
 		return r;
 	}
-	if (!w.closes || w.nowayout)
+	if (!w.has_magic_close || w.nowayout)
 		log_warning("%s cannot be stopped: when nobody feeds it any more it resets the "
 			    "machine",
 			    path);
@@ -160,18 +160,18 @@ int watchdog_open(const struct watchdog_io *io, const char *path, struct watchdo
 int watchdog_adopt(const struct watchdog_io *io, int fd, struct watchdog *ret)
 {
 	struct watchdog w = {.io = io, .fd = fd};
-	int r = identify(&w);
+	int r = read_device_info(&w);
 
 	if (r < 0)
 		return r;
-	w.wanted_s = w.timeout_s = present_timeout(&w);
+	w.requested_s = w.timeout_s = read_current_timeout(&w);
 	*ret = w;
 	return 0;
 }
 
 int watchdog_set_timeout(struct watchdog *watchdog, unsigned int timeout_s)
 {
-	return timeout_s == watchdog->wanted_s ? 0 : set_timeout(watchdog, timeout_s);
+	return timeout_s == watchdog->requested_s ? 0 : set_device_timeout(watchdog, timeout_s);
 }
 
 int watchdog_feed(struct watchdog *watchdog)
@@ -202,55 +202,55 @@ void watchdog_close(struct watchdog *watchdog)
 
 /* ---- who else feeds it: for the one sentence in which it is refused ---- */
 
-struct sought {
+struct holder_query {
 	const char *path;
 	bool device;	 /* else it is looked for by its path alone */
 	dev_t number[2]; /* the first watchdog has two */
 };
 
 /* "MAJOR:MINOR", as sysfs tells it. */
-static dev_t number_of_first(void)
+static dev_t read_watchdog0_devno(void)
 {
 	char line[32] = "", *end;
 	unsigned long major;
 
-	(void)file_line(FIRST "/dev", line, sizeof line);
+	(void)file_read_line(WATCHDOG0_SYSFS "/dev", line, sizeof line);
 	major = strtoul(line, &end, 10);
 	if (end == line || *end != ':')
 		return 0;
 	return makedev((unsigned int)major, (unsigned int)strtoul(end + 1, NULL, 10));
 }
 
-static struct sought look_for(const char *path)
+static struct holder_query make_holder_query(const char *path)
 {
-	const dev_t first = number_of_first(), old = makedev(OLD_MAJOR, OLD_MINOR);
+	const dev_t first = read_watchdog0_devno(), old = makedev(LEGACY_MAJOR, LEGACY_MINOR);
 	struct stat st;
 
 	if (stat(path, &st) < 0 || !S_ISCHR(st.st_mode))
-		return (struct sought){.path = path};
+		return (struct holder_query){.path = path};
 	if (first && (st.st_rdev == first || st.st_rdev == old))
-		return (struct sought){path, true, {first, old}};
-	return (struct sought){path, true, {st.st_rdev, st.st_rdev}};
+		return (struct holder_query){path, true, {first, old}};
+	return (struct holder_query){path, true, {st.st_rdev, st.st_rdev}};
 }
 
 /* Only what lies where devices do is looked at closer: a file of a dead server would hang. */
-static bool is_it(const char *target, int folder, const char *name, const void *what)
+static bool is_link_to_watchdog(const char *target, int dir_fd, const char *name, const void *userdata)
 {
-	const struct sought *w = what;
+	const struct holder_query *w = userdata;
 	struct stat st;
 
 	if (strcmp(target, w->path) == 0)
 		return true;
 	return w->device && strncmp(target, "/dev/", 5) == 0 &&
-	       fstatat(folder, name, &st, 0) == 0 && S_ISCHR(st.st_mode) &&
+	       fstatat(dir_fd, name, &st, 0) == 0 && S_ISCHR(st.st_mode) &&
 	       (st.st_rdev == w->number[0] || st.st_rdev == w->number[1]);
 }
 
-bool watchdog_holder(const char *path, char *ret, size_t size)
+bool watchdog_find_holder(const char *path, char *ret, size_t size)
 {
-	const struct sought sought = look_for(path);
+	const struct holder_query query = make_holder_query(path);
 	char name[PROGRAM_NAME_SIZE] = "a process";
-	pid_t pid = program_find_holder(is_it, &sought, name);
+	pid_t pid = program_find_file_holder(is_link_to_watchdog, &query, name);
 
 	if (pid)
 		(void)snprintf(ret, size, "%s (pid %d)", name, (int)pid);

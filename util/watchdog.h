@@ -11,7 +11,7 @@
 #include <sys/types.h>
 
 #define WATCHDOG_IDENTITY_SIZE 33 /* what a driver calls itself */
-#define WATCHDOG_WHY	       96
+#define WATCHDOG_ERRMSG_SIZE	       96
 
 /* A table, so that a test can have a device where there is none. */
 struct watchdog_io {
@@ -27,10 +27,10 @@ extern const struct watchdog_io watchdog_io_kernel;
 struct watchdog {
 	const struct watchdog_io *io;
 	int fd;
-	unsigned int wanted_s;	/* what it was asked for */
+	unsigned int requested_s;	/* what it was asked for */
 	unsigned int timeout_s; /* in force: a device may take less */
 	uint32_t options;	/* WDIOF_... */
-	bool closes;		/* it can be told good-bye */
+	bool has_magic_close;		/* it can be told good-bye */
 	bool nowayout;		/* the driver ignores the good-bye: it cannot be stopped */
 	char identity[WATCHDOG_IDENTITY_SIZE];
 };
@@ -42,11 +42,11 @@ struct watchdog {
  * between two good checks would be a reset) and at most `most_s` (0: any), it is closed again.
  */
 struct watchdog_times {
-	unsigned int timeout_s, least_s, most_s;
+	unsigned int timeout_s, min_s, max_s;
 };
 _must_check_ int watchdog_open(const struct watchdog_io *io, const char *path,
 			       struct watchdog_times times, struct watchdog *ret,
-			       char error[WATCHDOG_WHY]);
+			       char error[WATCHDOG_ERRMSG_SIZE]);
 /* Takes over one that is open and counts, as it is. -ENOTTY: it is none; the descriptor stays. */
 _must_check_ int watchdog_adopt(const struct watchdog_io *io, int fd, struct watchdog *ret);
 /* Sets another time, if it has changed. */
@@ -58,6 +58,6 @@ _must_check_ int watchdog_time_left(const struct watchdog *watchdog);
 void watchdog_close(struct watchdog *watchdog);
 
 /* Who has it open: "NAME (pid N)"; false: nobody that can be seen. Looks at every process. */
-bool watchdog_holder(const char *path, char *ret, size_t size);
+bool watchdog_find_holder(const char *path, char *ret, size_t size);
 
 #endif

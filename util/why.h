@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 /* Writes the sentence (a format and what belongs to it) to `to`; its value is `r`. */
-#define say_why(to, size, r, ...)                          \
+#define set_errmsg(to, size, r, ...)                          \
 	({                                                 \
 		int _r = (r);                              \
 		(void)snprintf((to), (size), __VA_ARGS__); \

@@ -14,26 +14,26 @@
 #define XML_GetCurrentLineNumber64 XML_GetCurrentLineNumber
 #endif
 
-unsigned int xml_line(const struct xml *xml)
+unsigned int xml_current_line(const struct xml *xml)
 {
 	return (unsigned int)XML_GetCurrentLineNumber64(xml->parser);
 }
 
-void xml_refuse(struct xml *xml, const char *format, ...)
+void xml_abort_parse(struct xml *xml, const char *format, ...)
 {
 	va_list ap;
 
-	if (xml->bad)
+	if (xml->failed)
 		return;
 	va_start(ap, format);
-	(void)vsnprintf(xml->why, xml->why_size, format, ap);
+	(void)vsnprintf(xml->errmsg, xml->errmsg_size, format, ap);
 	va_end(ap);
-	xml->bad = true;
-	xml->line = xml_line(xml);
+	xml->failed = true;
+	xml->line = xml_current_line(xml);
 	(void)XML_StopParser(xml->parser, XML_FALSE);
 }
 
-const char *xml_attribute(const char **attributes, const char *name)
+const char *xml_get_attribute(const char **attributes, const char *name)
 {
 	for (size_t i = 0; attributes[i]; i += 2)
 		if (strcmp(attributes[i], name) == 0)
@@ -41,41 +41,41 @@ const char *xml_attribute(const char **attributes, const char *name)
 	return NULL;
 }
 
-bool xml_is_set(const char **attributes, const char *name)
+bool xml_attribute_is_true(const char **attributes, const char *name)
 {
-	const char *value = xml_attribute(attributes, name);
+	const char *value = xml_get_attribute(attributes, name);
 
 	return value && (strcmp(value, "1") == 0 || strcmp(value, "true") == 0);
 }
 
-static void on_start(void *user, const XML_Char *tag, const XML_Char **attributes)
+static void on_element_start(void *user, const XML_Char *tag, const XML_Char **attributes)
 {
 	struct xml *xml = user;
 
-	if (xml->bad)
+	if (xml->failed)
 		return;
 	if (++xml->depth > DEPTH_MAX)
-		xml_refuse(xml, "elements are nested more than %d deep", DEPTH_MAX);
+		xml_abort_parse(xml, "elements are nested more than %d deep", DEPTH_MAX);
 	else if (xml->depth == 1 && strcmp(tag, xml->root) != 0)
-		xml_refuse(xml, "the outermost element is not <%s>", xml->root);
+		xml_abort_parse(xml, "the outermost element is not <%s>", xml->root);
 	else
 		xml->begin(xml, tag, attributes);
 }
 
-static void on_end(void *user, const XML_Char *tag)
+static void on_element_end(void *user, const XML_Char *tag)
 {
 	struct xml *xml = user;
 
 	xml->depth--;
-	if (!xml->bad && xml->end)
+	if (!xml->failed && xml->end)
 		xml->end(xml, tag);
 }
 
-static void on_text(void *user, const XML_Char *text, int n)
+static void on_character_data(void *user, const XML_Char *text, int n)
 {
 	struct xml *xml = user;
 
-	if (!xml->bad && xml->text)
+	if (!xml->failed && xml->text)
 		xml->text(xml, text, (size_t)n);
 }
 
@@ -83,30 +83,30 @@ static void on_doctype(void *user, const XML_Char *, const XML_Char *, const XML
 		       int internal)
 {
 	if (internal) /* entities that grow without bound */
-		xml_refuse(user,
+		xml_abort_parse(user,
 			   "declarations in a document type (<!DOCTYPE ...>) are not allowed");
 }
 
-int xml_read(struct xml *xml, const char *root, const char *text, size_t n)
+int xml_parse(struct xml *xml, const char *root, const char *text, size_t n)
 {
 	const char *begin = memmem(text, n, "<?xml", 5);
 
 	xml->root = root;
 	xml->depth = 0;
-	xml->bad = false;
+	xml->failed = false;
 	xml->parser = XML_ParserCreate(xml->encoding);
 	if (!xml->parser)
 		return -ENOMEM;
 	n -= begin ? (size_t)(begin - text) : 0;
 	XML_SetUserData(xml->parser, xml);
-	XML_SetElementHandler(xml->parser, on_start, on_end);
-	XML_SetCharacterDataHandler(xml->parser, on_text);
+	XML_SetElementHandler(xml->parser, on_element_start, on_element_end);
+	XML_SetCharacterDataHandler(xml->parser, on_character_data);
 	XML_SetStartDoctypeDeclHandler(xml->parser, on_doctype);
 	if (n > INT_MAX)
-		xml_refuse(xml, "it is too long");
+		xml_abort_parse(xml, "it is too long");
 	else if (XML_Parse(xml->parser, begin ? begin : text, (int)n, XML_TRUE) != XML_STATUS_OK)
-		xml_refuse(xml, "this is not XML: %s",
+		xml_abort_parse(xml, "this is not XML: %s",
 			   XML_ErrorString(XML_GetErrorCode(xml->parser)));
 	XML_ParserFree(xml->parser);
-	return xml->bad ? -EBADMSG : 0;
+	return xml->failed ? -EBADMSG : 0;
 }

@@ -17,27 +17,27 @@ struct xml {
 	void (*text)(struct xml *xml, const char *text, size_t n);
 	void *userdata;
 	const char *encoding; /* whatever the text says; NULL: as it says */
-	char *why;	      /* of a refusal; `why_size` bytes */
-	size_t why_size;
+	char *errmsg;	      /* of a refusal; `why_size` bytes */
+	size_t errmsg_size;
 	unsigned int line; /* where that was */
 	/* private */
 	const char *root;
 	void *parser;
 	unsigned int depth;
-	bool bad;
+	bool failed;
 };
 
 /* What stands before "<?xml" is left out. -EBADMSG with a sentence, -ENOMEM. */
-_must_check_ int xml_read(struct xml *xml, const char *root, const char *text, size_t n);
+_must_check_ int xml_parse(struct xml *xml, const char *root, const char *text, size_t n);
 /* To be called from `begin`, `end` or `text`: nothing more is read. */
-void xml_refuse(struct xml *xml, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void xml_abort_parse(struct xml *xml, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Where the reader is. */
-unsigned int xml_line(const struct xml *xml);
+unsigned int xml_current_line(const struct xml *xml);
 
 /* NULL: it has none. */
-const char *xml_attribute(const char **attributes, const char *name);
+const char *xml_get_attribute(const char **attributes, const char *name);
 /* An attribute is there, as "1" or "true". */
-bool xml_is_set(const char **attributes, const char *name);
+bool xml_attribute_is_true(const char **attributes, const char *name);
 
 #endif

@@ -9,24 +9,24 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PART  (4 << 20)
+#define CHUNK_SIZE  (4 << 20)
 #define UNIT  (64 << 10) /* is written if it differs: what does not takes no room in the pool */
 #define ALIGN 4096
 
 /* ---- read ---- */
 
 /* A mount would hide what is in the folder. */
-static bool is_empty_folder(const char *path)
+static bool is_empty_directory(const char *path)
 {
-	DIR *folder = opendir(path);
+	DIR *directory = opendir(path);
 	const struct dirent *entry;
 	int n = 0;
 
-	if (!folder)
+	if (!directory)
 		return false;
-	while ((entry = readdir(folder)))
+	while ((entry = readdir(directory)))
 		n += strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
-	(void)closedir(folder);
+	(void)closedir(directory);
 	return n == 0;
 }
 
@@ -40,15 +40,15 @@ static bool is_xfs(const char *device)
 	       memcmp(magic, "XFSB", sizeof magic) == 0;
 }
 
-bool snapshot_mount(struct work *w, const char *name)
+bool snapshot_mount_readonly(struct volume_op *w, const char *name)
 {
 	char device[LVM_PATH];
 	uint64_t bytes;
 
-	if (!w->path || w->path[0] != '/' || !is_empty_folder(w->path))
-		return work_fail(w, "%.80s is no empty folder of this node", w->path ?: "?");
-	return lvm_snapshot_size(w, name, &bytes) && lvm_open_snapshot(w, name, device) &&
-	       DO(w, "cannot mount the snapshot", "mount", "-o",
+	if (!w->path || w->path[0] != '/' || !is_empty_directory(w->path))
+		return volume_op_fail(w, "%.80s is no empty folder of this node", w->path ?: "?");
+	return lvm_get_snapshot_size(w, name, &bytes) && lvm_activate_snapshot(w, name, device) &&
+	       RUN_TOOL(w, "cannot mount the snapshot", "mount", "-o",
 		  is_xfs(device) ? "ro,nosuid,nodev,nouuid" : "ro,nosuid,nodev", device, w->path);
 }
 
@@ -56,7 +56,7 @@ bool snapshot_mount(struct work *w, const char *name)
 
 /* Past the page cache, so as not to push the service's data out of it. A file system in memory has
  * no O_DIRECT. */
-static int open_disk(const char *path, int flags)
+static int open_direct(const char *path, int flags)
 {
 	int fd = open(path, flags | O_CLOEXEC | O_DIRECT);
 
@@ -64,7 +64,7 @@ static int open_disk(const char *path, int flags)
 }
 
 /* Reads all `n` bytes: 0, or -errno. */
-static int read_part(int fd, char *data, size_t n, uint64_t at)
+static int read_chunk(int fd, char *data, size_t n, uint64_t at)
 {
 	for (size_t done = 0; done < n;) {
 		ssize_t r = pread(fd, data + done, n - done, (off_t)(at + done));
@@ -78,13 +78,13 @@ static int read_part(int fd, char *data, size_t n, uint64_t at)
 	return 0;
 }
 
-static int write_differences(int fd, const char *old, const char *now, size_t n, uint64_t at)
+static int write_changed_blocks(int fd, const char *old, const char *current, size_t n, uint64_t at)
 {
 	for (size_t i = 0; i < n; i += UNIT) {
 		size_t size = n - i < UNIT ? n - i : UNIT;
 		ssize_t r;
 
-		if (memcmp(old + i, now + i, size) == 0)
+		if (memcmp(old + i, current + i, size) == 0)
 			continue;
 		r = pwrite(fd, old + i, size, (off_t)(at + i));
 		if (r != (ssize_t)size)
@@ -93,54 +93,54 @@ static int write_differences(int fd, const char *old, const char *now, size_t n,
 	return 0;
 }
 
-static int copy(int from, int to, uint64_t bytes)
+static int copy_changed_blocks(int from, int to, uint64_t bytes)
 {
-	_cleanup_free_ char *old = aligned_alloc(ALIGN, PART), *now = aligned_alloc(ALIGN, PART);
-	int r = old && now ? 0 : -ENOMEM;
+	_cleanup_free_ char *old = aligned_alloc(ALIGN, CHUNK_SIZE), *current = aligned_alloc(ALIGN, CHUNK_SIZE);
+	int r = old && current ? 0 : -ENOMEM;
 
-	for (uint64_t at = 0; r >= 0 && at < bytes; at += PART) {
-		size_t n = bytes - at < PART ? (size_t)(bytes - at) : PART;
+	for (uint64_t at = 0; r >= 0 && at < bytes; at += CHUNK_SIZE) {
+		size_t n = bytes - at < CHUNK_SIZE ? (size_t)(bytes - at) : CHUNK_SIZE;
 
-		r = read_part(from, old, n, at);
+		r = read_chunk(from, old, n, at);
 		if (r >= 0)
-			r = read_part(to, now, n, at);
+			r = read_chunk(to, current, n, at);
 		if (r >= 0)
-			r = write_differences(to, old, now, n, at);
+			r = write_changed_blocks(to, old, current, n, at);
 	}
 	return r >= 0 && fsync(to) < 0 ? -errno : r;
 }
 
-static bool write_all(struct work *w, const char *from, uint64_t bytes)
+static bool write_snapshot_to_volume(struct volume_op *w, const char *from, uint64_t bytes)
 {
-	_cleanup_close_ int in = open_disk(from, O_RDONLY), out = -1;
-	char to[TOP_SIZE];
+	_cleanup_close_ int in = open_direct(from, O_RDONLY), out = -1;
+	char to[DM_PATH_SIZE];
 	int r;
 
-	top_path(w->v, to);
-	out = open_disk(to, O_RDWR);
-	r = in < 0 || out < 0 ? -errno : copy(in, out, bytes);
-	return r >= 0 || work_fail(w, "cannot write the data of the snapshot: %s", strerror(-r));
+	dm_device_path(w->v, to);
+	out = open_direct(to, O_RDWR);
+	r = in < 0 || out < 0 ? -errno : copy_changed_blocks(in, out, bytes);
+	return r >= 0 || volume_op_fail(w, "cannot write the data of the snapshot: %s", strerror(-r));
 }
 
 /* Writes through DRBD, so the other copy gets the data as it gets any write. A second attempt skips
  * what is written already. The device gets its public name here, at the end: the cluster starts its
  * users as soon as the configuration says that the data are back. */
-bool snapshot_write_back(struct work *w, const char *name)
+bool snapshot_roll_back_volume(struct volume_op *w, const char *name)
 {
-	_cleanup_close_ int lock = site_lock(w);
+	_cleanup_close_ int lock = site_lock_for_restore(w);
 	char from[LVM_PATH];
 	uint64_t bytes;
-	struct drbd d;
+	struct drbd_state d;
 
-	if (lock < 0 || !drbd_glance(w, &d))
+	if (lock < 0 || !drbd_query_state_fast(w, &d))
 		return false;
-	if (d.promoted && strcmp(name, VOLUME_BACK_NOW) == 0)
-		return top_make(w, d.size_kib);
-	if (!lvm_snapshot_size(w, name, &bytes))
+	if (d.promoted && strcmp(name, VOLUME_ROLLBACK_NONE) == 0)
+		return dm_device_map_and_publish(w, d.size_kib);
+	if (!lvm_get_snapshot_size(w, name, &bytes))
 		return false;
 	if (!d.promoted || !bytes || bytes > w->v->size)
-		return work_fail(w, d.promoted ? "it is not known how large it was"
+		return volume_op_fail(w, d.promoted ? "it is not known how large it was"
 					       : "it is not in use here");
-	return lvm_open_snapshot(w, name, from) && top_prepare(w, d.size_kib) &&
-	       write_all(w, from, bytes) && top_make(w, d.size_kib);
+	return lvm_activate_snapshot(w, name, from) && dm_device_map(w, d.size_kib) &&
+	       write_snapshot_to_volume(w, from, bytes) && dm_device_map_and_publish(w, d.size_kib);
 }

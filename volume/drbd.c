@@ -13,13 +13,13 @@
 #include <string.h>
 #include <time.h>
 
-#define VERSION	    "/sys/module/drbd/version"
-#define STATES	    "/proc/drbd"
-#define STATES_MAX  (1U << 20)
+#define VERSION_FILE	    "/sys/module/drbd/version"
+#define PROC_DRBD	    "/proc/drbd"
+#define PROC_DRBD_MAX  (1U << 20)
 #define NO_METADATA 1 /* exit status of drbdmeta; of some versions 255 */
 
-#define LOOK_NS 20000000L
-#define LOOKS	250 /* for a disk that is given up */
+#define POLL_NS 20000000L
+#define POLL_TRIES	250 /* for a disk that is given up */
 /* A link between copies is lost after ping-int and ping-timeout, 2.5 s (rule U16). What DRBD sends
  * to another site is taken at once, and a slow link seen by holdfast-site (Y3): no write counts as
  * late there. */
@@ -27,8 +27,8 @@ static const char *const timing[][5] = {
 	{"--timeout=15", "--ping-int=2", "--ping-timeout=5", "--connect-int=3", "--ko-count=7"},
 	{"--timeout=25", "--ping-int=5", "--ping-timeout=30", "--connect-int=3", "--ko-count=0"}};
 #define TIMING_OF(v)                                                               \
-	timing[(v)->between][0], timing[(v)->between][1], timing[(v)->between][2], \
-		timing[(v)->between][3], timing[(v)->between][4]
+	timing[(v)->is_site_resource][0], timing[(v)->is_site_resource][1], timing[(v)->is_site_resource][2], \
+		timing[(v)->is_site_resource][3], timing[(v)->is_site_resource][4]
 /* A copy that is brought up to date gets 20 MiB/s also while programs write, and 1 GiB/s at most;
  * 1 MiB is under way. By default it gets 250 KiB/s, and 100 GB take days with a single copy. In KiB
  * and sectors. */
@@ -38,82 +38,82 @@ static const char *const timing[][5] = {
 #define SITE_FILL "--c-fill-target=8192"
 
 /* The first digit; 0: it is not known. */
-static char read_version(void)
+static char read_major_version(void)
 {
-	_cleanup_close_ int fd = open(VERSION, O_RDONLY | O_CLOEXEC);
+	_cleanup_close_ int fd = open(VERSION_FILE, O_RDONLY | O_CLOEXEC);
 	char first;
 
 	return fd >= 0 && read(fd, &first, 1) == 1 ? first : 0;
 }
 
-static bool is_9(void)
+static bool is_drbd_9(void)
 {
-	return read_version() == '9';
+	return read_major_version() == '9';
 }
 
-bool drbd_is_84(void)
+bool drbd_is_version_84(void)
 {
-	return read_version() == '8';
+	return read_major_version() == '8';
 }
 
 /* Of the two nodes, as 9 numbers them. */
-static const char *self(const struct volume *v)
+static const char *local_node_id(const struct volume *v)
 {
 	return *v->first == '1' ? "0" : "1";
 }
 
-static const char *other(const struct volume *v)
+static const char *peer_node_id(const struct volume *v)
 {
 	return *v->first == '1' ? "1" : "0";
 }
 
-static const char *protocol(const struct volume *v, bool always)
+static const char *protocol_option(const struct volume *v, bool force_sync)
 {
-	return v->between && *v->sync != '1' && !always ? "--protocol=A" : "--protocol=C";
+	return v->is_site_resource && *v->sync != '1' && !force_sync ? "--protocol=A" : "--protocol=C";
 }
 
 /* Between sites it is not DRBD that knows who may go on. */
-static const char *fencing(const struct volume *v)
+static const char *fencing_option(const struct volume *v)
 {
-	return v->between ? "--fencing=dont-care" : "--fencing=resource-and-stonith";
+	return v->is_site_resource ? "--fencing=dont-care" : "--fencing=resource-and-stonith";
 }
 
 /* ---- looks ---- */
 
 /* The resource that is asked for, and where its state goes. */
-struct asked {
+struct state_query {
 	uint32_t id;
 	bool site;
-	struct drbd *state;
+	struct drbd_state *state;
 };
 
-static struct drbd *find(uint32_t id, bool site, void *userdata)
+static struct drbd_state *match_queried_resource(uint32_t id, bool site, void *userdata)
 {
-	const struct asked *asked = userdata;
+	const struct state_query *query = userdata;
 
-	return id == asked->id && site == asked->site ? asked->state : NULL;
+	return id == query->id && site == query->site ? query->state : NULL;
 }
 
-bool drbd_look(struct work *w, struct drbd *ret)
+bool drbd_query_state(struct volume_op *w, struct drbd_state *ret)
 {
-	struct asked asked = {.state = ret};
-	char *rest = w->said, *line;
+	struct state_query query = {.state = ret};
+	char *rest = w->output, *line;
 	bool known = false;
 	int r;
 
-	asked.id = events_id(w->v->resource, &asked.site);
-	*ret = (struct drbd){.other_disk = DISK_UNKNOWN};
-	r = work_run(w, WORK_US,
-		     WORDS("drbdsetup", "events2", "--now", "--statistics", w->v->resource));
+	query.id = drbd_parse_resource_name(w->v->resource, &query.site);
+	*ret = (struct drbd_state){.peer_disk = DRBD_DISK_UNKNOWN};
+	r = volume_op_run_tool(w, TOOL_TIMEOUT_US,
+		     ARGV("drbdsetup", "events2", "--now", "--statistics", w->v->resource));
 	while ((line = strsep(&rest, "\n")))
-		known |= events_take(line, find, &asked) == EVENTS_KNOWN;
+		known |= drbd_apply_event_line(line, match_queried_resource, &query) == DRBD_EVENT_INITIAL_DONE;
 	if (r == 0 && known)
 		return true;
-	return work_fail(w, r == -ENOENT ? "drbdsetup is not installed"
+	return volume_op_fail(w, r == -ENOENT ? "drbdsetup is not installed"
 					 : "DRBD does not tell its state");
 }
 
-static uint64_t read_size(const struct volume *v)
+static uint64_t read_device_size_kib(const struct volume *v)
 {
 	_cleanup_free_ char *text = NULL;
 	char path[64];
@@ -129,90 +129,90 @@ static uint64_t read_size(const struct volume *v)
 }
 
 /* 8.4 has the state in /proc/drbd, which saves a program while somebody waits for a start. */
-bool drbd_glance(struct work *w, struct drbd *ret)
+bool drbd_query_state_fast(struct volume_op *w, struct drbd_state *ret)
 {
 	_cleanup_free_ char *text = NULL;
 	mode_t mode;
 	size_t n;
 
-	if (file_load(STATES, STATES_MAX, &text, &n, &mode) < 0 ||
-	    !events_take_file(text, w->v->minor, ret))
-		return drbd_look(w, ret);
-	ret->size_kib = read_size(w->v);
-	return ret->size_kib || drbd_look(w, ret);
+	if (file_load(PROC_DRBD, PROC_DRBD_MAX, &text, &n, &mode) < 0 ||
+	    !drbd_parse_proc_entry(text, w->v->minor, ret))
+		return drbd_query_state(w, ret);
+	ret->size_kib = read_device_size_kib(w->v);
+	return ret->size_kib || drbd_query_state(w, ret);
 }
 
 /* "CURRENT:BITMAP:HISTORY:...", where zeros are none; "": nobody knows. */
-static const char *get_numbers(struct work *w)
+static const char *read_generation_uuids(struct volume_op *w)
 {
 	const struct volume *v = w->v;
-	int r = is_9() ? work_run(w, WORK_US,
-				  WORDS("drbdsetup", "get-gi", v->resource, other(v), "0"))
-		       : work_run(w, WORK_US, WORDS("drbdsetup", "get-gi", v->minor));
+	int r = is_drbd_9() ? volume_op_run_tool(w, TOOL_TIMEOUT_US,
+				  ARGV("drbdsetup", "get-gi", v->resource, peer_node_id(v), "0"))
+		       : volume_op_run_tool(w, TOOL_TIMEOUT_US, ARGV("drbdsetup", "get-gi", v->minor));
 
-	return r == 0 ? w->said : "";
+	return r == 0 ? w->output : "";
 }
 
-bool drbd_is_ahead(struct work *w, const struct drbd *d, bool *ret)
+bool drbd_is_ahead(struct volume_op *w, const struct drbd_state *d, bool *ret)
 {
 	const char *bitmap;
 
 	*ret = false;
-	if (!d->up || d->disk < DISK_PARTIAL)
+	if (!d->up || d->disk < DRBD_INCONSISTENT)
 		return true; /* there are no numbers */
-	bitmap = strchr(get_numbers(w), ':');
+	bitmap = strchr(read_generation_uuids(w), ':');
 	if (!bitmap)
-		return work_fail(w, "DRBD does not tell whether it was written alone");
+		return volume_op_fail(w, "DRBD does not tell whether it was written alone");
 	*ret = bitmap[1 + strspn(bitmap + 1, "0")] != ':';
 	return true;
 }
 
-bool drbd_is_new(struct work *w)
+bool drbd_has_fresh_metadata(struct volume_op *w)
 {
-	const char *numbers = get_numbers(w);
+	const char *uuids = read_generation_uuids(w);
 
-	return strncmp(numbers + strspn(numbers, "0"), "4:", 2) == 0;
+	return strncmp(uuids + strspn(uuids, "0"), "4:", 2) == 0;
 }
 
 /* ---- up and down ---- */
 
 /* DRBD 9: the peer gets its secret later, in drbd_connect(). */
-static bool make_peer(struct work *w)
+static bool create_peer_and_path(struct volume_op *w)
 {
 	const struct volume *v = w->v;
 	char name[48];
 
 	(void)snprintf(name, sizeof name, "--_name=%s", v->peer);
-	return DO(w, "cannot prepare its connection", "drbdsetup", "new-peer", v->resource,
-		  other(v), name, protocol(v, false), fencing(v), "--cram-hmac-alg=sha256",
+	return RUN_TOOL(w, "cannot prepare its connection", "drbdsetup", "new-peer", v->resource,
+		  peer_node_id(v), name, protocol_option(v, false), fencing_option(v), "--cram-hmac-alg=sha256",
 		  TIMING_OF(v)) &&
-	       DO(w, "cannot prepare its connection", "drbdsetup", "new-path", v->resource,
-		  other(v), v->here, v->there);
+	       RUN_TOOL(w, "cannot prepare its connection", "drbdsetup", "new-path", v->resource,
+		  peer_node_id(v), v->here, v->there);
 }
 
-static bool make_resource(struct work *w)
+static bool create_resource(struct volume_op *w)
 {
-	static const char what[] = "cannot prepare DRBD";
+	static const char error_prefix[] = "cannot prepare DRBD";
 	const struct volume *v = w->v;
 
-	if (!is_9())
-		return DO(w, what, "drbdsetup", "new-resource", v->resource) &&
-		       DO(w, what, "drbdsetup", "new-minor", v->resource, v->minor, "0");
-	return DO(w, what, "drbdsetup", "new-resource", v->resource, self(v),
+	if (!is_drbd_9())
+		return RUN_TOOL(w, error_prefix, "drbdsetup", "new-resource", v->resource) &&
+		       RUN_TOOL(w, error_prefix, "drbdsetup", "new-minor", v->resource, v->minor, "0");
+	return RUN_TOOL(w, error_prefix, "drbdsetup", "new-resource", v->resource, local_node_id(v),
 		  "--auto-promote=no") &&
-	       DO(w, what, "drbdsetup", "new-minor", v->resource, v->minor, "0") && make_peer(w);
+	       RUN_TOOL(w, error_prefix, "drbdsetup", "new-minor", v->resource, v->minor, "0") && create_peer_and_path(w);
 }
 
-bool drbd_write_metadata(struct work *w)
+bool drbd_create_metadata(struct volume_op *w)
 {
 	const struct volume *v = w->v;
 
-	return DO(w, "cannot prepare the copy", "drbdmeta", "--force", v->minor,
-		  is_9() ? "v09" : "v08", v->lower, "internal", "create-md", is_9() ? "1" : NULL);
+	return RUN_TOOL(w, "cannot prepare the copy", "drbdmeta", "--force", v->minor,
+		  is_drbd_9() ? "v09" : "v08", v->backing, "internal", "create-md", is_drbd_9() ? "1" : NULL);
 }
 
 /* The first 16 digits of the pair's identity. */
-static void print_mark(const struct volume *v, char ret[static 17])
+static void format_pair_uuid_prefix(const struct volume *v, char ret[static 17])
 {
 	size_t n = 0;
 
@@ -222,281 +222,281 @@ static void print_mark(const struct volume *v, char ret[static 17])
 	ret[n] = '\0';
 }
 
-int drbd_find_metadata(struct work *w)
+int drbd_check_pair_metadata(struct volume_op *w)
 {
 	const struct volume *v = w->v;
 	char mark[17];
-	int r = work_run(w, WORK_US,
-			 WORDS("drbdmeta", v->minor, is_9() ? "v09" : "v08", v->lower, "internal",
+	int r = volume_op_run_tool(w, TOOL_TIMEOUT_US,
+			 ARGV("drbdmeta", v->minor, is_drbd_9() ? "v09" : "v08", v->backing, "internal",
 			       "read-dev-uuid"));
 
-	print_mark(v, mark);
+	format_pair_uuid_prefix(v, mark);
 	if (r == 0)
-		return strncasecmp(w->said, mark, strlen(mark)) == 0;
+		return strncasecmp(w->output, mark, strlen(mark)) == 0;
 	if (r == NO_METADATA || r == 255)
 		return 0;
-	(void)work_fail(w, "cannot read DRBD's record of the other site");
+	(void)volume_op_fail(w, "cannot read DRBD's record of the other site");
 	return -1;
 }
 
-bool drbd_mark_metadata(struct work *w)
+bool drbd_tag_metadata_with_pair(struct volume_op *w)
 {
 	const struct volume *v = w->v;
 	char mark[17];
 
-	print_mark(v, mark);
-	return DO(w, "cannot prepare the copy", "drbdmeta", "--force", v->minor,
-		  is_9() ? "v09" : "v08", v->lower, "internal", "write-dev-uuid", mark);
+	format_pair_uuid_prefix(v, mark);
+	return RUN_TOOL(w, "cannot prepare the copy", "drbdmeta", "--force", v->minor,
+		  is_drbd_9() ? "v09" : "v08", v->backing, "internal", "write-dev-uuid", mark);
 }
 
 /* Before a disk is used the metadata are where its size says, and tell what a crash has left. */
-static bool attach(struct work *w)
+static bool attach_backing_disk(struct volume_op *w)
 {
-	static const char what[] = "cannot use the disk of the copy";
+	static const char error_prefix[] = "cannot use the disk of the copy";
 	const struct volume *v = w->v;
-	const char *format = is_9() ? "v09" : "v08";
+	const char *format = is_drbd_9() ? "v09" : "v08";
 
 	/* A system that was installed anew does not know the size that the disk had: then this
 	 * fails without a word. The next command refuses if metadata are not where they belong. */
-	if (!DO(w, what, "drbdmeta", v->minor, format, v->lower, "internal", "check-resize") &&
-	    w->said[0] != '\0')
+	if (!RUN_TOOL(w, error_prefix, "drbdmeta", v->minor, format, v->backing, "internal", "check-resize") &&
+	    w->output[0] != '\0')
 		return false;
-	w->why[0] = '\0';
-	if (!DO(w, what, "drbdmeta", v->minor, format, v->lower, "internal", "apply-al"))
+	w->errmsg[0] = '\0';
+	if (!RUN_TOOL(w, error_prefix, "drbdmeta", v->minor, format, v->backing, "internal", "apply-al"))
 		return false;
-	if (is_9())
-		return DO(w, what, "drbdsetup", "attach", v->minor, v->lower, v->lower, "internal",
+	if (is_drbd_9())
+		return RUN_TOOL(w, error_prefix, "drbdsetup", "attach", v->minor, v->backing, v->backing, "internal",
 			  "--on-io-error=detach");
-	return DO(w, what, "drbdsetup", "attach", v->minor, v->lower, v->lower, "internal",
-		  "--on-io-error=detach", fencing(v), RESYNC, v->between ? SITE_FILL : FILL);
+	return RUN_TOOL(w, error_prefix, "drbdsetup", "attach", v->minor, v->backing, v->backing, "internal",
+		  "--on-io-error=detach", fencing_option(v), RESYNC, v->is_site_resource ? SITE_FILL : FILL);
 }
 
-bool drbd_up(struct work *w)
+bool drbd_bring_up(struct volume_op *w)
 {
-	struct drbd d;
+	struct drbd_state d;
 
-	if (!drbd_look(w, &d))
+	if (!drbd_query_state(w, &d))
 		return false;
-	if (d.up && d.disk != DISK_NONE)
+	if (d.up && d.disk != DRBD_DISKLESS)
 		return true;
-	if (d.promoted && (d.link != LINK_UP || d.other_disk != DISK_NEWEST))
-		return work_fail(w, "its disk has failed, and the other copy is not connected");
+	if (d.promoted && (d.link != DRBD_CONNECTED || d.peer_disk != DRBD_UP_TO_DATE))
+		return volume_op_fail(w, "its disk has failed, and the other copy is not connected");
 	if (d.promoted)
-		return attach(w);
-	if (d.up && !drbd_down(w))
+		return attach_backing_disk(w);
+	if (d.up && !drbd_take_down(w))
 		return false;
-	if (make_resource(w) && attach(w))
+	if (create_resource(w) && attach_backing_disk(w))
 		return true;
 	/* what is half up says nothing of use; `why` stays */
-	(void)work_run(w, WORK_US, WORDS("drbdsetup", "down", w->v->resource));
+	(void)volume_op_run_tool(w, TOOL_TIMEOUT_US, ARGV("drbdsetup", "down", w->v->resource));
 	return false;
 }
 
-bool drbd_down(struct work *w)
+bool drbd_take_down(struct volume_op *w)
 {
-	return DO(w, "cannot take DRBD down", "drbdsetup", "down", w->v->resource);
+	return RUN_TOOL(w, "cannot take DRBD down", "drbdsetup", "down", w->v->resource);
 }
 
 /* Rule U9: any other helper than ours would drop each resync, and let nobody be promoted. */
-static bool set_helper(struct work *w)
+static bool install_usermode_helper(struct volume_op *w)
 {
-	int r = helper_install(w->v->folder);
+	int r = drbd_helper_install(w->v->directory);
 
-	return r >= 0 || work_fail(w, "cannot set the program that DRBD asks: %.32s", strerror(-r));
+	return r >= 0 || volume_op_fail(w, "cannot set the program that DRBD asks: %.32s", strerror(-r));
 }
 
 /* ---- the connection ---- */
 
-static bool find_path(struct work *w, struct drbd_path *ret)
+static bool query_current_addresses(struct volume_op *w, struct drbd_path *ret)
 {
-	if (!DO(w, "DRBD does not tell its addresses", "drbdsetup", "show", w->v->resource))
+	if (!RUN_TOOL(w, "DRBD does not tell its addresses", "drbdsetup", "show", w->v->resource))
 		return false;
-	events_take_path(w->said, ret);
+	drbd_parse_show_addresses(w->output, ret);
 	return true;
 }
 
-static bool is_path(const struct volume *v, const struct drbd_path *path)
+static bool has_configured_addresses(const struct volume *v, const struct drbd_path *path)
 {
-	return strcmp(path->here, v->here) == 0 && strcmp(path->there, v->there) == 0;
+	return strcmp(path->local, v->here) == 0 && strcmp(path->remote, v->there) == 0;
 }
 
 /* 9 keeps what the peer was made with, also when it is disconnected. */
-static bool renew_peer(struct work *w)
+static bool update_peer_settings(struct volume_op *w)
 {
-	static const char what[] = "cannot change the addresses of its connection";
+	static const char error_prefix[] = "cannot change the addresses of its connection";
 	const struct volume *v = w->v;
 	struct drbd_path path;
 	char secret[96];
 
-	if (!find_path(w, &path))
+	if (!query_current_addresses(w, &path))
 		return false;
 	(void)snprintf(secret, sizeof secret, DRBD_SECRET "%s", v->secret);
 	if (strcmp(path.secret, v->secret) != 0 &&
-	    !DO(w, what, "drbdsetup", "net-options", v->resource, other(v), secret))
+	    !RUN_TOOL(w, error_prefix, "drbdsetup", "net-options", v->resource, peer_node_id(v), secret))
 		return false;
-	if (is_path(v, &path))
+	if (has_configured_addresses(v, &path))
 		return true;
-	return (!*path.here || DO(w, what, "drbdsetup", "del-path", v->resource, other(v),
-				  path.here, path.there)) &&
-	       DO(w, what, "drbdsetup", "new-path", v->resource, other(v), v->here, v->there);
+	return (!*path.local || RUN_TOOL(w, error_prefix, "drbdsetup", "del-path", v->resource, peer_node_id(v),
+				  path.local, path.remote)) &&
+	       RUN_TOOL(w, error_prefix, "drbdsetup", "new-path", v->resource, peer_node_id(v), v->here, v->there);
 }
 
-bool drbd_connect(struct work *w, bool discard)
+bool drbd_connect(struct volume_op *w, bool discard)
 {
-	static const char what[] = "cannot connect to the other copy";
+	static const char error_prefix[] = "cannot connect to the other copy";
 	const struct volume *v = w->v;
 	const char *more = discard ? "--discard-my-data" : NULL;
 	char secret[96];
 
-	if (!set_helper(w))
+	if (!install_usermode_helper(w))
 		return false;
-	if (is_9())
-		return renew_peer(w) &&
-		       DO(w, what, "drbdsetup", "connect", v->resource, other(v), more);
+	if (is_drbd_9())
+		return update_peer_settings(w) &&
+		       RUN_TOOL(w, error_prefix, "drbdsetup", "connect", v->resource, peer_node_id(v), more);
 	(void)snprintf(secret, sizeof secret, DRBD_SECRET "%s", v->secret);
-	return DO(w, what, "drbdsetup", "connect", v->resource, v->here, v->there,
-		  protocol(v, false), "--cram-hmac-alg=sha256", secret, TIMING_OF(v), more);
+	return RUN_TOOL(w, error_prefix, "drbdsetup", "connect", v->resource, v->here, v->there,
+		  protocol_option(v, false), "--cram-hmac-alg=sha256", secret, TIMING_OF(v), more);
 }
 
-static bool disconnect(struct work *w, const char *here, const char *there, bool force)
+static bool run_disconnect(struct volume_op *w, const char *here, const char *there, bool force)
 {
-	static const char what[] = "cannot cut the connection to the other copy";
+	static const char error_prefix[] = "cannot cut the connection to the other copy";
 	const struct volume *v = w->v;
 	const char *more = force ? "--force" : NULL;
 
-	return is_9() ? DO(w, what, "drbdsetup", "disconnect", v->resource, other(v), more)
-		      : DO(w, what, "drbdsetup", "disconnect", here, there, more);
+	return is_drbd_9() ? RUN_TOOL(w, error_prefix, "drbdsetup", "disconnect", v->resource, peer_node_id(v), more)
+		      : RUN_TOOL(w, error_prefix, "drbdsetup", "disconnect", here, there, more);
 }
 
 /* A failed disconnect is no failure if the state shows no connection. One that was made with other
  * addresses than the configuration has now is cut by those that DRBD knows. */
-bool drbd_cut(struct work *w, bool force)
+bool drbd_disconnect(struct volume_op *w, bool force)
 {
-	struct work after = *w;
+	struct volume_op after = *w;
 	struct drbd_path path;
-	struct drbd d;
+	struct drbd_state d;
 
-	if (disconnect(w, w->v->here, w->v->there, force))
+	if (run_disconnect(w, w->v->here, w->v->there, force))
 		return true;
-	if (drbd_look(&after, &d) && d.link == LINK_NONE)
+	if (drbd_query_state(&after, &d) && d.link == DRBD_STANDALONE)
 		return true;
-	return find_path(&after, &path) && *path.here && !is_path(w->v, &path) &&
-	       disconnect(w, path.here, path.there, force);
+	return query_current_addresses(&after, &path) && *path.local && !has_configured_addresses(w->v, &path) &&
+	       run_disconnect(w, path.local, path.remote, force);
 }
 
-bool drbd_renew(struct work *w)
+bool drbd_disconnect_if_readdressed(struct volume_op *w)
 {
 	struct drbd_path path;
 
-	return find_path(w, &path) && (is_path(w->v, &path) || drbd_cut(w, true));
+	return query_current_addresses(w, &path) && (has_configured_addresses(w->v, &path) || drbd_disconnect(w, true));
 }
 
 /* ---- who uses it ---- */
 
-bool drbd_promote(struct work *w, bool force)
+bool drbd_promote(struct volume_op *w, bool force)
 {
 	const struct volume *v = w->v;
 
-	return set_helper(w) && DO(w, "cannot be promoted", "drbdsetup", "primary",
-				   is_9() ? v->resource : v->minor, force ? "--force" : NULL);
+	return install_usermode_helper(w) && RUN_TOOL(w, "cannot be promoted", "drbdsetup", "primary",
+				   is_drbd_9() ? v->resource : v->minor, force ? "--force" : NULL);
 }
 
-bool drbd_demote(struct work *w)
+bool drbd_demote(struct volume_op *w)
 {
 	const struct volume *v = w->v;
 
-	return DO(w, "cannot be given up", "drbdsetup", "secondary",
-		  is_9() ? v->resource : v->minor);
+	return RUN_TOOL(w, "cannot be given up", "drbdsetup", "secondary",
+		  is_drbd_9() ? v->resource : v->minor);
 }
 
-bool drbd_go_on(struct work *w)
+bool drbd_resume_io(struct volume_op *w)
 {
-	return DO(w, "writes still wait", "drbdsetup", "resume-io", w->v->minor);
+	return RUN_TOOL(w, "writes still wait", "drbdsetup", "resume-io", w->v->minor);
 }
 
-static bool has_no_disk(const struct drbd *d)
+static bool is_diskless(const struct drbd_state *d)
 {
-	return d->disk == DISK_NONE;
+	return d->disk == DRBD_DISKLESS;
 }
 
-static bool is_idle(const struct drbd *d)
+static bool has_no_pending_disk_io(const struct drbd_state *d)
 {
-	return d->idle || has_no_disk(d);
+	return d->idle || is_diskless(d);
 }
 
-static bool await(struct work *w, bool (*is_so)(const struct drbd *d), const char *otherwise)
+static bool wait_for_drbd_state(struct volume_op *w, bool (*condition)(const struct drbd_state *d), const char *timeout_text)
 {
-	const struct timespec pause = {.tv_nsec = LOOK_NS};
-	struct drbd d;
+	const struct timespec pause = {.tv_nsec = POLL_NS};
+	struct drbd_state d;
 
-	for (int i = 0; i < LOOKS; i++) {
-		if (!drbd_look(w, &d))
+	for (int i = 0; i < POLL_TRIES; i++) {
+		if (!drbd_query_state(w, &d))
 			return false;
-		if (is_so(&d))
+		if (condition(&d))
 			return true;
 		(void)nanosleep(&pause, NULL);
 	}
-	return work_fail(w, "%s", otherwise);
+	return volume_op_fail(w, "%s", timeout_text);
 }
 
 /* The disk must be idle first: an answer of it after the detach crashes the kernel. And it must be
  * gone before writes go on: else DRBD would note on it that it has gone on alone. */
-bool drbd_let_go(struct work *w)
+bool drbd_detach_and_resume_io(struct volume_op *w)
 {
-	return await(w, is_idle, "its disk does not answer: reboot this node") &&
-	       DO(w, "cannot give up its disk", "drbdsetup", "detach", w->v->minor, "--force") &&
-	       await(w, has_no_disk, "DRBD cannot detach its disk") && drbd_go_on(w);
+	return wait_for_drbd_state(w, has_no_pending_disk_io, "its disk does not answer: reboot this node") &&
+	       RUN_TOOL(w, "cannot give up its disk", "drbdsetup", "detach", w->v->minor, "--force") &&
+	       wait_for_drbd_state(w, is_diskless, "DRBD cannot detach its disk") && drbd_resume_io(w);
 }
 
 /* ---- between sites ---- */
 
-static bool is_cut(const struct drbd *d)
+static bool is_disconnected(const struct drbd_state *d)
 {
-	return d->link != LINK_UP;
+	return d->link != DRBD_CONNECTED;
 }
 
-bool drbd_await_cut(struct work *w)
+bool drbd_wait_disconnected(struct volume_op *w)
 {
-	return await(w, is_cut, "it is still connected to the other site");
+	return wait_for_drbd_state(w, is_disconnected, "it is still connected to the other site");
 }
 
-bool drbd_set_protocol(struct work *w, bool always)
+bool drbd_set_protocol(struct volume_op *w, bool force_sync)
 {
-	static const char what[] = "cannot set whether writes wait for the other site";
+	static const char error_prefix[] = "cannot set whether writes wait for the other site";
 	const struct volume *v = w->v;
 
-	if (is_9())
-		return DO(w, what, "drbdsetup", "net-options", v->resource, other(v),
-			  protocol(v, always));
-	return DO(w, what, "drbdsetup", "net-options", v->here, v->there, protocol(v, always));
+	if (is_drbd_9())
+		return RUN_TOOL(w, error_prefix, "drbdsetup", "net-options", v->resource, peer_node_id(v),
+			  protocol_option(v, force_sync));
+	return RUN_TOOL(w, error_prefix, "drbdsetup", "net-options", v->here, v->there, protocol_option(v, force_sync));
 }
 
-bool drbd_set_waiting(struct work *w)
+bool drbd_set_fencing_policy(struct volume_op *w)
 {
-	static const char what[] = "cannot set whether writes wait for the other site";
+	static const char error_prefix[] = "cannot set whether writes wait for the other site";
 	const struct volume *v = w->v;
 	const char *policy =
 		*v->wait == '1' ? "--fencing=resource-and-stonith" : "--fencing=dont-care";
 
-	if (is_9())
-		return DO(w, what, "drbdsetup", "net-options", v->resource, other(v), policy);
-	return DO(w, what, "drbdsetup", "disk-options", v->minor, policy);
+	if (is_drbd_9())
+		return RUN_TOOL(w, error_prefix, "drbdsetup", "net-options", v->resource, peer_node_id(v), policy);
+	return RUN_TOOL(w, error_prefix, "drbdsetup", "disk-options", v->minor, policy);
 }
 
-static bool is_connected(const struct drbd *d)
+static bool is_connected(const struct drbd_state *d)
 {
-	return d->link == LINK_UP && d->resync != RESYNC_OFF;
+	return d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF;
 }
 
-bool drbd_await_link(struct work *w)
+bool drbd_wait_connected(struct volume_op *w)
 {
-	return await(w, is_connected,
+	return wait_for_drbd_state(w, is_connected,
 		     "the other site cannot be reached, and writes are to wait for it");
 }
 
 /* Writes the first block again and waits for the other site, which DRBD has finish all earlier
  * writes first (rule Y3b). */
-bool drbd_settle(struct work *w)
+bool drbd_flush_to_remote_site(struct volume_op *w)
 {
 	bool changes = *w->v->sync != '1';
 	char from[40], to[40];
@@ -504,34 +504,34 @@ bool drbd_settle(struct work *w)
 	(void)snprintf(from, sizeof from, "if=%s", w->v->device);
 	(void)snprintf(to, sizeof to, "of=%s", w->v->device);
 	return (!changes || drbd_set_protocol(w, true)) &&
-	       DO(w, "the other site does not have all writes yet", "dd", from, to, "bs=4096",
+	       RUN_TOOL(w, "the other site does not have all writes yet", "dd", from, to, "bs=4096",
 		  "count=1", "iflag=direct", "oflag=direct,dsync", "conv=notrunc", "status=none") &&
 	       (!changes || drbd_set_protocol(w, false));
 }
 
 /* ---- size and beginning ---- */
 
-bool drbd_declare_empty(struct work *w)
+bool drbd_skip_initial_sync(struct volume_op *w)
 {
-	return DO(w, "cannot begin with two empty copies", "drbdsetup", "new-current-uuid",
+	return RUN_TOOL(w, "cannot begin with two empty copies", "drbdsetup", "new-current-uuid",
 		  w->v->minor, "--clear-bitmap");
 }
 
-bool drbd_overwrite_other(struct work *w)
+bool drbd_invalidate_peer(struct volume_op *w)
 {
-	return DO(w, "cannot begin to copy to the other node", "drbdsetup", "invalidate-remote",
+	return RUN_TOOL(w, "cannot begin to copy to the other node", "drbdsetup", "invalidate-remote",
 		  w->v->minor);
 }
 
-bool drbd_go_ahead(struct work *w)
+bool drbd_new_current_uuid(struct volume_op *w)
 {
-	return DO(w, "cannot note that the other copy is old", "drbdsetup", "new-current-uuid",
+	return RUN_TOOL(w, "cannot note that the other copy is old", "drbdsetup", "new-current-uuid",
 		  w->v->minor);
 }
 
 /* The added space holds nothing yet on either side, so it is not copied. */
-bool drbd_grow(struct work *w)
+bool drbd_resize(struct volume_op *w)
 {
-	return DO(w, "cannot be enlarged", "drbdsetup", "resize", w->v->minor, "--assume-clean") &&
-	       DO(w, "cannot be enlarged", "drbdsetup", "check-resize", w->v->minor);
+	return RUN_TOOL(w, "cannot be enlarged", "drbdsetup", "resize", w->v->minor, "--assume-clean") &&
+	       RUN_TOOL(w, "cannot be enlarged", "drbdsetup", "check-resize", w->v->minor);
 }

@@ -12,50 +12,50 @@
 /* The objects that a line can be about. */
 enum object { RESOURCE, DEVICE, CONNECTION, PEER_DEVICE, HELPER, OBJECTS };
 
-struct word {
-	const char *word;
+struct keyword {
+	const char *text;
 	int value;
 };
 
-static const struct word objects[] = {{"resource", RESOURCE},	  {"device", DEVICE},
+static const struct keyword objects[] = {{"resource", RESOURCE},	  {"device", DEVICE},
 				      {"connection", CONNECTION}, {"peer-device", PEER_DEVICE},
 				      {"helper", HELPER},	  {0}};
 
-static const struct word disks[] = {{"Diskless", DISK_NONE},
-				    {"Attaching", DISK_BUSY},
-				    {"Detaching", DISK_BUSY},
-				    {"Failed", DISK_FAILED_},
-				    {"Negotiating", DISK_BUSY},
-				    {"Inconsistent", DISK_PARTIAL},
-				    {"Outdated", DISK_OLD},
-				    {"DUnknown", DISK_UNKNOWN},
-				    {"Consistent", DISK_ALONE},
-				    {"UpToDate", DISK_NEWEST},
+static const struct keyword disks[] = {{"Diskless", DRBD_DISKLESS},
+				    {"Attaching", DRBD_DISK_TRANSIENT},
+				    {"Detaching", DRBD_DISK_TRANSIENT},
+				    {"Failed", DRBD_DISK_FAILED},
+				    {"Negotiating", DRBD_DISK_TRANSIENT},
+				    {"Inconsistent", DRBD_INCONSISTENT},
+				    {"Outdated", DRBD_OUTDATED},
+				    {"DUnknown", DRBD_DISK_UNKNOWN},
+				    {"Consistent", DRBD_CONSISTENT},
+				    {"UpToDate", DRBD_UP_TO_DATE},
 				    {0}};
 
 /* All others are on the way from one of these to another. */
-static const struct word links[] = {{"StandAlone", LINK_NONE}, {"Connected", LINK_UP}, {0}};
+static const struct keyword links[] = {{"StandAlone", DRBD_STANDALONE}, {"Connected", DRBD_CONNECTED}, {0}};
 
-static const struct word resyncs[] = {{"Off", RESYNC_OFF},
-				      {"Established", RESYNC_SAME},
-				      {"SyncTarget", RESYNC_TO_HERE},
-				      {"PausedSyncT", RESYNC_TO_HERE},
-				      {"SyncSource", RESYNC_FROM_HERE},
-				      {"PausedSyncS", RESYNC_FROM_HERE},
+static const struct keyword resyncs[] = {{"Off", RESYNC_OFF},
+				      {"Established", RESYNC_ESTABLISHED},
+				      {"SyncTarget", RESYNC_TARGET},
+				      {"PausedSyncT", RESYNC_TARGET},
+				      {"SyncSource", RESYNC_SOURCE},
+				      {"PausedSyncS", RESYNC_SOURCE},
 				      {"StartingSyncS", RESYNC_OTHER},
-				      {"VerifyS", RESYNC_SAME},
-				      {"VerifyT", RESYNC_SAME},
+				      {"VerifyS", RESYNC_ESTABLISHED},
+				      {"VerifyT", RESYNC_ESTABLISHED},
 				      {0}};
 
-static int find_word(const struct word *all, const char *word, int otherwise)
+static int lookup_keyword(const struct keyword *all, const char *token, int otherwise)
 {
-	for (; all->word; all++)
-		if (strcmp(all->word, word) == 0)
+	for (; all->text; all++)
+		if (strcmp(all->text, token) == 0)
 			return all->value;
 	return otherwise;
 }
 
-uint32_t events_id(const char *name, bool *ret_site)
+uint32_t drbd_parse_resource_name(const char *name, bool *ret_site)
 {
 	size_t n = strlen(name), end = strlen(SUFFIX), begin = strlen(PREFIX);
 	char number[16] = "";
@@ -72,36 +72,36 @@ uint32_t events_id(const char *name, bool *ret_site)
 }
 
 /* A link of 8.4 shows its resync here, too: then it is connected. */
-static enum link link_of(const char *word)
+static enum drbd_link_state parse_link_state(const char *token)
 {
-	if (find_word(resyncs, word, -1) >= 0)
-		return LINK_UP;
-	return (enum link)find_word(links, word, LINK_TRIES);
+	if (lookup_keyword(resyncs, token, -1) >= 0)
+		return DRBD_CONNECTED;
+	return (enum drbd_link_state)lookup_keyword(links, token, DRBD_CONNECTING);
 }
 
 /* Two copies that get on with each other are split no more. */
-static void set_resync(struct drbd *d, enum resync resync)
+static void set_resync_state(struct drbd_state *d, enum drbd_resync_state resync)
 {
 	d->resync = resync;
 	d->split &= resync == RESYNC_OFF || resync == RESYNC_OTHER;
 }
 
-static void take_value(struct drbd *d, enum object object, const char *key, const char *value)
+static void apply_event_field(struct drbd_state *d, enum object object, const char *key, const char *value)
 {
 	uint64_t number;
 
 	if (strcmp(key, "role") == 0)
-		*(object == CONNECTION ? &d->there : &d->promoted) = strcmp(value, "Primary") == 0;
+		*(object == CONNECTION ? &d->peer_promoted : &d->promoted) = strcmp(value, "Primary") == 0;
 	else if (strcmp(key, "suspended") == 0)
 		d->frozen = strcmp(value, "no") != 0 && strcmp(value, "user") != 0;
 	else if (strcmp(key, "disk") == 0)
-		d->disk = (enum disk)find_word(disks, value, DISK_BUSY);
+		d->disk = (enum drbd_disk_state)lookup_keyword(disks, value, DRBD_DISK_TRANSIENT);
 	else if (strcmp(key, "peer-disk") == 0)
-		d->other_disk = (enum disk)find_word(disks, value, DISK_UNKNOWN);
+		d->peer_disk = (enum drbd_disk_state)lookup_keyword(disks, value, DRBD_DISK_UNKNOWN);
 	else if (strcmp(key, "connection") == 0)
-		d->link = link_of(value);
+		d->link = parse_link_state(value);
 	else if (strcmp(key, "replication") == 0)
-		set_resync(d, (enum resync)find_word(resyncs, value, RESYNC_OTHER));
+		set_resync_state(d, (enum drbd_resync_state)lookup_keyword(resyncs, value, RESYNC_OTHER));
 	else if (strcmp(key, "out-of-sync") == 0 && parse_u64(value, 0, UINT64_MAX, &number) >= 0)
 		d->behind_kib = number;
 	else if (strcmp(key, "size") == 0 && parse_u64(value, 0, UINT64_MAX, &number) >= 0)
@@ -113,77 +113,77 @@ static void take_value(struct drbd *d, enum object object, const char *key, cons
 }
 
 /* 8.4 forgets a connection when it is cut, 9 when it is removed. */
-static void destroy(struct drbd *d, enum object object)
+static void apply_destroy_event(struct drbd_state *d, enum object object)
 {
 	if (object == RESOURCE)
-		*d = (struct drbd){0};
+		*d = (struct drbd_state){0};
 	if (object == DEVICE)
-		d->disk = DISK_NONE;
+		d->disk = DRBD_DISKLESS;
 	if (object == CONNECTION) {
-		d->link = LINK_NONE;
-		d->there = false;
+		d->link = DRBD_STANDALONE;
+		d->peer_promoted = false;
 	}
 	if (object == CONNECTION || object == PEER_DEVICE) {
 		d->resync = RESYNC_OFF;
-		d->other_disk = DISK_UNKNOWN;
+		d->peer_disk = DRBD_DISK_UNKNOWN;
 	}
 }
 
-enum events_news events_take(char *line,
-			     struct drbd *(*find)(uint32_t id, bool site, void *userdata),
+enum drbd_event_result drbd_apply_event_line(char *line,
+			     struct drbd_state *(*find)(uint32_t id, bool site, void *userdata),
 			     void *userdata)
 {
-	const char *action = strsep(&line, " "), *what = line ? strsep(&line, " ") : "";
-	int object = find_word(objects, what, OBJECTS);
-	struct drbd *d = NULL;
+	const char *action = strsep(&line, " "), *object_name = line ? strsep(&line, " ") : "";
+	int object = lookup_keyword(objects, object_name, OBJECTS);
+	struct drbd_state *d = NULL;
 	bool site = false;
-	char *word;
+	char *token;
 
-	if (strcmp(action, "exists") == 0 && strcmp(what, "-") == 0)
-		return EVENTS_KNOWN;
+	if (strcmp(action, "exists") == 0 && strcmp(object_name, "-") == 0)
+		return DRBD_EVENT_INITIAL_DONE;
 	if (strcmp(action, "-") == 0) /* "- skipped 3" */
-		return EVENTS_LOST;
-	while (object != OBJECTS && (word = strsep(&line, " "))) {
-		char *value = strchr(word, ':');
+		return DRBD_EVENT_LOST;
+	while (object != OBJECTS && (token = strsep(&line, " "))) {
+		char *value = strchr(token, ':');
 
 		if (!value)
 			continue;
 		*value++ = '\0';
-		if (strcmp(word, "name") == 0) {
-			uint32_t id = events_id(value, &site);
+		if (strcmp(token, "name") == 0) {
+			uint32_t id = drbd_parse_resource_name(value, &site);
 
 			d = id ? find(id, site, userdata) : NULL;
 			if (!d)
-				return EVENTS_NOTHING;
+				return DRBD_EVENT_IGNORED;
 			d->up = true;
 		} else if (d) {
-			take_value(d, (enum object)object, word, value);
+			apply_event_field(d, (enum object)object, token, value);
 		}
 	}
 	if (d && strcmp(action, "destroy") == 0)
-		destroy(d, (enum object)object);
-	return d ? EVENTS_CHANGE : EVENTS_NOTHING;
+		apply_destroy_event(d, (enum object)object);
+	return d ? DRBD_EVENT_CHANGE : DRBD_EVENT_IGNORED;
 }
 
 /* "_this_host { address ipv4 10.0.0.1:7507; }" of 8.4; 9 has neither braces nor "address". */
-void events_take_path(char *text, struct drbd_path *ret)
+void drbd_parse_show_addresses(char *text, struct drbd_path *ret)
 {
-	char *to = NULL, *word;
+	char *to = NULL, *token;
 	const char *family = NULL;
 
 	*ret = (struct drbd_path){0};
-	while ((word = strsep(&text, " \t\n;{}\""))) {
-		if (strcmp(word, "_this_host") == 0) {
-			to = ret->here;
-		} else if (strcmp(word, "_remote_host") == 0) {
-			to = ret->there;
-		} else if (strcmp(word, "shared-secret") == 0) {
+	while ((token = strsep(&text, " \t\n;{}\""))) {
+		if (strcmp(token, "_this_host") == 0) {
+			to = ret->local;
+		} else if (strcmp(token, "_remote_host") == 0) {
+			to = ret->remote;
+		} else if (strcmp(token, "shared-secret") == 0) {
 			to = ret->secret;
-		} else if (strcmp(word, "ipv4") == 0 || strcmp(word, "ipv6") == 0) {
-			family = word;
-		} else if (*word && to && (family || to == ret->secret)) {
-			(void)snprintf(to, EVENTS_WORD, "%s%s%s", family ? family : "",
-				       family ? ":" : "", word);
+		} else if (strcmp(token, "ipv4") == 0 || strcmp(token, "ipv6") == 0) {
+			family = token;
+		} else if (*token && to && (family || to == ret->secret)) {
+			(void)snprintf(to, DRBD_TOKEN_SIZE, "%s%s%s", family ? family : "",
+				       family ? ":" : "", token);
 			family = NULL;
 			to = NULL;
 		}
@@ -192,29 +192,29 @@ void events_take_path(char *text, struct drbd_path *ret)
 
 /* "7201: cs:Connected ro:Secondary/Primary ds:UpToDate/UpToDate C r-----": of both sides, then the
  * protocol, if there is a connection, and whether writes wait ('s') or not ('r'). */
-bool events_take_file(const char *text, const char *minor, struct drbd *ret)
+bool drbd_parse_proc_entry(const char *text, const char *minor, struct drbd_state *ret)
 {
-	char begin[24], link[24], here[24], there[24], disk[24], other_disk[24], flags[2][8] = {""};
+	char begin[24], link[24], role[24], peer_role[24], disk[24], other_disk[24], flags[2][8] = {""};
 	const char *line;
 	int n;
 
 	(void)snprintf(begin, sizeof begin, "\n%s: cs:", minor);
 	line = strstr(text, begin);
 	n = line ? sscanf(line + strlen(begin), "%23s ro:%23[^/]/%23s ds:%23[^/]/%23s %7s %7s",
-			  link, here, there, disk, other_disk, flags[0], flags[1])
+			  link, role, peer_role, disk, other_disk, flags[0], flags[1])
 		 : 0;
 	if (n < 6)
 		return false;
-	*ret = (struct drbd){
+	*ret = (struct drbd_state){
 		.up = true,
-		.promoted = strcmp(here, "Primary") == 0,
-		.there = strcmp(there, "Primary") == 0,
+		.promoted = strcmp(role, "Primary") == 0,
+		.peer_promoted = strcmp(peer_role, "Primary") == 0,
 		.frozen = *flags[flags[0][1] == '\0'] == 's',
-		.disk = (enum disk)find_word(disks, disk, DISK_BUSY),
-		.other_disk = (enum disk)find_word(disks, other_disk, DISK_UNKNOWN),
-		.link = link_of(link),
+		.disk = (enum drbd_disk_state)lookup_keyword(disks, disk, DRBD_DISK_TRANSIENT),
+		.peer_disk = (enum drbd_disk_state)lookup_keyword(disks, other_disk, DRBD_DISK_UNKNOWN),
+		.link = parse_link_state(link),
 	};
-	if (ret->link == LINK_UP)
-		ret->resync = (enum resync)find_word(resyncs, link, RESYNC_SAME);
+	if (ret->link == DRBD_CONNECTED)
+		ret->resync = (enum drbd_resync_state)lookup_keyword(resyncs, link, RESYNC_ESTABLISHED);
 	return true;
 }

@@ -21,21 +21,21 @@
 #define MINOR	       "minor-"
 
 /* exit statuses of fence-peer */
-#define PEER_IS_OLD  4
+#define PEER_IS_OUTDATED  4
 #define PEER_UNKNOWN 1 /* "helper broken": writes go on waiting, and nobody is promoted */
 
 /* ---- for holdfast-volume ---- */
 
-int helper_install(const char *folder)
+int drbd_helper_install(const char *directory)
 {
 	char program[PATH_MAX], link[PATH_MAX], now[PARAMETER_SIZE + 1] = "";
 	_cleanup_close_ int fd = -1;
-	int r = program_find(PROGRAM, program);
+	int r = program_find_executable(PROGRAM, program);
 	ssize_t n;
 
 	if (r < 0)
 		return r;
-	if (snprintf(link, sizeof link, "%s/helper", folder) >= PARAMETER_SIZE)
+	if (snprintf(link, sizeof link, "%s/helper", directory) >= PARAMETER_SIZE)
 		return -ENAMETOOLONG;
 	fd = open(PARAMETER, O_RDWR | O_CLOEXEC);
 	n = fd < 0 ? -1 : read(fd, now, sizeof now - 1);
@@ -50,12 +50,12 @@ int helper_install(const char *folder)
 	return 1;
 }
 
-int helper_lock(const char *folder, const char *id)
+int drbd_helper_lock_standalone(const char *directory, const char *id)
 {
 	char path[PATH_MAX];
 	_cleanup_close_ int fd = -1;
 
-	(void)snprintf(path, sizeof path, "%s/%s.alone", folder, id);
+	(void)snprintf(path, sizeof path, "%s/%s.alone", directory, id);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0)
 		return -errno;
@@ -65,18 +65,18 @@ int helper_lock(const char *folder, const char *id)
 /* ---- for the kernel ---- */
 
 /* The id of the volume whose device has this number; 0: it is none of ours. */
-static uint32_t find_by_minor(const char *folder, const char *object, bool *ret_site)
+static uint32_t find_volume_by_minor(const char *directory, const char *object, bool *ret_site)
 {
 	char pattern[PATH_MAX];
 	uint64_t minor, id = 0;
 	glob_t found;
 
 	if (strncmp(object, MINOR, strlen(MINOR)) != 0 ||
-	    parse_u64(object + strlen(MINOR), HELPER_MINOR, HELPER_MINOR + 2 * VOLUME_PORTS - 1,
+	    parse_u64(object + strlen(MINOR), VOLUME_MINOR_BASE, VOLUME_MINOR_BASE + 2 * VOLUME_PORTS - 1,
 		      &minor) < 0)
 		return 0;
-	*ret_site = minor >= HELPER_MINOR + VOLUME_PORTS;
-	(void)snprintf(pattern, sizeof pattern, "%s/*.volume", folder);
+	*ret_site = minor >= VOLUME_MINOR_BASE + VOLUME_PORTS;
+	(void)snprintf(pattern, sizeof pattern, "%s/*.volume", directory);
 	if (glob(pattern, 0, NULL, &found) != 0)
 		return 0;
 	for (size_t i = 0; i < found.gl_pathc; i++) {
@@ -84,7 +84,7 @@ static uint32_t find_by_minor(const char *folder, const char *object, bool *ret_
 
 		name[strcspn(name, ".")] = '\0';
 		if (parse_u64(name, 1, UINT32_MAX, &id) >= 0 &&
-		    id % VOLUME_PORTS == (minor - HELPER_MINOR) % VOLUME_PORTS)
+		    id % VOLUME_PORTS == (minor - VOLUME_MINOR_BASE) % VOLUME_PORTS)
 			break;
 		id = 0;
 	}
@@ -93,26 +93,26 @@ static uint32_t find_by_minor(const char *folder, const char *object, bool *ret_
 }
 
 /* Only who promotes a copy alone has locked the file, and only while he does. */
-static bool is_alone(const char *folder, uint32_t id)
+static bool is_standalone_lock_held(const char *directory, uint32_t id)
 {
 	char path[PATH_MAX];
 	_cleanup_close_ int fd = -1;
 
-	(void)snprintf(path, sizeof path, "%s/%u.alone", folder, id);
+	(void)snprintf(path, sizeof path, "%s/%u.alone", directory, id);
 	fd = open(path, O_RDWR | O_CLOEXEC);
 	return fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK;
 }
 
-int helper_answer(const char *folder, const char *what, const char *object, uint32_t *ret_id,
+int drbd_helper_handle_request(const char *directory, const char *request, const char *object, uint32_t *ret_id,
 		  bool *ret_site)
 {
 	*ret_site = false;
-	*ret_id = events_id(object, ret_site);
+	*ret_id = drbd_parse_resource_name(object, ret_site);
 	if (!*ret_id)
-		*ret_id = find_by_minor(folder, object, ret_site);
+		*ret_id = find_volume_by_minor(directory, object, ret_site);
 	if (!*ret_id)
 		return -ENOENT;
-	if (strcmp(what, "fence-peer") != 0)
+	if (strcmp(request, "fence-peer") != 0)
 		return 0;
-	return !*ret_site && is_alone(folder, *ret_id) ? PEER_IS_OLD : PEER_UNKNOWN;
+	return !*ret_site && is_standalone_lock_held(directory, *ret_id) ? PEER_IS_OUTDATED : PEER_UNKNOWN;
 }

@@ -26,8 +26,8 @@
 
 #define EXIT_USAGE 64
 /* until holdfastd has said what another site has to do with a volume */
-#define TOLD_NS	   20000000L
-#define TOLD_TRIES 1000
+#define PAIR_WAIT_NS	   20000000L
+#define PAIR_WAIT_TRIES 1000
 
 static const char usage[] =
 	"Usage: holdfast-volume start|stop|find|look id=ID name=NAME folder=FOLDER NAME=VALUE...\n"
@@ -41,69 +41,69 @@ static const char usage[] =
 
 /* ---- steps for the copy, from its beginning to its end ---- */
 
-static bool ask(struct work *w)
+static bool print_replication_state(struct volume_op *w)
 {
-	struct drbd d, site;
+	struct drbd_state d, site;
 	bool ahead, site_ahead;
 
-	top_end_hold(w);
-	return drbd_look(w, &d) && drbd_is_ahead(w, &d, &ahead) &&
+	dm_device_resume_if_abandoned(w);
+	return drbd_query_state(w, &d) && drbd_is_ahead(w, &d, &ahead) &&
 	       printf("state %d %" PRIu64 "\n", ahead, d.behind_kib) > 0 &&
 	       site_query_drbd(w, &site, &site_ahead) &&
 	       printf("site %d %" PRIu64 "\n", site_ahead, site.behind_kib) > 0;
 }
 
-static bool list(struct work *w)
+static bool print_space_and_snapshots(struct volume_op *w)
 {
 	uint64_t bytes, left;
 
-	if (lvm_room(w, &bytes, &left))
+	if (lvm_get_free_space(w, &bytes, &left))
 		(void)printf("room %" PRIu64 " %" PRIu64 "\n", bytes, left);
-	else if (w->hung)
-		return work_fail(w, "LVM does not answer");
-	return lvm_list(w);
+	else if (w->timed_out)
+		return volume_op_fail(w, "LVM does not answer");
+	return lvm_print_snapshots(w);
 }
 
 /* DRBD lets go of what is left of a former copy before that begins anew. */
-static bool begin_anew(struct work *w)
+static bool discard_replica_before_move(struct volume_op *w)
 {
-	struct drbd d;
-	bool anew;
+	struct drbd_state d;
+	bool recreate;
 
 	if (strcmp(w->v->moved, "0") == 0)
 		return true;
-	if (!lvm_begin_anew(w, &anew) || !drbd_look(w, &d))
+	if (!lvm_invalidate_old_replica(w, &recreate) || !drbd_query_state(w, &d))
 		return false;
-	if (anew && d.promoted)
-		return work_fail(w, "its former copy is in use here");
-	return !anew || !d.up || drbd_down(w);
+	if (recreate && d.promoted)
+		return volume_op_fail(w, "its former copy is in use here");
+	return !recreate || !d.up || drbd_take_down(w);
 }
 
-static bool make(struct work *w)
+static bool create_and_attach_replica(struct volume_op *w)
 {
-	return begin_anew(w) && lvm_make(w) && drbd_up(w);
+	return discard_replica_before_move(w) && lvm_ensure_replica(w) && drbd_bring_up(w);
 }
 
-static bool connect_it(struct work *w)
+static bool connect_to_peer(struct volume_op *w)
 {
 	return drbd_connect(w, false);
 }
 
-static bool cut(struct work *w)
+static bool force_disconnect(struct volume_op *w)
 {
-	return drbd_cut(w, true);
+	return drbd_disconnect(w, true);
 }
 
-static bool leave(struct work *w)
+static bool disconnect_gracefully(struct volume_op *w)
 {
-	return drbd_cut(w, false);
+	return drbd_disconnect(w, false);
 }
 
 /* DRBD has marked blocks as written here alone, or would write the next one alone. */
-static bool writes_alone(const struct drbd *d)
+static bool has_unreplicated_writes(const struct drbd_state *d)
 {
-	return d->disk == DISK_NEWEST && !d->there &&
-	       (d->behind_kib || (d->promoted && d->other_disk == DISK_PARTIAL));
+	return d->disk == DRBD_UP_TO_DATE && !d->peer_promoted &&
+	       (d->behind_kib || (d->promoted && d->peer_disk == DRBD_INCONSISTENT));
 }
 
 /*
@@ -111,100 +111,100 @@ static bool writes_alone(const struct drbd *d)
  * DRBD copies the marked blocks at the next meeting. The step looks for itself, since events tell
  * of the two disks one after the other.
  */
-static bool resync(struct work *w)
+static bool force_missed_resync(struct volume_op *w)
 {
-	struct drbd d;
+	struct drbd_state d;
 	bool ahead;
 
-	if (!drbd_is_84())
+	if (!drbd_is_version_84())
 		return true;
-	if (!drbd_look(w, &d))
+	if (!drbd_query_state(w, &d))
 		return false;
-	if (!plan_is_stuck(&d) && !writes_alone(&d))
+	if (!plan_is_resync_stuck(&d) && !has_unreplicated_writes(&d))
 		return true;
-	if (d.link == LINK_UP && d.resync != RESYNC_OFF)
-		return d.resync != RESYNC_SAME || drbd_overwrite_other(w);
-	return drbd_is_ahead(w, &d, &ahead) && (ahead || (drbd_cut(w, true) && drbd_go_ahead(w)));
+	if (d.link == DRBD_CONNECTED && d.resync != RESYNC_OFF)
+		return d.resync != RESYNC_ESTABLISHED || drbd_invalidate_peer(w);
+	return drbd_is_ahead(w, &d, &ahead) && (ahead || (drbd_disconnect(w, true) && drbd_new_current_uuid(w)));
 }
 
-static bool enlarge(struct work *w)
+static bool enlarge_all_layers(struct volume_op *w)
 {
-	uint64_t room = volume_room(w->v->size);
-	struct drbd d;
+	uint64_t needed = volume_size_with_metadata(w->v->size);
+	struct drbd_state d;
 
-	if (!lvm_make(w) || !drbd_look(w, &d))
+	if (!lvm_ensure_replica(w) || !drbd_query_state(w, &d))
 		return false;
 	if (!d.promoted)
 		return true; /* whoever has it makes DRBD larger */
-	if (d.size_kib * 1024 < room && d.link != LINK_UP)
-		return work_fail(w, "it is enlarged when the other copy is connected");
-	if (d.size_kib * 1024 < room && (!drbd_grow(w) || !drbd_look(w, &d)))
+	if (d.size_kib * 1024 < needed && d.link != DRBD_CONNECTED)
+		return volume_op_fail(w, "it is enlarged when the other copy is connected");
+	if (d.size_kib * 1024 < needed && (!drbd_resize(w) || !drbd_query_state(w, &d)))
 		return false;
-	return d.size_kib * 1024 >= room ? site_grow(w)
-					 : work_fail(w, "the other copy is not enlarged yet");
+	return d.size_kib * 1024 >= needed ? site_grow_resource(w)
+					 : volume_op_fail(w, "the other copy is not enlarged yet");
 }
 
 /* DRBD 8.4 has no event for a new size. */
-static bool grow(struct work *w)
+static bool enlarge_and_print_sizes(struct volume_op *w)
 {
-	struct drbd d, site;
+	struct drbd_state d, site;
 	bool ahead;
 
-	return enlarge(w) && drbd_look(w, &d) && site_query_drbd(w, &site, &ahead) &&
+	return enlarge_all_layers(w) && drbd_query_state(w, &d) && site_query_drbd(w, &site, &ahead) &&
 	       printf("sizes %" PRIu64 " %" PRIu64 "\n", d.size_kib, site.size_kib) > 0;
 }
 
-static bool remove_all(struct work *w)
+static bool purge_replica(struct volume_op *w)
 {
-	if (!lvm_remove(w))
+	if (!lvm_remove_replica(w))
 		return false;
-	volume_forget(w->v);
+	volume_remove_run_files(w->v);
 	return true;
 }
 
 /* ---- steps for its pair at another site ---- */
 
-static bool arrange(struct work *w)
+static bool configure_site_if_promoted(struct volume_op *w)
 {
-	struct drbd d;
+	struct drbd_state d;
 
-	return drbd_look(w, &d) && (!d.promoted || site_arrange(w, &d));
+	return drbd_query_state(w, &d) && (!d.promoted || site_apply_pair_settings(w, &d));
 }
 
-static bool unkeep(struct work *w)
+static bool remove_site_snapshot(struct volume_op *w)
 {
 	return lvm_remove_snapshot(w, SITE_SNAPSHOT);
 }
 
 /* ---- steps by order ---- */
 
-static bool fit(struct work *w, const char *name)
+static bool check_space_for_size(struct volume_op *w, const char *name)
 {
 	uint64_t bytes;
 
-	return parse_u64(name, 1, UINT64_MAX / 2, &bytes) < 0 ? work_fail(w, "no such size")
-							      : lvm_fits(w, bytes);
+	return parse_u64(name, 1, UINT64_MAX / 2, &bytes) < 0 ? volume_op_fail(w, "no such size")
+							      : lvm_has_space_to_grow(w, bytes);
 }
 
-static bool check(struct work *w, const char *name)
+static bool check_snapshot_usable(struct volume_op *w, const char *name)
 {
 	uint64_t bytes;
 
-	return lvm_snapshot_size(w, name, &bytes) &&
+	return lvm_get_snapshot_size(w, name, &bytes) &&
 	       (bytes ||
-		work_fail(w, "it is not known how large the volume was at snapshot %s", name));
+		volume_op_fail(w, "it is not known how large the volume was at snapshot %s", name));
 }
 
 /* What is overwritten is kept as a snapshot. */
-static bool discard(struct work *w, const char *name)
+static bool discard_local_data(struct volume_op *w, const char *name)
 {
-	struct drbd d;
+	struct drbd_state d;
 
-	if ((!lvm_snapshot(w, name) && !w->force) || !drbd_look(w, &d))
+	if ((!lvm_create_snapshot(w, name) && !w->force) || !drbd_query_state(w, &d))
 		return false;
 	if (d.promoted)
-		return work_fail(w, "it is in use here");
-	return (d.link == LINK_NONE || drbd_cut(w, true)) && drbd_connect(w, true);
+		return volume_op_fail(w, "it is in use here");
+	return (d.link == DRBD_STANDALONE || drbd_disconnect(w, true)) && drbd_connect(w, true);
 }
 
 /* ---- all steps ---- */
@@ -213,50 +213,50 @@ static bool discard(struct work *w, const char *name)
 enum locks {
 	LOCKS_BOTH,
 	LOCKS_NONE,	 /* it only looks, or works on the logical volume alone */
-	LOCKS_THAW,	 /* it lets frozen writes go on, or ends them (rule U9c) */
-	LOCKS_THAW_SITE, /* the same for writes that wait for the other site */
+	LOCKS_UNFREEZE,	 /* it lets frozen writes go on, or ends them (rule U9c) */
+	LOCKS_UNFREEZE_SITE, /* the same for writes that wait for the other site */
 };
 
 static const struct {
-	bool (*run)(struct work *w);
-	bool (*run_named)(struct work *w,
+	bool (*run)(struct volume_op *w);
+	bool (*run_named)(struct volume_op *w,
 			  const char *name); /* in its place: of a snapshot, mostly */
 	enum locks locks;
 } steps[STEP_COUNT_] = {
-	[STEP_ASK] = {.run = ask},
-	[STEP_LIST] = {.run = list, .locks = LOCKS_NONE},
-	[STEP_UP] = {.run = make},
-	[STEP_GIVE_UP] = {.run = volume_give_up},
-	[STEP_DOWN] = {.run = drbd_down},
-	[STEP_REMOVE] = {.run = remove_all},
-	[STEP_GROW] = {.run = grow},
-	[STEP_DECLARE] = {.run = drbd_declare_empty},
-	[STEP_RESYNC] = {.run = resync},
-	[STEP_CONNECT] = {.run = connect_it},
-	[STEP_RENEW] = {.run = drbd_renew},
-	[STEP_CUT] = {.run = cut, .locks = LOCKS_THAW},
-	[STEP_LEAVE] = {.run = leave},
-	[STEP_GO_ON] = {.run = drbd_go_on, .locks = LOCKS_THAW},
-	[STEP_ARRANGE] = {.run = arrange},
-	[STEP_JOIN] = {.run = site_connect, .locks = LOCKS_THAW_SITE},
-	[STEP_PART] = {.run = site_cut, .locks = LOCKS_THAW_SITE},
-	[STEP_UNKEEP] = {.run = unkeep},
-	[STEP_RESTORE] = {.run = site_restore, .locks = LOCKS_NONE},
-	[STEP_BACK] = {.run_named = snapshot_write_back, .locks = LOCKS_NONE},
-	[STEP_SNAPSHOT] = {.run_named = lvm_snapshot, .locks = LOCKS_NONE},
-	[STEP_UNSNAP] = {.run_named = lvm_remove_snapshot, .locks = LOCKS_NONE},
-	[STEP_DISCARD] = {.run_named = discard},
-	[STEP_LET_GO] = {.run = volume_let_go, .locks = LOCKS_THAW},
-	[STEP_FIT] = {.run_named = fit},
-	[STEP_MOUNT] = {.run_named = snapshot_mount, .locks = LOCKS_NONE},
-	[STEP_CHECK] = {.run_named = check, .locks = LOCKS_NONE},
+	[STEP_QUERY] = {.run = print_replication_state},
+	[STEP_LIST] = {.run = print_space_and_snapshots, .locks = LOCKS_NONE},
+	[STEP_UP] = {.run = create_and_attach_replica},
+	[STEP_FINISH_STOP] = {.run = volume_finish_abandoned_stop},
+	[STEP_DOWN] = {.run = drbd_take_down},
+	[STEP_REMOVE] = {.run = purge_replica},
+	[STEP_GROW] = {.run = enlarge_and_print_sizes},
+	[STEP_SKIP_INITIAL_SYNC] = {.run = drbd_skip_initial_sync},
+	[STEP_RESYNC] = {.run = force_missed_resync},
+	[STEP_CONNECT] = {.run = connect_to_peer},
+	[STEP_READDRESS] = {.run = drbd_disconnect_if_readdressed},
+	[STEP_FORCE_DISCONNECT] = {.run = force_disconnect, .locks = LOCKS_UNFREEZE},
+	[STEP_DISCONNECT] = {.run = disconnect_gracefully},
+	[STEP_RESUME_IO] = {.run = drbd_resume_io, .locks = LOCKS_UNFREEZE},
+	[STEP_SITE_CONFIGURE] = {.run = configure_site_if_promoted},
+	[STEP_SITE_CONNECT] = {.run = site_connect_resource, .locks = LOCKS_UNFREEZE_SITE},
+	[STEP_SITE_DISCONNECT] = {.run = site_disconnect_resource, .locks = LOCKS_UNFREEZE_SITE},
+	[STEP_SITE_DROP_SNAPSHOT] = {.run = remove_site_snapshot},
+	[STEP_SITE_RESTORE] = {.run = site_restore_snapshot, .locks = LOCKS_NONE},
+	[STEP_ROLL_BACK] = {.run_named = snapshot_roll_back_volume, .locks = LOCKS_NONE},
+	[STEP_SNAPSHOT] = {.run_named = lvm_create_snapshot, .locks = LOCKS_NONE},
+	[STEP_REMOVE_SNAPSHOT] = {.run_named = lvm_remove_snapshot, .locks = LOCKS_NONE},
+	[STEP_DISCARD] = {.run_named = discard_local_data},
+	[STEP_ABORT_IO] = {.run = volume_abort_blocked_writes, .locks = LOCKS_UNFREEZE},
+	[STEP_CHECK_SPACE] = {.run_named = check_space_for_size},
+	[STEP_MOUNT] = {.run_named = snapshot_mount_readonly, .locks = LOCKS_NONE},
+	[STEP_CHECK_SNAPSHOT] = {.run_named = check_snapshot_usable, .locks = LOCKS_NONE},
 };
 
-static bool do_step(struct work *w, enum step step, const char *name)
+static bool run_step_with_locks(struct volume_op *w, enum replica_step step, const char *name)
 {
-	w->thaws = steps[step].locks == LOCKS_THAW;
-	w->thaws_site = steps[step].locks == LOCKS_THAW_SITE;
-	if (steps[step].locks != LOCKS_NONE && !work_begin(w, WORK_LONG_US))
+	w->unfreezes = steps[step].locks == LOCKS_UNFREEZE;
+	w->unfreezes_site = steps[step].locks == LOCKS_UNFREEZE_SITE;
+	if (steps[step].locks != LOCKS_NONE && !volume_op_lock(w, TOOL_LONG_TIMEOUT_US))
 		return false;
 	return steps[step].run ? steps[step].run(w) : steps[step].run_named(w, name);
 }
@@ -264,11 +264,11 @@ static bool do_step(struct work *w, enum step step, const char *name)
 /* ---- the command line ---- */
 
 struct arguments {
-	const char *id, *name, *folder, *snapshot, *path;
-	struct start how;
+	const char *id, *name, *directory, *snapshot, *path;
+	struct start_stop_options options;
 };
 
-static bool take(const char *given, struct arguments *a)
+static bool parse_argument(const char *arg, struct arguments *a)
 {
 	const struct {
 		const char *name;
@@ -276,67 +276,67 @@ static bool take(const char *given, struct arguments *a)
 		bool *flag;
 	} all[] = {
 		{"id=", &a->id, NULL},		 {"name=", &a->name, NULL},
-		{"folder=", &a->folder, NULL},	 {"snapshot=", &a->snapshot, NULL},
-		{"path=", &a->path, NULL},	 {"alone=", NULL, &a->how.alone},
-		{"force=", NULL, &a->how.force}, {"urgent=", NULL, &a->how.urgent},
+		{"folder=", &a->directory, NULL},	 {"snapshot=", &a->snapshot, NULL},
+		{"path=", &a->path, NULL},	 {"alone=", NULL, &a->options.standalone},
+		{"force=", NULL, &a->options.force}, {"urgent=", NULL, &a->options.urgent},
 	};
 
 	for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
 		size_t n = strlen(all[i].name);
 
-		if (strncmp(given, all[i].name, n) != 0)
+		if (strncmp(arg, all[i].name, n) != 0)
 			continue;
 		if (all[i].text)
-			*all[i].text = given + n;
+			*all[i].text = arg + n;
 		else
-			*all[i].flag = strcmp(given + n, "true") == 0;
+			*all[i].flag = strcmp(arg + n, "true") == 0;
 		return true;
 	}
-	(void)fprintf(stderr, "holdfast-volume: unknown argument \"%s\"\n", given);
+	(void)fprintf(stderr, "holdfast-volume: unknown argument \"%s\"\n", arg);
 	return false;
 }
 
 /* The exit status; -1: there is no such action. What takes no lock here waits for nobody. */
-static int act(struct work *w, const char *action, const struct arguments *a)
+static int dispatch_action(struct volume_op *w, const char *action, const struct arguments *a)
 {
 	if (strcmp(action, "start") == 0)
-		return work_begin(w, WORK_LONG_US) ? volume_start(w, &a->how) : DISK_FAILED;
+		return volume_op_lock(w, TOOL_LONG_TIMEOUT_US) ? sim_volume_promote(w, &a->options) : DISK_FAILED;
 	if (strcmp(action, "stop") == 0) {
-		volume_clear_way(w);
-		return work_begin(w, WORK_LONG_US) ? volume_stop(w, &a->how) : DISK_FAILED;
+		volume_unblock_before_stop(w);
+		return volume_op_lock(w, TOOL_LONG_TIMEOUT_US) ? sim_volume_demote(w, &a->options) : DISK_FAILED;
 	}
 	if (strcmp(action, "find") == 0)
-		return volume_find(w);
+		return volume_probe_in_use(w);
 	if (strcmp(action, "look") == 0)
-		return volume_look(w);
+		return volume_check_health(w);
 	if (strcmp(action, "hold") == 0)
-		return top_hold(w);
+		return dm_device_suspend_for_snapshot(w);
 	if (strcmp(action, "keep") == 0) /* fails if there is an older one, which is better */
-		return lvm_snapshot(w, WHOLE_SNAPSHOT) ? 0 : DISK_FAILED;
+		return lvm_create_snapshot(w, CONSISTENT_SNAPSHOT) ? 0 : DISK_FAILED;
 	if (strcmp(action, "keep-site") == 0)
-		return site_keep(w) ? 0 : DISK_FAILED;
-	for (enum step step = STEP_ASK; step < STEP_COUNT_; step++)
-		if (strcmp(action, step_to_string(step)) == 0)
-			return do_step(w, step, a->snapshot) ? 0 : DISK_FAILED;
+		return site_snapshot_before_resync(w) ? 0 : DISK_FAILED;
+	for (enum replica_step step = STEP_QUERY; step < STEP_COUNT_; step++)
+		if (strcmp(action, replica_step_to_string(step)) == 0)
+			return run_step_with_locks(w, step, a->snapshot) ? 0 : DISK_FAILED;
 	return -1;
 }
 
 /* Nobody begins to use a volume before it is known that no other site does (rule Y5). */
-static int read_volume(const char *action, const struct arguments *a, struct volume *ret)
+static int load_volume_settings(const char *action, const struct arguments *a, struct volume *ret)
 {
-	const struct timespec pause = {.tv_nsec = TOLD_NS};
-	int r = volume_read(a->folder, a->id, a->name, ret);
+	const struct timespec pause = {.tv_nsec = PAIR_WAIT_NS};
+	int r = volume_read_settings(a->directory, a->id, a->name, ret);
 
 	for (int i = 0;
-	     i < TOLD_TRIES && r == 0 && *ret->told != '1' && strcmp(action, "start") == 0; i++) {
+	     i < PAIR_WAIT_TRIES && r == 0 && *ret->told != '1' && strcmp(action, "start") == 0; i++) {
 		(void)nanosleep(&pause, NULL);
-		r = volume_read(a->folder, a->id, a->name, ret);
+		r = volume_read_settings(a->directory, a->id, a->name, ret);
 	}
 	return r;
 }
 
 /* /lib/drbd has programs of drbd-utils that are meant to be run by its others: drbdsetup-84. */
-static void extend_path(void)
+static void add_drbd_dir_to_path(void)
 {
 	const char *path = getenv("PATH");
 	char more[PATH_MAX];
@@ -345,23 +345,23 @@ static void extend_path(void)
 		(void)setenv("PATH", more, 1); /* ENOMEM: then they take longer */
 }
 
-static int work_on(const char *action, const struct arguments *a)
+static int run_volume_action(const char *action, const struct arguments *a)
 {
 	struct volume volume;
-	struct work w = {
-		.v = &volume, .lock = -1, .io_lock = -1, .force = a->how.force, .path = a->path};
-	int r = read_volume(action, a, &volume);
+	struct volume_op w = {
+		.v = &volume, .lock = -1, .io_lock = -1, .force = a->options.force, .path = a->path};
+	int r = load_volume_settings(action, a, &volume);
 
-	extend_path();
+	add_drbd_dir_to_path();
 	if (r < 0 && r != -ENOENT) {
-		(void)fprintf(stderr, DISK_REASON "cannot read %.40s: %s\n", a->folder,
+		(void)fprintf(stderr, DISK_REASON "cannot read %.40s: %s\n", a->directory,
 			      strerror(-r));
 		return DISK_FAILED;
 	}
-	r = act(&w, action, a);
-	if (r == 0 ? *w.ended : *w.why)
-		(void)fprintf(stderr, DISK_REASON "%s\n", r == 0 ? w.ended : w.why);
-	work_end(&w);
+	r = dispatch_action(&w, action, a);
+	if (r == 0 ? *w.killed_text : *w.errmsg)
+		(void)fprintf(stderr, DISK_REASON "%s\n", r == 0 ? w.killed_text : w.errmsg);
+	volume_op_unlock(&w);
 	return r;
 }
 
@@ -376,14 +376,14 @@ int main(int argc, char **argv)
 		return fflush(stdout) == 0 ? 0 : 1;
 	}
 	for (int i = 2; i < argc; i++)
-		if (!take(argv[i], &a))
+		if (!parse_argument(argv[i], &a))
 			return EXIT_USAGE;
-	if (argc > 1 && a.folder) {
-		(void)mkdir(a.folder, 0700); /* -EEXIST; what else fails shows when it is used */
+	if (argc > 1 && a.directory) {
+		(void)mkdir(a.directory, 0700); /* -EEXIST; what else fails shows when it is used */
 		if (strcmp(argv[1], "watch") == 0)
-			r = volume_watch(a.folder, STDIN_FILENO) < 0 ? DISK_FAILED : 0;
+			r = volume_run_watcher(a.directory, STDIN_FILENO) < 0 ? DISK_FAILED : 0;
 		else if (a.id)
-			r = work_on(argv[1], &a);
+			r = run_volume_action(argv[1], &a);
 	}
 	if (r < 0)
 		(void)fputs(usage, stderr);

@@ -16,26 +16,26 @@
 
 /* The other copy, or site, is about to overwrite this one: its last whole state is kept (U14), if
  * there is room. That must not keep it from being brought up to date. */
-static void keep_whole(const char *folder, uint32_t id, bool site)
+static void snapshot_before_resync(const char *directory, uint32_t id, bool site)
 {
-	char program[PATH_MAX], word[24], path[PATH_MAX + 8];
+	char program[PATH_MAX], id_arg[24], path[PATH_MAX + 8];
 	char keep_copy[] = "keep", keep_site[] = "keep-site";
-	char *argv[] = {program, site ? keep_site : keep_copy, word, path, NULL};
+	char *argv[] = {program, site ? keep_site : keep_copy, id_arg, path, NULL};
 	const struct proc_program keep = {
-		.argv = argv, .env = environ, .in_our_group = true, .limit_us = KEEP_US};
+		.argv = argv, .env = environ, .shares_process_group = true, .timeout_us = KEEP_US};
 	struct proc_watch watch;
 
-	if (program_find(VOLUME_PROGRAM, program) < 0)
+	if (program_find_executable(VOLUME_PROGRAM, program) < 0)
 		return;
-	(void)snprintf(word, sizeof word, "id=%u", id);
-	(void)snprintf(path, sizeof path, "folder=%s", folder);
+	(void)snprintf(id_arg, sizeof id_arg, "id=%u", id);
+	(void)snprintf(path, sizeof path, "folder=%s", directory);
 	proc_watch_start(&watch, &keep, NULL);
 	proc_watch_wait(&watch);
 }
 
 int main(int argc, char **argv)
 {
-	char folder[PATH_MAX];
+	char directory[PATH_MAX];
 	char *slash;
 	uint32_t id;
 	bool site;
@@ -46,16 +46,16 @@ int main(int argc, char **argv)
 			    stderr);
 		return EXIT_USAGE;
 	}
-	(void)snprintf(folder, sizeof folder, "%s", argv[0]);
-	slash = strrchr(folder, '/');
+	(void)snprintf(directory, sizeof directory, "%s", argv[0]);
+	slash = strrchr(directory, '/');
 	*slash = '\0';
-	r = helper_answer(folder, argv[1], argv[2], &id, &site);
+	r = drbd_helper_handle_request(directory, argv[1], argv[2], &id, &site);
 	if (r == -ENOENT) {
 		argv[0] = (char[]){DRBDADM};
 		(void)execv(DRBDADM, argv);
 		return 1;
 	}
 	if (strcmp(argv[1], "before-resync-target") == 0)
-		keep_whole(folder, id, site);
+		snapshot_before_resync(directory, id, site);
 	return r;
 }

@@ -16,14 +16,14 @@
 #include <sys/socket.h>
 
 /* of DRBD's answers */
-#define GOOD	101
-#define CHANGED 4 /* 1 to 4: success of a change of state */
-#define UNKNOWN INT32_MIN
+#define REPLY_OK	101
+#define REPLY_STATE_CHANGED 4 /* 1 to 4: success of a change of state */
+#define REPLY_MISSING INT32_MIN
 
 enum { CONNECT = 10, NET_OPTIONS = 29 };
 enum { CONTEXT = 2, OPTIONS = 5 };
 /* of the context */
-enum { RESOURCE = 2, HERE = 3, THERE = 4, NODE_OF_9 = 6 };
+enum { RESOURCE = 2, LOCAL_ADDRESS = 3, PEER_ADDRESS = 4, PEER_NODE_ID = 6 };
 
 static const struct {
 	const char *word;
@@ -41,7 +41,7 @@ static const struct {
 static const struct {
 	int32_t code;
 	const char *text;
-} refusals[] = {{102, "another resource of DRBD has this node's address"},
+} known_errors[] = {{102, "another resource of DRBD has this node's address"},
 		{103, "another resource of DRBD has the address of the other copy"},
 		{120, "the kernel lacks hmac(sha256)"},
 		{125, "it has a connection already"}};
@@ -53,7 +53,7 @@ struct drbd_header {
 
 /* Each put_*() returns 0 if it has added its part to the message. */
 
-static int put_address(struct nl_msg *m, int type, const char *text)
+static int put_address_attr(struct nl_msg *m, int type, const char *text)
 {
 	struct sockaddr_in v4 = {.sin_family = AF_INET};
 	struct sockaddr_in6 v6 = {.sin6_family = AF_INET6};
@@ -72,14 +72,14 @@ static int put_address(struct nl_msg *m, int type, const char *text)
 	return -EINVAL;
 }
 
-static int put_option(struct nl_msg *m, const char *word)
+static int put_option_attr(struct nl_msg *m, const char *arg)
 {
 	uint64_t number;
 
 	for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
-		const char *value = word + strlen(options[i].word);
+		const char *value = arg + strlen(options[i].word);
 
-		if (strncmp(word, options[i].word, strlen(options[i].word)) != 0)
+		if (strncmp(arg, options[i].word, strlen(options[i].word)) != 0)
 			continue;
 		if (options[i].is == TEXT)
 			return nla_put_string(m, options[i].type, value);
@@ -95,9 +95,9 @@ static int put_option(struct nl_msg *m, const char *word)
 }
 
 /* "connect RESOURCE HERE THERE OPTION..." or "net-options RESOURCE NODE OPTION..." */
-static int put_command(struct nl_msg *m, char **words)
+static int build_drbd_request(struct nl_msg *m, char **args)
 {
-	bool connects = strcmp(*words++, "connect") == 0;
+	bool connects = strcmp(*args++, "connect") == 0;
 	const struct genlmsghdr generic = {.cmd = connects ? CONNECT : NET_OPTIONS, .version = 1};
 	const struct drbd_header header = {.minor = UINT32_MAX};
 	struct nlattr *context, *more;
@@ -106,34 +106,34 @@ static int put_command(struct nl_msg *m, char **words)
 
 	r |= nlmsg_append(m, (void *)(uintptr_t)&header, sizeof header, NLMSG_ALIGNTO);
 	context = nla_nest_start(m, CONTEXT);
-	r |= nla_put_string(m, RESOURCE, *words++);
+	r |= nla_put_string(m, RESOURCE, *args++);
 	if (connects) {
-		r |= put_address(m, HERE, *words++);
-		r |= put_address(m, THERE, *words++);
+		r |= put_address_attr(m, LOCAL_ADDRESS, *args++);
+		r |= put_address_attr(m, PEER_ADDRESS, *args++);
 	} else {
-		r |= parse_u64(*words++, 0, 31, &node) < 0
+		r |= parse_u64(*args++, 0, 31, &node) < 0
 			     ? -EINVAL
-			     : nla_put_u32(m, NODE_OF_9, (uint32_t)node);
+			     : nla_put_u32(m, PEER_NODE_ID, (uint32_t)node);
 	}
 	r |= context ? nla_nest_end(m, context) : -EMSGSIZE;
 	more = nla_nest_start(m, OPTIONS);
-	while (*words)
-		r |= put_option(m, *words++);
+	while (*args)
+		r |= put_option_attr(m, *args++);
 	return r | (more ? nla_nest_end(m, more) : -EMSGSIZE);
 }
 
 /* ---- to the kernel, which answers at once ---- */
 
-#define ANSWER_SIZE 8192
+#define REPLY_SIZE 8192
 
 /* NULL: errno */
-static struct nlmsghdr *ask(int fd, struct nl_msg *question, void *answer)
+static struct nlmsghdr *netlink_round_trip(int fd, struct nl_msg *request, void *reply)
 {
-	struct nlmsghdr *h = answer;
-	ssize_t n = send(fd, nlmsg_hdr(question), nlmsg_hdr(question)->nlmsg_len, 0);
+	struct nlmsghdr *h = reply;
+	ssize_t n = send(fd, nlmsg_hdr(request), nlmsg_hdr(request)->nlmsg_len, 0);
 
 	if (n >= 0)
-		n = recv(fd, answer, ANSWER_SIZE, 0);
+		n = recv(fd, reply, REPLY_SIZE, 0);
 	if (n < 0)
 		return NULL;
 	errno = EBADMSG;
@@ -146,7 +146,7 @@ static struct nlmsghdr *ask(int fd, struct nl_msg *question, void *answer)
 }
 
 /* The kernel's number for DRBD's messages. 0: errno; ENOENT: its module is not loaded. */
-static uint16_t find_family(int fd, void *answer)
+static uint16_t resolve_drbd_family(int fd, void *reply)
 {
 	struct genlmsghdr generic = {.cmd = CTRL_CMD_GETFAMILY, .version = 1};
 	struct nl_msg *m = nlmsg_alloc_simple(GENL_ID_CTRL, NLM_F_REQUEST);
@@ -155,7 +155,7 @@ static uint16_t find_family(int fd, void *answer)
 
 	if (m && nlmsg_append(m, &generic, sizeof generic, NLMSG_ALIGNTO) == 0 &&
 	    nla_put_string(m, CTRL_ATTR_FAMILY_NAME, "drbd") == 0)
-		h = ask(fd, m, answer);
+		h = netlink_round_trip(fd, m, reply);
 	if (h)
 		id = nlmsg_find_attr(h, GENL_HDRLEN, CTRL_ATTR_FAMILY_ID);
 	nlmsg_free(m);
@@ -163,35 +163,35 @@ static uint16_t find_family(int fd, void *answer)
 }
 
 /* DRBD's answer. UNKNOWN: errno. */
-static int32_t tell(int fd, char **words)
+static int32_t send_drbd_command(int fd, char **args)
 {
-	_Alignas(struct nlmsghdr) uint8_t answer[ANSWER_SIZE];
-	uint16_t family = find_family(fd, answer);
+	_Alignas(struct nlmsghdr) uint8_t reply[REPLY_SIZE];
+	uint16_t family = resolve_drbd_family(fd, reply);
 	struct nl_msg *m = family ? nlmsg_alloc_simple(family, NLM_F_REQUEST) : NULL;
-	struct drbd_header header = {.code = UNKNOWN};
+	struct drbd_header header = {.code = REPLY_MISSING};
 	struct nlmsghdr *h = NULL;
 
-	if (m && put_command(m, words) < 0)
+	if (m && build_drbd_request(m, args) < 0)
 		errno = EINVAL;
 	else if (m)
-		h = ask(fd, m, answer);
+		h = netlink_round_trip(fd, m, reply);
 	if (h && nlmsg_datalen(h) >= (int)(GENL_HDRLEN + sizeof header))
 		memcpy(&header, (uint8_t *)nlmsg_data(h) + GENL_HDRLEN, sizeof header);
 	nlmsg_free(m);
 	return header.code;
 }
 
-int netlink_run(int, char **argv)
+int drbd_netlink_main(int, char **argv)
 {
 	_cleanup_close_ int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_GENERIC);
-	int32_t code = fd < 0 ? UNKNOWN : tell(fd, argv + 1);
+	int32_t code = fd < 0 ? REPLY_MISSING : send_drbd_command(fd, argv + 1);
 
-	if (code == GOOD || (code > 0 && code <= CHANGED))
+	if (code == REPLY_OK || (code > 0 && code <= REPLY_STATE_CHANGED))
 		return 0;
-	for (size_t i = 0; i < sizeof refusals / sizeof *refusals; i++)
-		if (code == refusals[i].code)
-			(void)fprintf(stderr, "%s\n", refusals[i].text);
-	if (code == UNKNOWN)
+	for (size_t i = 0; i < sizeof known_errors / sizeof *known_errors; i++)
+		if (code == known_errors[i].code)
+			(void)fprintf(stderr, "%s\n", known_errors[i].text);
+	if (code == REPLY_MISSING)
 		(void)fprintf(stderr, "%s\n",
 			      errno == ENOENT ? "DRBD is not loaded" : strerror(errno));
 	else

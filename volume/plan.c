@@ -3,23 +3,23 @@
 
 #include <string.h>
 
-const char *step_to_string(enum step step)
+const char *replica_step_to_string(enum replica_step step)
 {
 	static const char *const names[STEP_COUNT_] = {
 		[STEP_NONE] = "none",	      [STEP_LIST] = "list",
-		[STEP_ASK] = "ask",	      [STEP_UP] = "make",
+		[STEP_QUERY] = "ask",	      [STEP_UP] = "make",
 		[STEP_DOWN] = "down",	      [STEP_REMOVE] = "remove",
-		[STEP_GROW] = "grow",	      [STEP_DECLARE] = "declare",
-		[STEP_CONNECT] = "connect",   [STEP_CUT] = "cut",
-		[STEP_LEAVE] = "leave",	      [STEP_GO_ON] = "go-on",
-		[STEP_SNAPSHOT] = "snapshot", [STEP_UNSNAP] = "unsnap",
-		[STEP_DISCARD] = "discard",   [STEP_LET_GO] = "let-go",
-		[STEP_ARRANGE] = "arrange",   [STEP_JOIN] = "join",
-		[STEP_PART] = "part",	      [STEP_UNKEEP] = "unkeep",
-		[STEP_RESTORE] = "restore",   [STEP_GIVE_UP] = "give-up",
-		[STEP_RENEW] = "renew",	      [STEP_FIT] = "fit",
-		[STEP_BACK] = "back",	      [STEP_MOUNT] = "mount",
-		[STEP_CHECK] = "check",	      [STEP_RESYNC] = "resync",
+		[STEP_GROW] = "grow",	      [STEP_SKIP_INITIAL_SYNC] = "declare",
+		[STEP_CONNECT] = "connect",   [STEP_FORCE_DISCONNECT] = "cut",
+		[STEP_DISCONNECT] = "leave",	      [STEP_RESUME_IO] = "go-on",
+		[STEP_SNAPSHOT] = "snapshot", [STEP_REMOVE_SNAPSHOT] = "unsnap",
+		[STEP_DISCARD] = "discard",   [STEP_ABORT_IO] = "let-go",
+		[STEP_SITE_CONFIGURE] = "arrange",   [STEP_SITE_CONNECT] = "join",
+		[STEP_SITE_DISCONNECT] = "part",	      [STEP_SITE_DROP_SNAPSHOT] = "unkeep",
+		[STEP_SITE_RESTORE] = "restore",   [STEP_FINISH_STOP] = "give-up",
+		[STEP_READDRESS] = "renew",	      [STEP_CHECK_SPACE] = "fit",
+		[STEP_ROLL_BACK] = "back",	      [STEP_MOUNT] = "mount",
+		[STEP_CHECK_SNAPSHOT] = "check",	      [STEP_RESYNC] = "resync",
 	};
 
 	return step < STEP_COUNT_ ? names[step] : "?";
@@ -29,308 +29,308 @@ const char *step_to_string(enum step step)
 
 /* Completes a stop that failed: other nodes have not waited for it (rule U10), and nobody else
  * repeats it. */
-static enum step give_up(const struct copy *c)
+static enum replica_step plan_finish_stop(const struct replica *c)
 {
-	return c->listed && c->left && c->drbd.promoted ? STEP_GIVE_UP : STEP_NONE;
+	return c->listed && c->stop_abandoned && c->drbd.promoted ? STEP_FINISH_STOP : STEP_NONE;
 }
 
 /* Nobody uses it any more, or this node leaves. Whoever has it promoted gives it up first. */
-static enum step end(const struct copy *c)
+static enum replica_step plan_teardown(const struct replica *c)
 {
-	if (c->owes) /* this process may end soon: DRBD has to remember it */
+	if (c->needs_resync) /* this process may end soon: DRBD has to remember it */
 		return STEP_RESYNC;
 	if (c->drbd.promoted)
-		return give_up(c);
+		return plan_finish_stop(c);
 	if (c->drbd.up)
 		return STEP_DOWN;
-	return c->listed && c->settings.wanted == VOLUME_PURGED && !c->removed ? STEP_REMOVE
+	return c->listed && c->settings.target_state == VOLUME_PURGED && !c->removed ? STEP_REMOVE
 									       : STEP_NONE;
 }
 
 /* The clearance was for what is so now, and for nothing older (rule U4). */
-static bool may_go_on(const struct copy *c)
+static bool may_resume_standalone(const struct replica *c)
 {
-	return c->drbd.promoted && c->drbd.frozen && c->clearance.go_on &&
-	       c->clearance.change == c->change;
+	return c->drbd.promoted && c->drbd.frozen && c->directive.allow_standalone &&
+	       c->directive.change == c->change;
 }
 
 /* The other copy could be back, and lost again, before the kernel has the order to go on without
  * it: so the link is down at that moment. */
-static enum step go_on(const struct copy *c)
+static enum replica_step plan_resume_io(const struct replica *c)
 {
-	return c->drbd.link == LINK_NONE ? STEP_GO_ON : STEP_CUT;
+	return c->drbd.link == DRBD_STANDALONE ? STEP_RESUME_IO : STEP_FORCE_DISCONNECT;
 }
 
 /* Cuts a link that the clearance does not allow. A promotion may wait for that. */
-static enum step cut(const struct copy *c)
+static enum replica_step plan_disconnect(const struct replica *c)
 {
-	if (!c->clearance.number || c->clearance.link || c->drbd.link == LINK_NONE)
+	if (!c->directive.number || c->directive.link || c->drbd.link == DRBD_STANDALONE)
 		return STEP_NONE;
 	/* in good order a copy that is in use tells the other one that it is old */
-	return c->clearance.leaves && !c->drbd.promoted ? STEP_LEAVE : STEP_CUT;
+	return c->directive.leaving && !c->drbd.promoted ? STEP_DISCONNECT : STEP_FORCE_DISCONNECT;
 }
 
-bool plan_is_stuck(const struct drbd *d)
+bool plan_is_resync_stuck(const struct drbd_state *d)
 {
-	return d->link == LINK_UP && d->resync == RESYNC_SAME && d->disk == DISK_NEWEST &&
-	       d->other_disk == DISK_PARTIAL && !d->there;
+	return d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED && d->disk == DRBD_UP_TO_DATE &&
+	       d->peer_disk == DRBD_INCONSISTENT && !d->peer_promoted;
 }
 
-static enum step join(const struct copy *c)
+static enum replica_step plan_connection_step(const struct replica *c)
 {
-	const struct drbd *d = &c->drbd;
+	const struct drbd_state *d = &c->drbd;
 
-	if (!c->clearance.number)
+	if (!c->directive.number)
 		return STEP_NONE;
-	if (plan_is_stuck(d) && !c->parted)
+	if (plan_is_resync_stuck(d) && !c->peer_removed)
 		return STEP_RESYNC;
 	/* whoever has the volume tells the copy there that it is old, so that no write waits */
-	if (c->parted && d->promoted && d->link == LINK_UP)
-		return STEP_LEAVE;
-	if (c->moved && d->link != LINK_NONE)
-		return STEP_RENEW;
-	if (c->clearance.link && d->link == LINK_NONE && !d->split)
+	if (c->peer_removed && d->promoted && d->link == DRBD_CONNECTED)
+		return STEP_DISCONNECT;
+	if (c->addresses_changed && d->link != DRBD_STANDALONE)
+		return STEP_READDRESS;
+	if (c->directive.link && d->link == DRBD_STANDALONE && !d->split)
 		return STEP_CONNECT;
-	if (c->clearance.fresh && d->link == LINK_UP && d->resync == RESYNC_SAME &&
-	    d->disk == DISK_PARTIAL && d->other_disk == DISK_PARTIAL &&
-	    strcmp(c->settings.copy[0].name, c->settings.copy[1].name) < 0)
-		return STEP_DECLARE;
+	if (c->directive.never_used && d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED &&
+	    d->disk == DRBD_INCONSISTENT && d->peer_disk == DRBD_INCONSISTENT &&
+	    strcmp(c->settings.replica[0].name, c->settings.replica[1].name) < 0)
+		return STEP_SKIP_INITIAL_SYNC;
 	return STEP_NONE;
 }
 
-static bool can_grow(const struct drbd *d, uint64_t bytes)
+static bool needs_drbd_resize(const struct drbd_state *d, uint64_t bytes)
 {
-	return d->link == LINK_UP && d->resync == RESYNC_SAME && d->size_kib &&
+	return d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED && d->size_kib &&
 	       d->size_kib * 1024 < bytes;
 }
 
-static bool is_too_small(const struct copy *c)
+static bool is_replica_too_small(const struct replica *c)
 {
-	return c->settings.bytes > c->made ||
-	       (c->drbd.promoted && (can_grow(&c->drbd, c->settings.bytes) ||
-				     can_grow(&c->pair.drbd, c->settings.bytes)));
+	return c->settings.bytes > c->capacity ||
+	       (c->drbd.promoted && (needs_drbd_resize(&c->drbd, c->settings.bytes) ||
+				     needs_drbd_resize(&c->pair.drbd, c->settings.bytes)));
 }
 
 /* A promoted copy that has lost its disk gets it back only while the other copy can update it. */
-static bool may_attach(const struct drbd *d)
+static bool may_attach_disk(const struct drbd_state *d)
 {
-	return !d->promoted || (d->link == LINK_UP && d->other_disk == DISK_NEWEST);
+	return !d->promoted || (d->link == DRBD_CONNECTED && d->peer_disk == DRBD_UP_TO_DATE);
 }
 
-static enum step care_for(const struct copy *c)
+static enum replica_step plan_maintenance_step(const struct replica *c)
 {
-	const struct drbd *d = &c->drbd;
-	enum step step;
+	const struct drbd_state *d = &c->drbd;
+	enum replica_step step;
 
-	if (!d->up || (d->disk == DISK_NONE && may_attach(d)))
+	if (!d->up || (d->disk == DRBD_DISKLESS && may_attach_disk(d)))
 		return STEP_UP;
-	step = join(c);
+	step = plan_connection_step(c);
 	if (step != STEP_NONE)
 		return step;
 	if (d->promoted && d->frozen) /* clearance to go on is near, and LVM takes its time (U9c) */
 		return STEP_NONE;
-	if (!c->counted) /* first: if LVM hangs, then in the step that can be ended */
+	if (!c->snapshots_listed) /* first: if LVM hangs, then in the step that can be ended */
 		return STEP_LIST;
-	if (is_too_small(c))
+	if (is_replica_too_small(c))
 		return STEP_GROW;
-	return c->kept && d->resync == RESYNC_SAME && d->disk == DISK_NEWEST ? STEP_UNSNAP
+	return c->has_consistent_snapshot && d->resync == RESYNC_ESTABLISHED && d->disk == DRBD_UP_TO_DATE ? STEP_REMOVE_SNAPSHOT
 									     : STEP_NONE;
 }
 
 /* What is here may be of a former copy, which counts for nothing (rule U17). One that is in use
  * has begun. */
-static bool is_to_begin(const struct copy *c)
+static bool needs_new_metadata(const struct replica *c)
 {
-	return c->settings.wanted == VOLUME_IN_USE && c->settings.moved &&
-	       c->settings.moved != c->begun && !c->drbd.promoted;
+	return c->settings.target_state == VOLUME_IN_USE && c->settings.moved &&
+	       c->settings.moved != c->created_for_move && !c->drbd.promoted;
 }
 
-enum step plan_next(const struct copy *c)
+enum replica_step plan_next_replica_step(const struct replica *replica)
 {
-	if (!c->seen)
-		return STEP_ASK;
-	if (!c->listed || c->settings.wanted != VOLUME_IN_USE)
-		return end(c);
-	if (is_to_begin(c))
+	if (!replica->ever_queried)
+		return STEP_QUERY;
+	if (!replica->listed || replica->settings.target_state != VOLUME_IN_USE)
+		return plan_teardown(replica);
+	if (needs_new_metadata(replica))
 		return STEP_UP;
-	if (may_go_on(c))
-		return go_on(c);
-	if (cut(c) != STEP_NONE)
-		return cut(c);
-	if (give_up(c) != STEP_NONE)
-		return give_up(c);
-	if (c->owes)
+	if (may_resume_standalone(replica))
+		return plan_resume_io(replica);
+	if (plan_disconnect(replica) != STEP_NONE)
+		return plan_disconnect(replica);
+	if (plan_finish_stop(replica) != STEP_NONE)
+		return plan_finish_stop(replica);
+	if (replica->needs_resync)
 		return STEP_RESYNC;
-	return c->asked ? care_for(c) : STEP_ASK;
+	return replica->queried ? plan_maintenance_step(replica) : STEP_QUERY;
 }
 
-static bool is_same(const struct drbd *d)
+static bool is_peer_in_sync(const struct drbd_state *d)
 {
-	return d->link == LINK_UP && d->resync == RESYNC_SAME && d->other_disk == DISK_NEWEST;
+	return d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED && d->peer_disk == DRBD_UP_TO_DATE;
 }
 
 /* Sites are connected after a split, too, until one gives way. DRBD can be told to give way only
  * when it begins to connect, and not while promoted: so an attempt from before is cut first. */
-static enum step link_sites(const struct copy_pair *p)
+static enum replica_step plan_site_link_step(const struct site_replication *p)
 {
-	const struct drbd *d = &p->drbd;
+	const struct drbd_state *d = &p->drbd;
 
-	if (!p->wanted.link)
-		return d->link != LINK_NONE ? STEP_PART : STEP_NONE;
-	if (d->link == LINK_UP)
+	if (!p->desired.link)
+		return d->link != DRBD_STANDALONE ? STEP_SITE_DISCONNECT : STEP_NONE;
+	if (d->link == DRBD_CONNECTED)
 		return STEP_NONE;
-	if (d->link == LINK_NONE)
-		return p->wanted.discard && d->promoted ? STEP_NONE : STEP_JOIN;
-	return p->wanted.discard && !p->gives_way ? STEP_PART : STEP_NONE;
+	if (d->link == DRBD_STANDALONE)
+		return p->desired.discard && d->promoted ? STEP_NONE : STEP_SITE_CONNECT;
+	return p->desired.discard && !p->discarding ? STEP_SITE_DISCONNECT : STEP_NONE;
 }
 
-enum step plan_pair(const struct copy *c)
+enum replica_step plan_next_site_step(const struct replica *replica)
 {
-	const struct copy_pair *p = &c->pair;
-	const struct drbd *d = &p->drbd;
-	enum step step;
+	const struct site_replication *p = &replica->pair;
+	const struct drbd_state *d = &p->drbd;
+	enum replica_step step;
 
-	if (!p->wanted.kind || !c->drbd.promoted || c->drbd.frozen || p->restores)
+	if (!p->desired.kind || !replica->drbd.promoted || replica->drbd.frozen || p->restoring)
 		return STEP_NONE;
-	if (p->wanted.serves && d->up && !d->promoted && d->disk == DISK_PARTIAL &&
-	    d->link != LINK_UP && p->kept_wall_us)
-		return STEP_RESTORE;
+	if (p->desired.serves && d->up && !d->promoted && d->disk == DRBD_INCONSISTENT &&
+	    d->link != DRBD_CONNECTED && p->snapshot_wall_us)
+		return STEP_SITE_RESTORE;
 	/* paused; STEP_ARRANGE would wait for a program that hangs in these writes (U9c) */
-	if (d->frozen && !p->wanted.wait && !p->wanted.link)
-		return STEP_PART;
-	if (!p->arranged)
-		return STEP_ARRANGE;
-	if (*p->wanted.back && strcmp(p->back, p->wanted.back) != 0)
-		return STEP_BACK;
+	if (d->frozen && !p->desired.wait && !p->desired.link)
+		return STEP_SITE_DISCONNECT;
+	if (!p->configured)
+		return STEP_SITE_CONFIGURE;
+	if (*p->desired.rollback && strcmp(p->rolled_back_to, p->desired.rollback) != 0)
+		return STEP_ROLL_BACK;
 	if (!d->up)
 		return STEP_NONE;
-	step = link_sites(p);
+	step = plan_site_link_step(p);
 	if (step != STEP_NONE)
 		return step;
-	if (!p->asked)
-		return STEP_ASK;
-	return p->kept_wall_us && is_same(d) && d->disk == DISK_NEWEST ? STEP_UNKEEP : STEP_NONE;
+	if (!p->queried)
+		return STEP_QUERY;
+	return p->snapshot_wall_us && is_peer_in_sync(d) && d->disk == DRBD_UP_TO_DATE ? STEP_SITE_DROP_SNAPSHOT : STEP_NONE;
 }
 
 /* The newest clearance is carried out. Not while a step runs: that may be for an older
  * clearance. */
-static bool is_carried_out(const struct copy *c)
+static bool is_directive_executed(const struct replica *c)
 {
-	return !c->busy && !may_go_on(c) && (c->clearance.link || c->drbd.link == LINK_NONE);
+	return !c->busy && !may_resume_standalone(c) && (c->directive.link || c->drbd.link == DRBD_STANDALONE);
 }
 
 /* ---- what is told ---- */
 
-static uint8_t state_of(const struct copy *c)
+static uint8_t derive_replica_state(const struct replica *c)
 {
-	const struct drbd *d = &c->drbd;
+	const struct drbd_state *d = &c->drbd;
 
-	if (is_to_begin(c))
-		return COPY_UNKNOWN;
+	if (needs_new_metadata(c))
+		return REPLICA_UNKNOWN;
 	switch (d->disk) {
-	case DISK_NONE:
-		if (c->settings.wanted != VOLUME_IN_USE && !c->removed)
-			return COPY_OLD; /* it is there, and nobody can use it */
-		return d->up ? COPY_FAILED : COPY_NONE;
-	case DISK_FAILED_:
-		return COPY_FAILED;
-	case DISK_PARTIAL:
-		return COPY_PARTIAL;
-	case DISK_OLD:
-		return COPY_OLD;
-	case DISK_ALONE:
-	case DISK_NEWEST:
-		return d->split ? COPY_SPLIT : COPY_WHOLE;
-	case DISK_BUSY:
-	case DISK_UNKNOWN:
+	case DRBD_DISKLESS:
+		if (c->settings.target_state != VOLUME_IN_USE && !c->removed)
+			return REPLICA_OUTDATED; /* it is there, and nobody can use it */
+		return d->up ? REPLICA_FAILED : REPLICA_NONE;
+	case DRBD_DISK_FAILED:
+		return REPLICA_FAILED;
+	case DRBD_INCONSISTENT:
+		return REPLICA_PARTIAL;
+	case DRBD_OUTDATED:
+		return REPLICA_OUTDATED;
+	case DRBD_CONSISTENT:
+	case DRBD_UP_TO_DATE:
+		return d->split ? REPLICA_SPLIT_BRAIN : REPLICA_CONSISTENT;
+	case DRBD_DISK_TRANSIENT:
+	case DRBD_DISK_UNKNOWN:
 	default:
-		return c->told; /* soon it is another one */
+		return c->reported_state; /* soon it is another one */
 	}
 }
 
-static uint8_t percent_of(const struct drbd *d, uint64_t most_kib)
+static uint8_t resync_percent(const struct drbd_state *d, uint64_t total_kib)
 {
 	uint64_t left = d->behind_kib;
 
-	if (d->resync != RESYNC_TO_HERE && d->resync != RESYNC_FROM_HERE)
+	if (d->resync != RESYNC_TARGET && d->resync != RESYNC_SOURCE)
 		return 100;
-	return left < most_kib ? (uint8_t)(100 - left * 100 / most_kib) : 0;
+	return left < total_kib ? (uint8_t)(100 - left * 100 / total_kib) : 0;
 }
 
 /* DRBD's devices are larger than what programs see by what LVM has rounded up. */
-static uint64_t size_of(const struct copy *c)
+static uint64_t usable_volume_size(const struct replica *c)
 {
 	uint64_t device = (c->pair.drbd.up ? &c->pair.drbd : &c->drbd)->size_kib * 1024;
 
 	if (!c->pair.drbd.up && !c->drbd.promoted)
-		return c->made;
-	return device < c->made ? device : c->made;
+		return c->capacity;
+	return device < c->capacity ? device : c->capacity;
 }
 
-void plan_report(const struct copy *c, struct volume_report *ret)
+void plan_build_replica_report(const struct replica *replica, struct volume_report *ret)
 {
-	const struct drbd *d = &c->drbd;
+	const struct drbd_state *d = &replica->drbd;
 
 	*ret = (struct volume_report){
 		.kind = VOLUME_MESSAGE_REPORT,
-		.id = c->settings.id,
-		.copy = state_of(c),
-		.clearance = is_carried_out(c) ? c->clearance.number : c->carried,
+		.id = replica->settings.id,
+		.replica_state = derive_replica_state(replica),
+		.directive = is_directive_executed(replica) ? replica->directive.number : replica->executed_directive,
 		.promoted = d->promoted,
-		.there = d->there && !c->parted,
+		.peer_promoted = d->peer_promoted && !replica->peer_removed,
 		.frozen = d->frozen,
-		.ahead = c->ahead && !(d->link == LINK_UP && d->resync == RESYNC_SAME),
-		.connected = d->link == LINK_UP && d->resync != RESYNC_OFF && !c->parted,
-		.in_sync = is_same(d) && !c->parted && !c->owes,
-		.percent = percent_of(d, c->most_kib),
+		.ahead = replica->ahead && !(d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED),
+		.connected = d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF && !replica->peer_removed,
+		.in_sync = is_peer_in_sync(d) && !replica->peer_removed && !replica->needs_resync,
+		.percent = resync_percent(d, replica->resync_total_kib),
 		.behind_bytes = d->behind_kib * 1024,
-		.bytes = size_of(c),
+		.bytes = usable_volume_size(replica),
 	};
 }
 
 /* Until the pair is arranged the last report is repeated: nobody is to rely on half a change. */
-bool plan_report_pair(const struct copy *c, struct volume_pair_report *ret)
+bool plan_build_site_report(const struct replica *replica, struct volume_pair_report *ret)
 {
-	const struct copy_pair *p = &c->pair;
-	const struct drbd *d = &p->drbd;
+	const struct site_replication *p = &replica->pair;
+	const struct drbd_state *d = &p->drbd;
 
-	if (!p->wanted.kind)
+	if (!p->desired.kind)
 		return false;
-	if (c->drbd.promoted && !p->arranged && p->told.kind) {
-		memcpy(ret, &p->told, sizeof *ret);
+	if (replica->drbd.promoted && !p->configured && p->last_report.kind) {
+		memcpy(ret, &p->last_report, sizeof *ret);
 		return true;
 	}
 	memset(ret, 0, sizeof *ret); /* it is compared as a whole */
 	ret->kind = VOLUME_MESSAGE_PAIR_REPORT;
-	ret->id = c->settings.id;
+	ret->id = replica->settings.id;
 	ret->percent = 100;
-	ret->back = c->drbd.promoted && *p->wanted.back && strcmp(p->back, p->wanted.back) == 0;
-	if (!c->drbd.promoted || !d->up || !p->arranged)
+	ret->rolled_back = replica->drbd.promoted && *p->desired.rollback && strcmp(p->rolled_back_to, p->desired.rollback) == 0;
+	if (!replica->drbd.promoted || !d->up || !p->configured)
 		return true;
 	ret->up = true;
 	ret->serves = d->promoted;
-	ret->connected = d->link == LINK_UP && d->resync != RESYNC_OFF;
-	ret->in_sync = is_same(d) && d->disk == DISK_NEWEST;
+	ret->connected = d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF;
+	ret->in_sync = is_peer_in_sync(d) && d->disk == DRBD_UP_TO_DATE;
 	/* who has it in use may write at any time */
 	ret->ahead = !ret->in_sync && (d->promoted || p->ahead);
-	ret->written = !ret->in_sync && p->known && p->ahead;
-	ret->whole = d->disk >= DISK_OLD;
-	ret->whole_wall_us = ret->whole ? 0 : p->kept_wall_us;
+	ret->written = !ret->in_sync && p->ahead_known && p->ahead;
+	ret->consistent = d->disk >= DRBD_OUTDATED;
+	ret->consistent_wall_us = ret->consistent ? 0 : p->snapshot_wall_us;
 	ret->split = d->split;
 	ret->frozen = d->frozen;
-	ret->percent = percent_of(d, p->most_kib);
+	ret->percent = resync_percent(d, p->resync_total_kib);
 	ret->behind_bytes = d->behind_kib * 1024;
-	return d->promoted || p->known;
+	return d->promoted || p->ahead_known;
 }
 
-enum plan_news plan_compare(const struct volume_report *a, const struct volume_report *b)
+enum report_change plan_compare_reports(const struct volume_report *a, const struct volume_report *b)
 {
-	if (a->copy != b->copy || a->promoted != b->promoted || a->there != b->there ||
+	if (a->replica_state != b->replica_state || a->promoted != b->promoted || a->peer_promoted != b->peer_promoted ||
 	    a->frozen != b->frozen || a->ahead != b->ahead || a->connected != b->connected ||
 	    a->in_sync != b->in_sync)
-		return PLAN_CHANGE;
-	return a->clearance != b->clearance || a->percent != b->percent || a->bytes != b->bytes ||
+		return REPORT_STATE_CHANGED;
+	return a->directive != b->directive || a->percent != b->percent || a->bytes != b->bytes ||
 			       a->pool_free != b->pool_free || strcmp(a->problem, b->problem) != 0
-		       ? PLAN_PROGRESS
-		       : PLAN_SAME;
+		       ? REPORT_PROGRESS
+		       : REPORT_UNCHANGED;
 }

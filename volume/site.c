@@ -26,93 +26,93 @@
 #define SECTOR	   512
 #define RESTORE_US (7 * 24 * 3600 * USEC_PER_SEC)
 
-static bool is(const char *flag)
+static bool is_flag_set(const char *flag)
 {
 	return *flag == '1';
 }
 
 /* Does something with the resource between the sites. */
-static bool on(struct work *w, const struct volume *between, bool (*act)(struct work *w))
+static bool run_on_site_resource(struct volume_op *w, const struct volume *site, bool (*act)(struct volume_op *w))
 {
 	const struct volume *v = w->v;
 	bool done;
 
-	w->v = between;
+	w->v = site;
 	done = act(w);
 	w->v = v;
 	return done;
 }
 
-static bool look(struct work *w, const struct volume *between, struct drbd *ret)
+static bool query_site_resource(struct volume_op *w, const struct volume *site, struct drbd_state *ret)
 {
 	const struct volume *v = w->v;
 	bool known;
 
-	w->v = between;
-	known = drbd_look(w, ret);
+	w->v = site;
+	known = drbd_query_state(w, ret);
 	w->v = v;
 	return known;
 }
 
 /* False: there is none here. */
-static bool find(const struct volume *v, struct volume *ret)
+static bool find_site_resource(const struct volume *v, struct volume *ret)
 {
-	volume_between(v, ret);
-	return access(ret->lower, F_OK) == 0;
+	volume_make_site_resource(v, ret);
+	return access(ret->backing, F_OK) == 0;
 }
 
-static bool look_who_is_ahead(struct work *w, const struct volume *between, struct drbd *ret,
+static bool query_site_state_and_ahead(struct volume_op *w, const struct volume *site, struct drbd_state *ret,
 			      bool *ret_ahead)
 {
 	const struct volume *v = w->v;
 	bool known;
 
-	w->v = between;
-	known = drbd_look(w, ret) && drbd_is_ahead(w, ret, ret_ahead);
+	w->v = site;
+	known = drbd_query_state(w, ret) && drbd_is_ahead(w, ret, ret_ahead);
 	w->v = v;
 	return known;
 }
 
-bool site_query_drbd(struct work *w, struct drbd *ret, bool *ret_ahead)
+bool site_query_drbd(struct volume_op *w, struct drbd_state *ret, bool *ret_ahead)
 {
-	struct volume between;
+	struct volume site;
 
-	*ret = (struct drbd){0};
+	*ret = (struct drbd_state){0};
 	*ret_ahead = false;
-	return !find(w->v, &between) || look_who_is_ahead(w, &between, ret, ret_ahead);
+	return !find_site_resource(w->v, &site) || query_site_state_and_ahead(w, &site, ret, ret_ahead);
 }
 
 /* ---- its disk ---- */
 
 /* For a volume of so many bytes. Only a device that is new has to get its name from udev. */
-static bool put_lower(struct work *w, const struct volume *between, uint64_t bytes)
+static bool map_site_backing_device(struct volume_op *w, const struct volume *site, uint64_t bytes)
 {
-	static const char what[] = "cannot prepare the copy for another site";
-	const char *name = between->lower + strlen(MAPPER);
+	static const char error_prefix[] = "cannot prepare the copy for another site";
+	const char *name = site->backing + strlen(MAPPER);
 	char table[80];
 
 	(void)snprintf(table, sizeof table, "0 %" PRIu64 " linear %s 0",
-		       volume_room(bytes) / SECTOR, w->v->device);
-	if (access(between->lower, F_OK) < 0)
-		return DO(w, what, "dmsetup", "create", name, "--table", table);
-	return DO(w, what, "dmsetup", "load", name, "--table", table) &&
-	       DO(w, what, "dmsetup", "resume", "--noudevsync", name);
+		       volume_size_with_metadata(bytes) / SECTOR, w->v->device);
+	if (access(site->backing, F_OK) < 0)
+		return RUN_TOOL(w, error_prefix, "dmsetup", "create", name, "--table", table);
+	return RUN_TOOL(w, error_prefix, "dmsetup", "load", name, "--table", table) &&
+	       RUN_TOOL(w, error_prefix, "dmsetup", "resume", "--noudevsync", name);
 }
 
-static int find_metadata(struct work *w, const struct volume *between)
+static int check_site_metadata(struct volume_op *w, const struct volume *site)
 {
 	const struct volume *v = w->v;
 	int found;
 
-	w->v = between;
-	found = drbd_find_metadata(w);
+	w->v = site;
+	found = drbd_check_pair_metadata(w);
 	w->v = v;
 	return found;
 }
 
 /* The metadata are at the end of what the volume needed when they were written: then it may have
  * been smaller. `room`: of the copies. The result is that of drbd_find_metadata(). */
-static int search(struct work *w, const struct volume *between, uint64_t room)
+static int search_site_metadata(struct volume_op *w, const struct volume *site, uint64_t capacity)
 {
 	uint64_t sizes[LVM_SIZES + 1] = {w->v->size};
 	size_t n = 1, more = 0;
@@ -120,11 +120,11 @@ static int search(struct work *w, const struct volume *between, uint64_t room)
 	for (size_t i = 0; i < n; i++) {
 		int found = 0;
 
-		if (volume_room(sizes[i]) <= room)
-			found = put_lower(w, between, sizes[i]) ? find_metadata(w, between) : -1;
+		if (volume_size_with_metadata(sizes[i]) <= capacity)
+			found = map_site_backing_device(w, site, sizes[i]) ? check_site_metadata(w, site) : -1;
 		if (found != 0)
 			return found;
-		if (i == 0 && !lvm_sizes(w, sizes + 1, &more))
+		if (i == 0 && !lvm_get_size_history(w, sizes + 1, &more))
 			return -1;
 		n = 1 + more;
 	}
@@ -132,303 +132,303 @@ static int search(struct work *w, const struct volume *between, uint64_t room)
 }
 
 /* Another pair, or the first one: all data have to be copied. */
-static bool begin(struct work *w, const struct volume *between)
+static bool create_site_metadata(struct volume_op *w, const struct volume *site)
 {
-	return put_lower(w, between, w->v->size) && on(w, between, drbd_write_metadata) &&
-	       on(w, between, drbd_mark_metadata);
+	return map_site_backing_device(w, site, w->v->size) && run_on_site_resource(w, site, drbd_create_metadata) &&
+	       run_on_site_resource(w, site, drbd_tag_metadata_with_pair);
 }
 
-int site_lock(struct work *w)
+int site_lock_for_restore(struct volume_op *w)
 {
 	char path[PATH_MAX];
 	_cleanup_close_ int fd = -1;
 
-	(void)snprintf(path, sizeof path, "%s/%s.restore", w->v->folder, w->v->id);
+	(void)snprintf(path, sizeof path, "%s/%s.restore", w->v->directory, w->v->id);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0)
 		return TAKE_FD(fd);
-	(void)work_fail(w, "older data are being written into it");
+	(void)volume_op_fail(w, "older data are being written into it");
 	return -1;
 }
 
-static bool bring_up(struct work *w, const struct volume *between, uint64_t room)
+static bool bring_up_site_resource(struct volume_op *w, const struct volume *site, uint64_t capacity)
 {
-	_cleanup_close_ int lock = site_lock(w);
-	int found = lock < 0 ? -1 : search(w, between, room), r = volume_note_pair(w->v);
+	_cleanup_close_ int lock = site_lock_for_restore(w);
+	int found = lock < 0 ? -1 : search_site_metadata(w, site, capacity), r = volume_record_pair_uuid(w->v);
 
 	if (r < 0)
-		return work_fail(w, "cannot write to %.40s: %.32s", w->v->folder, strerror(-r));
-	return found >= 0 && (found > 0 || begin(w, between)) && on(w, between, drbd_up);
+		return volume_op_fail(w, "cannot write to %.40s: %.32s", w->v->directory, strerror(-r));
+	return found >= 0 && (found > 0 || create_site_metadata(w, site)) && run_on_site_resource(w, site, drbd_bring_up);
 }
 
 /* ---- in use, or not ---- */
 
 /* `primary --force` is safe here: the agents know that this site's data are those that count. */
-static bool promote(struct work *w, const struct drbd *d)
+static bool promote_site_resource(struct volume_op *w, const struct drbd_state *d)
 {
-	bool fresh = d->disk == DISK_PARTIAL && drbd_is_new(w);
+	bool is_new = d->disk == DRBD_INCONSISTENT && drbd_has_fresh_metadata(w);
 
-	if (d->disk == DISK_PARTIAL && !fresh)
-		return work_fail(w, "only a part of the other site's data is here");
-	return drbd_promote(w, fresh || d->disk == DISK_OLD);
+	if (d->disk == DRBD_INCONSISTENT && !is_new)
+		return volume_op_fail(w, "only a part of the other site's data is here");
+	return drbd_promote(w, is_new || d->disk == DRBD_OUTDATED);
 }
 
 /* Where writes are to wait for the other site (rule Y9), it is connected before the promotion. */
-static bool meet(struct work *w, const struct drbd *d)
+static bool connect_before_promotion(struct volume_op *w, const struct drbd_state *d)
 {
-	return !is(w->v->wait) || d->promoted || d->link == LINK_UP ||
-	       ((d->link != LINK_NONE || drbd_connect(w, false)) && drbd_await_link(w));
+	return !is_flag_set(w->v->wait) || d->promoted || d->link == DRBD_CONNECTED ||
+	       ((d->link != DRBD_STANDALONE || drbd_connect(w, false)) && drbd_wait_connected(w));
 }
 
-static bool serve(struct work *w)
+static bool become_source_site(struct volume_op *w)
 {
-	struct drbd d;
+	struct drbd_state d;
 
-	if (!drbd_look(w, &d) || !meet(w, &d) || (!d.promoted && !promote(w, &d)) ||
-	    !drbd_set_waiting(w) || !drbd_look(w, &d) || !top_make(w, d.size_kib))
+	if (!drbd_query_state(w, &d) || !connect_before_promotion(w, &d) || (!d.promoted && !promote_site_resource(w, &d)) ||
+	    !drbd_set_fencing_policy(w) || !drbd_query_state(w, &d) || !dm_device_map_and_publish(w, d.size_kib))
 		return false;
-	return (!d.frozen || is(w->v->wait) || drbd_go_on(w)) &&
-	       (d.link == LINK_NONE || drbd_set_protocol(w, false));
+	return (!d.frozen || is_flag_set(w->v->wait) || drbd_resume_io(w)) &&
+	       (d.link == DRBD_STANDALONE || drbd_set_protocol(w, false));
 }
 
 /* Demotes this end once the other site has all writes; if cut off, DRBD notes what that lacks. */
-static bool rest(struct work *w)
+static bool flush_and_demote(struct volume_op *w)
 {
-	struct drbd d;
+	struct drbd_state d;
 
-	return drbd_look(w, &d) && (!d.promoted || ((d.link != LINK_UP || drbd_settle(w)) &&
-						    top_free(w, w->v->device, false, drbd_demote)));
+	return drbd_query_state(w, &d) && (!d.promoted || ((d.link != DRBD_CONNECTED || drbd_flush_to_remote_site(w)) &&
+						    dm_device_retry_killing_users(w, w->v->device, false, drbd_demote)));
 }
 
 /* Demotes this end without waiting for the other site: what that lacks is copied when somebody has
  * the volume in use again. */
-static bool rest_at_once(struct work *w)
+static bool demote_without_flush(struct volume_op *w)
 {
-	struct drbd d;
+	struct drbd_state d;
 
-	return drbd_look(w, &d) && (!d.promoted || top_free(w, w->v->device, true, drbd_demote));
+	return drbd_query_state(w, &d) && (!d.promoted || dm_device_retry_killing_users(w, w->v->device, true, drbd_demote));
 }
 
 /* The top device is first put on the copies directly, so that its users go on. */
-static bool end_pair(struct work *w, const struct drbd *lower, bool serves)
+static bool dissolve_pair(struct volume_op *w, const struct drbd_state *lower, bool serves)
 {
-	return (!serves || top_make(w, lower->size_kib)) && site_remove(w, false);
+	return (!serves || dm_device_map_and_publish(w, lower->size_kib)) && site_remove_resource(w, false);
 }
 
-bool site_arrange(struct work *w, const struct drbd *lower)
+bool site_apply_pair_settings(struct volume_op *w, const struct drbd_state *lower)
 {
-	bool serves = is(w->v->serves) || !is(w->v->told);
-	struct volume between;
-	struct drbd d;
+	bool serves = is_flag_set(w->v->serves) || !is_flag_set(w->v->told);
+	struct volume site;
+	struct drbd_state d;
 
-	volume_between(w->v, &between);
-	if (!serves && !top_remove(w, false))
+	volume_make_site_resource(w->v, &site);
+	if (!serves && !dm_device_remove(w, false))
 		return false;
 	if (!*w->v->pair)
-		return end_pair(w, lower, serves);
+		return dissolve_pair(w, lower, serves);
 	/* one pair has ended and the next begun, and the resource is still that of the first */
-	if (find(w->v, &between) && !volume_is_of_pair(w->v) && !end_pair(w, lower, serves))
+	if (find_site_resource(w->v, &site) && !volume_pair_uuid_matches(w->v) && !dissolve_pair(w, lower, serves))
 		return false;
-	if (!look(w, &between, &d) ||
-	    ((!d.up || d.disk == DISK_NONE) && !bring_up(w, &between, lower->size_kib * 1024)))
+	if (!query_site_resource(w, &site, &d) ||
+	    ((!d.up || d.disk == DRBD_DISKLESS) && !bring_up_site_resource(w, &site, lower->size_kib * 1024)))
 		return false;
-	return on(w, &between, serves ? serve : rest);
+	return run_on_site_resource(w, &site, serves ? become_source_site : flush_and_demote);
 }
 
-bool site_is_arranged(const struct volume *v)
+bool site_needs_no_setup(const struct volume *v)
 {
-	struct volume between;
+	struct volume site;
 
-	return !*v->pair && is(v->serves) && top_exists(v) && top_is_meant(v) && !find(v, &between);
+	return !*v->pair && is_flag_set(v->serves) && dm_device_exists(v) && dm_device_is_published(v) && !find_site_resource(v, &site);
 }
 
-static bool remove_lower(struct work *w)
+static bool remove_site_backing_device(struct volume_op *w)
 {
-	return DO(w, "cannot stop its copying to another site", "dmsetup", "remove",
-		  w->v->lower + strlen(MAPPER));
+	return RUN_TOOL(w, "cannot stop its copying to another site", "dmsetup", "remove",
+		  w->v->backing + strlen(MAPPER));
 }
 
-static bool take_down(struct work *w)
+static bool take_down_site_resource(struct volume_op *w)
 {
-	struct drbd d;
+	struct drbd_state d;
 
-	return drbd_look(w, &d) && (!d.up || drbd_down(w)) &&
-	       top_free(w, w->v->lower, false, remove_lower); /* udev may look at it */
+	return drbd_query_state(w, &d) && (!d.up || drbd_take_down(w)) &&
+	       dm_device_retry_killing_users(w, w->v->backing, false, remove_site_backing_device); /* udev may look at it */
 }
 
-bool site_remove(struct work *w, bool urgent)
+bool site_remove_resource(struct volume_op *w, bool urgent)
 {
-	struct volume between;
+	struct volume site;
 
-	return !find(w->v, &between) ||
-	       (((!urgent && on(w, &between, rest)) || on(w, &between, rest_at_once)) &&
-		on(w, &between, take_down));
+	return !find_site_resource(w->v, &site) ||
+	       (((!urgent && run_on_site_resource(w, &site, flush_and_demote)) || run_on_site_resource(w, &site, demote_without_flush)) &&
+		run_on_site_resource(w, &site, take_down_site_resource));
 }
 
 /* ---- the connection ---- */
 
-static bool join(struct work *w)
+static bool connect_keeping_data(struct volume_op *w)
 {
 	return drbd_connect(w, false);
 }
 
-static bool give_way(struct work *w)
+static bool connect_discarding_data(struct volume_op *w)
 {
 	return drbd_connect(w, true);
 }
 
 /* Keeps as a snapshot what the other site never had and will overwrite. Only once, though that may
  * be tried several times: so the name has the first digits of DRBD's number for the data. */
-static void keep(struct work *w, const char *numbers)
+static void snapshot_diverged_data(struct volume_op *w, const char *uuids)
 {
 	time_t now = time(NULL);
 	char day[16], name[NAME_SIZE];
 	struct tm tm;
 
 	(void)strftime(day, sizeof day, "%Y%m%d", localtime_r(&now, &tm));
-	(void)snprintf(name, sizeof name, "lost-%s-%.6s", day, numbers);
-	if (*w->v->pool && !lvm_snapshot(w, name))
-		log_warning("volume %s: %s", w->v->name, w->why);
+	(void)snprintf(name, sizeof name, "lost-%s-%.6s", day, uuids);
+	if (*w->v->pool && !lvm_create_snapshot(w, name))
+		log_warning("volume %s: %s", w->v->name, w->errmsg);
 }
 
-bool site_connect(struct work *w)
+bool site_connect_resource(struct volume_op *w)
 {
-	struct volume between;
-	char numbers[8];
-	struct drbd d;
-	bool lost, yields;
+	struct volume site;
+	char uuids[8];
+	struct drbd_state d;
+	bool lost, discard;
 
 	if (!site_query_drbd(w, &d, &lost))
 		return false;
-	(void)snprintf(numbers, sizeof numbers, "%.7s",
-		       w->said); /* DRBD's, read by site_query_drbd() */
-	if (!d.up || d.link != LINK_NONE)
+	(void)snprintf(uuids, sizeof uuids, "%.7s",
+		       w->output); /* DRBD's, read by site_query_drbd() */
+	if (!d.up || d.link != DRBD_STANDALONE)
 		return true;
-	volume_between(w->v, &between);
+	volume_make_site_resource(w->v, &site);
 	/* also if nothing is ahead here any more, as after a try that was cut off: else the sites
 	 * would find the same split again */
-	yields = is(w->v->discard) && !d.promoted;
-	if (yields && lost)
-		keep(w, numbers);
-	return on(w, &between, yields ? give_way : join);
+	discard = is_flag_set(w->v->discard) && !d.promoted;
+	if (discard && lost)
+		snapshot_diverged_data(w, uuids);
+	return run_on_site_resource(w, &site, discard ? connect_discarding_data : connect_keeping_data);
 }
 
 /* Nothing waits for a site that is not to be connected. */
-static bool cut(struct work *w)
+static bool disconnect_and_resume_io(struct volume_op *w)
 {
-	struct drbd d;
+	struct drbd_state d;
 
-	return drbd_cut(w, false) && drbd_look(w, &d) && (!d.frozen || drbd_go_on(w));
+	return drbd_disconnect(w, false) && drbd_query_state(w, &d) && (!d.frozen || drbd_resume_io(w));
 }
 
-bool site_cut(struct work *w)
+bool site_disconnect_resource(struct volume_op *w)
 {
-	struct volume between;
+	struct volume site;
 
-	return !find(w->v, &between) || on(w, &between, cut);
+	return !find_site_resource(w->v, &site) || run_on_site_resource(w, &site, disconnect_and_resume_io);
 }
 
-bool site_settle(struct work *w)
+bool site_flush_writes(struct volume_op *w)
 {
-	struct volume between;
-	struct drbd d;
+	struct volume site;
+	struct drbd_state d;
 
-	return !find(w->v, &between) ||
-	       (look(w, &between, &d) &&
-		(!d.promoted || d.link != LINK_UP || on(w, &between, drbd_settle)));
+	return !find_site_resource(w->v, &site) ||
+	       (query_site_resource(w, &site, &d) &&
+		(!d.promoted || d.link != DRBD_CONNECTED || run_on_site_resource(w, &site, drbd_flush_to_remote_site)));
 }
 
-bool site_await_cut(struct work *w)
+bool site_wait_disconnected(struct volume_op *w)
 {
-	struct volume between;
+	struct volume site;
 
-	return !find(w->v, &between) || on(w, &between, drbd_await_cut);
+	return !find_site_resource(w->v, &site) || run_on_site_resource(w, &site, drbd_wait_disconnected);
 }
 
-bool site_let_go(struct work *w)
+bool site_abort_blocked_writes(struct volume_op *w)
 {
-	struct volume between;
-	struct drbd d;
+	struct volume site;
+	struct drbd_state d;
 
-	return !find(w->v, &between) ||
-	       (look(w, &between, &d) &&
-		(!d.frozen || (users_end(w) && on(w, &between, drbd_go_on))));
+	return !find_site_resource(w->v, &site) ||
+	       (query_site_resource(w, &site, &d) &&
+		(!d.frozen || (volume_kill_users(w) && run_on_site_resource(w, &site, drbd_resume_io))));
 }
 
 /* DRBD sees no split where the source of a resync was cut off before it had heard of the end, and
  * wrote on: that it is ahead here is then all that tells of it. */
-bool site_keep(struct work *w)
+bool site_snapshot_before_resync(struct volume_op *w)
 {
-	struct volume between;
-	struct drbd d;
+	struct volume site;
+	struct drbd_state d;
 	bool lost;
 
-	volume_between(w->v, &between);
+	volume_make_site_resource(w->v, &site);
 	if (!*w->v->pool)
 		return true;
-	if (!look_who_is_ahead(w, &between, &d, &lost))
+	if (!query_site_state_and_ahead(w, &site, &d, &lost))
 		return false;
 	if (lost)
-		keep(w, w->said);
-	return d.disk < DISK_OLD || lvm_snapshot(w, SITE_SNAPSHOT);
+		snapshot_diverged_data(w, w->output);
+	return d.disk < DRBD_OUTDATED || lvm_create_snapshot(w, SITE_SNAPSHOT);
 }
 
-bool site_is_half(struct work *w)
+bool site_is_inconsistent(struct volume_op *w)
 {
-	struct volume between;
-	struct drbd d;
+	struct volume site;
+	struct drbd_state d;
 
-	return find(w->v, &between) && look(w, &between, &d) && d.up && !d.promoted &&
-	       d.disk == DISK_PARTIAL;
+	return find_site_resource(w->v, &site) && query_site_resource(w, &site, &d) && d.up && !d.promoted &&
+	       d.disk == DRBD_INCONSISTENT;
 }
 
 /* From the beginning to the end, where the metadata are: until these are restored, too, they say
  * that only a half is here, and it is begun again. */
-bool site_restore(struct work *w)
+bool site_restore_snapshot(struct volume_op *w)
 {
 	_cleanup_close_ int lock = -1;
 	char from[LVM_PATH], in[LVM_PATH + 4], out[40], count[40];
-	struct volume between;
-	struct drbd d;
+	struct volume site;
+	struct drbd_state d;
 
-	if (!site_is_half(w))
+	if (!site_is_inconsistent(w))
 		return true;
-	volume_between(w->v, &between);
-	if (!drbd_look(w, &d) || !lvm_open_snapshot(w, SITE_SNAPSHOT, from) ||
-	    !on(w, &between, drbd_down))
+	volume_make_site_resource(w->v, &site);
+	if (!drbd_query_state(w, &d) || !lvm_activate_snapshot(w, SITE_SNAPSHOT, from) ||
+	    !run_on_site_resource(w, &site, drbd_take_down))
 		return false;
-	lock = site_lock(w);
+	lock = site_lock_for_restore(w);
 	(void)snprintf(in, sizeof in, "if=%s", from);
 	(void)snprintf(out, sizeof out, "of=%s", w->v->device);
 	(void)snprintf(count, sizeof count, "count=%" PRIu64, d.size_kib * 1024);
 	return lock >= 0 &&
-	       (work_run(w, RESTORE_US,
-			 WORDS("dd", out, in, count, "bs=1M", "iflag=direct,count_bytes",
+	       (volume_op_run_tool(w, RESTORE_US,
+			 ARGV("dd", out, in, count, "bs=1M", "iflag=direct,count_bytes",
 			       "oflag=direct", "conv=notrunc", "status=none")) == 0 ||
-		work_fail(w, "cannot restore the last whole state: %.60s", w->said));
+		volume_op_fail(w, "cannot restore the last whole state: %.60s", w->output));
 }
 
 /* ---- size ---- */
 
-bool site_grow(struct work *w)
+bool site_grow_resource(struct volume_op *w)
 {
-	struct volume between;
-	struct drbd d = {0};
+	struct volume site;
+	struct drbd_state d = {0};
 
-	if (find(w->v, &between) && !look(w, &between, &d))
+	if (find_site_resource(w->v, &site) && !query_site_resource(w, &site, &d))
 		return false;
 	if (!d.up)
-		return top_grow(w);
+		return dm_device_grow(w);
 	if (d.size_kib * 1024 < w->v->size) {
 		/* its metadata move, which DRBD does not do otherwise */
-		if (d.link != LINK_UP || d.resync != RESYNC_SAME)
-			return work_fail(w, "it is enlarged when its data are the same at both "
+		if (d.link != DRBD_CONNECTED || d.resync != RESYNC_ESTABLISHED)
+			return volume_op_fail(w, "it is enlarged when its data are the same at both "
 					    "sites");
-		if (!put_lower(w, &between, w->v->size) || !on(w, &between, drbd_grow) ||
-		    !look(w, &between, &d))
+		if (!map_site_backing_device(w, &site, w->v->size) || !run_on_site_resource(w, &site, drbd_resize) ||
+		    !query_site_resource(w, &site, &d))
 			return false;
 	}
 	if (d.size_kib * 1024 < w->v->size)
-		return work_fail(w, "the volume of the other site is not enlarged yet");
-	return !d.promoted || on(w, &between, top_grow);
+		return volume_op_fail(w, "the volume of the other site is not enlarged yet");
+	return !d.promoted || run_on_site_resource(w, &site, dm_device_grow);
 }

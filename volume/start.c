@@ -9,142 +9,142 @@
 /* ---- start ---- */
 
 /* What the row of the cluster was written for is still so. */
-static bool may_promote(struct work *w, const struct drbd *d, const struct start *how)
+static bool check_promotion_preconditions(struct volume_op *w, const struct drbd_state *d, const struct start_stop_options *options)
 {
 	if (!d->up)
-		return work_fail(w, "its copy here is not ready");
-	if (how->alone)
-		return d->link == LINK_NONE || work_fail(w, "the other copy may be connected");
-	if (d->link != LINK_UP || d->resync == RESYNC_OFF || d->disk != DISK_NEWEST)
-		return work_fail(w, "the other copy has gone, or this one is not complete");
-	return !d->there || work_fail(w, "it is still in use on the other node");
+		return volume_op_fail(w, "its copy here is not ready");
+	if (options->standalone)
+		return d->link == DRBD_STANDALONE || volume_op_fail(w, "the other copy may be connected");
+	if (d->link != DRBD_CONNECTED || d->resync == RESYNC_OFF || d->disk != DRBD_UP_TO_DATE)
+		return volume_op_fail(w, "the other copy has gone, or this one is not complete");
+	return !d->peer_promoted || volume_op_fail(w, "it is still in use on the other node");
 }
 
 /* Rule U11c: no write may be kept from a copy that takes itself for complete. */
-static bool unstick(struct work *w, const struct drbd *d)
+static bool restart_stuck_resync(struct volume_op *w, const struct drbd_state *d)
 {
-	return !plan_is_stuck(d) || !drbd_is_84() || drbd_overwrite_other(w);
+	return !plan_is_resync_stuck(d) || !drbd_is_version_84() || drbd_invalidate_peer(w);
 }
 
-static bool promote(struct work *w, const struct start *how)
+static bool promote_replica(struct volume_op *w, const struct start_stop_options *options)
 {
-	_cleanup_close_ int alone = how->alone ? helper_lock(w->v->folder, w->v->id) : -1;
+	_cleanup_close_ int standalone_lock = options->standalone ? drbd_helper_lock_standalone(w->v->directory, w->v->id) : -1;
 
-	if (how->alone && alone < 0)
-		return work_fail(w, "cannot tell the kernel about the other copy: %.32s",
-				 strerror(-alone));
-	return drbd_promote(w, how->force);
+	if (options->standalone && standalone_lock < 0)
+		return volume_op_fail(w, "cannot tell the kernel about the other copy: %.32s",
+				 strerror(-standalone_lock));
+	return drbd_promote(w, options->force);
 }
 
-int volume_start(struct work *w, const struct start *how)
+int sim_volume_promote(struct volume_op *w, const struct start_stop_options *options)
 {
-	struct drbd d;
+	struct drbd_state d;
 
-	volume_mark_stop(w->v, false);
+	volume_set_stop_marker(w->v, false);
 	if (*w->v->told != '1')
-		(void)work_fail(w, "it is not known whether another site has it in use");
-	if (*w->v->told != '1' || !drbd_glance(w, &d))
+		(void)volume_op_fail(w, "it is not known whether another site has it in use");
+	if (*w->v->told != '1' || !drbd_query_state_fast(w, &d))
 		return DISK_FAILED;
-	if (!d.promoted && (!may_promote(w, &d, how) || !unstick(w, &d) || !promote(w, how)))
+	if (!d.promoted && (!check_promotion_preconditions(w, &d, options) || !restart_stuck_resync(w, &d) || !promote_replica(w, options)))
 		return DISK_FAILED;
 	/* it has failed also if only its device cannot be made, and is stopped before anybody else
 	 * may have it; but a half copy gets its device when it is whole again */
-	return site_arrange(w, &d) || site_is_half(w) ? 0 : DISK_FAILED;
+	return site_apply_pair_settings(w, &d) || site_is_inconsistent(w) ? 0 : DISK_FAILED;
 }
 
 /* ---- stop ---- */
 
 /* Frozen writes succeed at the end of this, though only this disk has them. So their processes are
  * killed first, and the other site must be cut off (rules U7, Y3c). */
-bool volume_let_go(struct work *w)
+bool volume_abort_blocked_writes(struct volume_op *w)
 {
-	struct drbd d;
+	struct drbd_state d;
 
-	return drbd_look(w, &d) &&
-	       (!d.frozen || (users_end(w) && site_await_cut(w) && drbd_let_go(w)));
+	return drbd_query_state(w, &d) &&
+	       (!d.frozen || (volume_kill_users(w) && site_wait_disconnected(w) && drbd_detach_and_resume_io(w)));
 }
 
-void volume_clear_way(struct work *w)
+void volume_unblock_before_stop(struct volume_op *w)
 {
-	struct drbd d;
+	struct drbd_state d;
 
-	w->thaws_site = true;
+	w->unfreezes_site = true;
 	/* frozen copies come first, by VOLUME_LET_GO; what fails here fails in the stop again */
-	if (work_begin(w, WORK_LONG_US) && w->io_lock < 0 && drbd_look(w, &d) && !d.frozen)
-		(void)site_let_go(w);
-	work_end(w);
-	w->thaws_site = false;
-	w->why[0] = '\0';
+	if (volume_op_lock(w, TOOL_LONG_TIMEOUT_US) && w->io_lock < 0 && drbd_query_state(w, &d) && !d.frozen)
+		(void)site_abort_blocked_writes(w);
+	volume_op_unlock(w);
+	w->unfreezes_site = false;
+	w->errmsg[0] = '\0';
 }
 
-static int stop(struct work *w, const struct start *how)
+static int remove_devices_and_demote(struct volume_op *w, const struct start_stop_options *options)
 {
-	bool urgent = how->urgent;
-	struct drbd d;
+	bool urgent = options->urgent;
+	struct drbd_state d;
 
-	if (!drbd_look(w, &d))
+	if (!drbd_query_state(w, &d))
 		return DISK_FAILED;
 	urgent |= d.frozen;
-	if ((d.frozen && !volume_let_go(w)) || !site_let_go(w) || !top_remove(w, urgent) ||
-	    !site_remove(w, urgent) ||
-	    (d.promoted && !top_free(w, w->v->device, urgent, drbd_demote)))
+	if ((d.frozen && !volume_abort_blocked_writes(w)) || !site_abort_blocked_writes(w) || !dm_device_remove(w, urgent) ||
+	    !site_remove_resource(w, urgent) ||
+	    (d.promoted && !dm_device_retry_killing_users(w, w->v->device, urgent, drbd_demote)))
 		return DISK_FAILED;
-	if (!drbd_look(w, &d))
+	if (!drbd_query_state(w, &d))
 		return DISK_FAILED;
-	if (d.promoted || top_exists(w->v))
-		(void)work_fail(w, "it is still in use");
-	return d.promoted || top_exists(w->v) ? DISK_FAILED : 0;
+	if (d.promoted || dm_device_exists(w->v))
+		(void)volume_op_fail(w, "it is still in use");
+	return d.promoted || dm_device_exists(w->v) ? DISK_FAILED : 0;
 }
 
-int volume_stop(struct work *w, const struct start *how)
+int sim_volume_demote(struct volume_op *w, const struct start_stop_options *options)
 {
 	int r;
 
-	volume_mark_stop(w->v, true);
-	r = stop(w, how);
+	volume_set_stop_marker(w->v, true);
+	r = remove_devices_and_demote(w, options);
 	if (r == 0)
-		volume_mark_stop(w->v, false);
+		volume_set_stop_marker(w->v, false);
 	return r;
 }
 
-bool volume_give_up(struct work *w)
+bool volume_finish_abandoned_stop(struct volume_op *w)
 {
-	return !volume_stops(w->v) || volume_stop(w, &(struct start){.urgent = true}) == 0;
+	return !volume_has_stop_marker(w->v) || sim_volume_demote(w, &(struct start_stop_options){.urgent = true}) == 0;
 }
 
 /* ---- look ---- */
 
-int volume_find(struct work *w)
+int volume_probe_in_use(struct volume_op *w)
 {
-	struct drbd d;
+	struct drbd_state d;
 
-	if (!drbd_look(w, &d))
+	if (!drbd_query_state(w, &d))
 		return DISK_FAILED;
-	return d.promoted || top_exists(w->v) ? 0 : DISK_GONE;
+	return d.promoted || dm_device_exists(w->v) ? 0 : DISK_GONE;
 }
 
 /* The top device should be there, and is not. A volume that another site has in use needs none, nor
  * does one that gets older data back. */
-static bool lacks_device(const struct volume *v)
+static bool is_public_device_missing(const struct volume *v)
 {
-	bool rests = *v->pair || (*v->told == '1' && *v->serves == '0');
+	bool passive = *v->pair || (*v->told == '1' && *v->serves == '0');
 
-	return !top_exists(v) && (!rests || top_is_meant(v));
+	return !dm_device_exists(v) && (!passive || dm_device_is_published(v));
 }
 
-int volume_look(struct work *w)
+int volume_check_health(struct volume_op *w)
 {
-	struct drbd d;
+	struct drbd_state d;
 
-	top_end_hold(w);
-	if (!drbd_glance(w, &d))
+	dm_device_resume_if_abandoned(w);
+	if (!drbd_query_state_fast(w, &d))
 		return DISK_FAILED;
 	if (!d.promoted)
-		(void)work_fail(w, "somebody has given it up");
-	else if (lacks_device(w->v))
-		(void)work_fail(w, "somebody has removed its device");
-	else if (d.disk < DISK_ALONE && (d.link != LINK_UP || d.other_disk != DISK_NEWEST))
-		(void)work_fail(w, "this copy is not whole, and the other one is not connected");
+		(void)volume_op_fail(w, "somebody has given it up");
+	else if (is_public_device_missing(w->v))
+		(void)volume_op_fail(w, "somebody has removed its device");
+	else if (d.disk < DRBD_CONSISTENT && (d.link != DRBD_CONNECTED || d.peer_disk != DRBD_UP_TO_DATE))
+		(void)volume_op_fail(w, "this copy is not whole, and the other one is not connected");
 	else
 		return 0;
 	return DISK_GONE;

@@ -20,47 +20,47 @@
 #define SYS_BLOCK "/sys/class/block/"
 #define SECTOR	  512
 /* Tries before the users of a busy device are ended: udev opens each new one for a moment. */
-#define PATIENCE_NS 20000000L
-#define PATIENCE    10
-#define HOLD_MS	    2000
+#define BUSY_PAUSE_NS 20000000L
+#define BUSY_TRIES    10
+#define SUSPEND_MAX_MS	    2000
 
-void top_path(const struct volume *v, char ret[static TOP_SIZE])
+void dm_device_path(const struct volume *v, char ret[static DM_PATH_SIZE])
 {
-	(void)snprintf(ret, TOP_SIZE, MAPPER "%s", v->top);
+	(void)snprintf(ret, DM_PATH_SIZE, MAPPER "%s", v->dm_name);
 }
 
-bool top_exists(const struct volume *v)
+bool dm_device_exists(const struct volume *v)
 {
-	char path[TOP_SIZE];
+	char path[DM_PATH_SIZE];
 	struct stat st;
 
-	top_path(v, path);
+	dm_device_path(v, path);
 	return stat(path, &st) == 0;
 }
 
 #define LINK_SIZE (sizeof VOLUME_DEVICES + NAME_SIZE)
 
 /* The name that the configuration has. */
-static void link_path(const struct volume *v, char ret[static LINK_SIZE])
+static void format_public_link_path(const struct volume *v, char ret[static LINK_SIZE])
 {
 	(void)snprintf(ret, LINK_SIZE, VOLUME_DEVICES "%s", v->name);
 }
 
-bool top_is_meant(const struct volume *v)
+bool dm_device_is_published(const struct volume *v)
 {
 	char link[LINK_SIZE];
 	struct stat st;
 
-	link_path(v, link);
+	format_public_link_path(v, link);
 	return lstat(link, &st) == 0;
 }
 
-static bool make_link(struct work *w)
+static bool create_public_link(struct volume_op *w)
 {
-	char link[LINK_SIZE], path[TOP_SIZE];
+	char link[LINK_SIZE], path[DM_PATH_SIZE];
 
-	top_path(w->v, path);
-	link_path(w->v, link);
+	dm_device_path(w->v, path);
+	format_public_link_path(w->v, link);
 	for (char *slash = strchr(link + strlen("/dev/"), '/'); slash;
 	     slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
@@ -69,46 +69,46 @@ static bool make_link(struct work *w)
 	}
 	(void)unlink(link);
 	return symlink(path, link) == 0 ||
-	       work_fail(w, "cannot make %.48s: %.32s", link, strerror(errno));
+	       volume_op_fail(w, "cannot make %.48s: %.32s", link, strerror(errno));
 }
 
-static void remove_link(const struct volume *v)
+static void remove_public_link(const struct volume *v)
 {
 	char link[LINK_SIZE];
 
-	link_path(v, link);
+	format_public_link_path(v, link);
 	(void)unlink(link);
 }
 
 /* DRBD's device may be smaller while the other copy is not enlarged yet. */
-static void print_table(const struct volume *v, uint64_t room_kib, char ret[static 80])
+static void format_linear_table(const struct volume *v, uint64_t capacity_kib, char ret[static 80])
 {
 	uint64_t bytes = v->size;
 
-	if (room_kib && room_kib * 1024 < bytes)
-		bytes = room_kib * 1024;
+	if (capacity_kib && capacity_kib * 1024 < bytes)
+		bytes = capacity_kib * 1024;
 	(void)snprintf(ret, 80, "0 %" PRIu64 " linear %s 0", bytes / SECTOR, v->device);
 }
 
 /* Whether the top device lies on this DRBD device: its table is "0 SECTORS linear 147:7207 0". */
-static bool leads_here(struct work *w)
+static bool maps_to_this_drbd_device(struct volume_op *w)
 {
 	char device[16];
 
 	(void)snprintf(device, sizeof device, ":%s ", w->v->minor);
-	return work_run(w, WORK_US, WORDS("dmsetup", "table", w->v->top)) == 0 &&
-	       strstr(w->said, device);
+	return volume_op_run_tool(w, TOOL_TIMEOUT_US, ARGV("dmsetup", "table", w->v->dm_name)) == 0 &&
+	       strstr(w->output, device);
 }
 
 /* Gives the top device a new table. Its users notice only that their writes wait for a moment. */
-static bool lead_here(struct work *w, const char *what, const char *table)
+static bool reload_dm_table(struct volume_op *w, const char *error_prefix, const char *table)
 {
-	return DO(w, what, "dmsetup", "load", w->v->top, "--table", table) &&
-	       DO(w, what, "dmsetup", "resume", "--noudevsync", w->v->top);
+	return RUN_TOOL(w, error_prefix, "dmsetup", "load", w->v->dm_name, "--table", table) &&
+	       RUN_TOOL(w, error_prefix, "dmsetup", "resume", "--noudevsync", w->v->dm_name);
 }
 
 /* True: this device of the kernel, "/sys/class/block/dm-3/dm/name", has that name. */
-static bool has_name(const char *file, const char *name)
+static bool sysfs_name_matches(const char *file, const char *name)
 {
 	_cleanup_close_ int fd = open(file, O_RDONLY | O_CLOEXEC);
 	char text[128] = "";
@@ -120,17 +120,17 @@ static bool has_name(const char *file, const char *name)
 }
 
 /* Makes the link in /dev/mapper: udev does so only after its look at this device and DRBD's. */
-static bool name_device(struct work *w)
+static bool create_mapper_link(struct volume_op *w)
 {
-	char path[TOP_SIZE], node[80] = "";
+	char path[DM_PATH_SIZE], node[80] = "";
 	glob_t found;
 
-	top_path(w->v, path);
-	if (top_exists(w->v))
+	dm_device_path(w->v, path);
+	if (dm_device_exists(w->v))
 		return true;
 	if (glob(SYS_BLOCK "dm-*/dm/name", 0, NULL, &found) == 0)
 		for (size_t i = 0; i < found.gl_pathc && !*node; i++)
-			if (has_name(found.gl_pathv[i], w->v->top)) {
+			if (sysfs_name_matches(found.gl_pathv[i], w->v->dm_name)) {
 				const char *name = found.gl_pathv[i] + strlen(SYS_BLOCK);
 
 				(void)snprintf(node, sizeof node, "../%.*s",
@@ -138,143 +138,143 @@ static bool name_device(struct work *w)
 			}
 	globfree(&found);
 	if (*node && symlink(node, path) < 0 && errno != EEXIST) /* udev may have been faster */
-		return work_fail(w, "cannot make %.48s: %.32s", path, strerror(errno));
-	return top_exists(w->v) || work_fail(w, "its device has no name");
+		return volume_op_fail(w, "cannot make %.48s: %.32s", path, strerror(errno));
+	return dm_device_exists(w->v) || volume_op_fail(w, "its device has no name");
 }
 
 /* Creates a device without waiting for udev, for which a busy machine needs seconds. */
-static bool create(struct work *w, const char *what, const char *table)
+static bool create_dm_device(struct volume_op *w, const char *error_prefix, const char *table)
 {
-	return DO(w, what, "dmsetup", "create", w->v->top, "--noudevsync", "--table", table) &&
-	       name_device(w);
+	return RUN_TOOL(w, error_prefix, "dmsetup", "create", w->v->dm_name, "--noudevsync", "--table", table) &&
+	       create_mapper_link(w);
 }
 
-bool top_prepare(struct work *w, uint64_t room_kib)
+bool dm_device_map(struct volume_op *w, uint64_t capacity_kib)
 {
-	static const char what[] = "cannot make its device";
+	static const char error_prefix[] = "cannot make its device";
 	char table[80];
 
-	print_table(w->v, room_kib, table);
-	return top_exists(w->v) ? leads_here(w) || lead_here(w, what, table)
-				: create(w, what, table);
+	format_linear_table(w->v, capacity_kib, table);
+	return dm_device_exists(w->v) ? maps_to_this_drbd_device(w) || reload_dm_table(w, error_prefix, table)
+				: create_dm_device(w, error_prefix, table);
 }
 
-bool top_make(struct work *w, uint64_t room_kib)
+bool dm_device_map_and_publish(struct volume_op *w, uint64_t capacity_kib)
 {
-	return top_prepare(w, room_kib) && make_link(w);
+	return dm_device_map(w, capacity_kib) && create_public_link(w);
 }
 
-static bool is_large(const struct volume *v)
+static bool has_full_size(const struct volume *v)
 {
 	_cleanup_close_ int fd = -1;
 	uint64_t bytes = 0;
-	char path[TOP_SIZE];
+	char path[DM_PATH_SIZE];
 
-	top_path(v, path);
+	dm_device_path(v, path);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	return fd >= 0 && ioctl(fd, BLKGETSIZE64, &bytes) == 0 && bytes >= v->size;
 }
 
-bool top_grow(struct work *w)
+bool dm_device_grow(struct volume_op *w)
 {
 	char table[80];
 
-	print_table(w->v, 0, table);
-	return !top_exists(w->v) || is_large(w->v) ||
-	       lead_here(w, "cannot enlarge its device", table);
+	format_linear_table(w->v, 0, table);
+	return !dm_device_exists(w->v) || has_full_size(w->v) ||
+	       reload_dm_table(w, "cannot enlarge its device", table);
 }
 
 /* This file is there while writes are held, and locked by who holds them. */
-static int open_hold(const struct volume *v, int flags, char ret_path[static PATH_MAX])
+static int lock_suspend_marker(const struct volume *v, int flags, char ret_path[static PATH_MAX])
 {
 	int fd;
 
-	(void)snprintf(ret_path, PATH_MAX, "%s/%s.hold", v->folder, v->id);
+	(void)snprintf(ret_path, PATH_MAX, "%s/%s.hold", v->directory, v->id);
 	fd = open(ret_path, flags | O_RDWR | O_CLOEXEC, 0600);
 	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0)
 		(void)close(TAKE_FD(fd));
 	return fd;
 }
 
-void top_end_hold(struct work *w)
+void dm_device_resume_if_abandoned(struct volume_op *w)
 {
 	char path[PATH_MAX];
-	_cleanup_close_ int fd = open_hold(w->v, 0, path);
+	_cleanup_close_ int fd = lock_suspend_marker(w->v, 0, path);
 
 	if (fd >= 0 &&
-	    (!top_exists(w->v) || DO(w, "writes stay held", "dmsetup", "resume", w->v->top)))
+	    (!dm_device_exists(w->v) || RUN_TOOL(w, "writes stay held", "dmsetup", "resume", w->v->dm_name)))
 		(void)unlink(path);
 }
 
 /* Whoever reads what this prints closes our standard input when all snapshots are made. */
-int top_hold(struct work *w)
+int dm_device_suspend_for_snapshot(struct volume_op *w)
 {
 	struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
 	char path[PATH_MAX];
-	_cleanup_close_ int fd = open_hold(w->v, O_CREAT, path);
-	bool held = fd >= 0 && DO(w, "writes cannot be held", "dmsetup", "suspend", w->v->top) &&
-		    site_settle(w),
-	     called = false;
+	_cleanup_close_ int fd = lock_suspend_marker(w->v, O_CREAT, path);
+	bool suspended = fd >= 0 && RUN_TOOL(w, "writes cannot be held", "dmsetup", "suspend", w->v->dm_name) &&
+		    site_flush_writes(w),
+	     released = false;
 
-	if (held && printf("held\n") > 0 && fflush(stdout) == 0)
-		called = poll(&input, 1, HOLD_MS) > 0;
-	if (fd >= 0 && !top_exists(w->v)) {
+	if (suspended && printf("held\n") > 0 && fflush(stdout) == 0)
+		released = poll(&input, 1, SUSPEND_MAX_MS) > 0;
+	if (fd >= 0 && !dm_device_exists(w->v)) {
 		(void)unlink(path);
-		(void)work_fail(w, "it was stopped or moved meanwhile");
+		(void)volume_op_fail(w, "it was stopped or moved meanwhile");
 		return DISK_FAILED;
 	}
-	if (fd < 0 || !DO(w, "writes stay held", "dmsetup", "resume", w->v->top))
+	if (fd < 0 || !RUN_TOOL(w, "writes stay held", "dmsetup", "resume", w->v->dm_name))
 		return DISK_FAILED;
 	(void)unlink(path);
-	if (held && !called)
-		(void)work_fail(w, "it took longer than writes may wait");
-	return called ? 0 : DISK_FAILED;
+	if (suspended && !released)
+		(void)volume_op_fail(w, "it took longer than writes may wait");
+	return released ? 0 : DISK_FAILED;
 }
 
 /* Whoever still has it open gets errors from now on, and never writes to what is started later. */
-static bool take_away(struct work *w)
+static bool fence_off_busy_device(struct volume_op *w)
 {
-	static const char what[] = "its device is in use, and cannot be removed";
+	static const char error_prefix[] = "its device is in use, and cannot be removed";
 	char name[80];
 
-	(void)snprintf(name, sizeof name, "%s-lost-%d", w->v->top, (int)getpid());
-	return DO(w, what, "dmsetup", "wipe_table", "--noflush", "--nolockfs", w->v->top) &&
-	       DO(w, what, "dmsetup", "rename", w->v->top, name);
+	(void)snprintf(name, sizeof name, "%s-lost-%d", w->v->dm_name, (int)getpid());
+	return RUN_TOOL(w, error_prefix, "dmsetup", "wipe_table", "--noflush", "--nolockfs", w->v->dm_name) &&
+	       RUN_TOOL(w, error_prefix, "dmsetup", "rename", w->v->dm_name, name);
 }
 
-bool top_free(struct work *w, const char *path, bool urgent, bool (*act)(struct work *w))
+bool dm_device_retry_killing_users(struct volume_op *w, const char *path, bool urgent, bool (*act)(struct volume_op *w))
 {
-	const struct timespec pause = {.tv_nsec = PATIENCE_NS};
-	struct proc_users users = {.of = PROC_USERS_OF_DEVICE, .urgent = urgent};
+	const struct timespec pause = {.tv_nsec = BUSY_PAUSE_NS};
+	struct proc_users users = {.kind = PROC_USERS_OF_DEVICE, .urgent = urgent};
 	struct stat st;
 
 	for (int tries = 0; !act(w); tries++) {
 		if (stat(path, &st) < 0)
 			return false;
 		users.device = st.st_rdev;
-		if (tries < PATIENCE)
+		if (tries < BUSY_TRIES)
 			(void)nanosleep(&pause, NULL);
-		else if (!proc_users_press(&users))
+		else if (!proc_evict_device_users(&users))
 			return false;
 	}
 	if (users.names[0])
-		(void)snprintf(w->ended, sizeof w->ended, "ended %s%s, which still used it",
+		(void)snprintf(w->killed_text, sizeof w->killed_text, "ended %s%s, which still used it",
 			       users.names, users.n > 2 ? " and others" : "");
 	return true;
 }
 
-static bool remove_device(struct work *w)
+static bool remove_dm_device(struct volume_op *w)
 {
-	return !top_exists(w->v) ||
-	       DO(w, "cannot remove its device", "dmsetup", "remove", w->v->top);
+	return !dm_device_exists(w->v) ||
+	       RUN_TOOL(w, "cannot remove its device", "dmsetup", "remove", w->v->dm_name);
 }
 
-bool top_remove(struct work *w, bool urgent)
+bool dm_device_remove(struct volume_op *w, bool urgent)
 {
-	char path[TOP_SIZE];
+	char path[DM_PATH_SIZE];
 
-	top_path(w->v, path);
-	remove_link(w->v);
+	dm_device_path(w->v, path);
+	remove_public_link(w->v);
 	/* one whose command was cut by its time limit may have gone after that */
-	return top_free(w, path, urgent, remove_device) || !top_exists(w->v) || take_away(w);
+	return dm_device_retry_killing_users(w, path, urgent, remove_dm_device) || !dm_device_exists(w->v) || fence_off_busy_device(w);
 }

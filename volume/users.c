@@ -17,7 +17,7 @@
 #define MOUNTS	"/proc/self/mountinfo"
 
 /* Another device is made of it, such as one of LVM. */
-static bool has_holders(dev_t device)
+static bool has_stacked_devices(dev_t device)
 {
 	char pattern[64];
 	glob_t found;
@@ -31,7 +31,7 @@ static bool has_holders(dev_t device)
 }
 
 /* Whether a line of a file begins with a path that leads to the device. */
-static bool names(const char *file, dev_t device)
+static bool file_lists_device(const char *file, dev_t device)
 {
 	_cleanup_free_ char *line = NULL;
 	FILE *lines = fopen(file, "re");
@@ -49,20 +49,20 @@ static bool names(const char *file, dev_t device)
 }
 
 /* An iSCSI or Fibre Channel target of the kernel. */
-static bool is_target(dev_t device)
+static bool is_exported_as_scsi_target(dev_t device)
 {
 	bool found = false;
 	glob_t targets;
 
 	if (glob(TARGETS, 0, NULL, &targets) == 0)
 		for (size_t i = 0; !found && i < targets.gl_pathc; i++)
-			found = names(targets.gl_pathv[i], device);
+			found = file_lists_device(targets.gl_pathv[i], device);
 	globfree(&targets);
 	return found;
 }
 
 /* A folder at or below `path` is shared by NFS. */
-static bool is_shared(const char *path)
+static bool is_exported_by_nfs(const char *path)
 {
 	_cleanup_free_ char *line = NULL;
 	FILE *exports = fopen(EXPORTS, "re");
@@ -76,7 +76,7 @@ static bool is_shared(const char *path)
 	return found;
 }
 
-static bool has_shared_mount(dev_t device)
+static bool has_nfs_exported_mount(dev_t device)
 {
 	_cleanup_free_ char *line = NULL;
 	FILE *mounts = fopen(MOUNTS, "re");
@@ -89,29 +89,29 @@ static bool has_shared_mount(dev_t device)
 
 		/* NOLINTNEXTLINE(cert-err34-c) */
 		found = sscanf(line, "%*s %*s %u:%u %*s %1023s", &a, &b, path) == 3 &&
-			makedev(a, b) == device && is_shared(path);
+			makedev(a, b) == device && is_exported_by_nfs(path);
 	}
 	if (mounts)
 		(void)fclose(mounts);
 	return found;
 }
 
-bool users_end(struct work *w)
+bool volume_kill_users(struct volume_op *w)
 {
-	struct proc_users users[] = {{.of = PROC_USERS_OF_DEVICE, .urgent = true},
-				     {.of = PROC_USERS_OF_FILES, .urgent = true}};
-	char path[TOP_SIZE];
+	struct proc_users users[] = {{.kind = PROC_USERS_OF_DEVICE, .urgent = true},
+				     {.kind = PROC_USERS_OF_FILES, .urgent = true}};
+	char path[DM_PATH_SIZE];
 	struct stat st;
 
-	top_path(w->v, path);
+	dm_device_path(w->v, path);
 	if (stat(path, &st) < 0)
 		return true;
-	if (has_holders(st.st_rdev) || is_target(st.st_rdev) || has_shared_mount(st.st_rdev))
-		return work_fail(w, "its writes wait, and the kernel uses it (NFS, iSCSI, LVM): "
+	if (has_stacked_devices(st.st_rdev) || is_exported_as_scsi_target(st.st_rdev) || has_nfs_exported_mount(st.st_rdev))
+		return volume_op_fail(w, "its writes wait, and the kernel uses it (NFS, iSCSI, LVM): "
 				    "reboot this node");
 	users[0].device = users[1].device = st.st_rdev;
 	for (size_t i = 0; i < sizeof users / sizeof *users; i++)
-		for (int k = 0; k < KILL_ROUNDS && proc_users_press(&users[i]); k++)
+		for (int k = 0; k < KILL_ROUNDS && proc_evict_device_users(&users[i]); k++)
 			continue;
 	return true;
 }

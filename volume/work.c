@@ -28,26 +28,26 @@
 #include <time.h>
 #include <unistd.h>
 
-#define NOTE_MAX  4096
+#define SETTINGS_FILE_MAX  4096
 #define TRY_NS	  20000000L
 #define ARGUMENTS 30
 
 /* ---- the note ---- */
 
-#define LINE(member)                                                                         \
+#define SETTINGS_FIELD(member)                                                                         \
 	{                                                                                    \
 #member, offsetof(struct volume, member), sizeof((struct volume *)0)->member \
 	}
 static const struct {
 	const char *key;
 	size_t offset, size;
-} lines[] = {LINE(id),	    LINE(name),	      LINE(bytes),	 LINE(group),  LINE(pool),
-	     LINE(here),    LINE(there),      LINE(peer),	 LINE(secret), LINE(first),
-	     LINE(told),    LINE(pair),	      LINE(serves),	 LINE(sync),   LINE(wait),
-	     LINE(discard), LINE(site_first), LINE(site_secret), LINE(moved),  LINE(link)};
-#define LINES (sizeof lines / sizeof *lines)
+} settings_fields[] = {SETTINGS_FIELD(id),	    SETTINGS_FIELD(name),	      SETTINGS_FIELD(bytes),	 SETTINGS_FIELD(group),  SETTINGS_FIELD(pool),
+	     SETTINGS_FIELD(here),    SETTINGS_FIELD(there),      SETTINGS_FIELD(peer),	 SETTINGS_FIELD(secret), SETTINGS_FIELD(first),
+	     SETTINGS_FIELD(told),    SETTINGS_FIELD(pair),	      SETTINGS_FIELD(serves),	 SETTINGS_FIELD(sync),   SETTINGS_FIELD(wait),
+	     SETTINGS_FIELD(discard), SETTINGS_FIELD(site_first), SETTINGS_FIELD(site_secret), SETTINGS_FIELD(moved),  SETTINGS_FIELD(link)};
+#define N_SETTINGS_FIELDS (sizeof settings_fields / sizeof *settings_fields)
 
-static void print_address(const struct sockaddr_storage *address, unsigned int port,
+static void format_drbd_address(const struct sockaddr_storage *address, unsigned int port,
 			  char ret[static ADDRESS_SIZE])
 {
 	char text[INET6_ADDRSTRLEN] = "";
@@ -64,7 +64,7 @@ static void print_address(const struct sockaddr_storage *address, unsigned int p
 }
 
 /* Fills in the names and paths that follow from the volume's id, name and group. */
-static void name_parts(struct volume *v, const char *folder)
+static void derive_device_names(struct volume *v, const char *directory)
 {
 	uint64_t id;
 
@@ -72,15 +72,15 @@ static void name_parts(struct volume *v, const char *folder)
 		id = 0; /* no resource has it */
 	if (parse_u64(v->bytes, 0, UINT64_MAX / 2, &v->size) < 0)
 		v->size = 0;
-	(void)snprintf(v->folder, sizeof v->folder, "%s", folder);
+	(void)snprintf(v->directory, sizeof v->directory, "%s", directory);
 	(void)snprintf(v->resource, sizeof v->resource, "hf-%" PRIu64, id);
-	(void)snprintf(v->minor, sizeof v->minor, "%" PRIu64, HELPER_MINOR + id % VOLUME_PORTS);
+	(void)snprintf(v->minor, sizeof v->minor, "%" PRIu64, VOLUME_MINOR_BASE + id % VOLUME_PORTS);
 	(void)snprintf(v->device, sizeof v->device, "/dev/drbd%s", v->minor);
-	(void)snprintf(v->lower, sizeof v->lower, "/dev/%s/%s", v->group, v->resource);
-	(void)snprintf(v->top, sizeof v->top, "holdfast-%s", v->name);
+	(void)snprintf(v->backing, sizeof v->backing, "/dev/%s/%s", v->group, v->resource);
+	(void)snprintf(v->dm_name, sizeof v->dm_name, "holdfast-%s", v->name);
 }
 
-static void describe_pair(const struct volume_pair *p, struct volume *v)
+static void copy_pair_settings(const struct volume_pair *p, struct volume *v)
 {
 	const struct {
 		char *flag;
@@ -94,7 +94,7 @@ static void describe_pair(const struct volume_pair *p, struct volume *v)
 	(void)snprintf(v->site_secret, sizeof v->site_secret, "%s", p->secret);
 }
 
-void volume_between(const struct volume *v, struct volume *ret)
+void volume_make_site_resource(const struct volume *v, struct volume *ret)
 {
 	struct sockaddr_in loopback = {.sin_family = AF_INET};
 	uint64_t id;
@@ -102,23 +102,23 @@ void volume_between(const struct volume *v, struct volume *ret)
 	*ret = *v;
 	if (parse_u64(v->id, 1, UINT32_MAX, &id) < 0)
 		id = 0;
-	ret->between = true;
+	ret->is_site_resource = true;
 	(void)snprintf(ret->resource, sizeof ret->resource, "hf-%" PRIu64 "-site", id);
 	(void)snprintf(ret->minor, sizeof ret->minor, "%" PRIu64,
-		       HELPER_MINOR + VOLUME_PORTS + id % VOLUME_PORTS);
+		       VOLUME_MINOR_BASE + VOLUME_PORTS + id % VOLUME_PORTS);
 	(void)snprintf(ret->device, sizeof ret->device, "/dev/drbd%s", ret->minor);
 	/* no name that people give begins so */
-	(void)snprintf(ret->lower, sizeof ret->lower, "/dev/mapper/holdfast-+%" PRIu64, id);
+	(void)snprintf(ret->backing, sizeof ret->backing, "/dev/mapper/holdfast-+%" PRIu64, id);
 	loopback.sin_addr.s_addr = htonl(VOLUME_LOOPBACK + (uint32_t)(id % VOLUME_PORTS));
-	print_address((const struct sockaddr_storage *)&loopback, VOLUME_SITE_PORT, ret->here);
-	print_address((const struct sockaddr_storage *)&loopback, VOLUME_CARRIER_PORT, ret->there);
+	format_drbd_address((const struct sockaddr_storage *)&loopback, VOLUME_SITE_PORT, ret->here);
+	format_drbd_address((const struct sockaddr_storage *)&loopback, VOLUME_PROXY_PORT, ret->there);
 	(void)snprintf(ret->peer, sizeof ret->peer, "site");
 	memcpy(ret->secret, v->site_secret, sizeof ret->secret);
 	memcpy(ret->first, v->site_first, sizeof ret->first);
 }
 
-void volume_describe(const struct volume_settings *s, const struct volume_pair *pair,
-		     const char *folder, struct volume *ret)
+void volume_init_from_settings(const struct volume_settings *s, const struct volume_pair *pair,
+		     const char *directory, struct volume *ret)
 {
 	unsigned int port = VOLUME_PORT + s->id % VOLUME_PORTS;
 
@@ -128,48 +128,48 @@ void volume_describe(const struct volume_settings *s, const struct volume_pair *
 	(void)snprintf(ret->bytes, sizeof ret->bytes, "%" PRIu64, s->bytes);
 	(void)snprintf(ret->group, sizeof ret->group, "%s", s->group);
 	(void)snprintf(ret->pool, sizeof ret->pool, "%s", s->pool);
-	(void)snprintf(ret->peer, sizeof ret->peer, "%s", s->copy[1].name);
+	(void)snprintf(ret->peer, sizeof ret->peer, "%s", s->replica[1].name);
 	(void)snprintf(ret->secret, sizeof ret->secret, "%s", s->secret);
-	print_address(&s->copy[0].address, port, ret->here);
-	print_address(&s->copy[1].address, port, ret->there);
+	format_drbd_address(&s->replica[0].address, port, ret->here);
+	format_drbd_address(&s->replica[1].address, port, ret->there);
 	(void)snprintf(ret->moved, sizeof ret->moved, "%" PRIu64, s->moved);
 	ret->first[0] = s->first ? '1' : '0';
 	(void)snprintf(ret->link, sizeof ret->link, "%u", s->link);
-	describe_pair(pair, ret);
-	name_parts(ret, folder);
+	copy_pair_settings(pair, ret);
+	derive_device_names(ret, directory);
 }
 
 /* The volume's file with this ending. */
-static void find_file(const struct volume *v, const char *ending, char ret[static PATH_MAX])
+static void format_volume_file_path(const struct volume *v, const char *ending, char ret[static PATH_MAX])
 {
-	(void)snprintf(ret, PATH_MAX, "%s/%s%s", v->folder, v->id, ending);
+	(void)snprintf(ret, PATH_MAX, "%s/%s%s", v->directory, v->id, ending);
 }
 
-int volume_write(const struct volume *v)
+int volume_write_settings(const struct volume *v)
 {
-	char text[NOTE_MAX], path[PATH_MAX];
+	char text[SETTINGS_FILE_MAX], path[PATH_MAX];
 	size_t n = 0;
 
-	for (size_t i = 0; i < LINES; i++)
-		n += (size_t)snprintf(text + n, sizeof text - n, "%s=%s\n", lines[i].key,
-				      (const char *)v + lines[i].offset);
-	find_file(v, VOLUME_NOTE, path);
-	return file_put(path, text, n, NULL);
+	for (size_t i = 0; i < N_SETTINGS_FIELDS; i++)
+		n += (size_t)snprintf(text + n, sizeof text - n, "%s=%s\n", settings_fields[i].key,
+				      (const char *)v + settings_fields[i].offset);
+	format_volume_file_path(v, VOLUME_SETTINGS_SUFFIX, path);
+	return file_write_atomic(path, text, n, NULL);
 }
 
-static void take_line(struct volume *v, char *line)
+static void parse_settings_line(struct volume *v, char *line)
 {
 	char *value = strchr(line, '=');
 
 	if (!value)
 		return;
 	*value++ = '\0';
-	for (size_t i = 0; i < LINES; i++)
-		if (strcmp(line, lines[i].key) == 0)
-			(void)snprintf((char *)v + lines[i].offset, lines[i].size, "%s", value);
+	for (size_t i = 0; i < N_SETTINGS_FIELDS; i++)
+		if (strcmp(line, settings_fields[i].key) == 0)
+			(void)snprintf((char *)v + settings_fields[i].offset, settings_fields[i].size, "%s", value);
 }
 
-int volume_read(const char *folder, const char *id, const char *name, struct volume *ret)
+int volume_read_settings(const char *directory, const char *id, const char *name, struct volume *ret)
 {
 	_cleanup_free_ char *text = NULL;
 	char path[PATH_MAX], *rest, *line;
@@ -180,48 +180,48 @@ int volume_read(const char *folder, const char *id, const char *name, struct vol
 	*ret = (struct volume){.moved = "0", .first = "0"};
 	(void)snprintf(ret->id, sizeof ret->id, "%s", id);
 	(void)snprintf(ret->name, sizeof ret->name, "%s", name);
-	name_parts(ret, folder);
-	find_file(ret, VOLUME_NOTE, path);
-	r = file_load(path, NOTE_MAX, &text, &n, &mode);
+	derive_device_names(ret, directory);
+	format_volume_file_path(ret, VOLUME_SETTINGS_SUFFIX, path);
+	r = file_load(path, SETTINGS_FILE_MAX, &text, &n, &mode);
 	if (r < 0)
 		return r;
 	for (rest = text; (line = strsep(&rest, "\n"));)
-		take_line(ret, line);
-	name_parts(ret, folder);
+		parse_settings_line(ret, line);
+	derive_device_names(ret, directory);
 	return 0;
 }
 
 /* ---- for which pair the resource between the sites is ---- */
 
-int volume_note_pair(const struct volume *v)
+int volume_record_pair_uuid(const struct volume *v)
 {
 	char path[PATH_MAX];
 
-	find_file(v, ".pair", path);
-	return file_put(path, v->pair, strlen(v->pair), NULL);
+	format_volume_file_path(v, ".pair", path);
+	return file_write_atomic(path, v->pair, strlen(v->pair), NULL);
 }
 
-bool volume_is_of_pair(const struct volume *v)
+bool volume_pair_uuid_matches(const struct volume *v)
 {
 	_cleanup_free_ char *text = NULL;
 	char path[PATH_MAX];
 	mode_t mode;
 	size_t n;
 
-	find_file(v, ".pair", path);
+	format_volume_file_path(v, ".pair", path);
 	/* no file: an earlier version of Holdfast has made the resource */
 	return file_load(path, sizeof v->pair, &text, &n, &mode) < 0 || strcmp(text, v->pair) == 0;
 }
 
 /* ---- a stop that is not over ---- */
 
-void volume_mark_stop(const struct volume *v, bool stops)
+void volume_set_stop_marker(const struct volume *v, bool stopping)
 {
 	char path[PATH_MAX];
 	int fd;
 
-	find_file(v, ".stop", path);
-	if (!stops) {
+	format_volume_file_path(v, ".stop", path);
+	if (!stopping) {
 		(void)unlink(path);
 		return;
 	}
@@ -230,63 +230,63 @@ void volume_mark_stop(const struct volume *v, bool stops)
 		(void)close(fd);
 }
 
-bool volume_stops(const struct volume *v)
+bool volume_has_stop_marker(const struct volume *v)
 {
 	char path[PATH_MAX];
 
-	find_file(v, ".stop", path);
+	format_volume_file_path(v, ".stop", path);
 	return access(path, F_OK) == 0;
 }
 
-bool volume_is_left(const char *folder, uint32_t id)
+bool volume_is_stop_abandoned(const char *directory, uint32_t id)
 {
 	struct volume v = {0};
-	struct work w = {.v = &v, .lock = -1, .io_lock = -1};
+	struct volume_op w = {.v = &v, .lock = -1, .io_lock = -1};
 	bool left;
 
 	(void)snprintf(v.id, sizeof v.id, "%" PRIu32, id);
-	(void)snprintf(v.folder, sizeof v.folder, "%s", folder);
-	left = volume_stops(&v) && work_begin(&w, 0);
-	work_end(&w);
+	(void)snprintf(v.directory, sizeof v.directory, "%s", directory);
+	left = volume_has_stop_marker(&v) && volume_op_lock(&w, 0);
+	volume_op_unlock(&w);
 	return left;
 }
 
-void volume_forget(const struct volume *v)
+void volume_remove_run_files(const struct volume *v)
 {
-	static const char *const endings[] = {".stop", ".pair", VOLUME_NOTE, ".io-lock", ".lock"};
+	static const char *const endings[] = {".stop", ".pair", VOLUME_SETTINGS_SUFFIX, ".io-lock", ".lock"};
 	char path[PATH_MAX];
 
 	for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
-		find_file(v, endings[i], path);
+		format_volume_file_path(v, endings[i], path);
 		(void)unlink(path);
 	}
 }
 
 /* ---- failures and locks ---- */
 
-bool work_fail(struct work *w, const char *format, ...)
+bool volume_op_fail(struct volume_op *w, const char *format, ...)
 {
 	va_list args;
 
 	va_start(args, format);
-	(void)vsnprintf(w->why, sizeof w->why, format, args);
+	(void)vsnprintf(w->errmsg, sizeof w->errmsg, format, args);
 	va_end(args);
 	return false;
 }
 
-static bool take_lock(struct work *w, const char *kind, ha_time until, int *ret)
+static bool acquire_lock_file(struct volume_op *w, const char *kind, ha_time until, int *ret)
 {
 	const struct timespec pause = {.tv_nsec = TRY_NS};
 	_cleanup_close_ int fd = -1;
 	char path[PATH_MAX];
 
-	(void)snprintf(path, sizeof path, "%s/%s.%s", w->v->folder, w->v->id, kind);
+	(void)snprintf(path, sizeof path, "%s/%s.%s", w->v->directory, w->v->id, kind);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)
-		return work_fail(w, "cannot open %.48s: %.32s", path, strerror(errno));
+		return volume_op_fail(w, "cannot open %.48s: %.32s", path, strerror(errno));
 	while (flock(fd, LOCK_EX | LOCK_NB) < 0) {
-		if (ha_time_reached(until, clock_boot()))
-			return work_fail(w, "an earlier command for it hangs in the kernel");
+		if (ha_time_reached(until, clock_boottime()))
+			return volume_op_fail(w, "an earlier command for it hangs in the kernel");
 		(void)nanosleep(&pause, NULL);
 	}
 	*ret = TAKE_FD(fd);
@@ -294,21 +294,21 @@ static bool take_lock(struct work *w, const char *kind, ha_time until, int *ret)
 }
 
 /* io-lock first: who waits for it must not have the other lock, which is needed to thaw. */
-bool work_begin(struct work *w, uint64_t limit_us)
+bool volume_op_lock(struct volume_op *w, uint64_t limit_us)
 {
-	ha_time until = ha_time_add(clock_boot(), limit_us);
+	ha_time until = ha_time_add(clock_boottime(), limit_us);
 
-	if ((!w->thaws && !w->thaws_site && !take_lock(w, "io-lock", until, &w->io_lock)) ||
-	    !take_lock(w, "lock", until, &w->lock)) {
-		work_end(w);
+	if ((!w->unfreezes && !w->unfreezes_site && !acquire_lock_file(w, "io-lock", until, &w->io_lock)) ||
+	    !acquire_lock_file(w, "lock", until, &w->lock)) {
+		volume_op_unlock(w);
 		return false;
 	}
-	if (w->thaws_site && !take_lock(w, "io-lock", HA_TIME_ZERO, &w->io_lock))
-		w->why[0] = '\0';
+	if (w->unfreezes_site && !acquire_lock_file(w, "io-lock", HA_TIME_ZERO, &w->io_lock))
+		w->errmsg[0] = '\0';
 	return true;
 }
 
-void work_end(struct work *w)
+void volume_op_unlock(struct volume_op *w)
 {
 	if (w->lock >= 0)
 		(void)close(w->lock);
@@ -319,51 +319,51 @@ void work_end(struct work *w)
 
 /* ---- programs ---- */
 
-static bool is_lvm(const char *program)
+static bool is_lvm_tool(const char *program)
 {
 	return strncmp(program, "lv", 2) == 0 || strncmp(program, "vg", 2) == 0;
 }
 
 /* Made once: this process does one step. */
-static const char *lvm_config(void)
+static const char *get_lvm_config_argument(void)
 {
 	static const char times[] = "report{time_format=\"%s\"} ";
 	static char config[sizeof times + LVM_FILTER_SIZE];
 
 	if (!*config)
-		lvm_filter(LVM_HIDE_ALL, stpcpy(config, times));
+		lvm_build_filter_config(LVM_HIDE_ALL, stpcpy(config, times));
 	return config;
 }
 
-static bool only_looks(const char *program)
+static bool is_read_only_tool(const char *program)
 {
 	return strcmp(program, "lvs") == 0 || strcmp(program, "vgs") == 0;
 }
 
 /* The lock that a program gets as standard input, and so keeps for as long as it hangs in the
  * kernel (rule U9c); 0: none. */
-static int lock_for(const struct work *w, const char *program)
+static int select_lock_for_tool(const struct volume_op *w, const char *program)
 {
 	bool on_top =
-		w->v->between || strcmp(program, "dd") == 0 || strcmp(program, "dmsetup") == 0;
+		w->v->is_site_resource || strcmp(program, "dd") == 0 || strcmp(program, "dmsetup") == 0;
 
-	if (only_looks(program) || w->lock < 0)
+	if (is_read_only_tool(program) || w->lock < 0)
 		return 0;
-	if (!on_top || w->thaws)
+	if (!on_top || w->unfreezes)
 		return w->lock;
 	return w->io_lock < 0 ? 0 : w->io_lock;
 }
 
 /* With a module 8.4, drbdsetup of drbd-utils 9 only runs drbdsetup-84, which doubles the time. */
-static const char *find_program(const char *name)
+static const char *resolve_tool_name(const char *name)
 {
 	static const char old[] = "drbdsetup-84";
 	char path[PATH_MAX];
 
-	return strcmp(name, "drbdsetup") == 0 && drbd_is_84() && proc_find(old, path) ? old : name;
+	return strcmp(name, "drbdsetup") == 0 && drbd_is_version_84() && proc_find_in_path(old, path) ? old : name;
 }
 
-static bool has_secret(const char *const argv[])
+static bool has_secret_argument(const char *const argv[])
 {
 	size_t i = 1;
 
@@ -372,39 +372,39 @@ static bool has_secret(const char *const argv[])
 	return argv[i];
 }
 
-int work_run(struct work *w, uint64_t limit_us, const char *const argv[])
+int volume_op_run_tool(struct volume_op *w, uint64_t limit_us, const char *const argv[])
 {
-	const char *words[ARGUMENTS + 3] = {find_program(argv[0])};
+	const char *args[ARGUMENTS + 3] = {resolve_tool_name(argv[0])};
 	size_t n = 1;
-	const struct proc_program program = {.argv = (char *const *)(uintptr_t)words,
+	const struct proc_program program = {.argv = (char *const *)(uintptr_t)args,
 					     /* every user can read the arguments of programs */
-					     .here = has_secret(argv) ? netlink_run : NULL,
+					     .entry = has_secret_argument(argv) ? drbd_netlink_main : NULL,
 					     .name = "drbd",
-					     .input = lock_for(w, argv[0]),
-					     .limit_us = limit_us};
+					     .input = select_lock_for_tool(w, argv[0]),
+					     .timeout_us = limit_us};
 	/* LVM warns of much, also of our filter if it has a devices file: that is no answer */
 	struct proc_output output = {
-		.errors_lost = only_looks(argv[0]), .data = w->said, .size = sizeof w->said - 1};
+		.discard_stderr = is_read_only_tool(argv[0]), .data = w->output, .size = sizeof w->output - 1};
 	int r;
 
 	for (; n < ARGUMENTS && argv[n]; n++)
-		words[n] = argv[n];
-	if (is_lvm(argv[0])) {
-		words[n++] = "--config";
-		words[n++] = lvm_config();
+		args[n] = argv[n];
+	if (is_lvm_tool(argv[0])) {
+		args[n++] = "--config";
+		args[n++] = get_lvm_config_argument();
 	}
-	words[n] = NULL;
-	r = proc_run(&program, &output);
-	w->said[output.n] = '\0';
-	w->hung = r == -ETIME;
+	args[n] = NULL;
+	r = proc_run_command(&program, &output);
+	w->output[output.n] = '\0';
+	w->timed_out = r == -ETIME;
 	return r;
 }
 
 /* "7207: State change failed: (-2) Need access to UpToDate data" and the like: what follows the
  * number, or the first line. */
-static const char *reason_in(char *said)
+static const char *extract_tool_error(char *output)
 {
-	char *line = said + strspn(said, " \t\n"), *number;
+	char *line = output + strspn(output, " \t\n"), *number;
 
 	line[strcspn(line, "\n")] = '\0';
 	number = strstr(line, ") ");
@@ -412,22 +412,22 @@ static const char *reason_in(char *said)
 }
 
 /* LVM waits for its locks; metadata of DRBD are 32 MiB for each TiB, and written at once. */
-static bool takes_long(const char *program)
+static bool is_slow_tool(const char *program)
 {
-	return is_lvm(program) || strcmp(program, "drbdmeta") == 0;
+	return is_lvm_tool(program) || strcmp(program, "drbdmeta") == 0;
 }
 
-bool work_do(struct work *w, const char *what, const char *const argv[])
+bool volume_op_run_checked(struct volume_op *w, const char *error_prefix, const char *const argv[])
 {
-	int r = work_run(w, takes_long(argv[0]) ? WORK_LONG_US : WORK_US, argv);
+	int r = volume_op_run_tool(w, is_slow_tool(argv[0]) ? TOOL_LONG_TIMEOUT_US : TOOL_TIMEOUT_US, argv);
 
 	if (r == 0)
 		return true;
 	if (r == -ENOENT)
-		return work_fail(w, "%s is not installed", argv[0]);
+		return volume_op_fail(w, "%s is not installed", argv[0]);
 	if (r == -ETIME)
-		return work_fail(w, "%s: %s hangs", what, argv[0]);
-	if (only_looks(argv[0]))
-		return work_fail(w, "%s: %s fails", what, argv[0]);
-	return work_fail(w, "%s: %.60s", what, reason_in(w->said));
+		return volume_op_fail(w, "%s: %s hangs", error_prefix, argv[0]);
+	if (is_read_only_tool(argv[0]))
+		return volume_op_fail(w, "%s: %s fails", error_prefix, argv[0]);
+	return volume_op_fail(w, "%s: %.60s", error_prefix, extract_tool_error(w->output));
 }

@@ -14,17 +14,17 @@
 
 #include <string.h>
 
-static void refuse(struct api *api, struct ctl_call *call, struct command command,
-		   enum answer_code code)
+static void reject_command(struct api *api, struct varlink_call *call, struct command command,
+		   enum reply_code code)
 {
 	command.code = (uint8_t)code;
-	command_tell(api, call, &command);
+	command_reply_via_manager(api, call, &command);
 }
 
 /* ---- 1. what a command is about ---- */
 
 /* The kind of request that a method of ctl_command() gives. */
-static uint8_t kind_of(const char *method)
+static uint8_t request_kind_from_method(const char *method)
 {
 	static const char *const methods[REQUEST_KIND_COUNT_] = {
 		[REQUEST_GROUP_START] = "GroupStart",
@@ -60,90 +60,90 @@ static uint8_t kind_of(const char *method)
 }
 
 /* The index of a volume or database among the core's volumes; -1: the call has been answered. */
-static int get_volume(const struct config *config, struct ctl_call *call, const json_t *parameters)
+static int resolve_volume_param(const struct config *config, struct varlink_call *call, const json_t *parameters)
 {
 	const char *name = json_string_value(json_object_get(parameters, "volume"));
 	int i = name ? config_find_volume(config, name) : -1;
 
 	for (uint8_t k = 0; name && k < config->n_databases; k++)
 		if (strcmp(config->resources[config->databases[k].resource].name, name) == 0)
-			return config_database_volume(config, &config->databases[k]);
-	return i >= 0 ? i : ctl_get_object(config, call, parameters, "volume");
+			return config_database_volume_index(config, &config->databases[k]);
+	return i >= 0 ? i : api_get_object_param(config, call, parameters, "volume");
 }
 
 /* Old data are used only by who accepts the loss. False: the call has been answered. */
-static bool find_copy(struct api *api, struct ctl_call *call, const json_t *parameters,
+static bool resolve_replica_params(struct api *api, struct varlink_call *call, const json_t *parameters,
 		      struct command *command)
 {
-	const struct config *config = api->host->config;
-	int i = get_volume(config, call, parameters);
-	int node = i < 0 ? -1 : ctl_get_object(config, call, parameters, "server");
+	const struct config *config = api->ctx->config;
+	int i = resolve_volume_param(config, call, parameters);
+	int node = i < 0 ? -1 : api_get_object_param(config, call, parameters, "server");
 	struct core_volume_info info;
 	bool consent;
 
-	if (node < 0 || !ctl_get_flag(call, parameters, "accept_data_loss", &consent))
+	if (node < 0 || !api_get_flag_param(call, parameters, "accept_data_loss", &consent))
 		return false;
 	command->object = (uint16_t)i;
 	command->target = (uint8_t)node;
-	command->group = volume_group(config, (uint8_t)i);
+	command->group = volume_owning_group(config, (uint8_t)i);
 	command->value = clock_wall_us() / USEC_PER_SEC;
-	core_volume_info(api->host->core, (uint8_t)i, &info);
-	if (consent || node_mask_has(info.complete, command->target))
+	core_get_volume_info(api->ctx->core, (uint8_t)i, &info);
+	if (consent || node_mask_has(info.up_to_date, command->target))
 		return true;
-	refuse(api, call, *command, ANSWER_OLD_COPY);
+	reject_command(api, call, *command, REPLY_STALE_REPLICA);
 	return false;
 }
 
 /* False: the call has been answered. */
-static bool find_object(struct api *api, struct ctl_call *call, const json_t *parameters,
+static bool resolve_command_object(struct api *api, struct varlink_call *call, const json_t *parameters,
 			struct command *command)
 {
-	static const char *const names[] = {[ABOUT_GROUP] = "group",
-					    [ABOUT_RESOURCE] = "resource",
-					    [ABOUT_MONITOR] = "monitor",
-					    [ABOUT_NODE] = "server"};
-	const struct host *host = api->host;
-	enum about object = command_about(command);
+	static const char *const names[] = {[REQUEST_ON_GROUP] = "group",
+					    [REQUEST_ON_RESOURCE] = "resource",
+					    [REQUEST_ON_MONITOR] = "monitor",
+					    [REQUEST_ON_NODE] = "server"};
+	const struct daemon_context *ctx = api->ctx;
+	enum request_object_type object = command_object_type(command);
 	int i;
 
-	if (object == ABOUT_VOLUME)
-		return find_copy(api, call, parameters, command);
-	if (object > ABOUT_NODE || !names[object])
+	if (object == REQUEST_ON_VOLUME)
+		return resolve_replica_params(api, call, parameters, command);
+	if (object > REQUEST_ON_NODE || !names[object])
 		return true;
-	i = ctl_get_object(host->config, call, parameters, names[object]);
+	i = api_get_object_param(ctx->config, call, parameters, names[object]);
 	if (i < 0)
 		return false;
-	if (object == ABOUT_NODE)
+	if (object == REQUEST_ON_NODE)
 		command->target = (uint8_t)i;
-	else if (object == ABOUT_GROUP)
+	else if (object == REQUEST_ON_GROUP)
 		command->group = (uint16_t)i;
 	else
 		command->object = (uint16_t)i;
-	if (object == ABOUT_RESOURCE)
-		command->group = host->config->resources[i].group;
-	return object == ABOUT_NODE || command->kind == REQUEST_RESOURCE_STOP ||
-	       ctl_get_place(host->config, call, parameters, &command->target);
+	if (object == REQUEST_ON_RESOURCE)
+		command->group = ctx->config->resources[i].group;
+	return object == REQUEST_ON_NODE || command->kind == REQUEST_RESOURCE_STOP ||
+	       api_get_node_param(ctx->config, call, parameters, &command->target);
 }
 
 /* A group is stopped wherever it is; if the command names a server, only if it runs there. False:
  * refused, and the call has been answered. */
-static bool runs_there(struct api *api, struct ctl_call *call, struct command *command, ha_time now)
+static bool check_group_runs_on_target(struct api *api, struct varlink_call *call, struct command *command, ha_time now)
 {
-	const struct host *host = api->host;
-	const char *target = names_node(host->config, command->target), *current;
+	const struct daemon_context *ctx = api->ctx;
+	const char *target = config_node_name(ctx->config, command->target), *current;
 	struct core_group_info info;
 	struct core_self_info self;
 
 	if (!target)
 		return true;
-	core_self_info(host->core, now, &self);
-	core_group_info(host->core, command->group, now, &info);
-	current = names_node(host->config, info.current);
+	core_get_self_info(ctx->core, now, &self);
+	core_get_group_info(ctx->core, command->group, now, &info);
+	current = config_node_name(ctx->config, info.current);
 	if (!self.quorate)
-		ctl_refuse(call, answer_code_to_string(ANSWER_NO_QUORUM),
+		api_reject_call(call, reply_code_to_string(REPLY_NO_QUORUM),
 			   "this node has no quorum, so it does not know what runs on %s", target);
 	else if (current && strcmp(current, target) != 0)
-		refuse(api, call, *command, ANSWER_ELSEWHERE);
+		reject_command(api, call, *command, REPLY_RUNS_ELSEWHERE);
 	else
 		command->target = NODE_NONE;
 	return command->target == NODE_NONE;
@@ -151,60 +151,60 @@ static bool runs_there(struct api *api, struct ctl_call *call, struct command *c
 
 /* ---- 2. it is posted to the core ---- */
 
-static bool same_object(const struct command *a, const struct command *b)
+static bool target_same_object(const struct command *a, const struct command *b)
 {
-	enum about about = command_about(a);
+	enum request_object_type type = command_object_type(a);
 
-	if (about != command_about(b))
+	if (type != command_object_type(b))
 		return command_concerns_cluster(a) && command_concerns_cluster(b);
-	if (about == ABOUT_GROUP)
+	if (type == REQUEST_ON_GROUP)
 		return a->group == b->group;
-	if (about == ABOUT_RESOURCE || about == ABOUT_MONITOR)
+	if (type == REQUEST_ON_RESOURCE || type == REQUEST_ON_MONITOR)
 		return a->object == b->object && a->target == b->target;
-	if (about == ABOUT_VOLUME)
+	if (type == REQUEST_ON_VOLUME)
 		return a->object == b->object;
-	return about != ABOUT_NODE || a->target == b->target;
+	return type != REQUEST_ON_NODE || a->target == b->target;
 }
 
 /* Where the command's group runs; for a stop, if no node is known to run it: where it still may. */
-static uint8_t runs_on(const struct host *host, const struct command *c)
+static uint8_t find_node_running_group(const struct daemon_context *ctx, const struct command *c)
 {
-	const struct group_config *group = &host->config->groups[c->group];
+	const struct group_config *group = &ctx->config->groups[c->group];
 	bool stop = c->kind == REQUEST_GROUP_STOP || c->kind == REQUEST_RESOURCE_STOP;
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 	struct core_group_info info;
 
-	core_group_info(host->core, c->group, now, &info);
-	if (info.current != NODE_NONE || !stop || info.intent.wanted != WANTED_ONLINE)
+	core_get_group_info(ctx->core, c->group, now, &info);
+	if (info.current != NODE_NONE || !stop || info.desired.target_state != TARGET_ONLINE)
 		return info.current;
 	for (uint8_t i = 0; i < group->n_nodes; i++)
-		if (node_is_unproven(host->core, group->nodes[i], now))
+		if (node_is_unconfirmed_down(ctx->core, group->nodes[i], now))
 			return group->nodes[i];
 	return NODE_NONE;
 }
 
-void command_enter(struct api *api, struct ctl_call *call, struct command command)
+void command_submit(struct api *api, struct varlink_call *call, struct command command)
 {
-	struct entered *place = NULL;
-	char giver[CTL_GIVER_SIZE];
+	struct pending_command *slot = NULL;
+	char requester[VARLINK_REQUESTER_SIZE];
 
-	for (struct entered *e = api->entered; e < api->entered + COMMANDS_MAX; e++) {
+	for (struct pending_command *e = api->pending_commands; e < api->pending_commands + COMMANDS_MAX; e++) {
 		if (!e->token) {
-			place = e;
-		} else if (same_object(&e->command, &command)) {
-			refuse(api, call, command, ANSWER_BUSY);
+			slot = e;
+		} else if (target_same_object(&e->command, &command)) {
+			reject_command(api, call, command, REPLY_BUSY);
 			return;
 		}
 	}
-	if (!place) {
-		ctl_refuse(call, "busy",
+	if (!slot) {
+		api_reject_call(call, "busy",
 			   "too many commands are under way on this node. Try again later");
 		return;
 	}
-	command.entered = true;
-	command.from = command_concerns_group(&command) ? runs_on(api->host, &command) : NODE_NONE;
-	*place = (struct entered){command, call, ++api->last_token};
-	api->host->post(api->host,
+	command.submitted = true;
+	command.from = command_concerns_group(&command) ? find_node_running_group(api->ctx, &command) : NODE_NONE;
+	*slot = (struct pending_command){command, call, ++api->last_token};
+	api->ctx->post_event(api->ctx,
 			&(struct core_event){.type = CORE_EVENT_REQUEST,
 					     .request = {.kind = command.kind,
 							 .target = command.target,
@@ -212,147 +212,147 @@ void command_enter(struct api *api, struct ctl_call *call, struct command comman
 							 .object = command.object,
 							 .ratio = command.ratio,
 							 .value = command.value,
-							 .token = place->token,
-							 .text = ctl_call_giver(call, giver)}});
-	api->host->turn(api->host);
+							 .token = slot->token,
+							 .text = varlink_call_format_requester(call, requester)}});
+	api->ctx->run_iteration(api->ctx);
 }
 
 /* ---- the methods, which do 1 and 2 ---- */
 
-static manager_checked_fn on_idle;
+static manager_validated_fn on_idle_check_done;
 
 /* `checked`: what the manager says of a command with `idle`; NULL: it has not been asked. */
-static void take_command(struct api *api, struct ctl_call *call, json_t *parameters,
-			 const struct word *checked)
+static void parse_and_submit_command(struct api *api, struct varlink_call *call, json_t *parameters,
+			 const struct manager_msg *checked)
 {
-	struct command command = {.kind = kind_of(ctl_call_method(call)), .target = NODE_NONE};
-	bool idle, force, trial, permit;
+	struct command command = {.kind = request_kind_from_method(varlink_call_method(call)), .target = NODE_NONE};
+	bool idle, force, while_connected, permit;
 
-	if (!ctl_get_flag(call, parameters, "wait", &command.wait) ||
-	    !find_object(api, call, parameters, &command))
+	if (!api_get_flag_param(call, parameters, "wait", &command.wait) ||
+	    !resolve_command_object(api, call, parameters, &command))
 		return;
-	if (command_about(&command) == ABOUT_VOLUME) { /* which has none of the other flags */
-		command_enter(api, call, command);
+	if (command_object_type(&command) == REQUEST_ON_VOLUME) { /* which has none of the other flags */
+		command_submit(api, call, command);
 		return;
 	}
-	if (!ctl_get_flag(call, parameters, "idle", &idle) ||
-	    !ctl_get_flag(call, parameters, "force", &force) ||
-	    !ctl_get_flag(call, parameters, "while_connected", &trial) ||
-	    !ctl_get_flag(call, parameters, "permit", &permit))
+	if (!api_get_flag_param(call, parameters, "idle", &idle) ||
+	    !api_get_flag_param(call, parameters, "force", &force) ||
+	    !api_get_flag_param(call, parameters, "while_connected", &while_connected) ||
+	    !api_get_flag_param(call, parameters, "permit", &permit))
 		return;
 	if (command.kind >= REQUEST_NODE_STOP && command.kind <= REQUEST_NODE_REBOOT)
 		command.force = force;
 	if (idle && !checked) {
-		manager_check(
+		manager_validate_call(
 			api->manager, call,
-			&(struct asking){.method = "idle", .lane = LANE_ORDER, .command = command},
-			parameters, on_idle);
+			&(struct manager_request){.method = "idle", .queue = QUEUE_JOB, .command = command},
+			parameters, on_idle_check_done);
 		return;
 	}
-	if (command.kind == REQUEST_GROUP_STOP && !runs_there(api, call, &command, clock_boot()))
+	if (command.kind == REQUEST_GROUP_STOP && !check_group_runs_on_target(api, call, &command, clock_boottime()))
 		return;
 	if (idle) /* refused too if another order overtakes it */
 		command.value = checked->number;
 	if (permit && (command.kind == REQUEST_NODE_STOP || command.kind == REQUEST_NODE_START))
-		command.value = VALUE_PERMIT;
-	trials_ended(api, &command);
-	if (trial)
-		trial_enter(api, call, &command);
+		command.value = VALUE_REBOOT_LOCK;
+	fault_inject_drop_if_undone(api, &command);
+	if (while_connected)
+		fault_inject_start(api, call, &command);
 	else
-		command_enter(api, call, command);
+		command_submit(api, call, command);
 }
 
 /* Without a manager the command takes effect as one without `idle`. */
-static void on_idle(struct api *api, struct ctl_call *call, json_t *parameters,
-		    const struct word *word)
+static void on_idle_check_done(struct api *api, struct varlink_call *call, json_t *parameters,
+		    const struct manager_msg *msg)
 {
-	take_command(api, call, parameters, word ?: &(struct word){0});
+	parse_and_submit_command(api, call, parameters, msg ?: &(struct manager_msg){0});
 }
 
-void ctl_command(struct ctl_call *call, json_t *parameters, void *userdata)
+void method_core_command(struct varlink_call *call, json_t *parameters, void *userdata)
 {
-	take_command(userdata, call, parameters, NULL);
+	parse_and_submit_command(userdata, call, parameters, NULL);
 }
 
 /* Ratio 1 restores, whatever was set. */
-void ctl_ratio_set(struct ctl_call *call, json_t *parameters, void *userdata)
+void method_ratio_set(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct command command = {.kind = REQUEST_RATIO_SET, .target = NODE_NONE};
 	uint64_t ratio, time_us;
 	bool bad;
 
-	if (!ctl_get_flag(call, parameters, "wait", &command.wait) ||
-	    !ctl_get_number(call, parameters, "ratio", 0, &ratio) ||
-	    !ctl_get_number(call, parameters, "time_us", 0, &time_us))
+	if (!api_get_flag_param(call, parameters, "wait", &command.wait) ||
+	    !api_get_number_param(call, parameters, "ratio", 0, &ratio) ||
+	    !api_get_number_param(call, parameters, "time_us", 0, &time_us))
 		return;
 	bad = ratio == 0 || ratio > RATIO_MAX;
 	if (bad || time_us > RATIO_TIME_MAX_US || (time_us == 0) != (ratio == 1)) {
-		ctl_reply_invalid(call, bad ? "ratio" : "time_us");
+		varlink_reply_invalid_param(call, bad ? "ratio" : "time_us");
 		return;
 	}
 	command.ratio = (uint16_t)ratio;
 	command.value = time_us;
 	if (ratio == 1)
 		command.kind = REQUEST_RATIO_RESET;
-	command_enter(userdata, call, command);
+	command_submit(userdata, call, command);
 }
 
 /* ---- 3. the core answers ---- */
 
-void command_tell(struct api *api, struct ctl_call *call, const struct command *command)
+void command_reply_via_manager(struct api *api, struct varlink_call *call, const struct command *command)
 {
-	const struct asking asking = {.method = "command", .lane = LANE_ORDER, .command = *command};
+	const struct manager_request request = {.method = "command", .queue = QUEUE_JOB, .command = *command};
 
-	manager_ask(api->manager, call, &asking, NULL);
+	manager_submit_request(api->manager, call, &request, NULL);
 }
 
 /* It may end this agent, or change its configuration: who does not wait for its end is answered at
  * once (rules O2, C2). */
-static bool is_answered_at_once(const struct api *api, const struct command *c)
+static bool needs_immediate_reply(const struct api *api, const struct command *c)
 {
-	if (c->wait || c->code != ANSWER_ACCEPTED)
+	if (c->wait || c->code != REPLY_ACCEPTED)
 		return false;
-	if (command_about(c) == ABOUT_NODE)
-		return c->kind != REQUEST_NODE_START && c->target == api->host->self;
-	return command_about(c) == ABOUT_CLUSTER || command_about(c) == ABOUT_CONFIG;
+	if (command_object_type(c) == REQUEST_ON_NODE)
+		return c->kind != REQUEST_NODE_START && c->target == api->ctx->self;
+	return command_object_type(c) == REQUEST_ON_CLUSTER || command_object_type(c) == REQUEST_ON_CONFIG;
 }
 
-void commands_answered(struct api *api, uint64_t token, uint8_t code, const struct request_id *id)
+void command_on_core_result(struct api *api, uint64_t token, uint8_t code, const struct request_id *id)
 {
-	for (struct entered *e = api->entered; e < api->entered + COMMANDS_MAX; e++) {
-		struct ctl_call *call = e->call;
+	for (struct pending_command *e = api->pending_commands; e < api->pending_commands + COMMANDS_MAX; e++) {
+		struct varlink_call *call = e->call;
 		struct command command = e->command;
 
 		if (e->token != token || token == 0)
 			continue;
-		*e = (struct entered){0};
+		*e = (struct pending_command){0};
 		command.code = code;
 		command.id = *id;
-		if (!call || active_pass_on(api, call, &command))
+		if (!call || site_role_forward_promotion(api, call, &command))
 			return;
-		if (is_answered_at_once(api, &command))
-			command_reply_alone(call, &command);
+		if (needs_immediate_reply(api, &command))
+			command_reply_without_manager(call, &command);
 		else
-			command_tell(api, call, &command);
+			command_reply_via_manager(api, call, &command);
 	}
 }
 
-void commands_gone(struct api *api, const struct ctl_call *call)
+void command_drop_call(struct api *api, const struct varlink_call *call)
 {
 	for (size_t i = 0; i < COMMANDS_MAX; i++)
-		if (api->entered[i].call == call)
-			api->entered[i].call = NULL;
+		if (api->pending_commands[i].call == call)
+			api->pending_commands[i].call = NULL;
 }
 
-void ctl_config_changed(struct api *api)
+void api_on_config_change(struct api *api)
 {
-	board_config_changed(api);
-	for (struct entered *e = api->entered; e < api->entered + COMMANDS_MAX; e++) {
-		if (!e->call || !command_is_numbered(&e->command))
+	status_shm_on_config_change(api);
+	for (struct pending_command *e = api->pending_commands; e < api->pending_commands + COMMANDS_MAX; e++) {
+		if (!e->call || !command_has_config_index(&e->command))
 			continue;
-		ctl_refuse(e->call, answer_code_to_string(ANSWER_TIMEOUT),
+		api_reject_call(e->call, reply_code_to_string(REPLY_TIMEOUT),
 			   "not confirmed before the configuration changed. The command may still "
 			   "take effect. Check: holdfast status");
-		*e = (struct entered){0};
+		*e = (struct pending_command){0};
 	}
 }

@@ -10,29 +10,29 @@
 #include <string.h>
 
 /* The resource was told to stop, and does not: its own stop program need not be what helps. */
-static bool is_stuck(const struct host *host, uint16_t resource, uint8_t node)
+static bool is_resource_stop_stuck(const struct daemon_context *ctx, uint16_t resource, uint8_t node)
 {
-	enum resource_state state = core_resource_state(host->core, resource, node);
+	enum resource_state state = core_get_resource_state(ctx->core, resource, node);
 	struct core_group_info info;
 
-	core_group_info(host->core, host->config->resources[resource].group, HA_TIME_ZERO, &info);
-	return (info.intent.wanted == WANTED_OFFLINE || info.intent.paused) &&
+	core_get_group_info(ctx->core, ctx->config->resources[resource].group, HA_TIME_ZERO, &info);
+	return (info.desired.target_state == TARGET_OFFLINE || info.desired.paused) &&
 	       (state == RESOURCE_STOP_FAILED || state == RESOURCE_STOPPING);
 }
 
 /* The volume that this resource is loses its copy on that node (docs/volumes.md, U17). */
-static bool loses_copy(const struct config *from, const struct config *to, uint16_t resource,
+static bool node_loses_volume_replica(const struct config *from, const struct config *to, uint16_t resource,
 		       uint8_t node)
 {
 	uint8_t v = from->resources[resource].volume;
 	const struct volume_config *was = v < from->n_volumes ? &from->volumes[v] : NULL;
-	int now = was ? config_volume_by_id(to, was->id) : -1;
+	int now = was ? config_find_volume_by_id(to, was->id) : -1;
 
-	return now >= 0 && config_copy_of(from, was, node) == CONFIG_COPY_USED &&
-	       config_copy_of(to, &to->volumes[now], node) != CONFIG_COPY_USED;
+	return now >= 0 && config_get_replica_role(from, was, node) == CONFIG_REPLICA_ACTIVE &&
+	       config_get_replica_role(to, &to->volumes[now], node) != CONFIG_REPLICA_ACTIVE;
 }
 
-static bool is_named(const struct config *config, const struct group_config *group,
+static bool group_lists_node(const struct config *config, const struct group_config *group,
 		     const char *node)
 {
 	for (uint8_t i = 0; i < group->n_nodes; i++)
@@ -42,7 +42,7 @@ static bool is_named(const struct config *config, const struct group_config *gro
 }
 
 /* The database that this resource is has no copy on that node any more. */
-static bool loses_database(const struct config *from, const struct config *to, uint16_t resource,
+static bool node_loses_database_replica(const struct config *from, const struct config *to, uint16_t resource,
 			   uint8_t node)
 {
 	for (uint8_t i = 0; i < from->n_databases; i++)
@@ -52,42 +52,42 @@ static bool loses_database(const struct config *from, const struct config *to, u
 
 			if (from->databases[i].resource == resource &&
 			    from->databases[i].id == to->databases[k].id)
-				return !is_named(to, group, from->nodes[node].name);
+				return !group_lists_node(to, group, from->nodes[node].name);
 		}
 	return false;
 }
 
-bool apply_can_take(const struct host *host, const struct config *config, uint8_t node, bool leave,
-		    char why[APPLY_PROBLEM])
+bool config_txn_node_can_apply(const struct daemon_context *ctx, const struct config *config, uint8_t node, bool leave_running,
+		    char errmsg[CONFIG_TXN_ERROR_SIZE])
 {
-	const struct config *from = host->config;
+	const struct config *from = ctx->config;
 
 	for (uint16_t i = 0; i < from->n_resources; i++) {
 		const struct resource_config *r = &from->resources[i];
 		const char *group = from->groups[r->group].name, *at = from->nodes[node].name;
-		enum resource_state state = core_resource_state(host->core, i, node);
-		enum config_fate fate;
+		enum resource_state state = core_get_resource_state(ctx->core, i, node);
+		enum config_resource_change fate;
 
 		if (state == RESOURCE_OFFLINE)
 			continue;
-		if (loses_copy(from, config, i, node) ||
-		    (state != RESOURCE_STANDBY && loses_database(from, config, i, node))) {
-			(void)snprintf(why, APPLY_PROBLEM,
+		if (node_loses_volume_replica(from, config, i, node) ||
+		    (state != RESOURCE_STANDBY && node_loses_database_replica(from, config, i, node))) {
+			(void)snprintf(errmsg, CONFIG_TXN_ERROR_SIZE,
 				       "group %s uses the copy of its data on %s, which is to go. "
 				       "Move it first: holdfast group move %s",
 				       group, at, group);
 			return false;
 		}
-		fate = config_fate(from, config, i);
-		if (fate == CONFIG_KEEPS)
+		fate = config_classify_change(from, config, i);
+		if (fate == CONFIG_RESOURCE_UNCHANGED)
 			continue;
-		if (!is_stuck(host, i, node))
-			(void)snprintf(why, APPLY_PROBLEM,
+		if (!is_resource_stop_stuck(ctx, i, node))
+			(void)snprintf(errmsg, CONFIG_TXN_ERROR_SIZE,
 				       "group %s must be stopped first: its resource %s is changed "
 				       "or removed, and runs on %s",
 				       group, r->name, at);
-		else if (fate == CONFIG_REMOVES && !leave)
-			(void)snprintf(why, APPLY_PROBLEM,
+		else if (fate == CONFIG_RESOURCE_REMOVED && !leave_running)
+			(void)snprintf(errmsg, CONFIG_TXN_ERROR_SIZE,
 				       "resource %s of group %s has not stopped on %s, and may "
 				       "still run there afterwards. Stop it by hand, or accept "
 				       "that: --leave-running",

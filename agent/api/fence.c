@@ -10,14 +10,14 @@
 
 #define HISTORY_LIMIT 1000
 
-bool ctl_fence_gone(struct api *api, const struct ctl_call *call)
+bool fence_methods_drop_call(struct api *api, const struct varlink_call *call)
 {
 	for (size_t i = 0; i < FENCE_CLIENTS_MAX; i++) {
 		struct fence_client *w = &api->fence_clients[i];
 
 		if (w->call != call)
 			continue;
-		(void)fencing_forget(api->fencing, w); /* it goes on without */
+		(void)fencing_detach_client(api->fencing, w); /* it goes on without */
 		*w = (struct fence_client){0};
 		return true;
 	}
@@ -26,42 +26,42 @@ bool ctl_fence_gone(struct api *api, const struct ctl_call *call)
 
 /* ---- orders ---- */
 
-static json_t *step_json(const struct fence_step *step)
+static json_t *fence_step_to_json(const struct fence_step *step)
 {
 	char device[2 * NAME_SIZE + 1];
 
 	(void)snprintf(device, sizeof device, "%s%s%s", step->device, *step->plug ? ":" : "",
 		       step->plug);
 	return json_pack("{s:i, s:o, s:s, s:b, s:I, s:o}", "level", step->level + 1, "device",
-			 status_text(device), "step", step->step, "ok", step->ok, "took_us",
-			 (json_int_t)step->took_us, "text", status_text(step->text));
+			 status_string_to_json(device), "step", step->step, "ok", step->ok, "took_us",
+			 (json_int_t)step->took_us, "text", status_string_to_json(step->text));
 }
 
-static void on_step(const struct fence_step *step, void *userdata)
+static void on_fence_step(const struct fence_step *step, void *userdata)
 {
 	const struct fence_client *w = userdata;
 
-	if (ctl_call_wants_more(w->call)) /* false: gone, and call_gone() follows */
-		(void)ctl_reply_more(w->call, json_pack("{s:o}", "step", step_json(step)));
+	if (varlink_call_wants_more(w->call)) /* false: gone, and call_gone() follows */
+		(void)varlink_reply_more(w->call, json_pack("{s:o}", "step", fence_step_to_json(step)));
 }
 
-static void on_end(const struct fence_end *end, void *userdata)
+static void on_fence_finished(const struct fence_end *end, void *userdata)
 {
 	struct fence_client *w = userdata, last = *w;
 
 	*w = (struct fence_client){0};
-	ctl_reply_checked(last.call,
+	api_reply_or_oom(last.call,
 			  json_pack("{s:s, s:s, s:i, s:I, s:o}", "result",
 				    !end->ok	    ? "failed"
 				    : last.confirms ? "confirmed"
 						    : "done",
 				    "power",
-				    fence_power_word_to_string((enum fence_power_word)end->power),
+				    fence_power_state_to_string((enum fence_power_reading)end->power),
 				    "level", end->level + 1, "took_us", (json_int_t)end->took_us,
-				    "text", status_text(end->text)));
+				    "text", status_string_to_json(end->text)));
 }
 
-static struct fence_client *free_place(struct api *api)
+static struct fence_client *find_free_client_slot(struct api *api)
 {
 	for (size_t i = 0; i < FENCE_CLIENTS_MAX; i++)
 		if (!api->fence_clients[i].call)
@@ -70,58 +70,58 @@ static struct fence_client *free_place(struct api *api)
 }
 
 /* "io.holdfast.Agent.FenceOff" */
-static enum fence_verb verb_of(const char *method)
+static enum fence_op fence_action_from_method(const char *method)
 {
-	const char *word = strstr(method, ".Fence");
-	enum fence_verb verb = FENCE_VERB_OFF;
+	const char *suffix = strstr(method, ".Fence");
+	enum fence_op action = FENCE_OP_OFF;
 
-	while (verb < FENCE_VERB_TEST &&
-	       strcasecmp(word + strlen(".Fence"), fence_verb_to_string(verb)) != 0)
-		verb++;
-	return verb;
+	while (action < FENCE_OP_TEST &&
+	       strcasecmp(suffix + strlen(".Fence"), fence_op_to_string(action)) != 0)
+		action++;
+	return action;
 }
 
-void ctl_fence_order(struct ctl_call *call, json_t *parameters, void *userdata)
+void method_fence_action(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
-	struct fence_client *w = free_place(api);
-	struct fence_order_by_hand by_hand = {.verb = verb_of(ctl_call_method(call)),
-					      .uid = ctl_call_uid(call),
-					      .step = on_step,
-					      .end = on_end,
+	struct fence_client *w = find_free_client_slot(api);
+	struct fence_manual_request request = {.action = fence_action_from_method(varlink_call_method(call)),
+					      .uid = varlink_call_uid(call),
+					      .step = on_fence_step,
+					      .end = on_fence_finished,
 					      .userdata = w};
-	int target = ctl_get_object(api->host->config, call, parameters, "server"), r;
-	char why[FENCE_WHY] = "";
+	int target = api_get_object_param(api->ctx->config, call, parameters, "server"), r;
+	char errmsg[FENCE_ERRMSG_SIZE] = "";
 	uint64_t level;
 
-	if (target < 0 || !ctl_get_number(call, parameters, "level", 1, &level))
+	if (target < 0 || !api_get_number_param(call, parameters, "level", 1, &level))
 		return;
 	if (level < 1 || level > FENCE_LEVELS_MAX) {
-		ctl_reply_invalid(call, "level");
+		varlink_reply_invalid_param(call, "level");
 		return;
 	}
-	by_hand.power_test = strstr(ctl_call_method(call), ".FencePowerTest");
-	by_hand.level = (uint8_t)(level - 1);
+	request.power_test = strstr(varlink_call_method(call), ".FencePowerTest");
+	request.level = (uint8_t)(level - 1);
 	if (!w) {
-		ctl_refuse(call, "busy", "too many fencing commands are under way on this node");
+		api_reject_call(call, "busy", "too many fencing commands are under way on this node");
 		return;
 	}
-	by_hand.target = (uint8_t)target;
-	*w = (struct fence_client){.call = call, .confirms = by_hand.verb == FENCE_VERB_OFF};
-	r = fencing_order(api->fencing, &by_hand, why);
+	request.target = (uint8_t)target;
+	*w = (struct fence_client){.call = call, .confirms = request.action == FENCE_OP_OFF};
+	r = fencing_start_manual_request(api->fencing, &request, errmsg);
 	if (r >= 0)
 		return;
 	*w = (struct fence_client){0};
-	ctl_refuse(call,
+	api_reject_call(call,
 		   r == -EBUSY	  ? "busy"
 		   : r == -ENODEV ? "no-device"
 				  : "not-begun",
-		   "%s", *why ? why : strerror(-r));
+		   "%s", *errmsg ? errmsg : strerror(-r));
 }
 
 /* ---- what was done ---- */
 
-static json_t *order_json(const struct fence_record *r)
+static json_t *fence_record_to_json(const struct fence_record *r)
 {
 	json_t *steps = json_array();
 
@@ -129,39 +129,39 @@ static json_t *order_json(const struct fence_record *r)
 		struct fence_step step = r->steps[i];
 
 		step.level = r->level;
-		(void)json_array_append_new(steps, step_json(&step));
+		(void)json_array_append_new(steps, fence_step_to_json(&step));
 	}
 	return json_pack("{s:I, s:s, s:s, s:i, s:s, s:o, s:b, s:s, s:I, s:o, s:o}", "wall_us",
 			 (json_int_t)r->wall_us, "server", r->target, "order",
-			 fence_verb_to_string(r->verb), "level", r->level + 1, "by", r->by, "uid",
+			 fence_op_to_string(r->action), "level", r->level + 1, "by", r->by, "uid",
 			 r->uid == (uid_t)-1 ? json_null() : json_integer((json_int_t)r->uid), "ok",
 			 r->ok, "power",
-			 fence_power_word_to_string((enum fence_power_word)r->power), "took_us",
-			 (json_int_t)r->took_us, "text", status_text(r->text), "steps", steps);
+			 fence_power_state_to_string((enum fence_power_reading)r->power), "took_us",
+			 (json_int_t)r->took_us, "text", status_string_to_json(r->text), "steps", steps);
 }
 
 /* About one node, or with NODE_NONE about any. */
-static json_t *orders_json(const struct api *api, uint8_t target, size_t max)
+static json_t *fence_history_to_json(const struct api *api, uint8_t target, size_t max)
 {
-	const char *name = names_node(api->host->config, target);
-	json_t *orders = json_array();
+	const char *name = config_node_name(api->ctx->config, target);
+	json_t *records = json_array();
 	const struct fence_record *r;
 
-	for (size_t i = 0; (r = fencing_record(api->fencing, i)) && json_array_size(orders) < max;
+	for (size_t i = 0; (r = fencing_get_history_record(api->fencing, i)) && json_array_size(records) < max;
 	     i++)
 		if (!name || strcmp(r->target, name) == 0)
-			(void)json_array_append_new(orders, order_json(r));
-	return orders;
+			(void)json_array_append_new(records, fence_record_to_json(r));
+	return records;
 }
 
-void ctl_fence_history(struct ctl_call *call, json_t *parameters, void *userdata)
+void method_fence_history(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
 	uint64_t max;
 	uint8_t target;
 
-	if (ctl_get_number(call, parameters, "limit", HISTORY_LIMIT, &max) &&
-	    ctl_get_place(api->host->config, call, parameters, &target))
-		ctl_reply_checked(call,
-				  json_pack("{s:o}", "orders", orders_json(api, target, max)));
+	if (api_get_number_param(call, parameters, "limit", HISTORY_LIMIT, &max) &&
+	    api_get_node_param(api->ctx->config, call, parameters, &target))
+		api_reply_or_oom(call,
+				  json_pack("{s:o}", "orders", fence_history_to_json(api, target, max)));
 }

@@ -16,113 +16,113 @@
 #define FETCH_PAUSE_US	   (2 * USEC_PER_SEC)
 #define FETCH_PAUSE_MAX_US (60 * USEC_PER_SEC)
 
-static void pause_fetching(struct apply *a)
+static void back_off_fetching(struct config_txn *a)
 {
 	a->fetch_pause_us = backoff_next_us(a->fetch_pause_us, FETCH_PAUSE_US, FETCH_PAUSE_MAX_US);
-	a->fetch_at = ha_time_add(clock_boot(), a->fetch_pause_us);
+	a->fetch_at = ha_time_add(clock_boottime(), a->fetch_pause_us);
 }
 
-static void on_fetched_kept(void *userdata, bool ok, const char *found)
+static void on_fetched_config_saved(void *userdata, bool ok, const char *found)
 {
-	struct apply *a = userdata;
+	struct config_txn *a = userdata;
 
 	if (ok) {
 		a->fetch_pause_us = 0;
 		return; /* the core orders what is next */
 	}
-	apply_problem(a, a->fetch_generation, a->fetch_hash, found);
-	pause_fetching(a);
+	config_txn_report_problem(a, a->fetch_generation, a->fetch_hash, found);
+	back_off_fetching(a);
 }
 
-static void on_fetched(void *userdata, bool ok, const char *answer, size_t)
+static void on_config_fetched(void *userdata, bool ok, const char *reply, size_t)
 {
-	struct apply *a = userdata;
+	struct config_txn *a = userdata;
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
-	char why[CONFIG_BRIEF_SIZE];
+	char errmsg[CONFIG_BRIEF_SIZE];
 	int r;
 
 	a->fetching = false;
 	if (!ok || !report) {
-		apply_problem(a, a->fetch_generation, a->fetch_hash, ok ? "no memory" : answer);
-		pause_fetching(a);
+		config_txn_report_problem(a, a->fetch_generation, a->fetch_hash, ok ? "no memory" : reply);
+		back_off_fetching(a);
 		return;
 	}
-	r = apply_prepare(a, answer, report, on_fetched_kept, a);
+	r = config_txn_set_pending(a, reply, report, on_fetched_config_saved, a);
 	if (r == -EINVAL)
-		apply_problem(a, a->fetch_generation, a->fetch_hash,
-			      config_report_brief(report, why));
+		config_txn_report_problem(a, a->fetch_generation, a->fetch_hash,
+			      config_report_first_error(report, errmsg));
 	else if (r >= 0 && a->pending->hash != a->fetch_hash)
-		apply_forget(a); /* it was replaced there meanwhile */
+		config_txn_discard(a); /* it was replaced there meanwhile */
 	else if (r >= 0 && a->pending_restart)
-		apply_problem(a, a->fetch_generation, a->fetch_hash,
+		config_txn_report_problem(a, a->fetch_generation, a->fetch_hash,
 			      "it changes keys that need a restart: "
 			      "`holdfast config apply --offline`, and restart");
-	if (r < 0 || a->state == APPLY_NONE || a->pending_restart)
-		pause_fetching(a);
+	if (r < 0 || a->state == CONFIG_TXN_NONE || a->pending_restart)
+		back_off_fetching(a);
 }
 
 /* The next node after the one that was asked last that runs with what we want; NODE_NONE. */
-static uint8_t choose_source(const struct apply *a, ha_time now)
+static uint8_t choose_source_peer(const struct config_txn *a, ha_time now)
 {
 	struct core_peer_info info;
 
-	for (uint8_t k = 1; k <= a->host->config->n_nodes; k++) {
-		uint8_t n = (uint8_t)((a->fetch_from + k) % a->host->config->n_nodes);
+	for (uint8_t k = 1; k <= a->ctx->config->n_nodes; k++) {
+		uint8_t n = (uint8_t)((a->fetch_from + k) % a->ctx->config->n_nodes);
 
-		if (n == a->host->self)
+		if (n == a->ctx->self)
 			continue;
-		core_peer_info(a->host->core, n, now, &info);
+		core_get_peer_info(a->ctx->core, n, now, &info);
 		if (info.paths && info.config_differs)
 			return n;
 	}
 	return NODE_NONE;
 }
 
-static void fetch(struct apply *a, ha_time now)
+static void start_config_fetch(struct config_txn *a, ha_time now)
 {
-	uint8_t from = choose_source(a, now);
+	uint8_t from = choose_source_peer(a, now);
 	char hash[24];
-	struct files_job job = {
-		.lane = FILES_NETWORK,
+	struct worker_job job = {
+		.queue = WORKER_QUEUE_NETWORK,
 		.limit_us = FETCH_LIMIT_US,
-		.args = {"fetch", a->host->config->socket_path, NULL, hash},
-		.done = on_fetched,
+		.args = {"fetch", a->ctx->config->socket_path, NULL, hash},
+		.done = on_config_fetched,
 		.userdata = a,
 	};
 
-	a->fetch_at = ha_time_add(now, APPLY_LOOK_US);
+	a->fetch_at = ha_time_add(now, CONFIG_FETCH_POLL_US);
 	if (from == NODE_NONE)
 		return;
 	a->fetch_from = from;
-	job.args[2] = a->host->config->nodes[from].name;
+	job.args[2] = a->ctx->config->nodes[from].name;
 	(void)snprintf(hash, sizeof hash, "%016" PRIx64, a->fetch_hash);
-	if (files_run(a->files, &job) < 0)
-		pause_fetching(a);
+	if (worker_submit_job(a->files, &job) < 0)
+		back_off_fetching(a);
 	else
 		a->fetching = true;
 }
 
 /* Whether the cluster has agreed on something newer that is not here. A file that somebody has
  * changed after the newest one was applied is left alone: it shows as different. */
-void apply_look_for_newer(struct apply *a, ha_time now)
+void config_fetch_if_outdated(struct config_txn *a, ha_time now)
 {
 	struct core_cluster_info info;
 
 	if (a->fetching || !ha_time_reached(a->fetch_at, now))
 		return;
-	a->fetch_at = ha_time_add(now, APPLY_LOOK_US);
-	core_cluster_info(a->host->core, now, &info);
-	if (!info.intent.config_hash || info.intent.config_hash == a->host->config->hash ||
-	    info.intent.config_generation < a->generation_max || a->state == APPLY_KEEPING)
+	a->fetch_at = ha_time_add(now, CONFIG_FETCH_POLL_US);
+	core_get_cluster_info(a->ctx->core, now, &info);
+	if (!info.desired.config_hash || info.desired.config_hash == a->ctx->config->hash ||
+	    info.desired.config_generation < a->generation_max || a->state == CONFIG_TXN_SAVING)
 		return;
 	/* of two with one number, that halves agreed on, the newer row names the right one */
-	if (info.intent.config_generation == a->generation_max &&
+	if (info.desired.config_generation == a->generation_max &&
 	    a->generation != a->generation_max)
 		return;
 	/* Another one that is only ready is replaced: the cluster goes on without it. */
-	if (a->due || (a->pending && a->pending->hash == info.intent.config_hash))
+	if (a->due || (a->pending && a->pending->hash == info.desired.config_hash))
 		return;
-	a->fetch_hash = info.intent.config_hash;
-	a->fetch_generation = info.intent.config_generation;
-	fetch(a, now);
+	a->fetch_hash = info.desired.config_hash;
+	a->fetch_generation = info.desired.config_generation;
+	start_config_fetch(a, now);
 }

@@ -14,26 +14,26 @@
 #define COMMANDS_MAX 32
 
 /* A command that the core has not answered yet. */
-struct entered {
+struct pending_command {
 	struct command command;
-	struct ctl_call *call; /* NULL: the client has gone */
+	struct varlink_call *call; /* NULL: the client has gone */
 	uint64_t token;	       /* 0: a free place */
 };
 
 /* ---- trial.c ---- */
 
-#define TRIALS_MAX 4
+#define INJECTIONS_MAX 4
 
 /* A fault that lasts as long as a connection. */
-struct trial {
+struct fault_injection {
 	uint8_t undo;	/* what ends it, an enum request_kind; REQUEST_NONE: a free place */
 	uint8_t target; /* node */
 	char monitor[NAME_SIZE]; /* of MONITOR_UNFAIL */
 	const void *client;	 /* NULL: it has gone */
 	uint64_t token;		 /* of the order that is not answered yet; 0: none */
-	uint64_t order;		 /* core_newest() with the fault; 0: not known */
-	bool ends;		 /* its undoing was ordered */
-	ha_time at;		 /* not before */
+	uint64_t request_seq;		 /* core_newest() with the fault; 0: not known */
+	bool undoing;		 /* its undoing was ordered */
+	ha_time retry_at;		 /* not before */
 };
 
 /* ---- config.c ---- */
@@ -41,22 +41,22 @@ struct trial {
 #define UPLOAD_ID_MAX 64
 
 /* A text that is coming in. One at a time: who comes later takes the place. */
-struct upload {
+struct config_upload {
 	char id[UPLOAD_ID_MAX + 1];
 	char *text;
 	size_t n;
 };
 
 /* A client that waits for the disk. */
-struct ctl_config {
-	struct upload upload;
-	struct ctl_call *checking, *preparing, *installing;
+struct config_calls {
+	struct config_upload upload;
+	struct varlink_call *checking, *preparing, *installing;
 	char *unchecked;	     /* the text that holdfast-work checks; NULL: none */
-	uint64_t made_of;	     /* the hash of what was in force when that text was made */
-	bool by_people;		     /* that text is a file, not an order */
-	const void *reserving;	     /* the connection of whoever applies one; NULL: nobody */
+	uint64_t base_hash;	     /* the hash of what was in force when that text was made */
+	bool from_admin;		     /* that text is a file, not an order */
+	const void *reserving_client;	     /* the connection of whoever applies one; NULL: nobody */
 	char reserved_by[NAME_SIZE]; /* the node from which he does */
-	char reserved[UPLOAD_ID_MAX + 1]; /* the only text that is taken meanwhile */
+	char reserved_id[UPLOAD_ID_MAX + 1]; /* the only text that is taken meanwhile */
 	json_t *prepared;		  /* what it will be told */
 };
 
@@ -65,38 +65,38 @@ struct ctl_config {
 #define FENCE_CLIENTS_MAX 32
 
 struct fence_client {
-	struct ctl_call *call; /* NULL: a free place */
+	struct varlink_call *call; /* NULL: a free place */
 	bool confirms;	       /* its success is a proof */
 };
 
 /* ---- pair*.c ---- */
 
 /* What is known of a pair beside the configuration. */
-struct pair_live {
+struct pair_runtime {
 	uint32_t id;			/* of the volume here; 0: free */
 	char uuid[SITE_UUID_SIZE];	/* of the pair */
 	uint8_t state;			/* enum pair_state, by the newest event */
 	uint64_t since_us, complete_us; /* of the calendar */
-	bool whole;			/* the data here are those of one moment, or can be */
-	bool asked;			/* the other site may have been heard (rule Y5) */
-	uint8_t served;			/* 1: there, 2: here, as was told last; 0: not yet */
+	bool consistent;			/* the data here are those of one moment, or can be */
+	bool startup_done;			/* the other site may have been heard (rule Y5) */
+	uint8_t last_source;			/* 1: there, 2: here, as was told last; 0: not yet */
 	ha_time gone_since; /* the other site does not know it any more; ZERO: it does */
 	/* on the node that has the volume */
-	bool heard; /* `word`, from the one that has it there, at: */
-	ha_time heard_at;
-	struct pair_told told;
-	struct pair_word word;
-	bool written;	      /* word.alone is no mere possibility */
-	char kept[NAME_SIZE]; /* a snapshot of this name has been ordered here */
-	ha_time other_since;  /* it is in another state than `state` since then; ZERO: it is not */
-	uint8_t other;	      /* which one */
+	bool has_remote; /* `word`, from the one that has it there, at: */
+	ha_time remote_at;
+	struct pair_report remote_config;
+	struct pair_remote_state remote;
+	bool remote_written;	      /* word.alone is no mere possibility */
+	char last_snapshot[NAME_SIZE]; /* a snapshot of this name has been ordered here */
+	ha_time candidate_since;  /* it is in another state than `state` since then; ZERO: it is not */
+	uint8_t candidate;	      /* which one */
 };
 
 /* ---- site.c ---- */
 
 /* A client that uses the key of another cluster. */
 struct site_pairing {
-	struct ctl_call *call; /* NULL: there is none */
+	struct varlink_call *call; /* NULL: there is none */
 	struct site_key key;
 	json_t *notes;
 	ha_time until;
@@ -105,11 +105,11 @@ struct site_pairing {
 /* ---- active.c ---- */
 
 /* A client that wants this site to be active: the other one is asked to give that away. */
-struct role_order {
-	struct ctl_call *call; /* NULL: there is none */
+struct remote_demotion {
+	struct varlink_call *call; /* NULL: there is none */
 	bool wait, accepts_loss;
 	uint32_t term; /* of the role that it is to change; 0: of any */
-	bool said;
+	bool sent;
 	ha_time until;
 };
 
@@ -121,7 +121,7 @@ struct role_order {
 struct script {
 	uint32_t job; /* 0: free */
 	char name[SCRIPT_NAME_MAX + 1];
-	struct ctl_call *call; /* NULL: its client has gone */
+	struct varlink_call *call; /* NULL: its client has gone */
 };
 
 #endif

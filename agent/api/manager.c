@@ -23,547 +23,547 @@
 
 #define PAUSE_FIRST_US (10 * USEC_PER_MSEC)
 #define PAUSE_MAX_US   (500 * USEC_PER_MSEC)
-#define TAKE_US	       (500 * USEC_PER_MSEC) /* for a manager that runs to take a question */
-#define SILENCE_US     (20 * USEC_PER_SEC)
-#define AGAIN_US       (20 * USEC_PER_MSEC) /* while its socket is full */
-#define SAY_US	       (60 * USEC_PER_SEC)  /* between two events about its end */
-#define TRIES	       6
-#define ORDERS_MAX     32 /* of clients: they go on without them */
+#define ACCEPT_TIMEOUT_US	       (500 * USEC_PER_MSEC) /* for a manager that runs to take a question */
+#define PROGRESS_TIMEOUT_US     (20 * USEC_PER_SEC)
+#define SEND_RETRY_US       (20 * USEC_PER_MSEC) /* while its socket is full */
+#define EXIT_LOG_INTERVAL_US	       (60 * USEC_PER_SEC)  /* between two events about its end */
+#define ATTEMPTS_MAX	       6
+#define CLIENT_JOBS_MAX     32 /* of clients: they go on without them */
 
 /* How many work in a lane at a time, and for how long each may be silent; 0: there is no limit. */
 static const struct {
-	unsigned int width;
-	uint64_t silence_us;
-} lanes[LANE_COUNT_] = {
-	[LANE_ADMIN] = {4, SILENCE_US},		 [LANE_SHORT] = {4, SILENCE_US},
-	[LANE_LONG] = {4, SILENCE_US},		 [LANE_ORDER] = {0, SILENCE_US},
-	[LANE_CHANGE] = {1, 200 * USEC_PER_SEC}, [LANE_STEPS] = {1, 60 * USEC_PER_SEC},
-	[LANE_ROUND] = {1, SILENCE_US},		 [LANE_REACH] = {1, 250 * USEC_PER_SEC},
+	unsigned int concurrency;
+	uint64_t timeout_us;
+} queue_limits[QUEUE_COUNT_] = {
+	[QUEUE_ADMIN] = {4, PROGRESS_TIMEOUT_US},		 [QUEUE_SHORT] = {4, PROGRESS_TIMEOUT_US},
+	[QUEUE_LONG] = {4, PROGRESS_TIMEOUT_US},		 [QUEUE_JOB] = {0, PROGRESS_TIMEOUT_US},
+	[QUEUE_CONFIG_CHANGE] = {1, 200 * USEC_PER_SEC}, [QUEUE_VOLUME_STEPS] = {1, 60 * USEC_PER_SEC},
+	[QUEUE_CYCLE] = {1, PROGRESS_TIMEOUT_US},		 [QUEUE_PEER_CHECK] = {1, 250 * USEC_PER_SEC},
 };
 
-struct asked {
-	struct asking;
+struct queued_request {
+	struct manager_request;
 	char *parameters; /* as JSON */
 	struct manager *manager;
-	struct ctl_call *call; /* NULL: nobody waits for a reply */
-	bool order;	       /* it goes on without its client */
-	bool unwanted;	       /* its client has gone; it only shows whether the manager hangs */
-	bool waits;	       /* for its turn in `lane` */
-	uint8_t first_lane, tries;
-	manager_checked_fn *go_on; /* NULL: the manager replies */
+	struct varlink_call *call; /* NULL: nobody waits for a reply */
+	bool is_job;	       /* it goes on without its client */
+	bool abandoned;	       /* its client has gone; it only shows whether the manager hangs */
+	bool queued;	       /* for its turn in `lane` */
+	uint8_t first_queue, tries;
+	manager_validated_fn *on_checked; /* NULL: the manager replies */
 	bool unchecked;		   /* it goes on without the manager, in the next turn */
 
 	/* of its process */
-	int line; /* -1: there is none */
+	int control_fd; /* -1: there is none */
 	sd_event_source *source;
-	bool taken;    /* it has said a word, */
+	bool accepted;    /* it has said a word, */
 	pid_t pid;     /* and so this is known */
-	bool acts;     /* it may have changed something, or replied: it cannot be asked again */
+	bool has_effects;     /* it may have changed something, or replied: it cannot be asked again */
 	bool replying; /* the client may have got a part */
 	bool overdue;
 	ha_time sent_at, due; /* its next word is */
 	uint64_t job;
-	TAILQ_ENTRY(asked) others;
+	TAILQ_ENTRY(queued_request) link;
 };
 
 struct manager {
 	struct api *api;
-	struct companion process;
+	struct supervised_helper process;
 	char program[PATH_MAX], *argv[2];
-	int file;   /* the program, as it was when this agent began */
+	int program_fd;   /* the program, as it was when this agent began */
 	bool ready; /* it has said that it runs */
 	bool hangs; /* or fails, and is being ended */
-	uint64_t take_us;
-	ha_time again_at, said_at;
-	TAILQ_HEAD(asked_list, asked) asked; /* the oldest first */
+	uint64_t accept_timeout_us;
+	ha_time retry_at, exit_logged_at;
+	TAILQ_HEAD(request_list, queued_request) requests; /* the oldest first */
 };
 
 /* ---- the end of a question ---- */
 
 /* Closing the line ends its process. */
-static void hang_up(struct asked *a)
+static void close_control_socket(struct queued_request *a)
 {
 	a->source = sd_event_source_disable_unref(a->source);
-	cleanup_closep(&a->line);
-	a->line = -1;
+	cleanup_closep(&a->control_fd);
+	a->control_fd = -1;
 	a->pid = 0;
-	a->taken = a->overdue = false;
+	a->accepted = a->overdue = false;
 	a->due = HA_TIME_NEVER;
 }
 
-static void forget(struct asked *a)
+static void free_request(struct queued_request *a)
 {
 	if (a->job)
-		jobs_let_go(a->manager->api, a->job);
-	hang_up(a);
-	TAILQ_REMOVE(&a->manager->asked, a, others);
+		jobs_on_process_exit(a->manager->api, a->job);
+	close_control_socket(a);
+	TAILQ_REMOVE(&a->manager->requests, a, link);
 	free(a->parameters);
 	free(a);
 }
 
 /* This may step the core, and so end other questions too. */
-static void take_back(struct asked *a, const struct word *word)
+static void continue_checked_call(struct queued_request *a, const struct manager_msg *msg)
 {
 	json_t *parameters = json_loads(a->parameters, 0, NULL);
-	manager_checked_fn *go_on = a->go_on;
+	manager_validated_fn *on_checked = a->on_checked;
 	struct api *api = a->manager->api;
-	struct ctl_call *call = a->call;
+	struct varlink_call *call = a->call;
 
-	forget(a);
+	free_request(a);
 	if (call && parameters)
-		go_on(api, call, parameters, word);
+		on_checked(api, call, parameters, msg);
 	else if (call)
-		ctl_reply_checked(call, NULL);
+		api_reply_or_oom(call, NULL);
 	json_decref(parameters);
 }
 
 /* Tells the client what can be told without the manager. */
-static void give_up(struct asked *a)
+static void fail_request(struct queued_request *a)
 {
-	const struct host *host = a->manager->api->host;
+	const struct daemon_context *ctx = a->manager->api->ctx;
 
-	if (a->go_on && a->command.kind && !a->replying) {
-		hang_up(a);
+	if (a->on_checked && a->command.kind && !a->replying) {
+		close_control_socket(a);
 		a->unchecked = true;
-		a->waits = false;
+		a->queued = false;
 		a->due = HA_TIME_ZERO;
 		return;
 	}
 	if (a->call && a->replying)
-		ctl_replied(a->call, false);
+		varlink_finish_delegated_call(a->call, false);
 	else if (a->call && a->command.kind)
-		command_reply_alone(a->call, &a->command);
-	else if (a->call && a->acts)
-		ctl_refuse(a->call, "failed",
+		command_reply_without_manager(a->call, &a->command);
+	else if (a->call && a->has_effects)
+		api_reject_call(a->call, "failed",
 			   "the command was interrupted, since a process of holdfast-manager has "
 			   "ended. It may have taken effect. Check: holdfast status");
 	else if (a->call)
-		ctl_refuse(a->call, "failed",
+		api_reject_call(a->call, "failed",
 			   "holdfast-manager does not answer on %s. What runs goes on running. For "
 			   "the reason, there: journalctl -u holdfast",
-			   host->config->nodes[host->self].name);
-	else if (a->order)
+			   ctx->config->nodes[ctx->self].name);
+	else if (a->is_job)
 		log_warning("%s was not carried out: holdfast-manager does not answer", a->method);
-	forget(a);
+	free_request(a);
 }
 
-static void replace_manager(struct manager *m)
+static void restart_hung_manager(struct manager *m)
 {
 	if (m->process.fd < 0 || m->hangs)
 		return;
 	m->hangs = true;
-	m->take_us = m->take_us < SILENCE_US ? 2 * m->take_us : m->take_us;
-	companion_end(&m->process);
+	m->accept_timeout_us = m->accept_timeout_us < PROGRESS_TIMEOUT_US ? 2 * m->accept_timeout_us : m->accept_timeout_us;
+	supervise_terminate_helper(&m->process);
 }
 
-static void ask_again(struct asked *a)
+static void retry_request(struct queued_request *a)
 {
-	if (a->acts || ++a->tries == TRIES) {
-		give_up(a);
+	if (a->has_effects || ++a->tries == ATTEMPTS_MAX) {
+		fail_request(a);
 		return;
 	}
 	if (a->tries == 2 && a->manager->ready) /* it may be what its processes get from it */
-		replace_manager(a->manager);
-	hang_up(a);
-	a->lane = a->first_lane;
-	a->waits = true;
+		restart_hung_manager(a->manager);
+	close_control_socket(a);
+	a->queue = a->first_queue;
+	a->queued = true;
 }
 
-bool manager_gone(struct manager *m, const struct ctl_call *call)
+bool manager_drop_call(struct manager *m, const struct varlink_call *call)
 {
-	struct asked *a = TAILQ_FIRST(&m->asked);
+	struct queued_request *a = TAILQ_FIRST(&m->requests);
 
 	while (a && a->call != call)
-		a = TAILQ_NEXT(a, others);
+		a = TAILQ_NEXT(a, link);
 	if (!a)
 		return false;
 	a->call = NULL;
-	a->unwanted = !a->order;
-	if (a->go_on)
+	a->abandoned = !a->is_job;
+	if (a->on_checked)
 		log_notice("a command is not carried out: its client did not wait for the check");
-	if (a->unwanted && (a->line < 0 || a->taken)) {
-		forget(a);
-		m->again_at = clock_boot(); /* it is the turn of another one */
+	if (a->abandoned && (a->control_fd < 0 || a->accepted)) {
+		free_request(a);
+		m->retry_at = clock_boottime(); /* it is the turn of another one */
 	}
 	return true;
 }
 
 /* ---- what its process says ---- */
 
-static void expect_word(struct asked *a)
+static void reset_progress_deadline(struct queued_request *a)
 {
-	uint64_t us = a->waits ? 0 : lanes[a->lane].silence_us;
+	uint64_t us = a->queued ? 0 : queue_limits[a->queue].timeout_us;
 
-	a->due = us ? ha_time_add(clock_boot(), us) : HA_TIME_NEVER;
+	a->due = us ? ha_time_add(clock_boottime(), us) : HA_TIME_NEVER;
 }
 
 /* A process that has gone is noticed by the end of its line. */
-static void answer(struct asked *a, uint64_t number)
+static void reply_to_request_process(struct queued_request *a, uint64_t number)
 {
-	board_write(a->manager->api, manager_is_changing(a->manager));
-	(void)send(a->line, &number, sizeof number, MSG_DONTWAIT | MSG_NOSIGNAL);
+	status_shm_write(a->manager->api, manager_is_changing_config(a->manager));
+	(void)send(a->control_fd, &number, sizeof number, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-static void take_word(struct asked *a, const struct word *word)
+static void handle_process_message(struct queued_request *a, const struct manager_msg *msg)
 {
 	struct api *api = a->manager->api;
 
-	switch ((enum word_kind)word->kind) {
-	case WORD_BEGINS:
-		a->acts = a->replying = true;
+	switch ((enum manager_msg_kind)msg->kind) {
+	case MANAGER_MSG_REPLY_BEGINS:
+		a->has_effects = a->replying = true;
 		break;
-	case WORD_ENDS:
+	case MANAGER_MSG_REPLY_ENDS:
 		if (a->call)
-			ctl_replied(TAKE_PTR(a->call), true);
+			varlink_finish_delegated_call(TAKE_PTR(a->call), true);
 		break;
-	case WORD_VERDICT:
-		api->well = word->number == 0;
-		notify_manager(api->notify, "STATUS=%s", word->text);
+	case MANAGER_MSG_HEALTH:
+		api->healthy = msg->number == 0;
+		notify_service_manager(api->notify, "STATUS=%s", msg->text);
 		break;
-	case WORD_GROWN:
-		jobs_say_grown(api, word->id, word->number);
+	case MANAGER_MSG_VOLUME_GROWN:
+		jobs_log_volume_grown(api, msg->id, msg->number);
 		break;
-	case WORD_REACH:
-		board_note_reach(api->board, (uint8_t)(word->id % NODES_MAX), word->text);
+	case MANAGER_MSG_PEER_CHECK:
+		status_shm_set_peer_error(api->shm, (uint8_t)(msg->id % NODES_MAX), msg->text);
 		break;
-	case WORD_LOOK:
-		answer(a, 0);
+	case MANAGER_MSG_REFRESH:
+		reply_to_request_process(a, 0);
 		break;
-	case WORD_TURN:
-		a->lane = (uint8_t)(word->number % LANE_COUNT_);
-		a->waits = true;
+	case MANAGER_MSG_ENTER_QUEUE:
+		a->queue = (uint8_t)(msg->number % QUEUE_COUNT_);
+		a->queued = true;
 		break;
-	case WORD_JOB_BEGINS:
-		a->acts = true;
-		a->job = jobs_begin(api, (const struct asking *)a, word);
-		answer(a, a->job);
+	case MANAGER_MSG_JOB_BEGINS:
+		a->has_effects = true;
+		a->job = jobs_log_start(api, (const struct manager_request *)a, msg);
+		reply_to_request_process(a, a->job);
 		break;
-	case WORD_JOB_ENDS:
-		jobs_end(api, word->number, word->text);
-		answer(a, 0);
+	case MANAGER_MSG_JOB_ENDS:
+		jobs_log_end(api, msg->number, msg->text);
+		reply_to_request_process(a, 0);
 		break;
-	case WORD_TAKEN:
-		if (ha_time_since(clock_boot(), a->sent_at) < TAKE_US / 2)
-			a->manager->take_us = TAKE_US;
+	case MANAGER_MSG_ACCEPTED:
+		if (ha_time_since(clock_boottime(), a->sent_at) < ACCEPT_TIMEOUT_US / 2)
+			a->manager->accept_timeout_us = ACCEPT_TIMEOUT_US;
 		break;
-	case WORD_CHECKED:
+	case MANAGER_MSG_VALIDATED:
 	default:
 		break;
 	}
 }
 
 /* Takes all words that have come. False: the process has ended, and `a` may be gone. */
-static bool listen_to(struct asked *a)
+static bool read_process_messages(struct queued_request *a)
 {
-	struct word word;
+	struct manager_msg msg;
 	ssize_t n;
 
-	while ((n = recv(a->line, &word, sizeof word, MSG_DONTWAIT)) == sizeof word) {
-		word.text[sizeof word.text - 1] = '\0';
-		a->taken = true;
-		a->pid = word.pid;
+	while ((n = recv(a->control_fd, &msg, sizeof msg, MSG_DONTWAIT)) == sizeof msg) {
+		msg.text[sizeof msg.text - 1] = '\0';
+		a->accepted = true;
+		a->pid = msg.pid;
 		a->overdue = false;
-		if (a->unwanted)
+		if (a->abandoned)
 			break;
-		if (word.kind == WORD_CHECKED && a->go_on) {
-			take_back(a, &word);
-			explicit_bzero(&word, sizeof word);
+		if (msg.kind == MANAGER_MSG_VALIDATED && a->on_checked) {
+			continue_checked_call(a, &msg);
+			explicit_bzero(&msg, sizeof msg);
 			return false;
 		}
-		take_word(a, &word);
-		expect_word(a);
+		handle_process_message(a, &msg);
+		reset_progress_deadline(a);
 	}
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return true;
-	if (a->call || (a->order && !a->acts))
-		ask_again(a);
+	if (a->call || (a->is_job && !a->has_effects))
+		retry_request(a);
 	else
-		forget(a);
+		free_request(a);
 	return false;
 }
 
-static void give_turns(struct manager *m);
+static void schedule_queued_requests(struct manager *m);
 
-static int on_word(sd_event_source *, int, uint32_t, void *userdata)
+static int on_control_socket_readable(sd_event_source *, int, uint32_t, void *userdata)
 {
-	struct manager *m = ((struct asked *)userdata)->manager;
+	struct manager *m = ((struct queued_request *)userdata)->manager;
 
-	(void)listen_to(userdata);
-	give_turns(m);
+	(void)read_process_messages(userdata);
+	schedule_queued_requests(m);
 	return 0;
 }
 
 /* ---- turns ---- */
 
-static int send_question(const struct asked *a, int line)
+static int send_request_message(const struct queued_request *a, int control)
 {
 	size_t n = strlen(a->parameters);
-	_cleanup_free_ struct asking *message = malloc(sizeof *message + n);
-	struct file_parcel parcel = {1, {line}};
+	_cleanup_free_ struct manager_request *message = malloc(sizeof *message + n);
+	struct passed_fds fds = {1, {control}};
 
 	if (!message)
 		return -ENOMEM;
-	*message = *(const struct asking *)a;
+	*message = *(const struct manager_request *)a;
 	memcpy(message + 1, a->parameters, n);
 	if (a->call && !a->oneway)
-		parcel.fd[parcel.n++] = ctl_call_socket(a->call);
-	return file_send(a->manager->process.fd, message, sizeof *message + n, parcel);
+		fds.fd[fds.n++] = varlink_call_get_socket(a->call);
+	return file_send_with_fds(a->manager->process.fd, message, sizeof *message + n, fds);
 }
 
-static int hand_over(struct asked *a)
+static int start_request_process(struct queued_request *a)
 {
 	struct api *api = a->manager->api;
-	int line[2], r;
+	int control[2], r;
 
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, line) < 0)
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, control) < 0)
 		return -errno;
-	a->line = line[0];
-	board_write(api, manager_is_changing(a->manager));
-	r = sd_event_add_io(api->host->event, &a->source, a->line, EPOLLIN, on_word, a);
+	a->control_fd = control[0];
+	status_shm_write(api, manager_is_changing_config(a->manager));
+	r = sd_event_add_io(api->ctx->event, &a->source, a->control_fd, EPOLLIN, on_control_socket_readable, a);
 	if (r >= 0)
 		r = sd_event_source_set_priority(a->source, AGENT_PRIORITY_STREAM);
 	if (r >= 0)
-		r = send_question(a, line[1]);
-	(void)close(line[1]);
+		r = send_request_message(a, control[1]);
+	(void)close(control[1]);
 	if (r < 0)
-		hang_up(a);
+		close_control_socket(a);
 	return r;
 }
 
 /* False: it has to wait on. */
-static bool give_turn(struct asked *a)
+static bool try_start_request(struct queued_request *a)
 {
 	struct manager *m = a->manager;
 
-	if (a->line >= 0) {
-		a->acts |= a->lane == LANE_CHANGE || a->lane == LANE_STEPS;
-		a->waits = false;
-		expect_word(a);
-		answer(a, 0);
-	} else if (m->process.fd >= 0 && !m->hangs && m->again_at.us == HA_TIME_NEVER.us) {
-		a->waits = hand_over(a) < 0;
-		a->sent_at = clock_boot();
-		if (a->waits)
-			m->again_at = ha_time_add(a->sent_at, AGAIN_US);
+	if (a->control_fd >= 0) {
+		a->has_effects |= a->queue == QUEUE_CONFIG_CHANGE || a->queue == QUEUE_VOLUME_STEPS;
+		a->queued = false;
+		reset_progress_deadline(a);
+		reply_to_request_process(a, 0);
+	} else if (m->process.fd >= 0 && !m->hangs && m->retry_at.us == HA_TIME_NEVER.us) {
+		a->queued = start_request_process(a) < 0;
+		a->sent_at = clock_boottime();
+		if (a->queued)
+			m->retry_at = ha_time_add(a->sent_at, SEND_RETRY_US);
 		else
-			a->due = ha_time_add(a->sent_at, m->ready ? m->take_us : SILENCE_US);
+			a->due = ha_time_add(a->sent_at, m->ready ? m->accept_timeout_us : PROGRESS_TIMEOUT_US);
 	}
-	return !a->waits;
+	return !a->queued;
 }
 
-static void give_turns(struct manager *m)
+static void schedule_queued_requests(struct manager *m)
 {
-	unsigned int working[LANE_COUNT_] = {0};
-	struct asked *a;
+	unsigned int working[QUEUE_COUNT_] = {0};
+	struct queued_request *a;
 
-	if (ha_time_reached(m->again_at, clock_boot()))
-		m->again_at = HA_TIME_NEVER;
-	TAILQ_FOREACH (a, &m->asked, others)
-		working[a->lane] += !a->waits;
-	TAILQ_FOREACH (a, &m->asked, others)
-		if (a->waits && (!lanes[a->lane].width || working[a->lane] < lanes[a->lane].width))
-			working[a->lane] += give_turn(a);
+	if (ha_time_reached(m->retry_at, clock_boottime()))
+		m->retry_at = HA_TIME_NEVER;
+	TAILQ_FOREACH (a, &m->requests, link)
+		working[a->queue] += !a->queued;
+	TAILQ_FOREACH (a, &m->requests, link)
+		if (a->queued && (!queue_limits[a->queue].concurrency || working[a->queue] < queue_limits[a->queue].concurrency))
+			working[a->queue] += try_start_request(a);
 }
 
 /* Kills the process that is silent. If there is none yet, it is the manager that hangs. */
-static void end_silent(struct asked *a, ha_time now)
+static void kill_unresponsive_process(struct queued_request *a, ha_time now)
 {
 	struct manager *m = a->manager;
 
 	a->overdue = true;
-	a->due = ha_time_add(now, SILENCE_US);
+	a->due = ha_time_add(now, PROGRESS_TIMEOUT_US);
 	if (a->pid > 0) {
 		log_warning("the process for %s was silent for too long, and is killed", a->method);
 		(void)kill(a->pid, SIGKILL);
 	} else {
-		replace_manager(m);
+		restart_hung_manager(m);
 	}
 }
 
 void manager_dispatch(struct manager *m, ha_time now)
 {
-	struct asked *a, *next;
+	struct queued_request *a, *next;
 	struct stat st;
 
 	/* After an upgrade the file is of another build, which could not read our memory. */
-	if (ha_time_reached(companion_deadline(&m->process), now) && fstat(m->file, &st) == 0 &&
+	if (ha_time_reached(supervise_next_start_time(&m->process), now) && fstat(m->program_fd, &st) == 0 &&
 	    st.st_nlink == 0)
-		(void)snprintf(m->program, sizeof m->program, "/proc/%d/fd/%d", getpid(), m->file);
-	companion_dispatch(&m->process, now);
-	for (a = TAILQ_FIRST(&m->asked); a; a = next) {
-		next = TAILQ_NEXT(a, others);
+		(void)snprintf(m->program, sizeof m->program, "/proc/%d/fd/%d", getpid(), m->program_fd);
+	supervise_start_if_due(&m->process, now);
+	for (a = TAILQ_FIRST(&m->requests); a; a = next) {
+		next = TAILQ_NEXT(a, link);
 		if (a->unchecked) {
-			take_back(a, NULL);
-			m->again_at = ha_time_add(now, AGAIN_US); /* a turn that steps the core */
+			continue_checked_call(a, NULL);
+			m->retry_at = ha_time_add(now, SEND_RETRY_US); /* a turn that steps the core */
 			continue;
 		}
 		/* it may be this agent that has not listened */
-		if (!ha_time_reached(a->due, now) || !listen_to(a) || !ha_time_reached(a->due, now))
+		if (!ha_time_reached(a->due, now) || !read_process_messages(a) || !ha_time_reached(a->due, now))
 			continue;
 		if (a->overdue)
-			give_up(a);
+			fail_request(a);
 		else
-			end_silent(a, now);
+			kill_unresponsive_process(a, now);
 	}
-	give_turns(m);
+	schedule_queued_requests(m);
 }
 
 ha_time manager_deadline(const struct manager *m)
 {
-	ha_time at = ha_time_min(companion_deadline(&m->process), m->again_at);
-	const struct asked *a;
+	ha_time at = ha_time_min(supervise_next_start_time(&m->process), m->retry_at);
+	const struct queued_request *a;
 
-	TAILQ_FOREACH (a, &m->asked, others)
+	TAILQ_FOREACH (a, &m->requests, link)
 		at = ha_time_min(at, a->due);
 	return at;
 }
 
 /* ---- questions ---- */
 
-static unsigned int count_orders(const struct manager *m)
+static unsigned int count_client_jobs(const struct manager *m)
 {
-	const struct asked *a;
+	const struct queued_request *a;
 	unsigned int n = 0;
 
-	TAILQ_FOREACH (a, &m->asked, others)
-		n += a->order && !a->own;
+	TAILQ_FOREACH (a, &m->requests, link)
+		n += a->is_job && !a->internal;
 	return n;
 }
 
-bool manager_is_changing(const struct manager *m)
+bool manager_is_changing_config(const struct manager *m)
 {
-	const struct asked *a;
+	const struct queued_request *a;
 
-	TAILQ_FOREACH (a, &m->asked, others)
-		if (a->lane == LANE_CHANGE || (a->own && a->lane == LANE_ORDER))
+	TAILQ_FOREACH (a, &m->requests, link)
+		if (a->queue == QUEUE_CONFIG_CHANGE || (a->internal && a->queue == QUEUE_JOB))
 			return true;
 	return false;
 }
 
-bool manager_works_in(const struct manager *m, enum lane lane)
+bool manager_queue_is_busy(const struct manager *m, enum request_queue queue)
 {
-	const struct asked *a;
+	const struct queued_request *a;
 
-	TAILQ_FOREACH (a, &m->asked, others)
-		if (a->lane == lane)
+	TAILQ_FOREACH (a, &m->requests, link)
+		if (a->queue == queue)
 			return true;
 	return false;
 }
 
-static void say_who(const struct host *host, const struct ctl_call *call, struct asking *asking)
+static void fill_requester_info(const struct daemon_context *ctx, const struct varlink_call *call, struct manager_request *request)
 {
-	const char *origin = call ? ctl_call_origin(call) : NULL;
-	int from = origin ? config_find_node(host->config, origin) : host->self;
+	const char *origin = call ? varlink_call_origin(call) : NULL;
+	int from = origin ? config_find_node(ctx->config, origin) : ctx->self;
 
-	asking->from = from < 0 ? NODE_NONE : (uint8_t)from;
-	asking->own = !call;
+	request->from = from < 0 ? NODE_NONE : (uint8_t)from;
+	request->internal = !call;
 	if (!call)
 		return;
-	asking->uid = ctl_call_uid(call);
-	asking->more = ctl_call_wants_more(call);
-	asking->oneway = ctl_call_is_oneway(call);
-	asking->admin = ctl_call_access(call) >= CTL_ACCESS_ADMIN;
+	request->uid = varlink_call_uid(call);
+	request->more = varlink_call_wants_more(call);
+	request->oneway = varlink_call_is_oneway(call);
+	request->admin = varlink_call_access(call) >= VARLINK_ACCESS_ADMIN;
 }
 
-void manager_check(struct manager *m, struct ctl_call *call, const struct asking *asking,
-		   json_t *parameters, manager_checked_fn *go_on)
+void manager_validate_call(struct manager *m, struct varlink_call *call, const struct manager_request *request,
+		   json_t *parameters, manager_validated_fn *on_checked)
 {
 	/* As text they may be several times as long as what a client has sent. */
 	_cleanup_free_ char *text =
 		parameters ? json_dumps(parameters, JSON_COMPACT) : strdup("{}");
-	bool order = asking->lane == LANE_ORDER && !asking->command.kind;
-	bool fits = text && strlen(text) <= CTL_MESSAGE_MAX;
-	bool room = fits && m->program[0] && (!order || !call || count_orders(m) < ORDERS_MAX);
-	struct asked *a = room ? calloc(1, sizeof *a) : NULL;
+	bool is_job = request->queue == QUEUE_JOB && !request->command.kind;
+	bool fits = text && strlen(text) <= VARLINK_MESSAGE_MAX;
+	bool has_space = fits && m->program[0] && (!is_job || !call || count_client_jobs(m) < CLIENT_JOBS_MAX);
+	struct queued_request *a = has_space ? calloc(1, sizeof *a) : NULL;
 
 	if (!a) {
-		if (go_on && asking->command.kind)
-			go_on(m->api, call, parameters, NULL);
-		else if (call && asking->command.kind)
-			command_reply_alone(call, &asking->command);
+		if (on_checked && request->command.kind)
+			on_checked(m->api, call, parameters, NULL);
+		else if (call && request->command.kind)
+			command_reply_without_manager(call, &request->command);
 		else if (call && !m->program[0])
-			ctl_refuse(call, "failed", MANAGER_PROGRAM " is not installed");
+			api_reject_call(call, "failed", MANAGER_PROGRAM " is not installed");
 		else if (call && text && !fits)
-			ctl_refuse(call, "too-long", "the parameters are too long");
+			api_reject_call(call, "too-long", "the parameters are too long");
 		else if (call)
-			ctl_refuse(call, "busy",
+			api_reject_call(call, "busy",
 				   "too many commands wait on this node. Try again later");
 		return;
 	}
-	*a = (struct asked){.parameters = TAKE_PTR(text),
+	*a = (struct queued_request){.parameters = TAKE_PTR(text),
 			    .manager = m,
 			    .call = call,
-			    .order = order,
-			    .waits = true,
-			    .first_lane = asking->lane,
-			    .go_on = go_on,
-			    .line = -1,
+			    .is_job = is_job,
+			    .queued = true,
+			    .first_queue = request->queue,
+			    .on_checked = on_checked,
+			    .control_fd = -1,
 			    .due = HA_TIME_NEVER};
-	*(struct asking *)a = *asking;
-	a->config_number = m->api->board->signs.config_number;
-	say_who(m->api->host, call, (struct asking *)a);
-	TAILQ_INSERT_TAIL(&m->asked, a, others);
-	if (!board_is_in_turn(m->api->board)) /* else at the end of the turn */
-		give_turns(m);
+	*(struct manager_request *)a = *request;
+	a->config_number = m->api->shm->seqlock.config_number;
+	fill_requester_info(m->api->ctx, call, (struct manager_request *)a);
+	TAILQ_INSERT_TAIL(&m->requests, a, link);
+	if (!status_shm_is_core_locked(m->api->shm)) /* else at the end of the turn */
+		schedule_queued_requests(m);
 }
 
-void manager_ask(struct manager *m, struct ctl_call *call, const struct asking *asking,
+void manager_submit_request(struct manager *m, struct varlink_call *call, const struct manager_request *request,
 		 json_t *parameters)
 {
-	manager_check(m, call, asking, parameters, NULL);
+	manager_validate_call(m, call, request, parameters, NULL);
 	json_decref(parameters);
 }
 
-void manager_order(struct manager *m, const char *order, uint32_t id, json_t *parameters)
+void manager_start_job(struct manager *m, const char *job_name, uint32_t id, json_t *parameters)
 {
-	struct asking asking = {.lane = LANE_ORDER, .id = id};
+	struct manager_request request = {.queue = QUEUE_JOB, .id = id};
 
-	(void)snprintf(asking.method, sizeof asking.method, "%s", order);
-	manager_ask(m, NULL, &asking, parameters);
+	(void)snprintf(request.method, sizeof request.method, "%s", job_name);
+	manager_submit_request(m, NULL, &request, parameters);
 }
 
 /* ---- the process that lasts ---- */
 
-static int on_opened(void *userdata)
+static int on_manager_started(void *userdata)
 {
 	struct manager *m = userdata;
-	const struct file_parcel memory = {MANAGER_MEMORIES,
-					   {[MANAGER_BOARD] = m->api->board_fd,
-					    [MANAGER_CORE] = m->api->core_fd,
-					    [MANAGER_EVENTS] = store_events_fd(m->api->store)}};
+	const struct passed_fds memory = {MANAGER_SHM_COUNT,
+					   {[MANAGER_SHM_STATUS] = m->api->shm_fd,
+					    [MANAGER_SHM_CORE] = m->api->core_fd,
+					    [MANAGER_SHM_EVENTS] = store_events_fd(m->api->store)}};
 
 	m->ready = m->hangs = false;
-	board_write(m->api, manager_is_changing(m)); /* it needs the configuration to listen */
-	return file_send(m->process.fd, "m", 1, memory);
+	status_shm_write(m->api, manager_is_changing_config(m)); /* it needs the configuration to listen */
+	return file_send_with_fds(m->process.fd, "m", 1, memory);
 }
 
-static bool on_byte(void *userdata)
+static bool on_manager_message(void *userdata)
 {
 	struct manager *m = userdata;
 	char byte = 0;
 	ssize_t n = recv(m->process.fd, &byte, 1, MSG_DONTWAIT);
 
 	m->ready |= byte == MANAGER_READY;
-	if (byte == MANAGER_WANTS_BOARD)
-		board_refresh(m->api, manager_is_changing(m));
+	if (byte == MANAGER_WANTS_REFRESH)
+		status_shm_refresh(m->api, manager_is_changing_config(m));
 	return n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR));
 }
 
-static void on_ended(void *userdata, uint64_t pause_us, const char *why)
+static void on_manager_exited(void *userdata, uint64_t pause_us, const char *errmsg)
 {
 	struct manager *m = userdata;
-	struct asked *a, *next;
-	ha_time now = clock_boot();
+	struct queued_request *a, *next;
+	ha_time now = clock_boottime();
 
-	if (!m->said_at.us || ha_time_since(now, m->said_at) >= SAY_US) {
-		m->said_at = now;
-		host_say(m->api->host, EVENT_MANAGER_ENDED, pause_us, 0,
-			 m->hangs ? "it did not answer" : why);
+	if (!m->exit_logged_at.us || ha_time_since(now, m->exit_logged_at) >= EXIT_LOG_INTERVAL_US) {
+		m->exit_logged_at = now;
+		context_log_event(m->api->ctx, EVENT_MANAGER_ENDED, pause_us, 0,
+			 m->hangs ? "it did not answer" : errmsg);
 	}
-	for (a = TAILQ_FIRST(&m->asked); a && !m->ready; a = next) { /* it cannot be started */
-		next = TAILQ_NEXT(a, others);
-		if (a->line < 0 && !a->unchecked)
-			ask_again(a);
+	for (a = TAILQ_FIRST(&m->requests); a && !m->ready; a = next) { /* it cannot be started */
+		next = TAILQ_NEXT(a, link);
+		if (a->control_fd < 0 && !a->unchecked)
+			retry_request(a);
 	}
 }
 
@@ -574,24 +574,24 @@ int manager_new(struct api *api, struct manager **ret)
 	if (!m)
 		return -ENOMEM;
 	*ret = m;
-	TAILQ_INIT(&m->asked);
+	TAILQ_INIT(&m->requests);
 	m->api = api;
 	m->argv[0] = m->program;
-	m->take_us = TAKE_US;
-	m->again_at = HA_TIME_NEVER;
-	m->process = (struct companion){.host = api->host,
+	m->accept_timeout_us = ACCEPT_TIMEOUT_US;
+	m->retry_at = HA_TIME_NEVER;
+	m->process = (struct supervised_helper){.ctx = api->ctx,
 					.name = "manager",
 					.argv = m->argv,
 					.pause_first_us = PAUSE_FIRST_US,
 					.pause_max_us = PAUSE_MAX_US,
 					.userdata = m,
-					.opened = on_opened,
-					.spoke = on_byte,
-					.ended = on_ended,
+					.on_starting = on_manager_started,
+					.on_message = on_manager_message,
+					.on_exited = on_manager_exited,
 					.fd = -1};
-	if (program_find(MANAGER_PROGRAM, m->program) < 0)
+	if (program_find_executable(MANAGER_PROGRAM, m->program) < 0)
 		log_err("cannot find " MANAGER_PROGRAM ": there is no status on this node");
-	m->file = open(m->program, O_PATH | O_CLOEXEC);
+	m->program_fd = open(m->program, O_PATH | O_CLOEXEC);
 	return 0;
 }
 
@@ -599,12 +599,12 @@ struct manager *manager_free(struct manager *m)
 {
 	if (!m)
 		return NULL;
-	for (struct asked *a = TAILQ_FIRST(&m->asked), *next; a; a = next) {
-		next = TAILQ_NEXT(a, others);
-		forget(a);
+	for (struct queued_request *a = TAILQ_FIRST(&m->requests), *next; a; a = next) {
+		next = TAILQ_NEXT(a, link);
+		free_request(a);
 	}
-	companion_close(&m->process);
-	cleanup_closep(&m->file);
+	supervise_close_socket(&m->process);
+	cleanup_closep(&m->program_fd);
 	free(m);
 	return NULL;
 }

@@ -10,114 +10,114 @@
 #include <string.h>
 
 /* A link that is only being made is not cut, and two that have yet to compare are not split. */
-#define DOUBT_US (3 * USEC_PER_SEC)
+#define STATE_DEBOUNCE_US (3 * USEC_PER_SEC)
 
 /* ---- what is known ---- */
 
 /* What was heard of a pair that has ended says nothing of the next one of the same volume. */
-static struct pair_live *renew(const struct api *api, struct pair_live *live)
+static struct pair_runtime *reset_if_pair_replaced(const struct api *api, struct pair_runtime *live)
 {
-	const struct pair_config *pair = pair_find(api->host->config, live->id);
+	const struct pair_config *pair = pair_find_by_volume_id(api->ctx->config, live->id);
 
 	if (!pair || strcmp(pair->uuid, live->uuid) == 0)
 		return live;
-	*live = (struct pair_live){.id = live->id};
+	*live = (struct pair_runtime){.id = live->id};
 	(void)snprintf(live->uuid, sizeof live->uuid, "%s", pair->uuid);
 	return live;
 }
 
-struct pair_live *pair_live(struct api *api, uint32_t id)
+struct pair_runtime *pair_get_runtime(struct api *api, uint32_t id)
 {
-	struct pair_live *free = &api->pairs[0];
+	struct pair_runtime *slot = &api->pairs[0];
 
 	for (size_t i = 0; i < VOLUMES_MAX; i++) {
-		struct pair_live *live = &api->pairs[i];
+		struct pair_runtime *live = &api->pairs[i];
 
 		if (live->id == id)
-			return renew(api, live);
-		if (!live->id || config_volume_by_id(api->host->config, live->id) < 0)
-			free = live;
+			return reset_if_pair_replaced(api, live);
+		if (!live->id || config_find_volume_by_id(api->ctx->config, live->id) < 0)
+			slot = live;
 	}
-	*free = (struct pair_live){.id = id};
-	return renew(api, free);
+	*slot = (struct pair_runtime){.id = id};
+	return reset_if_pair_replaced(api, slot);
 }
 
-struct site_heard *site_heard(struct api *api, uint32_t id)
+struct remote_site_state *site_get_remote_state(struct api *api, uint32_t id)
 {
-	struct site_heard *free = &api->sites_heard[0];
+	struct remote_site_state *slot = &api->remote_sites[0];
 
 	for (size_t i = 0; i < SITES_MAX; i++) {
-		struct site_heard *h = &api->sites_heard[i];
+		struct remote_site_state *h = &api->remote_sites[i];
 
 		if (h->id == id)
 			return h;
-		if (site_by_id(api->host->config, h->id) < 0)
-			free = h;
+		if (site_find_by_id(api->ctx->config, h->id) < 0)
+			slot = h;
 	}
-	*free = (struct site_heard){.id = id};
-	return free;
+	*slot = (struct remote_site_state){.id = id};
+	return slot;
 }
 
-const struct site_heard *pair_site(struct api *api, const struct pair_config *pair)
+const struct remote_site_state *pair_get_remote_site(struct api *api, const struct pair_config *pair)
 {
-	int site = config_find(api->host->config, CONFIG_SITE, pair->site);
+	int site = config_find_object(api->ctx->config, CONFIG_SITE, pair->site);
 
-	return site < 0 ? NULL : site_heard(api, api->host->config->sites[site].id);
+	return site < 0 ? NULL : site_get_remote_state(api, api->ctx->config->sites[site].id);
 }
 
-struct pair_term pair_newest(struct api *api, const struct pair_config *pair)
+struct pair_term pair_newest_remote_term(struct api *api, const struct pair_config *pair)
 {
-	const struct config *config = api->host->config;
-	const struct pair_told *told = site_pair_told(pair_site(api, pair), pair->uuid);
-	int volume = config_find(config, CONFIG_VOLUME, pair->name);
-	const struct pair_live *live =
-		volume < 0 ? NULL : pair_live(api, config->volumes[volume].id);
+	const struct config *config = api->ctx->config;
+	const struct pair_report *remote = site_find_pair_report(pair_get_remote_site(api, pair), pair->uuid);
+	int volume = config_find_object(config, CONFIG_VOLUME, pair->name);
+	const struct pair_runtime *live =
+		volume < 0 ? NULL : pair_get_runtime(api, config->volumes[volume].id);
 	struct pair_term newest =
-		told && !pair_is_far(pair, told) ? told->term : (struct pair_term){0};
+		remote && !pair_report_is_too_far_ahead(pair, remote) ? remote->term : (struct pair_term){0};
 
-	return live && live->heard && live->word.term.number > newest.number ? live->word.term
+	return live && live->has_remote && live->remote.term.number > newest.number ? live->remote.term
 									     : newest;
 }
 
 /* ---- the node that has the volume ---- */
 
 /* Whether there is a split, supposing that `ours` and `theirs` say which copy was written alone. */
-static bool is_split(const struct pair_live *live, const struct pair_own *own, bool ours,
+static bool is_split_brain(const struct pair_runtime *live, const struct pair_local_state *local, bool ours,
 		     bool theirs)
 {
-	struct pair_own still = *own;
-	struct pair_word word = live->word;
+	struct pair_local_state staying = *local;
+	struct pair_remote_state remote = live->remote;
 
-	still.leaving = false; /* a split says PAIR_STAY before */
-	still.alone = ours;
-	word.alone = theirs;
-	return live->heard && pair_next(&still, &word) == PAIR_SPLIT;
+	staying.leaving = false; /* a split says PAIR_STAY before */
+	staying.diverged = ours;
+	remote.diverged = theirs;
+	return live->has_remote && pair_next_step(&staying, &remote) == PAIR_SPLIT;
 }
 
-enum pair_split pair_split(const struct pair_live *live, const struct volume_pair_report *report,
-			   const struct pair_own *own)
+enum pair_split pair_detect_split(const struct pair_runtime *live, const struct volume_pair_report *report,
+			   const struct pair_local_state *local)
 {
-	if (report->split || is_split(live, own, report->written, live->written))
+	if (report->split || is_split_brain(live, local, report->written, live->remote_written))
 		return PAIR_SPLIT_CERTAIN;
-	return is_split(live, own, own->alone, live->word.alone) ? PAIR_SPLIT_POSSIBLE
+	return is_split_brain(live, local, local->diverged, live->remote.diverged) ? PAIR_SPLIT_POSSIBLE
 								 : PAIR_SPLIT_NONE;
 }
 
-static enum pair_state look(struct api *api, const struct pair_config *pair, uint32_t id,
-			    const struct pair_own *own)
+static enum pair_state observe_pair_state(struct api *api, const struct pair_config *pair, uint32_t id,
+			    const struct pair_local_state *local)
 {
-	const struct volume_pair_report *report = volumes_pair_report(api->volumes, id);
-	const struct site_carried *carried = sites_carried(api->sites, id);
-	const struct pair_live *live = pair_live(api, id);
-	bool moves = !pair->source && live->heard && !live->word.term.source;
+	const struct volume_pair_report *report = volumes_get_pair_report(api->volumes, id);
+	const struct site_transfer_stats *carried = site_client_get_volume_report(api->sites, id);
+	const struct pair_runtime *live = pair_get_runtime(api, id);
+	bool moves = !pair->source && live->has_remote && !live->remote.term.source;
 
-	if (pair_split(live, report, own) != PAIR_SPLIT_NONE)
+	if (pair_detect_split(live, report, local) != PAIR_SPLIT_NONE)
 		return PAIR_STATE_SPLIT;
 	if (pair->until_s && pair->accept_loss && !pair->source && !report->connected)
 		return PAIR_STATE_CUT; /* so that take_lost() need not wait for it */
 	if (pair->until_s || moves)
 		return PAIR_STATE_SWITCHING;
-	if (pair->paused || (live->heard && live->told.paused))
+	if (pair->paused || (live->has_remote && live->remote_config.paused))
 		return PAIR_STATE_PAUSED;
 	if (report->connected)
 		return report->in_sync ? PAIR_STATE_ACTIVE : PAIR_STATE_COPYING;
@@ -128,7 +128,7 @@ static enum pair_state look(struct api *api, const struct pair_config *pair, uin
 	return carried && carried->full ? PAIR_STATE_SLOW : PAIR_STATE_CUT;
 }
 
-static enum event_id event_of(enum pair_state state)
+static enum event_id event_for_pair_state(enum pair_state state)
 {
 	switch (state) {
 	case PAIR_STATE_ACTIVE:
@@ -155,7 +155,7 @@ static enum event_id event_of(enum pair_state state)
 }
 
 /* "osaka cannot be reached. The copy lacks the last 1.5 s" */
-static void describe(const struct pair_config *pair, enum pair_state state, uint64_t complete_us,
+static void format_pair_state_text(const struct pair_config *pair, enum pair_state state, uint64_t complete_us,
 		     char text[static EVENT_TEXT_SIZE])
 {
 	static const char *const reasons[PAIR_STATE_COUNT_] = {
@@ -166,7 +166,7 @@ static void describe(const struct pair_config *pair, enum pair_state state, uint
 	};
 	uint64_t now = clock_wall_us();
 	char span[DURATION_STRLEN];
-	bool behind = event_of(state) == EVENT_PAIR_BEHIND && complete_us && complete_us < now;
+	bool behind = event_for_pair_state(state) == EVENT_PAIR_BEHIND && complete_us && complete_us < now;
 
 	(void)snprintf(text, EVENT_TEXT_SIZE, "%s%s%s%s", pair->site,
 		       reasons[state] ? reasons[state] : "",
@@ -174,32 +174,32 @@ static void describe(const struct pair_config *pair, enum pair_state state, uint
 		       behind ? format_time_span(span, now - complete_us) : "");
 }
 
-static void say(struct api *api, uint8_t volume, const struct pair_config *pair, enum event_id id,
+static void log_pair_event(struct api *api, uint8_t volume, const struct pair_config *pair, enum event_id id,
 		const uint64_t arg[3])
 {
-	struct event event = host_event(api->host, id);
+	struct event event = context_make_event(api->ctx, id);
 
 	event.arg[0] = volume;
 	if (arg) {
 		event.arg[1] = arg[0];
 		event.arg[2] = arg[1];
 		event.arg[3] = arg[2];
-		describe(pair, (enum pair_state)arg[0], arg[1], event.text);
+		format_pair_state_text(pair, (enum pair_state)arg[0], arg[1], event.text);
 	} else {
 		(void)snprintf(event.text, sizeof event.text, "%s", pair->site);
 	}
-	api->host->record(api->host, &event);
+	api->ctx->log_event(api->ctx, &event);
 }
 
 /* Says by an event when the volume has changed from one site to the other. */
-static void say_place(struct api *api, uint8_t volume, const struct pair_config *pair,
-		      struct pair_live *live)
+static void log_source_change(struct api *api, uint8_t volume, const struct pair_config *pair,
+		      struct pair_runtime *live)
 {
-	uint8_t serves = pair->source ? 2 : 1, before = live->served;
+	uint8_t serves = pair->source ? 2 : 1, before = live->last_source;
 
-	live->served = serves;
+	live->last_source = serves;
 	if (before && before != serves)
-		say(api, volume, pair,
+		log_pair_event(api, volume, pair,
 		    !pair->source ? EVENT_PAIR_THERE
 		    : pair->taken ? EVENT_PAIR_FORCED
 				  : EVENT_PAIR_HERE,
@@ -207,105 +207,105 @@ static void say_place(struct api *api, uint8_t volume, const struct pair_config 
 }
 
 /* A state that is told only if it lasts (DOUBT_US). */
-static bool is_doubtful(enum pair_state state, enum pair_split split)
+static bool state_needs_debounce(enum pair_state state, enum pair_split split)
 {
 	return state == PAIR_STATE_CUT || state == PAIR_STATE_TAKEN_OVER ||
 	       (state == PAIR_STATE_SPLIT && split != PAIR_SPLIT_CERTAIN);
 }
 
-void pair_watch(struct api *api, uint8_t volume, const struct pair_config *pair,
-		const struct pair_own *own, ha_time now)
+void pair_track_state(struct api *api, uint8_t volume, const struct pair_config *pair,
+		const struct pair_local_state *local, ha_time now)
 {
-	uint32_t id = api->host->config->volumes[volume].id;
-	const struct volume_pair_report *report = volumes_pair_report(api->volumes, id);
-	const struct site_carried *carried = sites_carried(api->sites, id);
-	struct pair_live *live = pair_live(api, id);
-	enum pair_state state = look(api, pair, id, own);
+	uint32_t id = api->ctx->config->volumes[volume].id;
+	const struct volume_pair_report *report = volumes_get_pair_report(api->volumes, id);
+	const struct site_transfer_stats *carried = site_client_get_volume_report(api->sites, id);
+	struct pair_runtime *live = pair_get_runtime(api, id);
+	enum pair_state state = observe_pair_state(api, pair, id, local);
 
-	say_place(api, volume, pair, live);
+	log_source_change(api, volume, pair, live);
 	if (report->in_sync)
-		live->complete_us = pair->source ? live->told.complete_us
+		live->complete_us = pair->source ? live->remote_config.complete_us
 				    : carried	 ? carried->complete_us
 						 : 0;
 	if (state == live->state) {
-		live->other_since = HA_TIME_ZERO;
+		live->candidate_since = HA_TIME_ZERO;
 		return;
 	}
-	if (!live->other_since.us || live->other != state)
-		live->other_since = now;
-	live->other = (uint8_t)state;
-	if (is_doubtful(state, pair_split(live, report, own)) &&
-	    ha_time_since(now, live->other_since) < DOUBT_US)
+	if (!live->candidate_since.us || live->candidate != state)
+		live->candidate_since = now;
+	live->candidate = (uint8_t)state;
+	if (state_needs_debounce(state, pair_detect_split(live, report, local)) &&
+	    ha_time_since(now, live->candidate_since) < STATE_DEBOUNCE_US)
 		return;
-	say(api, volume, pair, event_of(state),
-	    (const uint64_t[]){state, live->complete_us, report->whole || report->whole_wall_us});
+	log_pair_event(api, volume, pair, event_for_pair_state(state),
+	    (const uint64_t[]){state, live->complete_us, report->consistent || report->consistent_wall_us});
 }
 
 /* ---- all nodes ---- */
 
-void pairs_heard(struct api *api, const struct event *event, const struct event_record *record)
+void pair_apply_event(struct api *api, const struct event *event, const struct event_record *record)
 {
-	const struct config *config = api->host->config;
-	struct pair_live *live;
+	const struct config *config = api->ctx->config;
+	struct pair_runtime *live;
 
 	if (event->id < EVENT_PAIR_ACTIVE || event->id > EVENT_PAIR_SPLIT ||
 	    event->arg[0] >= config->n_volumes || event->arg[1] >= PAIR_STATE_COUNT_)
 		return;
-	live = pair_live(api, config->volumes[event->arg[0]].id);
+	live = pair_get_runtime(api, config->volumes[event->arg[0]].id);
 	live->state = (uint8_t)event->arg[1];
-	live->since_us = record->here_wall_us;
-	live->whole = event->arg[3] != 0;
+	live->since_us = record->local_wall_us;
+	live->consistent = event->arg[3] != 0;
 	if (event->arg[2])
 		live->complete_us = event->arg[2];
 }
 
 /* No node has the volume (its group is down, or did not start): nobody sees how the pair is. */
-static bool is_idle(const struct api *api, uint16_t resource)
+static bool is_volume_inactive(const struct api *api, uint16_t resource)
 {
-	const struct core *core = api->host->core;
+	const struct core *core = api->ctx->core;
 	struct core_group_info group = {.current = NODE_NONE};
 
 	if (resource != UINT16_MAX)
-		core_group_info(core, api->host->config->resources[resource].group, clock_boot(),
+		core_get_group_info(core, api->ctx->config->resources[resource].group, clock_boottime(),
 				&group);
 	return group.current == NODE_NONE ||
-	       core_resource_state(core, resource, group.current) == RESOURCE_START_FAILED;
+	       core_get_resource_state(core, resource, group.current) == RESOURCE_START_FAILED;
 }
 
-enum pair_state pair_state(struct api *api, const struct pair_config *pair)
+enum pair_state pair_get_state(struct api *api, const struct pair_config *pair)
 {
-	const struct config *config = api->host->config;
-	int volume = config_find(config, CONFIG_VOLUME, pair->name);
+	const struct config *config = api->ctx->config;
+	int volume = config_find_object(config, CONFIG_VOLUME, pair->name);
 	uint16_t resource =
-		volume < 0 ? UINT16_MAX : config_volume_resource(config, (uint8_t)volume);
+		volume < 0 ? UINT16_MAX : config_get_volume_resource(config, (uint8_t)volume);
 	enum pair_state state;
 
 	if (!pair->site[0])
 		return PAIR_STATE_WAITING;
 	state = volume < 0 ? PAIR_STATE_BROKEN
-			   : (enum pair_state)pair_live(api, config->volumes[volume].id)->state;
+			   : (enum pair_state)pair_get_runtime(api, config->volumes[volume].id)->state;
 	if (state == PAIR_STATE_SPLIT)
 		return state;
 	if (pair->until_s)
 		return PAIR_STATE_SWITCHING;
 	if (pair->paused)
 		return PAIR_STATE_PAUSED;
-	return state == PAIR_STATE_NONE || is_idle(api, resource) ? PAIR_STATE_CUT : state;
+	return state == PAIR_STATE_NONE || is_volume_inactive(api, resource) ? PAIR_STATE_CUT : state;
 }
 
-void pair_write_board(struct api *api, uint32_t id, struct board_pair *to)
+void pair_write_status(struct api *api, uint32_t id, struct shm_pair *to)
 {
-	const struct pair_config *pair = pair_find(api->host->config, id);
-	const struct volume_pair_report *report = volumes_pair_report(api->volumes, id);
-	const struct pair_live *live = pair ? pair_live(api, id) : NULL;
+	const struct pair_config *pair = pair_find_by_volume_id(api->ctx->config, id);
+	const struct volume_pair_report *report = volumes_get_pair_report(api->volumes, id);
+	const struct pair_runtime *live = pair ? pair_get_runtime(api, id) : NULL;
 
-	*to = (struct board_pair){.state = PAIR_STATE_NONE};
+	*to = (struct shm_pair){.state = PAIR_STATE_NONE};
 	if (!pair)
 		return;
-	to->state = (uint8_t)pair_state(api, pair);
-	to->whole = live->whole;
-	to->paused_there = live->told.paused;
-	to->newest_term = pair_newest(api, pair).number;
+	to->state = (uint8_t)pair_get_state(api, pair);
+	to->consistent = live->consistent;
+	to->paused_remotely = live->remote_config.paused;
+	to->newest_term = pair_newest_remote_term(api, pair).number;
 	to->since_us = live->since_us;
 	to->complete_us = live->complete_us;
 	if (report)

@@ -13,125 +13,125 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TALK_MS 500
-#define GONE_US (30 * USEC_PER_SEC) /* a node there may be behind with its configuration */
+#define MESSAGE_INTERVAL_MS 500
+#define PAIR_GONE_TIMEOUT_US (30 * USEC_PER_SEC) /* a node there may be behind with its configuration */
 
 /* ---- as JSON ---- */
 
 /* What any node can tell; NULL: there is no such volume any more. */
-static json_t *tell(const struct api *api, const struct pair_config *pair)
+static json_t *pair_config_to_json(const struct api *api, const struct pair_config *pair)
 {
-	const struct config *config = api->host->config;
-	int i = config_find(config, CONFIG_VOLUME, pair->name);
+	const struct config *config = api->ctx->config;
+	int i = config_find_object(config, CONFIG_VOLUME, pair->name);
 	const struct volume_config *volume = &config->volumes[i < 0 ? 0 : i];
-	uint16_t resource = i < 0 ? UINT16_MAX : config_volume_resource(config, (uint8_t)i);
+	uint16_t resource = i < 0 ? UINT16_MAX : config_get_volume_resource(config, (uint8_t)i);
 	struct core_group_info group = {.current = NODE_NONE};
 	char offered[SITE_UUID_SIZE];
 
 	if (i < 0)
 		return NULL;
-	pair_offered(pair->uuid, offered);
+	pair_hash_offered_uuid(pair->uuid, offered);
 	if (resource != UINT16_MAX)
-		core_group_info(api->host->core, config->resources[resource].group, clock_boot(),
+		core_get_group_info(api->ctx->core, config->resources[resource].group, clock_boottime(),
 				&group);
 	return json_pack(
 		"{s:s, s:s, s:I, s:I, s:s, s:b, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:s*, s:s*}",
 		"uuid", pair->site[0] ? pair->uuid : offered, "name", volume->name, "id",
 		(json_int_t)volume->id, "bytes", (json_int_t)volume->bytes, "mode",
-		pair_mode_word(pair->mode), "wait_when_cut", pair->wait_when_cut, "changes",
+		pair_mode_name(pair->mode), "wait_when_cut", pair->wait_when_cut, "changes",
 		(json_int_t)pair->changes, "paused", pair->paused, "waiting", !pair->site[0],
 		"serves", pair->source && group.current != NODE_NONE, "term",
 		(json_int_t)pair->term, "source", pair->source, "over", pair->over, "refresh",
 		pair->refresh, "kept", pair->kept);
 }
 
-static bool read_number(const json_t *said, const char *name, uint64_t max, uint64_t *ret)
+static bool parse_number_member(const json_t *msg, const char *name, uint64_t max, uint64_t *ret)
 {
-	const json_t *value = json_object_get(said, name);
+	const json_t *value = json_object_get(msg, name);
 
 	*ret = (uint64_t)json_integer_value(value);
 	return json_is_integer(value) && json_integer_value(value) >= 0 && *ret <= max;
 }
 
-static void read_name(const json_t *said, const char *member, char ret[static NAME_SIZE])
+static void parse_name_member(const json_t *msg, const char *member, char ret[static NAME_SIZE])
 {
-	const char *name = json_string_value(json_object_get(said, member));
+	const char *name = json_string_value(json_object_get(msg, member));
 
-	if (name && parse_name(name) >= 0)
+	if (name && parse_object_name(name) >= 0)
 		(void)snprintf(ret, NAME_SIZE, "%s", name);
 }
 
-bool pair_read(const json_t *said, struct pair_told *ret)
+bool pair_parse_remote(const json_t *msg, struct pair_report *ret)
 {
-	const char *uuid = json_string_value(json_object_get(said, "uuid"));
-	const char *name = json_string_value(json_object_get(said, "name"));
-	const char *mode = json_string_value(json_object_get(said, "mode"));
-	struct pair_told told = {
-		.wait_when_cut = field_bool(said, "wait_when_cut"),
-		.paused = field_bool(said, "paused"),
-		.waiting = field_bool(said, "waiting"),
-		.serves = field_bool(said, "serves"),
-		.term = {.source = field_bool(said, "source"), .over = field_bool(said, "over")},
+	const char *uuid = json_string_value(json_object_get(msg, "uuid"));
+	const char *name = json_string_value(json_object_get(msg, "name"));
+	const char *mode = json_string_value(json_object_get(msg, "mode"));
+	struct pair_report remote = {
+		.wait_when_cut = field_get_bool(msg, "wait_when_cut"),
+		.paused = field_get_bool(msg, "paused"),
+		.waiting = field_get_bool(msg, "waiting"),
+		.serves = field_get_bool(msg, "serves"),
+		.term = {.source = field_get_bool(msg, "source"), .overrides = field_get_bool(msg, "over")},
 	};
 	uint64_t id;
 
-	while (mode && told.mode <= PAIR_SNAPSHOTS_ONLY &&
-	       strcmp(pair_mode_word(told.mode), mode) != 0)
-		told.mode++;
-	if (!uuid || !site_uuid_valid(uuid) || !name || parse_name(name) < 0 || !mode ||
-	    told.mode > PAIR_SNAPSHOTS_ONLY || !read_number(said, "id", UINT32_MAX, &id) ||
-	    !read_number(said, "bytes", INT64_MAX, &told.bytes) ||
-	    !read_number(said, "changes", INT64_MAX, &told.changes) ||
-	    !read_number(said, "term", INT64_MAX, &told.term.number))
+	while (mode && remote.mode <= PAIR_SNAPSHOTS_ONLY &&
+	       strcmp(pair_mode_name(remote.mode), mode) != 0)
+		remote.mode++;
+	if (!uuid || !site_is_valid_uuid(uuid) || !name || parse_object_name(name) < 0 || !mode ||
+	    remote.mode > PAIR_SNAPSHOTS_ONLY || !parse_number_member(msg, "id", UINT32_MAX, &id) ||
+	    !parse_number_member(msg, "bytes", INT64_MAX, &remote.bytes) ||
+	    !parse_number_member(msg, "changes", INT64_MAX, &remote.changes) ||
+	    !parse_number_member(msg, "term", INT64_MAX, &remote.term.number))
 		return false;
-	(void)read_number(said, "complete_us", INT64_MAX, &told.complete_us);
-	(void)read_number(said, "behind", INT64_MAX, &told.behind);
-	read_name(said, "refresh", told.refresh);
-	read_name(said, "kept", told.kept);
-	told.id = (uint32_t)id;
-	(void)snprintf(told.uuid, sizeof told.uuid, "%s", uuid);
-	(void)snprintf(told.name, sizeof told.name, "%s", name);
-	*ret = told;
+	(void)parse_number_member(msg, "complete_us", INT64_MAX, &remote.complete_us);
+	(void)parse_number_member(msg, "behind", INT64_MAX, &remote.behind);
+	parse_name_member(msg, "refresh", remote.refresh);
+	parse_name_member(msg, "kept", remote.kept);
+	remote.id = (uint32_t)id;
+	(void)snprintf(remote.uuid, sizeof remote.uuid, "%s", uuid);
+	(void)snprintf(remote.name, sizeof remote.name, "%s", name);
+	*ret = remote;
 	return true;
 }
 
 /* ---- any node to any node ---- */
 
-void pairs_hear(struct site_heard *heard, const json_t *list, ha_time now)
+void pair_parse_remote_list(struct remote_site_state *site_state, const json_t *list, ha_time now)
 {
-	const json_t *said;
+	const json_t *msg;
 
 	if (!json_is_array(list))
 		return;
-	heard->pairs_at = now;
-	heard->n_pairs = 0;
-	heard->strange = false;
-	for (size_t i = 0; (said = json_array_get(list, i)) && heard->n_pairs < VOLUMES_MAX; i++) {
-		if (pair_read(said, &heard->pairs[heard->n_pairs]))
-			heard->n_pairs++;
+	site_state->pairs_at = now;
+	site_state->n_pairs = 0;
+	site_state->has_invalid_pair = false;
+	for (size_t i = 0; (msg = json_array_get(list, i)) && site_state->n_pairs < VOLUMES_MAX; i++) {
+		if (pair_parse_remote(msg, &site_state->pairs[site_state->n_pairs]))
+			site_state->n_pairs++;
 		else
-			heard->strange = true;
+			site_state->has_invalid_pair = true;
 	}
 }
 
-json_t *pairs_tell(const struct api *api, const struct site_config *site)
+json_t *pair_list_to_json(const struct api *api, const struct site_config *site)
 {
-	const struct config *config = api->host->config;
+	const struct config *config = api->ctx->config;
 	struct core_self_info self;
 	json_t *list;
 
-	core_self_info(api->host->core, clock_boot(), &self);
+	core_get_self_info(api->ctx->core, clock_boottime(), &self);
 	if (!self.quorate)
 		return NULL;
 	list = json_array();
 	for (uint8_t i = 0; i < config->n_pairs; i++) {
 		const struct pair_config *pair = &config->pairs[i];
-		json_t *told = pair->site[0] && strcmp(pair->site, site->name) != 0
+		json_t *entry = pair->site[0] && strcmp(pair->site, site->name) != 0
 				       ? NULL
-				       : tell(api, pair);
+				       : pair_config_to_json(api, pair);
 
-		if (told)
-			(void)json_array_append_new(list, told);
+		if (entry)
+			(void)json_array_append_new(list, entry);
 	}
 	return list;
 }
@@ -139,201 +139,201 @@ json_t *pairs_tell(const struct api *api, const struct site_config *site)
 /* ---- which site is to have the volume in use ---- */
 
 /* DRBD takes longer to miss a site that has lost its power. */
-static bool is_heard(struct api *api, const struct pair_config *pair)
+static bool is_remote_site_connected(struct api *api, const struct pair_config *pair)
 {
-	const struct site_heard *heard = pair_site(api, pair);
+	const struct remote_site_state *site_state = pair_get_remote_site(api, pair);
 
-	return heard && site_is_connected(heard, clock_boot());
+	return site_state && site_is_connected(site_state, clock_boottime());
 }
 
 /* Who still sends data is there, and may write: it is only not heard yet, or not by this node. DRBD
  * misses one that has lost its power within 8 s. */
-static bool is_lost(struct api *api, const struct pair_config *pair, enum pair_state state)
+static bool is_remote_site_lost(struct api *api, const struct pair_config *pair, enum pair_state state)
 {
-	return !is_heard(api, pair) && !pair_state_has_link(state);
+	return !is_remote_site_connected(api, pair) && !pair_state_has_link(state);
 }
 
 /* Makes this site the source without the other one (rule Y7). */
-static void take(struct api *api, const struct volume_config *volume,
+static void start_forced_takeover(struct api *api, const struct volume_config *volume,
 		 const struct pair_config *pair)
 {
-	manager_order(api->manager, "pair-take", volume->id,
-		      json_pack("{s:I}", "term", (json_int_t)pair_newest(api, pair).number));
+	manager_start_job(api->manager, "pair-take", volume->id,
+		      json_pack("{s:I}", "term", (json_int_t)pair_newest_remote_term(api, pair).number));
 }
 
 /* The volume waits for the other site to give it away, and that site is lost since: takes it
  * without that site, if this was allowed. False: nothing of this is so. */
-static bool take_lost(struct api *api, const struct volume_config *volume)
+static bool take_over_if_site_lost(struct api *api, const struct volume_config *volume)
 {
-	const struct pair_config *pair = pair_find(api->host->config, volume->id);
-	const struct pair_live *live = pair_live(api, volume->id);
+	const struct pair_config *pair = pair_find_by_volume_id(api->ctx->config, volume->id);
+	const struct pair_runtime *live = pair_get_runtime(api, volume->id);
 
-	if (!pair->until_s || !pair->accept_loss || pair->source || !live->whole ||
-	    live->state == PAIR_STATE_SWITCHING || !is_lost(api, pair, live->state))
+	if (!pair->until_s || !pair->accept_loss || pair->source || !live->consistent ||
+	    live->state == PAIR_STATE_SWITCHING || !is_remote_site_lost(api, pair, live->state))
 		return false;
-	take(api, volume, pair);
+	start_forced_takeover(api, volume, pair);
 	return true;
 }
 
-void pair_follow(struct api *api, const struct volume_config *volume, bool here)
+void pair_move_source(struct api *api, const struct volume_config *volume, bool here)
 {
-	const struct pair_config *pair = pair_find(api->host->config, volume->id);
+	const struct pair_config *pair = pair_find_by_volume_id(api->ctx->config, volume->id);
 	enum pair_state state;
 
-	if (!pair || config_find(api->host->config, CONFIG_SITE, pair->site) < 0 ||
-	    pair->source == here || pair->until_s || manager_is_changing(api->manager))
+	if (!pair || config_find_object(api->ctx->config, CONFIG_SITE, pair->site) < 0 ||
+	    pair->source == here || pair->until_s || manager_is_changing_config(api->manager))
 		return;
-	state = pair_state(api, pair);
-	if (state == PAIR_STATE_ACTIVE && is_heard(api, pair))
-		manager_order(api->manager, "pair-switch", volume->id,
+	state = pair_get_state(api, pair);
+	if (state == PAIR_STATE_ACTIVE && is_remote_site_connected(api, pair))
+		manager_start_job(api->manager, "pair-switch", volume->id,
 			      json_pack("{s:b}", "here", here));
-	else if (here && is_lost(api, pair, state) && pair_live(api, volume->id)->whole)
-		take(api, volume, pair);
+	else if (here && is_remote_site_lost(api, pair, state) && pair_get_runtime(api, volume->id)->consistent)
+		start_forced_takeover(api, volume, pair);
 }
 
 /* ---- keys that were used, pairs that were ended, switches that were not possible ---- */
 
-static void look_for_user(struct api *api, const struct volume_config *volume,
+static void bind_pair_if_key_used(struct api *api, const struct volume_config *volume,
 			  const struct pair_config *pair)
 {
-	const struct config *config = api->host->config;
+	const struct config *config = api->ctx->config;
 
 	for (uint8_t i = 0; i < config->n_sites; i++) {
-		const struct pair_told *told =
-			site_pair_told(site_heard(api, config->sites[i].id), pair->uuid);
+		const struct pair_report *remote =
+			site_find_pair_report(site_get_remote_state(api, config->sites[i].id), pair->uuid);
 
-		if (!told || told->waiting)
+		if (!remote || remote->waiting)
 			continue;
-		manager_order(api->manager, "pair-bind", volume->id,
+		manager_start_job(api->manager, "pair-bind", volume->id,
 			      json_pack("{s:s, s:s, s:s, s:I}", "uuid", pair->uuid, "site",
-					config->sites[i].name, "name", told->name, "id",
-					(json_int_t)told->id));
+					config->sites[i].name, "name", remote->name, "id",
+					(json_int_t)remote->id));
 		return;
 	}
 }
 
 /* Ends a pair that its site, though it is heard and understood, has not told of for a while. */
-static void look_for_end(struct api *api, const struct volume_config *volume,
+static void end_pair_if_gone_remotely(struct api *api, const struct volume_config *volume,
 			 const struct pair_config *pair, ha_time now)
 {
-	const struct site_heard *heard = pair_site(api, pair);
-	struct pair_live *live = pair_live(api, volume->id);
+	const struct remote_site_state *site_state = pair_get_remote_site(api, pair);
+	struct pair_runtime *live = pair_get_runtime(api, volume->id);
 
-	if (!heard || !heard->pairs_at.us || heard->strange || !site_is_connected(heard, now) ||
-	    site_pair_told(heard, pair->uuid))
+	if (!site_state || !site_state->pairs_at.us || site_state->has_invalid_pair || !site_is_connected(site_state, now) ||
+	    site_find_pair_report(site_state, pair->uuid))
 		live->gone_since = HA_TIME_ZERO;
 	else if (!live->gone_since.us)
 		live->gone_since = now;
-	else if (ha_time_since(now, live->gone_since) > GONE_US)
-		manager_order(api->manager, "pair-end", volume->id,
+	else if (ha_time_since(now, live->gone_since) > PAIR_GONE_TIMEOUT_US)
+		manager_start_job(api->manager, "pair-end", volume->id,
 			      json_pack("{s:s}", "uuid", pair->uuid));
 }
 
-void pairs_follow(struct api *api, ha_time now)
+void pair_reconcile_with_remote(struct api *api, ha_time now)
 {
-	const struct config *config = api->host->config;
+	const struct config *config = api->ctx->config;
 	struct core_self_info self;
 
-	core_self_info(api->host->core, now, &self);
-	if (!self.quorate || self.view.coordinator != api->host->self)
+	core_get_self_info(api->ctx->core, now, &self);
+	if (!self.quorate || self.view.coordinator != api->ctx->self)
 		return;
-	for (uint8_t i = 0; i < config->n_pairs && !manager_is_changing(api->manager); i++) {
+	for (uint8_t i = 0; i < config->n_pairs && !manager_is_changing_config(api->manager); i++) {
 		const struct pair_config *pair = &config->pairs[i];
-		int volume = config_find(config, CONFIG_VOLUME, pair->name);
+		int volume = config_find_object(config, CONFIG_VOLUME, pair->name);
 
 		if (volume < 0)
 			continue;
-		if (take_lost(api, &config->volumes[volume]))
+		if (take_over_if_site_lost(api, &config->volumes[volume]))
 			continue;
 		if (pair->until_s && pair->until_s < clock_wall_us() / USEC_PER_SEC)
-			manager_order(api->manager, "pair-stay", config->volumes[volume].id,
+			manager_start_job(api->manager, "pair-stay", config->volumes[volume].id,
 				      json_pack("{s:I}", "term", (json_int_t)pair->term));
 		else if (pair->site[0])
-			look_for_end(api, &config->volumes[volume], pair, now);
+			end_pair_if_gone_remotely(api, &config->volumes[volume], pair, now);
 		else
-			look_for_user(api, &config->volumes[volume], pair);
+			bind_pair_if_key_used(api, &config->volumes[volume], pair);
 	}
 }
 
 /* ---- the nodes that have the volume ---- */
 
-static json_t *say(struct api *api, const struct pair_config *pair, uint32_t id)
+static json_t *pair_status_to_json(struct api *api, const struct pair_config *pair, uint32_t id)
 {
-	const struct volume_pair_report *report = volumes_pair_report(api->volumes, id);
-	const struct site_carried *carried = sites_carried(api->sites, id);
-	json_t *said = tell(api, pair);
-	struct pair_own own;
+	const struct volume_pair_report *report = volumes_get_pair_report(api->volumes, id);
+	const struct site_transfer_stats *carried = site_client_get_volume_report(api->sites, id);
+	json_t *msg = pair_config_to_json(api, pair);
+	struct pair_local_state local;
 
-	if (!said || !pair_own(api, pair, &own))
-		return said; /* the rest is not known yet */
+	if (!msg || !pair_get_local_side(api, pair, &local))
+		return msg; /* the rest is not known yet */
 	(void)json_object_update_new(
-		said, json_pack("{s:b, s:b, s:b, s:b, s:b}", "able", report->whole, "wants",
-				!pair->source && pair->until_s, "alone", own.alone, "written",
+		msg, json_pack("{s:b, s:b, s:b, s:b, s:b}", "able", report->consistent, "wants",
+				!pair->source && pair->until_s, "alone", local.diverged, "written",
 				report->written || report->split, "resigns", pair->resigns));
 	if (!pair->source && report->in_sync && carried)
-		(void)json_object_update_new(said,
+		(void)json_object_update_new(msg,
 					     json_pack("{s:I, s:I}", "complete_us",
 						       (json_int_t)carried->complete_us, "behind",
 						       (json_int_t)carried->behind));
-	return said;
+	return msg;
 }
 
-static void hear(struct api *api, const struct pair_config *pair, uint32_t id, const json_t *said)
+static void apply_remote_pair_status(struct api *api, const struct pair_config *pair, uint32_t id, const json_t *msg)
 {
-	struct pair_live *live = pair_live(api, id);
-	struct pair_told told;
+	struct pair_runtime *live = pair_get_runtime(api, id);
+	struct pair_report remote;
 
-	if (!pair_read(said, &told) || strcmp(told.uuid, pair->uuid) != 0 ||
-	    pair_is_far(pair, &told))
+	if (!pair_parse_remote(msg, &remote) || strcmp(remote.uuid, pair->uuid) != 0 ||
+	    pair_report_is_too_far_ahead(pair, &remote))
 		return;
-	live->told = told;
-	if (!json_is_boolean(json_object_get(said, "alone")))
+	live->remote_config = remote;
+	if (!json_is_boolean(json_object_get(msg, "alone")))
 		return; /* that node does not know the rest yet */
-	live->word = (struct pair_word){.term = told.term,
-					.able = json_is_true(json_object_get(said, "able")),
-					.wants = json_is_true(json_object_get(said, "wants")),
-					.alone = json_is_true(json_object_get(said, "alone")),
-					.resigns = json_is_true(json_object_get(said, "resigns"))};
-	live->written = json_is_true(json_object_get(said, "written"));
-	live->heard = true;
-	live->heard_at = clock_boot();
+	live->remote = (struct pair_remote_state){.term = remote.term,
+					.eligible = json_is_true(json_object_get(msg, "able")),
+					.wants_source = json_is_true(json_object_get(msg, "wants")),
+					.diverged = json_is_true(json_object_get(msg, "alone")),
+					.resigns = json_is_true(json_object_get(msg, "resigns"))};
+	live->remote_written = json_is_true(json_object_get(msg, "written"));
+	live->has_remote = true;
+	live->remote_at = clock_boottime();
 }
 
-void pair_talk(struct api *api, struct ctl_call *call, uint32_t id, const json_t *parameters)
+void pair_handle_peer_talk(struct api *api, struct varlink_call *call, uint32_t id, const json_t *parameters)
 {
-	const struct pair_config *pair = pair_find(api->host->config, id);
-	const json_t *heard = json_object_get(json_object_get(parameters, "heard"), "parameters");
-	json_t *said;
+	const struct pair_config *pair = pair_find_by_volume_id(api->ctx->config, id);
+	const json_t *reply = json_object_get(json_object_get(parameters, "heard"), "parameters");
+	json_t *msg;
 
-	if (pair && json_object_get(heard, "pair"))
-		hear(api, pair, id, json_object_get(heard, "pair"));
-	said = pair && !json_object_get(parameters, "error") ? say(api, pair, id) : NULL;
-	if (said)
-		ctl_reply_checked(call, json_pack("{s:s, s:{s:o}, s:i}", "method",
-						  CTL_INTERFACE "PeerTerm", "say", "pair", said,
-						  "wait_ms", TALK_MS));
+	if (pair && json_object_get(reply, "pair"))
+		apply_remote_pair_status(api, pair, id, json_object_get(reply, "pair"));
+	msg = pair && !json_object_get(parameters, "error") ? pair_status_to_json(api, pair, id) : NULL;
+	if (msg)
+		api_reply_or_oom(call, json_pack("{s:s, s:{s:o}, s:i}", "method",
+						  VARLINK_INTERFACE "PeerTerm", "say", "pair", msg,
+						  "wait_ms", MESSAGE_INTERVAL_MS));
 	else
-		ctl_reply(call, NULL); /* nothing more is to be said */
+		varlink_reply(call, NULL); /* nothing more is to be said */
 }
 
-void ctl_peer_term(struct ctl_call *call, json_t *parameters, void *userdata)
+void method_peer_term(struct varlink_call *call, json_t *parameters, void *userdata)
 {
-	const char *origin = ctl_call_origin(call), *prefix = "pair-";
+	const char *origin = varlink_call_origin(call), *prefix = "pair-";
 	size_t n = strlen(prefix);
 	struct api *api = userdata;
 	const struct pair_config *pair = NULL;
 	uint64_t id = 0;
-	json_t *said;
+	json_t *msg;
 
-	if (origin && ctl_call_access(call) == CTL_ACCESS_NONE && strncmp(origin, prefix, n) == 0 &&
+	if (origin && varlink_call_access(call) == VARLINK_ACCESS_NONE && strncmp(origin, prefix, n) == 0 &&
 	    parse_u64(origin + n, 1, UINT32_MAX, &id) >= 0)
-		pair = pair_find(api->host->config, (uint32_t)id);
+		pair = pair_find_by_volume_id(api->ctx->config, (uint32_t)id);
 	if (!pair) {
-		ctl_reply_error(call, CTL_INTERFACE "PermissionDenied",
+		varlink_reply_error(call, VARLINK_INTERFACE "PermissionDenied",
 				json_pack("{s:s}", "needs", "site"));
 		return;
 	}
-	hear(api, pair, (uint32_t)id, json_object_get(parameters, "pair"));
-	said = say(api, pair, (uint32_t)id);
-	ctl_reply_checked(call, said ? json_pack("{s:o}", "pair", said) : NULL);
+	apply_remote_pair_status(api, pair, (uint32_t)id, json_object_get(parameters, "pair"));
+	msg = pair_status_to_json(api, pair, (uint32_t)id);
+	api_reply_or_oom(call, msg ? json_pack("{s:o}", "pair", msg) : NULL);
 }

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-void ctl_refuse(struct ctl_call *call, const char *answer, const char *format, ...)
+void api_reject_call(struct varlink_call *call, const char *answer, const char *format, ...)
 {
 	char message[512];
 	va_list args;
@@ -14,87 +14,87 @@ void ctl_refuse(struct ctl_call *call, const char *answer, const char *format, .
 	va_start(args, format);
 	(void)vsnprintf(message, sizeof message, format, args);
 	va_end(args);
-	ctl_reply_error(call, "io.holdfast.Agent.Refused",
-			json_pack("{s:s, s:o}", "answer", answer, "message", status_text(message)));
+	varlink_reply_error(call, "io.holdfast.Agent.Refused",
+			json_pack("{s:s, s:o}", "answer", answer, "message", status_string_to_json(message)));
 }
 
-void ctl_reply_checked(struct ctl_call *call, json_t *parameters)
+void api_reply_or_oom(struct varlink_call *call, json_t *parameters)
 {
 	if (parameters)
-		ctl_reply(call, parameters);
+		varlink_reply(call, parameters);
 	else
-		ctl_refuse(call, "no-memory", "holdfastd has no memory for this reply");
+		api_reject_call(call, "no-memory", "holdfastd has no memory for this reply");
 }
 
-bool ctl_get_number(struct ctl_call *call, const json_t *parameters, const char *name,
-		    uint64_t fallback, uint64_t *ret)
+bool api_get_number_param(struct varlink_call *call, const json_t *parameters, const char *name,
+		    uint64_t default_value, uint64_t *ret)
 {
 	const json_t *value = json_object_get(parameters, name);
-	bool given = value && !json_is_null(value);
+	bool present = value && !json_is_null(value);
 
-	*ret = given ? (uint64_t)json_integer_value(value) : fallback;
-	if (!given || (json_is_integer(value) && json_integer_value(value) >= 0))
+	*ret = present ? (uint64_t)json_integer_value(value) : default_value;
+	if (!present || (json_is_integer(value) && json_integer_value(value) >= 0))
 		return true;
-	ctl_reply_invalid(call, name);
+	varlink_reply_invalid_param(call, name);
 	return false;
 }
 
-bool ctl_get_flag(struct ctl_call *call, const json_t *parameters, const char *name, bool *ret)
+bool api_get_flag_param(struct varlink_call *call, const json_t *parameters, const char *name, bool *ret)
 {
 	const json_t *value = json_object_get(parameters, name);
 
 	*ret = json_is_true(value);
 	if (!value || json_is_null(value) || json_is_boolean(value))
 		return true;
-	ctl_reply_invalid(call, name);
+	varlink_reply_invalid_param(call, name);
 	return false;
 }
 
-void ctl_reply_no_such(struct ctl_call *call, const struct kind *kind, const char *name)
+void api_reply_no_such_object(struct varlink_call *call, const struct object_type *kind, const char *name)
 {
-	ctl_reply_error(call, kind->error, json_pack("{s:s}", kind->name, name));
+	varlink_reply_error(call, kind->error, json_pack("{s:s}", kind->name, name));
 }
 
-int ctl_get_object(const struct config *config, struct ctl_call *call, const json_t *parameters,
+int api_get_object_param(const struct config *config, struct varlink_call *call, const json_t *parameters,
 		   const char *name)
 {
-	const struct kind *kind = kind_find(name);
+	const struct object_type *kind = object_type_find(name);
 	const char *text = json_string_value(json_object_get(parameters, name));
-	int r = text ? config_find(config, kind->section, text) : -1;
+	int r = text ? config_find_object(config, kind->section, text) : -1;
 
 	if (!text)
-		ctl_reply_invalid(call, name);
+		varlink_reply_invalid_param(call, name);
 	else if (r < 0)
-		ctl_reply_no_such(call, kind, text);
+		api_reply_no_such_object(call, kind, text);
 	return r < 0 ? -1 : r;
 }
 
-bool ctl_get_place(const struct config *config, struct ctl_call *call, const json_t *parameters,
+bool api_get_node_param(const struct config *config, struct varlink_call *call, const json_t *parameters,
 		   uint8_t *ret)
 {
 	const json_t *value = json_object_get(parameters, "server");
 	int n = NODE_NONE;
 
 	if (value && !json_is_null(value))
-		n = ctl_get_object(config, call, parameters, "server");
+		n = api_get_object_param(config, call, parameters, "server");
 	*ret = (uint8_t)n;
 	return n >= 0;
 }
 
-void command_reply_alone(struct ctl_call *call, const struct command *command)
+void command_reply_without_manager(struct varlink_call *call, const struct command *command)
 {
-	const char *word = answer_code_to_string((enum answer_code)command->code);
+	const char *code_name = reply_code_to_string((enum reply_code)command->code);
 
-	if (command->code != ANSWER_ACCEPTED && command->code != ANSWER_NOTHING_TO_DO)
-		ctl_refuse(call, word,
+	if (command->code != REPLY_ACCEPTED && command->code != REPLY_NOTHING_TO_DO)
+		api_reject_call(call, code_name,
 			   "the cluster has answered \"%s\". holdfast-manager, which would explain "
 			   "that, does not answer",
-			   word);
+			   code_name);
 	else if (command->wait)
-		ctl_refuse(
-			call, answer_code_to_string(ANSWER_TIMEOUT),
+		api_reject_call(
+			call, reply_code_to_string(REPLY_TIMEOUT),
 			"the command was accepted, but holdfast-manager, which would tell how it "
 			"ends, does not answer");
 	else
-		ctl_reply_checked(call, json_pack("{s:s}", "answer", word));
+		api_reply_or_oom(call, json_pack("{s:s}", "answer", code_name));
 }

@@ -17,9 +17,9 @@
 #include <string.h>
 #include <sys/random.h>
 
-#define CHANGE_US (30 * USEC_PER_SEC) /* from one change that a site asks for to the next */
+#define UPDATE_INTERVAL_MIN_US (30 * USEC_PER_SEC) /* from one change that a site asks for to the next */
 
-static const char *text_of(const json_t *parameters, const char *name)
+static const char *get_string_param(const json_t *parameters, const char *name)
 {
 	return json_string_value(json_object_get(parameters, name));
 }
@@ -27,96 +27,96 @@ static const char *text_of(const json_t *parameters, const char *name)
 /* ---- what we say of ourselves ---- */
 
 /* First the address that people chose, then the nodes: it may be a floating IP that is down. */
-static json_t *own_addresses(const struct config *config)
+static json_t *local_addresses_to_json(const struct config *config)
 {
 	json_t *list = json_array();
 	char text[INET6_ADDRSTRLEN];
 
 	(void)json_array_append_new(list, json_string(config->site.address));
 	for (uint8_t n = 0; n < config->n_nodes && json_array_size(list) < SITE_ADDRESSES_MAX; n++)
-		if (*config_link_text(&config->nodes[n].link[0], text) &&
+		if (*config_format_link(&config->nodes[n].link[0], text) &&
 		    strcmp(text, config->site.address) != 0)
 			(void)json_array_append_new(list, json_string(text));
 	return list;
 }
 
-static json_t *introduce(const struct config *config)
+static json_t *cluster_identity_to_json(const struct config *config)
 {
 	return json_pack("{s:s, s:s, s:s*, s:o, s:i}", "version", HOLDFAST_VERSION, "name",
 			 config->cluster_name, "uuid", config->managed.uuid, "addresses",
-			 own_addresses(config), "port", config->site.port);
+			 local_addresses_to_json(config), "port", config->site.port);
 }
 
 /* ---- PeerTalk ---- */
 
-static void hear(struct api *api, uint32_t id, const json_t *parameters)
+static void handle_hello_reply(struct api *api, uint32_t id, const json_t *parameters)
 {
-	const json_t *heard = json_object_get(parameters, "heard");
-	const char *error = text_of(heard, "error");
-	struct site_heard *h = site_heard(api, id);
+	const json_t *reply = json_object_get(parameters, "heard");
+	const char *error = get_string_param(reply, "error");
+	struct remote_site_state *h = site_get_remote_state(api, id);
 
 	if (!error)
-		error = text_of(parameters, "error");
+		error = get_string_param(parameters, "error");
 	h->unknown = json_is_true(json_object_get(parameters, "unknown"));
 	(void)snprintf(h->problem, sizeof h->problem, "%s", error ? error : "");
-	if (error || !heard)
+	if (error || !reply)
 		return;
-	h->at = clock_boot();
-	pairs_hear(h, json_object_get(json_object_get(heard, "parameters"), "pairs"), h->at);
+	h->at = clock_boottime();
+	pair_parse_remote_list(h, json_object_get(json_object_get(reply, "parameters"), "pairs"), h->at);
 	h->latency_us = (uint64_t)json_integer_value(json_object_get(parameters, "latency_us"));
 	(void)snprintf(
 		h->version, sizeof h->version, "%.15s",
-		json_string_value(json_object_get(json_object_get(heard, "parameters"), "version"))
+		json_string_value(json_object_get(json_object_get(reply, "parameters"), "version"))
 			?: "");
-	active_heard(api, &api->host->config->sites[site_by_id(api->host->config, id)],
-		     json_object_get(heard, "parameters"));
+	site_role_on_message(api, &api->ctx->config->sites[site_find_by_id(api->ctx->config, id)],
+		     json_object_get(reply, "parameters"));
 }
 
 /* What we tell `site` of ourselves, with our role and the pairs of volumes that it shares. */
-static json_t *greet(struct api *api, const struct site_config *site)
+static json_t *build_site_status_message(struct api *api, const struct site_config *site)
 {
-	json_t *say = introduce(api->host->config), *pairs = pairs_tell(api, site);
+	json_t *msg = cluster_identity_to_json(api->ctx->config), *pairs = pair_list_to_json(api, site);
 
 	if (pairs)
-		(void)json_object_set_new(say, "pairs", pairs);
-	active_tell(api, site, say);
-	return say;
+		(void)json_object_set_new(msg, "pairs", pairs);
+	site_role_add_to_message(api, site, msg);
+	return msg;
 }
 
-static json_t *say_hello(struct api *api, const struct site_config *site)
+static json_t *build_hello_message(struct api *api, const struct site_config *site)
 {
-	json_t *say = greet(api, site);
+	json_t *msg = build_site_status_message(api, site);
 	char tag[2 * SITE_SECRET_BYTES + 1] = "";
 	uint8_t secret[SITE_SECRET_BYTES];
 
-	if (sites_unseal(api->sites, site->secret, secret) >= 0)
-		hex_write(secret, SITE_SECRET_BYTES, tag);
+	if (site_client_decrypt_secret(api->sites, site->secret, secret) >= 0)
+		hex_encode(secret, SITE_SECRET_BYTES, tag);
 	tag[2 * SITE_TAG_BYTES] = '\0'; /* the rest is secret */
 	explicit_bzero(secret, sizeof secret);
-	(void)json_object_set_new(say, "tag", json_string(tag));
-	return say;
+	(void)json_object_set_new(msg, "tag", json_string(tag));
+	return msg;
 }
 
-static void reply_talk(const struct api *api, struct ctl_call *call, const char *method,
-		       json_t *say)
+static void reply_with_next_message(const struct api *api, struct varlink_call *call, const char *method,
+		       json_t *msg)
 {
-	ctl_reply_checked(call, json_pack("{s:s, s:o, s:i}", "method", method, "say", say,
-					  "wait_ms", (int)active_pause_ms(api)));
+	api_reply_or_oom(call, json_pack("{s:s, s:o, s:i}", "method", method, "say", msg,
+					  "wait_ms", (int)site_role_message_interval_ms(api)));
 }
 
 /* Only our own process may ask. Nobody but root can have such an origin. */
-static bool is_ours(struct ctl_call *call)
+static bool check_caller_is_site_proxy(struct varlink_call *call)
 {
-	const char *origin = ctl_call_origin(call);
+	const char *origin = varlink_call_origin(call);
 
-	if (origin && ctl_call_access(call) == CTL_ACCESS_NONE && strcmp(origin, SITE_TALKS) == 0)
+	if (origin && varlink_call_access(call) == VARLINK_ACCESS_NONE && strcmp(origin, SITE_SYNC_ORIGIN) == 0)
 		return true;
-	ctl_reply_error(call, CTL_INTERFACE "PermissionDenied",
+	varlink_reply_error(call, VARLINK_INTERFACE "PermissionDenied",
 			json_pack("{s:s}", "needs", "root"));
 	return false;
 }
 
-void ctl_peer_talk(struct ctl_call *call, json_t *parameters, void *userdata)
+void method_peer_talk(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
 	const struct config *config;
@@ -125,91 +125,91 @@ void ctl_peer_talk(struct ctl_call *call, json_t *parameters, void *userdata)
 	json_t *demote;
 	int i;
 
-	if (!is_ours(call) || !ctl_get_number(call, parameters, "site", 0, &id) ||
-	    !ctl_get_number(call, parameters, "volume", 0, &volume))
+	if (!check_caller_is_site_proxy(call) || !api_get_number_param(call, parameters, "site", 0, &id) ||
+	    !api_get_number_param(call, parameters, "volume", 0, &volume))
 		return;
 	if (volume) {
-		pair_talk(api, call, (uint32_t)volume, parameters);
+		pair_handle_peer_talk(api, call, (uint32_t)volume, parameters);
 		return;
 	}
 	if (id == 0 && first) {
-		reply_talk(api, call, CTL_INTERFACE "PeerPair", introduce(api->host->config));
+		reply_with_next_message(api, call, VARLINK_INTERFACE "PeerPair", cluster_identity_to_json(api->ctx->config));
 		return;
 	}
 	if (id == 0)
-		site_answered(api, parameters);
-	config = api->host->config;
-	i = site_by_id(config, (uint32_t)id);
-	if (i >= 0 && !first && !active_answered(api, &config->sites[i], parameters))
-		hear(api, (uint32_t)id, parameters);
-	config = api->host->config; /* another configuration may have begun by that */
-	i = site_by_id(config, (uint32_t)id);
+		site_on_pairing_reply(api, parameters);
+	config = api->ctx->config;
+	i = site_find_by_id(config, (uint32_t)id);
+	if (i >= 0 && !first && !site_role_on_demote_reply(api, &config->sites[i], parameters))
+		handle_hello_reply(api, (uint32_t)id, parameters);
+	config = api->ctx->config; /* another configuration may have begun by that */
+	i = site_find_by_id(config, (uint32_t)id);
 	demote = i < 0 || json_object_get(parameters, "error") ? NULL
-							       : active_say(api, &config->sites[i]);
+							       : site_role_demote_params(api, &config->sites[i]);
 	if (demote)
-		reply_talk(api, call, CTL_INTERFACE "PeerDemote", demote);
+		reply_with_next_message(api, call, VARLINK_INTERFACE "PeerDemote", demote);
 	else if (i >= 0 && !json_object_get(parameters, "error"))
-		reply_talk(api, call, CTL_INTERFACE "PeerHello", say_hello(api, &config->sites[i]));
+		reply_with_next_message(api, call, VARLINK_INTERFACE "PeerHello", build_hello_message(api, &config->sites[i]));
 	else
-		ctl_reply(call, NULL); /* nothing more is to be said */
+		varlink_reply(call, NULL); /* nothing more is to be said */
 }
 
 /* ---- PeerPair, PeerHello ---- */
 
 /* Whoever has the key gets a secret of his own, as often as he asks. The first one who uses it is
  * the other site from then on, and all others have nothing. */
-void ctl_peer_pair(struct ctl_call *call, json_t *, void *userdata)
+void method_peer_pair(struct varlink_call *call, json_t *, void *userdata)
 {
 	struct api *api = userdata;
-	const struct config *config = api->host->config;
+	const struct config *config = api->ctx->config;
 	uint8_t seed[SITE_SECRET_BYTES], secret[SITE_SECRET_BYTES], tag[SITE_TAG_BYTES];
 	char text[2 * SITE_SECRET_BYTES + 1];
-	int i = site_caller(api, call, "first-");
+	int i = site_identify_caller(api, call, "first-");
 	json_t *reply;
 
 	if (i < 0)
 		return;
 	if (config->sites[i].key_until_s * USEC_PER_SEC < clock_wall_us()) {
-		ctl_reply_error(call, CTL_INTERFACE "KeyRefused",
+		varlink_reply_error(call, VARLINK_INTERFACE "KeyRefused",
 				json_pack("{s:s}", "reason", "old"));
 		return;
 	}
-	if (sites_unseal(api->sites, config->sites[i].secret, seed) < 0 ||
+	if (site_client_decrypt_secret(api->sites, config->sites[i].secret, seed) < 0 ||
 	    getrandom(tag, sizeof tag, 0) != sizeof tag) {
-		ctl_refuse(call, "failed", "the secret of this key cannot be read");
+		api_reject_call(call, "failed", "the secret of this key cannot be read");
 		return;
 	}
-	site_secret(seed, tag, secret);
-	hex_write(secret, SITE_SECRET_BYTES, text);
-	reply = introduce(config);
+	site_derive_secret(seed, tag, secret);
+	hex_encode(secret, SITE_SECRET_BYTES, text);
+	reply = cluster_identity_to_json(config);
 	(void)json_object_set_new(reply, "secret", json_string(text));
 	explicit_bzero(seed, sizeof seed);
 	explicit_bzero(secret, sizeof secret);
 	explicit_bzero(text, sizeof text);
-	ctl_reply_checked(call, reply);
+	api_reply_or_oom(call, reply);
 }
 
 /* Adds the site's secret to `said`, sealed for the configuration. False: it cannot be made. */
-static bool add_secret(const struct api *api, const struct site_config *site, json_t *said)
+static bool add_encrypted_secret(const struct api *api, const struct site_config *site, json_t *msg)
 {
-	const char *text = text_of(said, "tag");
+	const char *text = get_string_param(msg, "tag");
 	uint8_t tag[SITE_TAG_BYTES], seed[SITE_SECRET_BYTES], secret[SITE_SECRET_BYTES];
-	char sealed[SITE_SEALED_SIZE];
-	bool ok = text && hex_read(text, SITE_TAG_BYTES, tag) >= 0 &&
-		  sites_unseal(api->sites, site->secret, seed) >= 0;
+	char encrypted[SITE_ENCRYPTED_SIZE];
+	bool ok = text && hex_decode(text, SITE_TAG_BYTES, tag) >= 0 &&
+		  site_client_decrypt_secret(api->sites, site->secret, seed) >= 0;
 
 	if (ok) {
-		site_secret(seed, tag, secret);
-		ok = sites_seal(api->sites, secret, sealed) >= 0;
+		site_derive_secret(seed, tag, secret);
+		ok = site_client_encrypt_secret(api->sites, secret, encrypted) >= 0;
 		explicit_bzero(seed, sizeof seed);
 		explicit_bzero(secret, sizeof secret);
 	}
-	return ok && json_object_set_new(said, "secret", json_string(sealed)) >= 0;
+	return ok && json_object_set_new(msg, "secret", json_string(encrypted)) >= 0;
 }
 
-static bool has_moved(const struct site_config *site, const json_t *said)
+static bool site_address_changed(const struct site_config *site, const json_t *msg)
 {
-	const json_t *list = json_object_get(said, "addresses");
+	const json_t *list = json_object_get(msg, "addresses");
 	size_t n = 0;
 
 	for (; site->addresses && site->addresses[n]; n++) {
@@ -219,38 +219,38 @@ static bool has_moved(const struct site_config *site, const json_t *said)
 			return true;
 	}
 	return n != json_array_size(list) ||
-	       json_integer_value(json_object_get(said, "port")) != site->port;
+	       json_integer_value(json_object_get(msg, "port")) != site->port;
 }
 
-void ctl_peer_hello(struct ctl_call *call, json_t *parameters, void *userdata)
+void method_peer_hello(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
-	const struct config *config = api->host->config;
-	int i = site_caller(api, call, "site-");
+	const struct config *config = api->ctx->config;
+	int i = site_identify_caller(api, call, "site-");
 	const struct site_config *site = &config->sites[i < 0 ? 0 : i];
 	uint32_t id = site->id;
-	struct site_heard *heard;
-	ha_time now = clock_boot();
-	json_t *said;
+	struct remote_site_state *remote;
+	ha_time now = clock_boottime();
+	json_t *msg;
 	bool changes;
 
 	if (i < 0)
 		return;
-	heard = site_heard(api, site->id);
-	heard->at = now;
-	pairs_hear(heard, json_object_get(parameters, "pairs"), now);
-	said = json_copy(parameters);
-	(void)json_object_del(said, "secret");
-	(void)json_object_del(said, "pairs");
-	changes = ha_time_reached(heard->change_at, now) &&
-		  (site->cluster_uuid ? has_moved(site, said) : add_secret(api, site, said));
+	remote = site_get_remote_state(api, site->id);
+	remote->at = now;
+	pair_parse_remote_list(remote, json_object_get(parameters, "pairs"), now);
+	msg = json_copy(parameters);
+	(void)json_object_del(msg, "secret");
+	(void)json_object_del(msg, "pairs");
+	changes = ha_time_reached(remote->change_at, now) &&
+		  (site->cluster_uuid ? site_address_changed(site, msg) : add_encrypted_secret(api, site, msg));
 	if (changes)
-		heard->change_at = ha_time_add(now, CHANGE_US); /* it cannot keep us busy */
-	active_heard(api, site, parameters);
-	i = site_caller(api, call, "site-"); /* another configuration may have begun by that */
+		remote->change_at = ha_time_add(now, UPDATE_INTERVAL_MIN_US); /* it cannot keep us busy */
+	site_role_on_message(api, site, parameters);
+	i = site_identify_caller(api, call, "site-"); /* another configuration may have begun by that */
 	if (i >= 0)
-		ctl_reply_checked(call, greet(api, &api->host->config->sites[i]));
+		api_reply_or_oom(call, build_site_status_message(api, &api->ctx->config->sites[i]));
 	if (changes)
-		manager_order(api->manager, "site-update", id, json_incref(said));
-	json_decref(said);
+		manager_start_job(api->manager, "site-update", id, json_incref(msg));
+	json_decref(msg);
 }

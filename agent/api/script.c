@@ -9,19 +9,19 @@
 #include <stdio.h>
 #include <string.h>
 
-const char *script_refusal_to_string(int code)
+const char *script_error_to_string(int code)
 {
-	switch ((enum script_refusal)code) {
-	case SCRIPT_REFUSAL_MISSING:
+	switch ((enum script_error)code) {
+	case SCRIPT_ERROR_MISSING:
 		return "there is no such script in the script directory of that node";
-	case SCRIPT_REFUSAL_UNSAFE:
+	case SCRIPT_ERROR_UNSAFE:
 		return "it must be a regular file, owned by root and writable only by root";
-	case SCRIPT_REFUSAL_FOLDER:
+	case SCRIPT_ERROR_DIRECTORY:
 		return "the script directory of that node can be changed by others than root. The "
 		       "journal of the node has the command that repairs this";
-	case SCRIPT_REFUSAL_LOG:
+	case SCRIPT_ERROR_LOG:
 		return "the log file cannot be opened";
-	case SCRIPT_REFUSAL_EXEC:
+	case SCRIPT_ERROR_EXEC:
 		return "cannot be executed";
 	default:
 		return NULL;
@@ -30,36 +30,36 @@ const char *script_refusal_to_string(int code)
 
 /* ---- the end ---- */
 
-static int exit_code(const struct proc_end *end)
+static int shell_exit_code(const struct proc_result *end)
 {
-	if (end->how == PROC_EXITED)
+	if (end->outcome == PROC_EXITED)
 		return end->code;
-	return end->how == PROC_SIGNALLED ? 128 + end->code : 255;
+	return end->outcome == PROC_SIGNALLED ? 128 + end->code : 255;
 }
 
-static void script_done(uint32_t job, const struct proc_end *end, void *userdata)
+static void on_script_exit(uint32_t job, const struct proc_result *end, void *userdata)
 {
 	struct api *api = userdata;
 	struct script *s = api->scripts;
-	int code = exit_code(end);
+	int code = shell_exit_code(end);
 
 	while (s->job != job)
 		s++;
-	if (end->cut)
+	if (end->aborted)
 		log_warning("script %s took too long and was killed", s->name);
-	host_say(api->host, EVENT_SCRIPT_ENDED, (uint64_t)code, end->took_us, s->name);
-	if (s->call && script_refusal_to_string(code))
-		ctl_refuse(s->call, "not-run", "script %s: %s", s->name,
-			   script_refusal_to_string(code));
+	context_log_event(api->ctx, EVENT_SCRIPT_ENDED, (uint64_t)code, end->elapsed_us, s->name);
+	if (s->call && script_error_to_string(code))
+		api_reject_call(s->call, "not-run", "script %s: %s", s->name,
+			   script_error_to_string(code));
 	else if (s->call)
-		ctl_reply_checked(s->call,
+		api_reply_or_oom(s->call,
 				  json_pack("{s:i, s:b, s:I, s:o}", "exit_code", code, "timed_out",
-					    end->cut, "took_us", (json_int_t)end->took_us, "text",
-					    status_text(end->text)));
+					    end->aborted, "took_us", (json_int_t)end->elapsed_us, "text",
+					    status_string_to_json(end->text)));
 	*s = (struct script){0};
 }
 
-bool scripts_gone(struct api *api, const struct ctl_call *call)
+bool script_drop_call(struct api *api, const struct varlink_call *call)
 {
 	for (size_t i = 0; i < SCRIPTS_MAX; i++)
 		if (api->scripts[i].job && api->scripts[i].call == call) {
@@ -78,86 +78,86 @@ struct script_call {
 };
 
 /* False: a parameter is invalid, and the call has been answered. */
-static bool read_call(struct ctl_call *call, json_t *parameters, struct script_call *ret)
+static bool parse_script_params(struct varlink_call *call, json_t *parameters, struct script_call *ret)
 {
 	const json_t *log = json_object_get(parameters, "log");
 
 	ret->name = json_string_value(json_object_get(parameters, "script"));
 	ret->log = json_string_value(log);
-	ret->by_root = ctl_call_access(call) == CTL_ACCESS_ADMIN;
-	if (!ctl_get_number(call, parameters, "timeout_s", SCRIPT_TIMEOUT_S, &ret->timeout_s))
+	ret->by_root = varlink_call_access(call) == VARLINK_ACCESS_ADMIN;
+	if (!api_get_number_param(call, parameters, "timeout_s", SCRIPT_TIMEOUT_S, &ret->timeout_s))
 		return false;
 	if (!ret->name || !script_name_valid(ret->name))
-		ctl_reply_invalid(call, "script");
+		varlink_reply_invalid_param(call, "script");
 	else if (log && !json_is_null(log) &&
 		 (!ret->log || ret->log[0] != '/' || strlen(ret->log) >= PATH_MAX))
-		ctl_reply_invalid(call, "log");
+		varlink_reply_invalid_param(call, "log");
 	else if (ret->timeout_s < 1 || ret->timeout_s > SCRIPT_TIMEOUT_MAX_S)
-		ctl_reply_invalid(call, "timeout_s");
+		varlink_reply_invalid_param(call, "timeout_s");
 	else
 		return true;
 	return false;
 }
 
-static int start(struct api *api, const struct script_call *asked, uint64_t limit_us)
+static int spawn_script(struct api *api, const struct script_call *params, uint64_t limit_us)
 {
-	const char *rights = asked->by_root ? SCRIPT_LOG_ROOT : SCRIPT_LOG_NOBODY;
+	const char *log_user = params->by_root ? SCRIPT_LOG_ROOT : SCRIPT_LOG_NOBODY;
 	char path[] = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 	char *argv[] = {(char[]){PROC_SELF},
 			(char[]){"--script"},
-			api->host->config->script_directory,
-			(char *)asked->name,
-			asked->log ? (char *)rights : NULL,
-			(char *)asked->log,
+			api->ctx->config->script_directory,
+			(char *)params->name,
+			params->log ? (char *)log_user : NULL,
+			(char *)params->log,
 			NULL};
 	char *env[] = {path, NULL};
 	const struct proc_program program = {
-		.name = asked->name, .argv = argv, .env = env, .limit_us = limit_us};
+		.name = params->name, .argv = argv, .env = env, .timeout_us = limit_us};
 
-	return proc_job_run(api->host->jobs, &program, script_done, api);
+	return proc_job_start(api->ctx->jobs, &program, on_script_exit, api);
 }
 
-static struct script *find_place(struct api *api, const char *name, bool *ret_same)
+static struct script *find_free_script_slot(struct api *api, const char *name, bool *ret_same)
 {
-	struct script *place = NULL;
+	struct script *slot = NULL;
 
 	*ret_same = false;
 	for (size_t i = 0; i < SCRIPTS_MAX; i++) {
 		struct script *s = &api->scripts[i];
 
 		if (!s->job)
-			place = s;
+			slot = s;
 		else if (strcmp(s->name, name) == 0)
 			*ret_same = true;
 	}
-	return place;
+	return slot;
 }
 
-void ctl_script_run(struct ctl_call *call, json_t *parameters, void *userdata)
+void method_script_run(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
-	struct script_call asked;
+	struct script_call params;
 	struct script *s;
 	uint64_t limit_us;
 	bool same;
 	int r;
 
-	if (!read_call(call, parameters, &asked))
+	if (!parse_script_params(call, parameters, &params))
 		return;
-	s = find_place(api, asked.name, &same);
+	s = find_free_script_slot(api, params.name, &same);
 	if (same || !s) {
-		ctl_refuse(call, "busy", "script %s: %s", asked.name,
+		api_reject_call(call, "busy", "script %s: %s", params.name,
 			   same ? "already running on this node"
 				: "too many scripts are running already");
 		return;
 	}
-	limit_us = asked.timeout_s * USEC_PER_SEC;
-	r = start(api, &asked, limit_us);
+	limit_us = params.timeout_s * USEC_PER_SEC;
+	r = spawn_script(api, &params, limit_us);
 	if (r < 0) {
-		ctl_refuse(call, "not-run", "script %s: %s", asked.name, strerror(-r));
+		api_reject_call(call, "not-run", "script %s: %s", params.name, strerror(-r));
 		return;
 	}
 	*s = (struct script){.job = (uint32_t)r, .call = call};
-	(void)snprintf(s->name, sizeof s->name, "%s", asked.name);
-	host_say(api->host, EVENT_SCRIPT_STARTED, ctl_call_uid(call), limit_us, s->name);
+	(void)snprintf(s->name, sizeof s->name, "%s", params.name);
+	context_log_event(api->ctx, EVENT_SCRIPT_STARTED, varlink_call_uid(call), limit_us, s->name);
 }

@@ -17,18 +17,18 @@
 #define SCRIPT_TIMEOUT_MAX_S 86400
 
 /* Exit codes of `holdfastd --script` itself: the script was not run. */
-enum script_refusal {
-	SCRIPT_REFUSAL_MISSING = 200, /* no such file in the directory */
-	SCRIPT_REFUSAL_UNSAFE,	      /* not a regular file of root that only root may write */
-	SCRIPT_REFUSAL_LOG,	      /* the log file cannot be opened */
-	SCRIPT_REFUSAL_EXEC,	      /* it cannot be executed */
-	SCRIPT_REFUSAL_FOLDER,	      /* others than root can change what is in the directory */
+enum script_error {
+	SCRIPT_ERROR_MISSING = 200, /* no such file in the directory */
+	SCRIPT_ERROR_UNSAFE,	      /* not a regular file of root that only root may write */
+	SCRIPT_ERROR_LOG,	      /* the log file cannot be opened */
+	SCRIPT_ERROR_EXEC,	      /* it cannot be executed */
+	SCRIPT_ERROR_DIRECTORY,	      /* others than root can change what is in the directory */
 };
 
 /* The method ScriptRun. */
-void ctl_script_run(struct ctl_call *call, json_t *parameters, void *userdata);
+void method_script_run(struct varlink_call *call, json_t *parameters, void *userdata);
 /* The client has gone: the script goes on. True if `call` was one of these. */
-bool scripts_gone(struct api *api, const struct ctl_call *call);
+bool script_drop_call(struct api *api, const struct varlink_call *call);
 
 /* A plain file name: letters, digits, '.', '_' and '-', and no '.' in front. */
 static inline bool script_name_valid(const char *name)
@@ -40,7 +40,7 @@ static inline bool script_name_valid(const char *name)
 	return n > 0 && n <= SCRIPT_NAME_MAX && name[0] != '.' && strspn(name, allowed) == n;
 }
 
-const char *script_refusal_to_string(int code); /* NULL: it is none */
+const char *script_error_to_string(int code); /* NULL: it is none */
 
 /*
  * `holdfastd --script DIRECTORY NAME [RIGHTS LOG]`; argv[0] is "--script". Returns only if it

@@ -23,16 +23,16 @@ static int open_script(const char *directory, const char *name)
 {
 	const struct open_how how = {.flags = O_RDONLY,
 				     .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS};
-	_cleanup_close_ int folder = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	_cleanup_close_ int dir_fd = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	long fd;
 
-	if (folder < 0)
+	if (dir_fd < 0)
 		return -errno;
-	fd = syscall(SYS_openat2, folder, name, &how, sizeof how);
+	fd = syscall(SYS_openat2, dir_fd, name, &how, sizeof how);
 	return fd < 0 ? -errno : (int)fd;
 }
 
-static bool is_safe(int fd)
+static bool is_writable_only_by_root(int fd)
 {
 	struct stat st;
 
@@ -45,14 +45,14 @@ static bool is_safe(int fd)
 #define NOBODY 65534
 
 /* The effective ids of the process, as opposed to those that it can take back. */
-struct rights {
+struct effective_ids {
 	uid_t uid;
 	gid_t gid;
 	int n_groups;
 	gid_t *groups;
 };
 
-static int read_rights(struct rights *ret)
+static int get_credentials(struct effective_ids *ret)
 {
 	int n = getgroups(0, NULL);
 	gid_t *groups = n < 0 ? NULL : calloc((size_t)n + 1, sizeof *groups);
@@ -61,19 +61,19 @@ static int read_rights(struct rights *ret)
 		free(groups);
 		return -EPERM;
 	}
-	*ret = (struct rights){geteuid(), getegid(), n, groups};
+	*ret = (struct effective_ids){geteuid(), getegid(), n, groups};
 	return 0;
 }
 
-static int take_rights(const struct rights *rights)
+static int set_credentials(const struct effective_ids *creds)
 {
-	if (seteuid(0) < 0 || setgroups((size_t)rights->n_groups, rights->groups) < 0 ||
-	    setegid(rights->gid) < 0 || seteuid(rights->uid) < 0)
+	if (seteuid(0) < 0 || setgroups((size_t)creds->n_groups, creds->groups) < 0 ||
+	    setegid(creds->gid) < 0 || seteuid(creds->uid) < 0)
 		return -errno;
 	return 0;
 }
 
-static int open_file(const char *path)
+static int open_for_append(const char *path)
 {
 	const struct open_how how = {.flags = O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW |
 					      O_NONBLOCK | O_CLOEXEC,
@@ -87,19 +87,19 @@ static int open_file(const char *path)
 /* The process is no use any more if this fails: it may be neither root nor nobody. */
 static int open_as_nobody(const char *path)
 {
-	const struct rights nobody = {.uid = NOBODY, .gid = NOBODY};
-	struct rights own;
+	const struct effective_ids nobody = {.uid = NOBODY, .gid = NOBODY};
+	struct effective_ids saved;
 	int fd, r;
 
 	if (prctl(PR_GET_SECUREBITS) & SECBIT_NO_SETUID_FIXUP)
 		return -EPERM; /* another user would keep root's capabilities */
-	r = read_rights(&own);
+	r = get_credentials(&saved);
 	if (r < 0)
 		return r;
-	r = take_rights(&nobody);
-	fd = r < 0 ? r : open_file(path);
-	r = take_rights(&own);
-	free(own.groups);
+	r = set_credentials(&nobody);
+	fd = r < 0 ? r : open_for_append(path);
+	r = set_credentials(&saved);
+	free(saved.groups);
 	if (r < 0 && fd >= 0)
 		(void)close(fd);
 	return r < 0 ? r : fd;
@@ -109,7 +109,7 @@ static int open_as_nobody(const char *path)
  * What root writes there must be a file made for it: not one that others may write too, nor a
  * second name of something else, nor a switch of the kernel, whose file systems have no blocks.
  */
-static bool is_own_file(int fd, const struct stat *st)
+static bool is_private_log_file(int fd, const struct stat *st)
 {
 	struct statfs fs;
 
@@ -117,16 +117,16 @@ static bool is_own_file(int fd, const struct stat *st)
 	       fs.f_blocks > 0;
 }
 
-static int open_log(const char *path, bool by_root)
+static int redirect_output_to_log(const char *path, bool by_root)
 {
-	_cleanup_close_ int fd = by_root ? open_file(path) : open_as_nobody(path);
+	_cleanup_close_ int fd = by_root ? open_for_append(path) : open_as_nobody(path);
 	struct stat st;
 
 	if (fd < 0)
 		return fd;
 	if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
 		return -EINVAL;
-	if (!by_root && !is_own_file(fd, &st))
+	if (!by_root && !is_private_log_file(fd, &st))
 		return -EPERM;
 	if (dup2(fd, STDOUT_FILENO) < 0 || dup2(fd, STDERR_FILENO) < 0)
 		return -errno;
@@ -135,36 +135,36 @@ static int open_log(const char *path, bool by_root)
 
 int script_main(int argc, char **argv)
 {
-	char path[32], why[SECRET_WHY];
+	char path[32], errmsg[SECRET_ERRMSG_SIZE];
 	int fd, r;
 
 	if ((argc != 3 && argc != 5) || !script_name_valid(argv[2]))
 		return EX_USAGE;
-	if (secret_folder_check(argv[1], why) == -EINVAL) {
-		log_err("%s", why);
-		return SCRIPT_REFUSAL_FOLDER;
+	if (secret_check_dir_perms(argv[1], errmsg) == -EINVAL) {
+		log_err("%s", errmsg);
+		return SCRIPT_ERROR_DIRECTORY;
 	}
 	fd = open_script(argv[1], argv[2]);
 	if (fd < 0) {
 		log_err("%s/%s: %s", argv[1], argv[2], strerror(-fd));
-		return fd == -ENOENT ? SCRIPT_REFUSAL_MISSING : SCRIPT_REFUSAL_UNSAFE;
+		return fd == -ENOENT ? SCRIPT_ERROR_MISSING : SCRIPT_ERROR_UNSAFE;
 	}
-	if (!is_safe(fd)) {
+	if (!is_writable_only_by_root(fd)) {
 		log_err("%s/%s must be a regular file, owned by root and writable only by root",
 			argv[1], argv[2]);
-		return SCRIPT_REFUSAL_UNSAFE;
+		return SCRIPT_ERROR_UNSAFE;
 	}
-	r = argc == 5 ? open_log(argv[4], strcmp(argv[3], SCRIPT_LOG_ROOT) == 0) : 0;
+	r = argc == 5 ? redirect_output_to_log(argv[4], strcmp(argv[3], SCRIPT_LOG_ROOT) == 0) : 0;
 	if (r < 0) {
 		log_err("%s: %s", argv[4], strerror(-r));
-		return SCRIPT_REFUSAL_LOG;
+		return SCRIPT_ERROR_LOG;
 	}
 	/* By its descriptor: what was looked at is what is run. A script's reader needs it open,
 	 * and has only that for $0. */
 	if (setenv("HOLDFAST_SCRIPT", argv[2], true) < 0)
-		return SCRIPT_REFUSAL_EXEC;
+		return SCRIPT_ERROR_EXEC;
 	(void)snprintf(path, sizeof path, "/dev/fd/%d", fd);
 	(void)execv(path, (char *[]){argv[2], NULL});
 	log_err("%s/%s cannot be executed: %s", argv[1], argv[2], strerror(errno));
-	return SCRIPT_REFUSAL_EXEC;
+	return SCRIPT_ERROR_EXEC;
 }

@@ -10,56 +10,56 @@
 #include <string.h>
 
 /* -1: there is no such step. */
-static int find_step(const char *word)
+static int parse_volume_step_name(const char *name)
 {
-	for (size_t i = 0; i < sizeof step_words / sizeof *step_words; i++)
-		if (step_words[i] && strcmp(step_words[i], word) == 0)
+	for (size_t i = 0; i < sizeof volume_step_names / sizeof *volume_step_names; i++)
+		if (volume_step_names[i] && strcmp(volume_step_names[i], name) == 0)
 			return (int)i;
 	return -1;
 }
 
-static void on_step(void *userdata, bool good, const char *problem)
+static void on_volume_step_done(void *userdata, bool ok, const char *problem)
 {
-	struct ctl_call *call = userdata;
+	struct varlink_call *call = userdata;
 
-	if (good)
-		ctl_reply(call, NULL);
+	if (ok)
+		varlink_reply(call, NULL);
 	else
-		ctl_refuse(call, "failed", "%s", problem);
+		api_reject_call(call, "failed", "%s", problem);
 }
 
-void ctl_volume_step(struct ctl_call *call, json_t *parameters, void *userdata)
+void method_volume_step(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	const char *name = json_string_value(json_object_get(parameters, "name"));
 	const char *path = json_string_value(json_object_get(parameters, "path"));
-	struct volume_order order = {0};
+	struct volume_command command = {0};
 	struct api *api = userdata;
 	uint64_t id;
-	int what = find_step(field_string(parameters, "step")), r;
+	int step = parse_volume_step_name(field_get_string(parameters, "step")), r;
 
-	if (!ctl_get_number(call, parameters, "volume", 0, &id) ||
-	    !ctl_get_flag(call, parameters, "force", &order.force))
+	if (!api_get_number_param(call, parameters, "volume", 0, &id) ||
+	    !api_get_flag_param(call, parameters, "force", &command.force))
 		return;
-	if (what < 0 || (name && parse_name(name) < 0) ||
-	    (path && strlen(path) >= sizeof order.path)) {
-		ctl_reply_invalid(call, what < 0		       ? "step"
-					: name && parse_name(name) < 0 ? "name"
+	if (step < 0 || (name && parse_object_name(name) < 0) ||
+	    (path && strlen(path) >= sizeof command.path)) {
+		varlink_reply_invalid_param(call, step < 0		       ? "step"
+					: name && parse_object_name(name) < 0 ? "name"
 								       : "path");
 		return;
 	}
-	if (what == VOLUME_SNAPSHOT &&
-	    volumes_snapshot(api->volumes, (uint32_t)id, VOLUME_SNAPSHOTS_MAX - 1)) {
-		ctl_refuse(call, "too-long", "it has %d snapshots already. Delete one first",
+	if (step == VOLUME_SNAPSHOT &&
+	    volumes_get_snapshot(api->volumes, (uint32_t)id, VOLUME_SNAPSHOTS_MAX - 1)) {
+		api_reject_call(call, "too-long", "it has %d snapshots already. Delete one first",
 			   VOLUME_SNAPSHOTS_MAX);
 		return;
 	}
-	order.what = (uint8_t)what;
-	order.id = (uint32_t)id;
-	(void)snprintf(order.name, sizeof order.name, "%s", name ? name : "");
-	(void)snprintf(order.path, sizeof order.path, "%s", path ? path : "");
-	r = volumes_order(api->volumes, &order, on_step, call);
+	command.type = (uint8_t)step;
+	command.id = (uint32_t)id;
+	(void)snprintf(command.name, sizeof command.name, "%s", name ? name : "");
+	(void)snprintf(command.path, sizeof command.path, "%s", path ? path : "");
+	r = volumes_send_command(api->volumes, &command, on_volume_step_done, call);
 	if (r < 0)
-		ctl_refuse(call, "failed", "%s",
-			   *volumes_problem(api->volumes) ? volumes_problem(api->volumes)
+		api_reject_call(call, "failed", "%s",
+			   *volumes_helper_error(api->volumes) ? volumes_helper_error(api->volumes)
 							  : strerror(-r));
 }

@@ -8,22 +8,22 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TURN_US (200 * USEC_PER_MSEC) /* between two nodes that check a newly heard one */
+#define NODE_STAGGER_US (200 * USEC_PER_MSEC) /* between two nodes that check a newly heard one */
 
 /* ---- the table ---- */
 
-static size_t count(const struct config *config)
+static size_t count_fence_devices(const struct config *config)
 {
 	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
 	size_t n = 0;
 
 	for (uint8_t t = 0; t < config->n_nodes; t++)
 		for (uint8_t l = 0; l < config->nodes[t].n_fence_levels; l++)
-			n += config_fence_outlets(config, &config->nodes[t].fence[l], outlets);
+			n += config_list_fence_outlets(config, &config->nodes[t].fence[l], outlets);
 	return n;
 }
 
-static void carry_over(const struct fencing *fencing, struct fence_device *to)
+static void copy_previous_device_state(const struct fencing *fencing, struct fence_device *to)
 {
 	for (size_t i = 0; i < fencing->n_devices; i++) {
 		const struct fence_device *from = &fencing->devices[i];
@@ -39,7 +39,7 @@ static void carry_over(const struct fencing *fencing, struct fence_device *to)
 	}
 }
 
-static void fill(const struct config *config, const struct fencing *fencing,
+static void fill_device_table(const struct config *config, const struct fencing *fencing,
 		 struct fence_device *devices)
 {
 	size_t n = 0;
@@ -48,7 +48,7 @@ static void fill(const struct config *config, const struct fencing *fencing,
 		for (uint8_t l = 0; l < config->nodes[t].n_fence_levels; l++) {
 			struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
 			uint8_t n_outlets =
-				config_fence_outlets(config, &config->nodes[t].fence[l], outlets);
+				config_list_fence_outlets(config, &config->nodes[t].fence[l], outlets);
 
 			for (uint8_t i = 0; i < n_outlets; i++) {
 				struct fence_device *d = &devices[n++];
@@ -61,7 +61,7 @@ static void fill(const struct config *config, const struct fencing *fencing,
 					       outlets[i].device->name);
 				(void)snprintf(d->plug, sizeof d->plug, "%.*s",
 					       (int)sizeof d->plug - 1, outlets[i].plug);
-				carry_over(fencing, d);
+				copy_previous_device_state(fencing, d);
 				d->verification = fencing->targets[t].levels[l].evidence.device[i];
 			}
 		}
@@ -69,8 +69,8 @@ static void fill(const struct config *config, const struct fencing *fencing,
 
 int fence_devices_rebuild(struct fencing *fencing)
 {
-	const struct config *config = fencing->host->config;
-	size_t n = count(config);
+	const struct config *config = fencing->ctx->config;
+	size_t n = count_fence_devices(config);
 	struct fence_device *devices = calloc(n + 1, sizeof *devices);
 
 	if (!devices) { /* without the table nothing can be verified, so nothing is trusted */
@@ -78,7 +78,7 @@ int fence_devices_rebuild(struct fencing *fencing)
 		fencing->n_devices = 0;
 		return -ENOMEM;
 	}
-	fill(config, fencing, devices);
+	fill_device_table(config, fencing, devices);
 	free(fencing->devices);
 	fencing->devices = devices;
 	fencing->n_devices = n;
@@ -97,7 +97,7 @@ struct fence_device *fence_device_at(const struct fencing *fencing, uint8_t targ
 
 /* ---- results ---- */
 
-enum fence_verification fence_level_grade(const struct fencing *fencing, uint8_t target,
+enum fence_verification fence_level_verification(const struct fencing *fencing, uint8_t target,
 					  uint8_t level)
 {
 	return fence_evidence_grade(&fencing->targets[target].levels[level].evidence);
@@ -107,14 +107,14 @@ uint8_t fence_unverified_levels(const struct fencing *fencing, uint8_t target)
 {
 	unsigned int mask = 0;
 
-	for (uint8_t l = 0; l < fencing->host->config->nodes[target].n_fence_levels; l++)
-		if (!fence_is_trusted(fence_level_grade(fencing, target, l)))
+	for (uint8_t l = 0; l < fencing->ctx->config->nodes[target].n_fence_levels; l++)
+		if (!fence_verification_is_trusted(fence_level_verification(fencing, target, l)))
 			mask |= 1U << l;
 	return (uint8_t)mask;
 }
 
 /* The device's steps in this run: error if one is not ok, or if there is none. */
-static void judge_device(const struct fence_job *job, struct fence_device *d)
+static void evaluate_device_steps(const struct fence_job *job, struct fence_device *d)
 {
 	bool seen = false, ok = true;
 
@@ -134,20 +134,20 @@ static void judge_device(const struct fence_job *job, struct fence_device *d)
 	if (!seen)
 		(void)snprintf(d->text, sizeof d->text, "%s", job->end.text);
 	d->state =
-		seen && ok && (job->end.ok || !job->cut) ? FENCE_DEVICE_NORMAL : FENCE_DEVICE_ERROR;
+		seen && ok && (job->end.ok || !job->aborted) ? FENCE_DEVICE_NORMAL : FENCE_DEVICE_ERROR;
 	d->checked_wall_us = job->wall_us;
 }
 
-void fence_check_judge(struct fencing *fencing, const struct fence_job *job)
+void fence_devices_update_from_job(struct fencing *fencing, const struct fence_job *job)
 {
 	for (size_t i = 0; i < fencing->n_devices; i++)
 		if (fencing->devices[i].target == job->target &&
 		    fencing->devices[i].level == job->level)
-			judge_device(job, &fencing->devices[i]);
+			evaluate_device_steps(job, &fencing->devices[i]);
 }
 
 /* ERROR if any device of the level is; else UNKNOWN if any has not been checked. */
-static enum fence_device_state level_state(const struct fencing *fencing, uint8_t target,
+static enum fence_device_state level_device_state(const struct fencing *fencing, uint8_t target,
 					   uint8_t level)
 {
 	enum fence_device_state state = FENCE_DEVICE_NORMAL;
@@ -168,24 +168,24 @@ enum fence_check fence_check_result(const struct fencing *fencing, uint8_t targe
 	enum fence_check check = FENCE_CHECK_ERROR;
 	struct core_fence_info info;
 
-	core_fence_info(fencing->host->core, target, clock_boot(), &info);
+	core_get_fence_info(fencing->ctx->core, target, clock_boottime(), &info);
 	for (uint8_t l = 0; l < fencing->targets[target].n_levels; l++) {
-		enum fence_verification grade = fence_level_grade(fencing, target, l);
-		enum fence_device_state state = level_state(fencing, target, l);
+		enum fence_verification grade = fence_level_verification(fencing, target, l);
+		enum fence_device_state state = level_device_state(fencing, target, l);
 
-		if (state == FENCE_DEVICE_ERROR || fence_is_faulty(grade))
+		if (state == FENCE_DEVICE_ERROR || fence_verification_is_faulty(grade))
 			continue;
-		if (!fence_is_trusted(grade))
+		if (!fence_verification_is_trusted(grade))
 			check = FENCE_CHECK_UNKNOWN;
 		else if (state == FENCE_DEVICE_UNKNOWN) /* after a hot restart the core remembers */
-			return info.here.check;
+			return info.local.check;
 		else
 			return l == 0 ? FENCE_CHECK_NORMAL : FENCE_CHECK_DEGRADED;
 	}
 	return check;
 }
 
-static const char *first_problem(const struct fencing *fencing, uint8_t target,
+static const char *format_first_device_error(const struct fencing *fencing, uint8_t target,
 				 char text[EVENT_TEXT_SIZE])
 {
 	text[0] = '\0';
@@ -201,17 +201,17 @@ static const char *first_problem(const struct fencing *fencing, uint8_t target,
 	return text;
 }
 
-void fence_check_publish(struct fencing *fencing, uint8_t target)
+void fence_post_check_result(struct fencing *fencing, uint8_t target)
 {
 	struct core_event event = {.type = CORE_EVENT_FENCE_CHECK, .fence_check.target = target};
 	char text[EVENT_TEXT_SIZE];
 
-	if (target == fencing->host->self || !fencing->host->config->nodes[target].n_fence_levels)
+	if (target == fencing->ctx->self || !fencing->ctx->config->nodes[target].n_fence_levels)
 		return;
 	event.fence_check.check = (uint8_t)fence_check_result(fencing, target);
 	event.fence_check.unverified = fence_unverified_levels(fencing, target);
-	event.fence_check.text = first_problem(fencing, target, text);
-	fencing->host->post(fencing->host, &event);
+	event.fence_check.text = format_first_device_error(fencing, target, text);
+	fencing->ctx->post_event(fencing->ctx, &event);
 }
 
 /* ---- requests for a check or a report ---- */
@@ -225,12 +225,12 @@ static bool is_being_checked(const struct fencing *fencing, uint8_t target)
 }
 
 /* Nodes take turns, because a BMC has few sessions. */
-void fence_check_soon(struct fencing *fencing, uint8_t target)
+void fence_schedule_early_check(struct fencing *fencing, uint8_t target)
 {
-	uint8_t self = fencing->host->self;
-	ha_time at = ha_time_add(clock_boot(), (self > target ? self - 1U : self) * TURN_US);
+	uint8_t self = fencing->ctx->self;
+	ha_time at = ha_time_add(clock_boottime(), (self > target ? self - 1U : self) * NODE_STAGGER_US);
 
-	if (target == self || !fencing->targets[target].n_levels || !fencing->peers[target].heard)
+	if (target == self || !fencing->targets[target].n_levels || !fencing->peers[target].reachable)
 		return;
 	fencing->targets[target].retry_us = 0;
 	if (is_being_checked(fencing, target))
@@ -239,8 +239,8 @@ void fence_check_soon(struct fencing *fencing, uint8_t target)
 		fencing->check_at[target] = ha_time_min(fencing->check_at[target], at);
 }
 
-void fence_share_changed(struct fencing *fencing)
+void fence_schedule_report(struct fencing *fencing)
 {
-	fencing->share_at = clock_boot();
+	fencing->share_at = clock_boottime();
 	fencing->resend_us = FENCE_RESEND_FIRST_US;
 }

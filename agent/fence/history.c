@@ -6,13 +6,13 @@
 #include <string.h>
 
 static const char *const kind_names[] = {
-	[FENCE_JOB_CORE] = "cluster",	   [FENCE_JOB_HAND] = "operator",
+	[FENCE_JOB_CORE] = "cluster",	   [FENCE_JOB_MANUAL] = "operator",
 	[FENCE_JOB_SELF] = "final action", [FENCE_JOB_CHECK] = "check",
-	[FENCE_JOB_LOOK] = "cluster",	   [FENCE_JOB_POWER_TEST] = "operator",
+	[FENCE_JOB_POWER_PROBE] = "cluster",	   [FENCE_JOB_POWER_TEST] = "operator",
 };
 
 /* How long each device took to be off: its order and its readings. */
-static void note_off(struct fencing *fencing, const struct fence_job *job)
+static void record_power_off_times(struct fencing *fencing, const struct fence_job *job)
 {
 	for (size_t i = 0; i < fencing->n_devices; i++) {
 		struct fence_device *d = &fencing->devices[i];
@@ -34,20 +34,20 @@ void fence_history_add(struct fencing *fencing, const struct fence_job *job)
 {
 	struct fence_record *r = &fencing->records[fencing->head];
 
-	if (job->verb == FENCE_VERB_OFF && job->end.ok && !job->stale)
-		note_off(fencing, job);
+	if (job->action == FENCE_OP_OFF && job->end.ok && !job->stale)
+		record_power_off_times(fencing, job);
 	free(r->steps);
 	*r = (struct fence_record){
 		.wall_us = job->wall_us,
 		.by = kind_names[job->kind],
-		.verb = job->verb,
-		.uid = job->kind == FENCE_JOB_HAND || job->kind == FENCE_JOB_POWER_TEST
-			       ? job->order.uid
+		.action = job->action,
+		.uid = job->kind == FENCE_JOB_MANUAL || job->kind == FENCE_JOB_POWER_TEST
+			       ? job->request.uid
 			       : (uid_t)-1,
 		.steps = calloc(job->n_steps + 1, sizeof *r->steps),
 	};
 	(void)snprintf(r->target, sizeof r->target, "%s",
-		       names_node(fencing->host->config, job->target));
+		       config_node_name(fencing->ctx->config, job->target));
 	memcpy(r, &job->end, sizeof job->end);
 	r->level = job->level;
 	if (r->steps) {
@@ -59,18 +59,18 @@ void fence_history_add(struct fencing *fencing, const struct fence_job *job)
 		fencing->n_records++;
 }
 
-void fence_history_done(struct fencing *fencing)
+void fence_history_free(struct fencing *fencing)
 {
 	for (size_t i = 0; i < FENCE_HISTORY_MAX; i++)
 		free(fencing->records[i].steps);
 }
 
-const struct fence_device *fencing_device(const struct fencing *fencing, size_t i)
+const struct fence_device *fencing_get_device(const struct fencing *fencing, size_t i)
 {
 	return i < fencing->n_devices ? &fencing->devices[i] : NULL;
 }
 
-const struct fence_record *fencing_record(const struct fencing *fencing, size_t i)
+const struct fence_record *fencing_get_history_record(const struct fencing *fencing, size_t i)
 {
 	return i < fencing->n_records
 		       ? &fencing->records[(fencing->head + FENCE_HISTORY_MAX - 1 - i) %
@@ -83,6 +83,6 @@ void fence_job_add_step(struct fence_job *job, const struct fence_step *step)
 	if (job->n_steps == FENCE_JOB_STEPS_MAX) /* many readings: the newest in the place of one */
 		job->n_steps--;
 	job->steps[job->n_steps++] = *step;
-	if (job->order.step)
-		job->order.step(step, job->order.userdata);
+	if (job->request.step)
+		job->request.step(step, job->request.userdata);
 }

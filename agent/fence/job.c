@@ -15,17 +15,17 @@
 #include <string.h>
 #include <sys/epoll.h>
 
-#define SPARE_US     (2 * USEC_PER_SEC)	  /* for the process to say that its time is over */
-#define SETTLE_US    (20 * USEC_PER_MSEC) /* between looks for a heartbeat after a reading */
-#define READS_A_TURN 20			  /* more than a pipe holds */
+#define TIMEOUT_MARGIN_US     (2 * USEC_PER_SEC)	  /* for the process to say that its time is over */
+#define HEARTBEAT_POLL_US    (20 * USEC_PER_MSEC) /* between looks for a heartbeat after a reading */
+#define READS_MAX 20			  /* more than a pipe holds */
 
 /* ---- lines ---- */
 
-static void take_line(struct fence_job *job)
+static void parse_output_line(struct fence_job *job)
 {
 	struct fence_line line;
 
-	if (job->overlong || fence_line_parse(job->line, job->n_line, &line) < 0) {
+	if (job->overlong || fence_parse_result_line(job->line, job->n_line, &line) < 0) {
 		if (!job->bad_line)
 			log_warning("ignoring a line from the fencing process that cannot be read");
 		job->bad_line = true;
@@ -36,18 +36,18 @@ static void take_line(struct fence_job *job)
 		job->end.level = job->level;
 	} else {
 		line.step.level = job->level;
-		fence_verify_step(job, &line.step);
+		fence_verify_record_step(job, &line.step);
 		fence_job_add_step(job, &line.step);
 	}
 	job->n_line = 0;
 	job->overlong = false;
 }
 
-static void take_bytes(struct fence_job *job, const char *data, size_t n)
+static void split_output_into_lines(struct fence_job *job, const char *data, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
 		if (data[i] == '\n')
-			take_line(job);
+			parse_output_line(job);
 		else if (job->n_line < sizeof job->line)
 			job->line[job->n_line++] = data[i];
 		else
@@ -56,11 +56,11 @@ static void take_bytes(struct fence_job *job, const char *data, size_t n)
 }
 
 /* False: there is nothing more to come. */
-static bool read_some(struct fence_job *job)
+static bool read_job_output(struct fence_job *job)
 {
 	char data[4096];
 
-	for (int i = 0; i < READS_A_TURN; i++) {
+	for (int i = 0; i < READS_MAX; i++) {
 		ssize_t n = read(job->fd, data, sizeof data);
 
 		if (n < 0 && errno == EINTR)
@@ -69,12 +69,12 @@ static bool read_some(struct fence_job *job)
 			return errno == EAGAIN;
 		if (n == 0)
 			return false;
-		take_bytes(job, data, (size_t)n);
+		split_output_into_lines(job, data, (size_t)n);
 	}
 	return true;
 }
 
-static struct fence_job *find_fd(const struct fencing *fencing, int fd)
+static struct fence_job *find_job_by_fd(const struct fencing *fencing, int fd)
 {
 	for (struct fence_job *job = fencing->jobs; job; job = job->next)
 		if (job->fd == fd)
@@ -82,19 +82,19 @@ static struct fence_job *find_fd(const struct fencing *fencing, int fd)
 	return NULL;
 }
 
-static int on_lines(sd_event_source *source, int fd, uint32_t, void *userdata)
+static int on_job_output(sd_event_source *source, int fd, uint32_t, void *userdata)
 {
 	struct fencing *fencing = userdata;
-	struct fence_job *job = find_fd(fencing, fd);
+	struct fence_job *job = find_job_by_fd(fencing, fd);
 
-	if (!job || !read_some(job))
+	if (!job || !read_job_output(job))
 		(void)sd_event_source_set_enabled(source, SD_EVENT_OFF);
 	return 0;
 }
 
 /* ---- life ---- */
 
-static int watch_output(struct fencing *fencing, struct fence_job *job, int *ret_output)
+static int create_output_pipe(struct fencing *fencing, struct fence_job *job, int *ret_output)
 {
 	int fds[2], r;
 
@@ -104,48 +104,48 @@ static int watch_output(struct fencing *fencing, struct fence_job *job, int *ret
 	*ret_output = fds[1];
 	if (fcntl(job->fd, F_SETFL, O_NONBLOCK) < 0)
 		return -errno;
-	r = sd_event_add_io(fencing->host->event, &job->source, job->fd, EPOLLIN, on_lines,
+	r = sd_event_add_io(fencing->ctx->event, &job->source, job->fd, EPOLLIN, on_job_output,
 			    fencing);
 	if (r >= 0)
 		r = sd_event_source_set_priority(job->source, AGENT_PRIORITY_STREAM);
 	return r < 0 ? r : 0;
 }
 
-static void job_done(uint32_t number, const struct proc_end *end, void *userdata);
+static void on_fence_process_exit(uint32_t number, const struct proc_result *end, void *userdata);
 
-static int run(struct fencing *fencing, struct fence_job *job)
+static int spawn_fence_process(struct fencing *fencing, struct fence_job *job)
 {
 	_cleanup_close_ int memory = -1, output = -1;
-	const struct node_config *nodes = fencing->host->config->nodes;
+	const struct node_config *nodes = fencing->ctx->config->nodes;
 	char level[8];
 	char *argv[] = {(char[]){PROC_SELF},
 			(char[]){"--fence"},
 			(char[]){"--config"},
 			(char[]){"/dev/stdin"},
 			(char[]){"--node"},
-			(char *)(uintptr_t)nodes[fencing->host->self].name,
+			(char *)(uintptr_t)nodes[fencing->ctx->self].name,
 			(char *)(uintptr_t)nodes[job->target].name,
 			level,
-			(char *)(uintptr_t)fence_verb_to_string(job->verb),
+			(char *)(uintptr_t)fence_op_to_string(job->action),
 			NULL};
 	struct proc_program program = {
 		.name = "fence",
 		.argv = argv,
-		.limit_us = SPARE_US + fence_verb_limit_us(fencing->host->config, job->target,
-							   job->level, job->verb)};
+		.timeout_us = TIMEOUT_MARGIN_US + fence_op_timeout_us(fencing->ctx->config, job->target,
+							   job->level, job->action)};
 	int r;
 
 	(void)snprintf(level, sizeof level, "%u", job->level + 1U);
 	memory =
-		file_in_memory("holdfast-config", fencing->host->text, strlen(fencing->host->text));
+		file_create_memfd("holdfast-config", fencing->ctx->config_text, strlen(fencing->ctx->config_text));
 	if (memory < 0)
 		return memory;
-	r = watch_output(fencing, job, &output);
+	r = create_output_pipe(fencing, job, &output);
 	if (r < 0)
 		return r;
 	program.input = memory;
 	program.output = output;
-	r = proc_job_run(fencing->host->jobs, &program, job_done, fencing);
+	r = proc_job_start(fencing->ctx->jobs, &program, on_fence_process_exit, fencing);
 	if (r >= 0)
 		job->number = (uint32_t)r;
 	return r;
@@ -175,20 +175,20 @@ int fence_job_start(struct fencing *fencing, const struct fence_job *from)
 		return -ENOMEM;
 	*job = *from;
 	job->fd = -1;
-	job->heard_incarnation =
-		fence_peer_is_heard(fencing, job->target, &info) ? info.incarnation : 0;
-	job->started = clock_boot();
+	job->reachable_incarnation =
+		fence_peer_is_reachable(fencing, job->target, &info) ? info.incarnation : 0;
+	job->started = clock_boottime();
 	job->wall_us = clock_wall_us();
 	job->end = (struct fence_end){.level = job->level};
 	job->next = fencing->jobs;
 	fencing->jobs = job;
-	r = run(fencing, job);
+	r = spawn_fence_process(fencing, job);
 	if (r < 0)
 		fence_job_free(fencing, job);
 	return r;
 }
 
-struct fence_job *fence_job_find(const struct fencing *fencing, uint8_t target)
+struct fence_job *fence_job_find_by_target(const struct fencing *fencing, uint8_t target)
 {
 	for (struct fence_job *job = fencing->jobs; job; job = job->next)
 		if (job->target == target && job->kind != FENCE_JOB_CHECK)
@@ -196,7 +196,7 @@ struct fence_job *fence_job_find(const struct fencing *fencing, uint8_t target)
 	return NULL;
 }
 
-bool fence_job_find_order(const struct fencing *fencing)
+bool fence_job_any_non_check(const struct fencing *fencing)
 {
 	for (const struct fence_job *job = fencing->jobs; job; job = job->next)
 		if (job->kind != FENCE_JOB_CHECK)
@@ -205,20 +205,20 @@ bool fence_job_find_order(const struct fencing *fencing)
 }
 
 /* Completes the job's `end` by how its process ended: a success needs its word and a good exit. */
-static void complete(struct fence_job *job, const struct proc_end *how)
+static void apply_exit_status(struct fence_job *job, const struct proc_result *how)
 {
 	struct fence_end *end = &job->end;
 
-	job->cut = how->cut;
-	end->took_us = how->took_us;
-	if (proc_is_good(how) && job->has_end && end->ok &&
-	    job->confirmed == (job->verb == FENCE_VERB_OFF))
+	job->aborted = how->aborted;
+	end->took_us = how->elapsed_us;
+	if (proc_succeeded(how) && job->has_end && end->ok &&
+	    job->confirmed == (job->action == FENCE_OP_OFF))
 		return;
 	end->ok = false;
 	job->confirmed = false;
-	if (job->verb == FENCE_VERB_OFF)
+	if (job->action == FENCE_OP_OFF)
 		end->power = FENCE_READ_UNKNOWN;
-	if (how->cut)
+	if (how->aborted)
 		(void)snprintf(end->text, sizeof end->text, "took too long, or was stopped");
 	else if (!job->has_end || !end->text[0])
 		(void)snprintf(end->text, sizeof end->text, "the fencing process failed: %s",
@@ -226,38 +226,38 @@ static void complete(struct fence_job *job, const struct proc_end *how)
 }
 
 /* False: the job still waits. Otherwise it is freed. */
-static bool settle(struct fencing *fencing, struct fence_job *job, ha_time now)
+static bool try_complete_job(struct fencing *fencing, struct fence_job *job, ha_time now)
 {
-	if (fence_verify_waits(fencing, job, now)) {
-		fencing->settle_at = ha_time_add(now, SETTLE_US);
+	if (fence_verify_must_wait(fencing, job, now)) {
+		fencing->settle_at = ha_time_add(now, HEARTBEAT_POLL_US);
 		return false;
 	}
-	fence_verify_ended(fencing, job);
+	fence_verify_evaluate_job(fencing, job);
 	fencing->job_ended(fencing, job, job->result);
 	fence_job_free(fencing, job);
 	return true;
 }
 
-void fence_job_settle(struct fencing *fencing, ha_time now)
+void fence_job_complete_finished(struct fencing *fencing, ha_time now)
 {
 	struct fence_job *job = fencing->jobs;
 
 	fencing->settle_at = HA_TIME_NEVER;
 	while (job) /* the end of a job may change the list */
-		job = job->finished.us && settle(fencing, job, now) ? fencing->jobs : job->next;
+		job = job->finished.us && try_complete_job(fencing, job, now) ? fencing->jobs : job->next;
 }
 
-static void job_done(uint32_t number, const struct proc_end *end, void *userdata)
+static void on_fence_process_exit(uint32_t number, const struct proc_result *end, void *userdata)
 {
 	struct fencing *fencing = userdata;
 	struct fence_job *job = fencing->jobs;
 
 	while (job->number != number || job->finished.us)
 		job = job->next;
-	(void)read_some(job); /* all that it wrote is there; more than this is no answer */
-	complete(job, end);
-	job->finished = clock_boot();
-	job->result = resource_result_of(end);
-	(void)settle(fencing, job, job->finished);
-	fencing->host->turn(fencing->host);
+	(void)read_job_output(job); /* all that it wrote is there; more than this is no answer */
+	apply_exit_status(job, end);
+	job->finished = clock_boottime();
+	job->result = resource_result_from_exit(end);
+	(void)try_complete_job(fencing, job, job->finished);
+	fencing->ctx->run_iteration(fencing->ctx);
 }

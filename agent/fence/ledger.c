@@ -8,7 +8,7 @@
 
 #define LEDGER_MAGIC "HFfence1"
 #define LEDGER_BYTES ((FENCE_LEDGER_SIZE - 2) / 2)
-#define REPORT_HEAD  10 /* bytes before the part that the digest covers */
+#define REPORT_HEADER_SIZE  10 /* bytes before the part that the digest covers */
 
 /* ---- fingerprints ---- */
 
@@ -18,7 +18,7 @@ static uint64_t hash_text(uint64_t hash, const char *text)
 }
 
 /* The sum does not depend on the order in which the file lists the entries. */
-static uint64_t hash_set(uint64_t hash, char *const *entries)
+static uint64_t hash_unordered_strings(uint64_t hash, char *const *entries)
 {
 	uint64_t sum = 0;
 
@@ -31,7 +31,7 @@ static uint64_t hash_set(uint64_t hash, char *const *entries)
 uint64_t fence_level_fingerprint(const struct config *config, uint8_t target, uint8_t level)
 {
 	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
-	uint8_t n = config_fence_outlets(config, &config->nodes[target].fence[level], outlets);
+	uint8_t n = config_list_fence_outlets(config, &config->nodes[target].fence[level], outlets);
 	uint64_t hash = hash_text(HASH64_INIT, config->nodes[target].name);
 
 	for (uint8_t i = 0; i < n; i++) {
@@ -39,7 +39,7 @@ uint64_t fence_level_fingerprint(const struct config *config, uint8_t target, ui
 
 		hash = hash_text(hash_text(hash, device->agent), outlets[i].plug);
 		hash = hash64_u64(hash64_u64(hash, device->cuts), device->check_identity);
-		hash = hash_set(hash_set(hash, device->parameters), device->secrets);
+		hash = hash_unordered_strings(hash_unordered_strings(hash, device->parameters), device->secrets);
 	}
 	return hash;
 }
@@ -47,46 +47,46 @@ uint64_t fence_level_fingerprint(const struct config *config, uint8_t target, ui
 /* ---- the ledger ---- */
 
 /* A count that is too large makes a reader bad, and counts as 0. */
-static size_t bounded(struct codec *c, size_t n, size_t most)
+static size_t check_count_limit(struct codec *c, size_t n, size_t max)
 {
-	codec_check(c, n <= most);
-	return n <= most ? n : 0;
+	codec_validate(c, n <= max);
+	return n <= max ? n : 0;
 }
 
-static void code_identity(struct codec *c, struct fence_identity *identity)
+static void serialize_identity(struct codec *c, struct fence_identity *identity)
 {
 	codec_bytes(c, identity->uuid, sizeof identity->uuid);
 	codec_u64(c, &identity->serials[0]);
 	codec_u64(c, &identity->serials[1]);
 }
 
-static void code_evidence(struct codec *c, struct fence_evidence *evidence)
+static void serialize_evidence(struct codec *c, struct fence_evidence *evidence)
 {
 	codec_u32(c, &evidence->test_number);
 	codec_u8(c, &evidence->test);
-	codec_check(c, evidence->test <= FENCE_TEST_NOT_PASSED);
+	codec_validate(c, evidence->test <= FENCE_TEST_NOT_PASSED);
 	codec_u8(c, &evidence->n_devices);
-	for (size_t i = 0; i < bounded(c, evidence->n_devices, FENCE_LEVEL_DEVICES_MAX); i++) {
+	for (size_t i = 0; i < check_count_limit(c, evidence->n_devices, FENCE_LEVEL_DEVICES_MAX); i++) {
 		codec_u8(c, &evidence->device[i]);
-		codec_check(c, evidence->device[i] <= FENCE_IDENTIFIED &&
+		codec_validate(c, evidence->device[i] <= FENCE_IDENTIFIED &&
 				       evidence->device[i] != FENCE_TEST_FAILED);
 	}
 }
 
-static void code_ledger(struct codec *c, struct fence_ledger *ledger)
+static void serialize_ledger(struct codec *c, struct fence_ledger *ledger)
 {
 	const uint8_t *start = c->at;
 
 	codec_magic(c, LEDGER_MAGIC);
 	codec_u8(c, &ledger->n_nodes);
-	for (size_t i = 0; i < bounded(c, ledger->n_nodes, NODES_MAX); i++) {
+	for (size_t i = 0; i < check_count_limit(c, ledger->n_nodes, NODES_MAX); i++) {
 		codec_u64(c, &ledger->nodes[i].name_hash);
-		code_identity(c, &ledger->nodes[i].identity);
+		serialize_identity(c, &ledger->nodes[i].identity);
 	}
 	codec_u16(c, &ledger->n_levels);
-	for (size_t i = 0; i < bounded(c, ledger->n_levels, (size_t)FENCE_LEDGER_LEVELS); i++) {
+	for (size_t i = 0; i < check_count_limit(c, ledger->n_levels, (size_t)FENCE_LEDGER_LEVELS); i++) {
 		codec_u64(c, &ledger->levels[i].fingerprint);
-		code_evidence(c, &ledger->levels[i].evidence);
+		serialize_evidence(c, &ledger->levels[i].evidence);
 	}
 	codec_checksum(c, start);
 }
@@ -101,9 +101,9 @@ void fence_ledger_format(const struct fence_ledger *ledger, char ret[FENCE_LEDGE
 	struct codec c = codec_writer(bytes, sizeof bytes);
 	size_t n;
 
-	code_ledger(&c, codec_source(ledger));
-	n = sizeof bytes - codec_left(&c);
-	hex_write(bytes, n, ret);
+	serialize_ledger(&c, codec_unconst(ledger));
+	n = sizeof bytes - codec_bytes_left(&c);
+	hex_encode(bytes, n, ret);
 	memcpy(ret + 2 * n, "\n", 2);
 }
 
@@ -117,11 +117,11 @@ int fence_ledger_parse(const char *text, size_t n, struct fence_ledger *ret)
 	if (n % 2 == 0 || n / 2 > sizeof bytes || text[n - 1] != '\n')
 		return -EBADMSG;
 	memcpy(digits, text, n - 1);
-	if (hex_read(digits, n / 2, bytes) < 0)
+	if (hex_decode(digits, n / 2, bytes) < 0)
 		return -EBADMSG;
 	c = codec_reader(bytes, n / 2);
-	code_ledger(&c, ret);
-	if (!c.bad && codec_left(&c) == 0)
+	serialize_ledger(&c, ret);
+	if (!c.failed && codec_bytes_left(&c) == 0)
 		return 0;
 	*ret = (struct fence_ledger){0};
 	return -EBADMSG;
@@ -129,43 +129,43 @@ int fence_ledger_parse(const char *text, size_t n, struct fence_ledger *ret)
 
 /* ---- reports ---- */
 
-static void code_finding(struct codec *c, struct fence_finding *finding)
+static void serialize_finding(struct codec *c, struct fence_finding *finding)
 {
 	codec_u8(c, &finding->verification);
 	codec_u8(c, &finding->fault);
 	codec_u8(c, &finding->controls);
-	codec_check(c, finding->verification < FENCE_VERIFICATION_COUNT_ &&
+	codec_validate(c, finding->verification < FENCE_VERIFICATION_COUNT_ &&
 			       finding->fault <= FENCE_TEST_FAILED &&
 			       (finding->controls < NODES_MAX || finding->controls == NODE_NONE));
 }
 
-static void code_report(struct codec *c, struct fence_report *report)
+static void serialize_report(struct codec *c, struct fence_report *report)
 {
 	uint8_t format = FENCE_REPORT_FORMAT;
 
 	codec_u8(c, &format);
-	codec_check(c, format == FENCE_REPORT_FORMAT);
+	codec_validate(c, format == FENCE_REPORT_FORMAT);
 	codec_bool(c, &report->wants_reply);
 	codec_u64(c, &report->acknowledges);
-	code_identity(c, &report->identity);
+	serialize_identity(c, &report->identity);
 	codec_u8(c, &report->n_nodes);
-	for (size_t i = 0; i < bounded(c, report->n_nodes, NODES_MAX); i++)
-		code_finding(c, &report->findings[i]);
+	for (size_t i = 0; i < check_count_limit(c, report->n_nodes, NODES_MAX); i++)
+		serialize_finding(c, &report->findings[i]);
 	codec_u8(c, &report->n_tests);
-	for (size_t i = 0; i < bounded(c, report->n_tests, FENCE_REPORT_TESTS); i++) {
+	for (size_t i = 0; i < check_count_limit(c, report->n_tests, FENCE_REPORT_TESTS); i++) {
 		codec_u64(c, &report->tests[i].fingerprint);
 		codec_u32(c, &report->tests[i].number);
 		codec_u8(c, &report->tests[i].result);
-		codec_check(c, report->tests[i].result <= FENCE_TEST_NOT_PASSED);
+		codec_validate(c, report->tests[i].result <= FENCE_TEST_NOT_PASSED);
 	}
 }
 
-_Static_assert(REPORT_HEAD + 34 + NODES_MAX * 3 + FENCE_REPORT_TESTS * 13 <= FENCE_REPORT_SIZE,
+_Static_assert(REPORT_HEADER_SIZE + 34 + NODES_MAX * 3 + FENCE_REPORT_TESTS * 13 <= FENCE_REPORT_SIZE,
 	       "the largest report fits");
 
-static uint64_t digest_of(const uint8_t *data, size_t n)
+static uint64_t compute_report_digest(const uint8_t *data, size_t n)
 {
-	return hash64(HASH64_INIT, data + REPORT_HEAD, n - REPORT_HEAD) | 1;
+	return hash64(HASH64_INIT, data + REPORT_HEADER_SIZE, n - REPORT_HEADER_SIZE) | 1;
 }
 
 size_t fence_report_encode(struct fence_report *report, uint8_t ret[FENCE_REPORT_SIZE])
@@ -173,9 +173,9 @@ size_t fence_report_encode(struct fence_report *report, uint8_t ret[FENCE_REPORT
 	struct codec c = codec_writer(ret, FENCE_REPORT_SIZE);
 	size_t n;
 
-	code_report(&c, report);
-	n = FENCE_REPORT_SIZE - codec_left(&c);
-	report->digest = digest_of(ret, n);
+	serialize_report(&c, report);
+	n = FENCE_REPORT_SIZE - codec_bytes_left(&c);
+	report->digest = compute_report_digest(ret, n);
 	return n;
 }
 
@@ -185,9 +185,9 @@ int fence_report_decode(const void *data, size_t n, struct fence_report *ret)
 	struct codec c = codec_reader(data, n);
 
 	*ret = (struct fence_report){0};
-	code_report(&c, ret);
-	if (c.bad)
+	serialize_report(&c, ret);
+	if (c.failed)
 		return -EBADMSG;
-	ret->digest = digest_of(data, n);
+	ret->digest = compute_report_digest(data, n);
 	return 0;
 }

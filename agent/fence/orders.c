@@ -14,26 +14,26 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ON_US	       (3 * USEC_PER_SEC)  /* after it was read off */
-#define EARLY_APART_US (10 * USEC_PER_SEC) /* readings of one that is late again and again */
-#define AGAIN_US       USEC_PER_SEC	   /* readings while an order waits */
-#define ON_AGAIN_US    (5 * USEC_PER_SEC)  /* after a failure to switch on; doubles */
-#define ON_TRIES       6
+#define POWER_ON_DELAY_US	       (3 * USEC_PER_SEC)  /* after it was read off */
+#define EARLY_PROBE_INTERVAL_US (10 * USEC_PER_SEC) /* readings of one that is late again and again */
+#define PROBE_INTERVAL_US       USEC_PER_SEC	   /* readings while an order waits */
+#define POWER_ON_RETRY_US    (5 * USEC_PER_SEC)  /* after a failure to switch on; doubles */
+#define POWER_ON_ATTEMPTS       6
 #define DRAIN_TIMEOUTS 3 /* a device is assumed to queue a command for at most so many */
 
-int fencing_new(struct host *host, struct fencing **ret)
+int fencing_new(struct daemon_context *ctx, struct fencing **ret)
 {
 	struct fencing *fencing = calloc(1, sizeof *fencing);
 	int r;
 
 	if (!fencing)
 		return -ENOMEM;
-	fencing->host = host;
-	fencing->job_ended = fence_job_ended;
+	fencing->ctx = ctx;
+	fencing->job_ended = fence_dispatch_job_result;
 	fencing->peers_at = fencing->settle_at = fencing->power_test.due = HA_TIME_NEVER;
 	fencing->share_at = fencing->save_at = HA_TIME_NEVER;
-	fencing->jitter = (uint32_t)getpid() * 2654435761U + host->self;
-	r = fence_check_rebuild(fencing);
+	fencing->jitter = (uint32_t)getpid() * 2654435761U + ctx->self;
+	r = fence_check_reschedule_all(fencing);
 	if (r < 0) {
 		(void)fencing_free(fencing);
 		return r;
@@ -48,41 +48,41 @@ struct fencing *fencing_free(struct fencing *fencing)
 		return NULL;
 	while (fencing->jobs)
 		fence_job_free(fencing, fencing->jobs);
-	fence_history_done(fencing);
+	fence_history_free(fencing);
 	free(fencing->devices);
 	free(fencing);
 	return NULL;
 }
 
 /* The core trusts no level after its start and after a change of the configuration. */
-static void resume_verification(struct fencing *fencing)
+static void republish_verification(struct fencing *fencing)
 {
-	for (uint8_t n = 0; n < fencing->host->config->n_nodes; n++)
-		fence_check_publish(fencing, n);
-	for (uint8_t n = 0; n < fencing->host->config->n_nodes; n++) {
-		fence_share_take_tests(fencing, n);
+	for (uint8_t n = 0; n < fencing->ctx->config->n_nodes; n++)
+		fence_post_check_result(fencing, n);
+	for (uint8_t n = 0; n < fencing->ctx->config->n_nodes; n++) {
+		fence_share_apply_peer_tests(fencing, n);
 		if (fence_unverified_levels(fencing, n))
-			fence_check_soon(fencing, n);
+			fence_schedule_early_check(fencing, n);
 	}
 	fencing_peers_changed(fencing);
-	fence_share_changed(fencing);
-	fencing->save_at = clock_boot();
+	fence_schedule_report(fencing);
+	fencing->save_at = clock_boottime();
 }
 
-void fencing_start(struct fencing *fencing, struct hb_lan *lan, struct files *files)
+void fencing_start(struct fencing *fencing, struct hb_udp *lan, struct worker_client *files)
 {
 	fencing->lan = lan;
 	fencing->files = files;
 	fence_verify_load(fencing);
 	for (uint8_t n = 0; n < NODES_MAX; n++)
 		for (uint8_t l = 0; l < fencing->targets[n].n_levels; l++) {
-			const struct fence_evidence *known =
+			const struct fence_evidence *evidence =
 				&fencing->targets[n].levels[l].evidence;
 
-			for (uint8_t i = 0; i < known->n_devices; i++)
-				fence_device_at(fencing, n, l, i)->verification = known->device[i];
+			for (uint8_t i = 0; i < evidence->n_devices; i++)
+				fence_device_at(fencing, n, l, i)->verification = evidence->device[i];
 		}
-	resume_verification(fencing);
+	republish_verification(fencing);
 }
 
 void fencing_reload(struct fencing *fencing)
@@ -92,194 +92,194 @@ void fencing_reload(struct fencing *fencing)
 	for (struct fence_job *job = fencing->jobs; job; job = job->next) {
 		job->stale = true;
 		if (job->kind == FENCE_JOB_CHECK)
-			proc_job_end(fencing->host->jobs, job->number);
+			proc_job_abort(fencing->ctx->jobs, job->number);
 	}
 	memset(fencing->early, 0, sizeof fencing->early);
-	r = fence_check_rebuild(fencing);
+	r = fence_check_reschedule_all(fencing);
 	if (r < 0)
 		log_warning("cannot check the fencing devices: %s", strerror(-r));
-	resume_verification(fencing);
+	republish_verification(fencing);
 }
 
-static uint64_t incarnation_of(const struct host *host, uint8_t target)
+static uint64_t get_target_incarnation(const struct daemon_context *ctx, uint8_t target)
 {
 	struct core_peer_info info;
 
-	if (target == host->self)
+	if (target == ctx->self)
 		return 0;
-	core_peer_info(host->core, target, clock_boot(), &info);
+	core_get_peer_info(ctx->core, target, clock_boottime(), &info);
 	return info.incarnation;
 }
 
 /* ---- switching on again (rule X7b) ---- */
 
-static void plan_on(struct fencing *fencing, uint8_t target, uint8_t level, uint64_t us)
+static void schedule_power_on(struct fencing *fencing, uint8_t target, uint8_t level, uint64_t us)
 {
 	fencing->targets[target].on_level = level;
 	fencing->on_at[target] =
-		ha_time_max(ha_time_add(clock_boot(), us), fencing->targets[target].drained_at);
+		ha_time_max(ha_time_add(clock_boottime(), us), fencing->targets[target].drained_at);
 }
 
-void fence_on_failed(struct fencing *fencing, uint8_t node, uint8_t level, const char *text)
+void fence_record_power_on_failure(struct fencing *fencing, uint8_t node, uint8_t level, const char *text)
 {
 	struct fence_target *target = &fencing->targets[node];
 	struct core_peer_info info;
 
-	if (fence_peer_is_heard(fencing, node, &info))
+	if (fence_peer_is_reachable(fencing, node, &info))
 		return;
 	(void)snprintf(target->on_failure, sizeof target->on_failure, "%s",
 		       *text ? text : "no answer");
-	if (target->on_tries + 1 < ON_TRIES)
-		plan_on(fencing, node, level, ON_AGAIN_US << target->on_tries++);
+	if (target->on_tries + 1 < POWER_ON_ATTEMPTS)
+		schedule_power_on(fencing, node, level, POWER_ON_RETRY_US << target->on_tries++);
 }
 
-static void on_ended(struct fencing *fencing, const struct fence_job *job)
+static void handle_power_on_result(struct fencing *fencing, const struct fence_job *job)
 {
 	if (job->end.ok)
 		fencing->targets[job->target].on_failure[0] = '\0';
 	else if (!job->stale)
-		fence_on_failed(fencing, job->target, job->level, job->end.text);
+		fence_record_power_on_failure(fencing, job->target, job->level, job->end.text);
 }
 
 /*
  * If "off" had to be repeated, the device may have been slow rather than deaf. The last command
  * may then take as long as the first one did, and must not find the node booting.
  */
-static void note_off(struct fencing *fencing, uint8_t node, uint8_t level, ha_time last_command)
+static void compute_queue_drain_time(struct fencing *fencing, uint8_t node, uint8_t level, ha_time last_command)
 {
-	uint64_t most_us =
-		DRAIN_TIMEOUTS * config_fence_level_us(fencing->host->config, node, level);
+	uint64_t max_us =
+		DRAIN_TIMEOUTS * config_fence_level_timeout_us(fencing->ctx->config, node, level);
 	struct fence_target *target = &fencing->targets[node];
-	uint64_t us = ha_time_since(clock_boot(), target->first_off[level]);
+	uint64_t us = ha_time_since(clock_boottime(), target->first_off[level]);
 
 	target->on_tries = 0;
 	target->drained_at = HA_TIME_ZERO;
 	if (target->first_off[level].us)
 		target->drained_at =
-			ha_time_add(last_command, (us < most_us ? us : most_us) + ON_US);
+			ha_time_add(last_command, (us < max_us ? us : max_us) + POWER_ON_DELAY_US);
 	memset(target->first_off, 0, sizeof target->first_off);
 }
 
-static void off_ended(struct fencing *fencing, const struct fence_job *job)
+static void handle_power_off_result(struct fencing *fencing, const struct fence_job *job)
 {
 	ha_time *first = &fencing->targets[job->target].first_off[job->level];
 
 	fencing->on_at[job->target] = HA_TIME_ZERO;
 	if (job->end.ok && !job->stale)
-		fence_verify_confirmed(fencing, job->target, job->level, job->incarnation);
+		fence_verify_record_off(fencing, job->target, job->level, job->incarnation);
 	if (job->end.ok)
-		note_off(fencing, job->target, job->level, job->started);
+		compute_queue_drain_time(fencing, job->target, job->level, job->started);
 	else if (!first->us)
 		*first = job->started;
 }
 
 /* ---- orders of the core ---- */
 
-void fence_answer_core(struct host *host, uint32_t operation, uint8_t result, const char *text)
+void fence_post_result_to_core(struct daemon_context *ctx, uint32_t operation, uint8_t result, const char *text)
 {
-	host->post(host,
+	ctx->post_event(ctx,
 		   &(struct core_event){
 			   .type = CORE_EVENT_FENCE_DONE,
 			   .fence_done = {.operation = operation, .result = result, .text = text}});
 }
 
-static void core_ended(struct fencing *fencing, const struct fence_job *job, uint8_t result)
+static void finish_core_request(struct fencing *fencing, const struct fence_job *job, uint8_t result)
 {
 	if (job->end.ok)
 		result = RESOURCE_RESULT_OK;
 	else if (result != RESOURCE_RESULT_TIMEOUT)
 		result = RESOURCE_RESULT_FAILED;
-	fence_answer_core(fencing->host, job->core_operation, result, job->end.text);
-	if (job->verb == FENCE_VERB_OFF)
-		off_ended(fencing, job);
+	fence_post_result_to_core(fencing->ctx, job->core_operation, result, job->end.text);
+	if (job->action == FENCE_OP_OFF)
+		handle_power_off_result(fencing, job);
 	else
-		on_ended(fencing, job);
+		handle_power_on_result(fencing, job);
 	fence_history_add(fencing, job);
 }
 
-static void core_order(struct fencing *fencing, const struct core_action *action)
+static void start_core_request(struct fencing *fencing, const struct core_action *action)
 {
 	static const char postponed[] =
 		"postponed, because the device may still have a repeated \"off\" in its queue";
 	const struct fence_job job = {
 		.kind = FENCE_JOB_CORE,
 		.core_operation = action->fence.operation,
-		.verb = action->fence.order == FENCE_ORDER_ON ? FENCE_VERB_ON : FENCE_VERB_OFF,
+		.action = action->fence.command == FENCE_COMMAND_ON ? FENCE_OP_ON : FENCE_OP_OFF,
 		.target = action->fence.target,
 		.level = action->fence.level,
-		.incarnation = incarnation_of(fencing->host, action->fence.target),
+		.incarnation = get_target_incarnation(fencing->ctx, action->fence.target),
 	};
 	char text[FENCE_TEXT];
 	int r;
 
-	if (job.verb == FENCE_VERB_ON &&
-	    ha_time_before(clock_boot(), fencing->targets[job.target].drained_at)) {
-		plan_on(fencing, job.target, job.level, 0);
+	if (job.action == FENCE_OP_ON &&
+	    ha_time_before(clock_boottime(), fencing->targets[job.target].drained_at)) {
+		schedule_power_on(fencing, job.target, job.level, 0);
 		(void)snprintf(fencing->targets[job.target].on_failure, FENCE_TEXT, "%s",
 			       postponed);
-		fence_answer_core(fencing->host, job.core_operation, RESOURCE_RESULT_FAILED,
+		fence_post_result_to_core(fencing->ctx, job.core_operation, RESOURCE_RESULT_FAILED,
 				  postponed);
 		return;
 	}
-	fence_check_stop(fencing);
+	fence_check_abort_all(fencing);
 	fencing->on_at[job.target] = HA_TIME_ZERO;
 	for (struct fence_job *other = fencing->jobs; other; other = other->next)
-		if ((other->kind == FENCE_JOB_HAND || other->kind == FENCE_JOB_LOOK) &&
+		if ((other->kind == FENCE_JOB_MANUAL || other->kind == FENCE_JOB_POWER_PROBE) &&
 		    other->target == job.target) {
 			other->stale = true;
-			proc_job_end(fencing->host->jobs, other->number);
+			proc_job_abort(fencing->ctx->jobs, other->number);
 		}
 	r = fence_job_start(fencing, &job);
 	if (r >= 0)
 		return;
 	(void)snprintf(text, sizeof text, "cannot start a process: %s", strerror(-r));
-	fence_answer_core(fencing->host, action->fence.operation, RESOURCE_RESULT_FAILED, text);
+	fence_post_result_to_core(fencing->ctx, action->fence.operation, RESOURCE_RESULT_FAILED, text);
 }
 
-void fencing_action(struct fencing *fencing, const struct core_action *action)
+void fencing_execute_action(struct fencing *fencing, const struct core_action *action)
 {
-	if (fence_power_test_holds(fencing, action))
+	if (fence_power_test_defer_action(fencing, action))
 		return;
 	if (action->type == CORE_ACTION_FENCE) {
-		if (action->fence.order == FENCE_ORDER_LOOK)
-			fencing_waits(fencing, action->fence.target);
+		if (action->fence.command == FENCE_COMMAND_ON_IF_OFF)
+			fencing_on_fence_delayed(fencing, action->fence.target);
 		else
-			core_order(fencing, action);
+			start_core_request(fencing, action);
 		return;
 	}
 	for (struct fence_job *job = fencing->jobs; job; job = job->next)
 		if (job->kind == FENCE_JOB_CORE && job->core_operation == action->fence.operation)
-			proc_job_end(fencing->host->jobs, job->number);
+			proc_job_abort(fencing->ctx->jobs, job->number);
 }
 
 /* ---- by hand ---- */
 
-static void say_command(struct host *host, const struct fence_job *job, enum command_word word,
+static void log_manual_request(struct daemon_context *ctx, const struct fence_job *job, enum fence_command_phase phase,
 			const struct fence_end *end)
 {
-	struct event event = host_event(host, EVENT_FENCE_COMMAND);
+	struct event event = context_make_event(ctx, EVENT_FENCE_COMMAND);
 
-	if (job->verb > FENCE_VERB_TEST || (job->verb == FENCE_VERB_TEST && word == COMMAND_BEGUN))
+	if (job->action > FENCE_OP_TEST || (job->action == FENCE_OP_TEST && phase == COMMAND_BEGUN))
 		return;
 	event.node = job->target;
-	event.arg[0] = job->verb;
-	event.arg[1] = word;
+	event.arg[0] = job->action;
+	event.arg[1] = phase;
 	event.arg[2] = end ? end->took_us : 0;
 	if (end)
 		(void)snprintf(event.text, sizeof event.text, "%.95s", end->text);
 	else
 		(void)snprintf(event.text, sizeof event.text, "by user %u",
-			       (unsigned int)job->order.uid);
-	host->record(host, &event);
+			       (unsigned int)job->request.uid);
+	ctx->log_event(ctx, &event);
 }
 
-static bool looks_at_all(enum fence_verb verb)
+static bool action_queries_all_levels(enum fence_op action)
 {
-	return verb == FENCE_VERB_TEST || verb == FENCE_VERB_STATUS;
+	return action == FENCE_OP_TEST || action == FENCE_OP_STATUS;
 }
 
 /* All levels: off only if none is on, and one is off. */
-static uint8_t join_power(uint8_t a, uint8_t b)
+static uint8_t combine_power_readings(uint8_t a, uint8_t b)
 {
 	if (a == FENCE_READ_ON || b == FENCE_READ_ON)
 		return FENCE_READ_ON;
@@ -287,91 +287,91 @@ static uint8_t join_power(uint8_t a, uint8_t b)
 }
 
 /* Never a level that is known to be wrong, and an unverified one only if none is trusted (X16). */
-static bool may_cut(const struct fencing *fencing, uint8_t target, uint8_t level)
+static bool may_use_level_for_off(const struct fencing *fencing, uint8_t target, uint8_t level)
 {
-	enum fence_verification grade = fence_level_grade(fencing, target, level);
-	unsigned int all = (1U << fencing->host->config->nodes[target].n_fence_levels) - 1;
+	enum fence_verification grade = fence_level_verification(fencing, target, level);
+	unsigned int all = (1U << fencing->ctx->config->nodes[target].n_fence_levels) - 1;
 
-	return fence_is_trusted(grade) ||
+	return fence_verification_is_trusted(grade) ||
 	       (grade == FENCE_UNVERIFIED && fence_unverified_levels(fencing, target) == all);
 }
 
 /* The first level from `level` on that an order may use. */
-static uint8_t usable_level(const struct fencing *fencing, const struct fence_job *job,
+static uint8_t first_usable_level(const struct fencing *fencing, const struct fence_job *job,
 			    uint8_t level)
 {
-	bool cuts = job->kind == FENCE_JOB_HAND && job->verb != FENCE_VERB_ON &&
-		    !looks_at_all(job->verb);
+	bool cuts = job->kind == FENCE_JOB_MANUAL && job->action != FENCE_OP_ON &&
+		    !action_queries_all_levels(job->action);
 
-	while (cuts && level < fencing->host->config->nodes[job->target].n_fence_levels &&
-	       !may_cut(fencing, job->target, level))
+	while (cuts && level < fencing->ctx->config->nodes[job->target].n_fence_levels &&
+	       !may_use_level_for_off(fencing, job->target, level))
 		level++;
 	return level;
 }
 
 /* Goes on with the next level, if the order needs one. False: the order ends with this level. */
-static bool next_level(struct fencing *fencing, struct fence_job *job)
+static bool start_next_level(struct fencing *fencing, struct fence_job *job)
 {
 	struct fence_job next = {
 		.kind = job->kind,
-		.verb = job->verb,
+		.action = job->action,
 		.target = job->target,
-		.level = usable_level(fencing, job, (uint8_t)(job->level + 1)),
-		.order = job->order,
+		.level = first_usable_level(fencing, job, (uint8_t)(job->level + 1)),
+		.request = job->request,
 		.began = job->began,
 		.incarnation = job->incarnation,
 		.all_ok = job->all_ok,
 		.power = job->power,
 	};
 
-	if (job->stale || (job->end.ok && !looks_at_all(job->verb)) ||
-	    next.level >= fencing->host->config->nodes[job->target].n_fence_levels)
+	if (job->stale || (job->end.ok && !action_queries_all_levels(job->action)) ||
+	    next.level >= fencing->ctx->config->nodes[job->target].n_fence_levels)
 		return false;
 	memcpy(next.failure, job->failure, sizeof next.failure);
 	return fence_job_start(fencing, &next) >= 0;
 }
 
-static void finish(struct fencing *fencing, struct fence_job *job)
+static void finish_manual_request(struct fencing *fencing, struct fence_job *job)
 {
 	struct fence_end *end = &job->end;
 
-	if (looks_at_all(job->verb)) {
+	if (action_queries_all_levels(job->action)) {
 		end->ok = job->all_ok;
 		end->power = job->power;
 		if (job->failure[0])
 			memcpy(end->text, job->failure, sizeof end->text);
 	}
-	end->took_us = ha_time_since(clock_boot(), job->began);
-	if (job->kind == FENCE_JOB_HAND)
-		say_command(fencing->host, job,
+	end->took_us = ha_time_since(clock_boottime(), job->began);
+	if (job->kind == FENCE_JOB_MANUAL)
+		log_manual_request(fencing->ctx, job,
 			    !end->ok			  ? COMMAND_FAILED
-			    : job->verb == FENCE_VERB_OFF ? COMMAND_CONFIRMED
+			    : job->action == FENCE_OP_OFF ? COMMAND_CONFIRMED
 							  : COMMAND_DONE,
 			    end);
-	if (job->order.end)
-		job->order.end(end, job->order.userdata);
+	if (job->request.end)
+		job->request.end(end, job->request.userdata);
 }
 
 /* Tells the core that the target was off at some time after `since`, by its first level. */
-static void prove(struct host *host, uint8_t target, uint64_t incarnation, ha_time since)
+static void post_node_fenced(struct daemon_context *ctx, uint8_t target, uint64_t incarnation, ha_time since)
 {
 	const struct core_event event = {.type = CORE_EVENT_FENCED,
 					 .fenced = {target, incarnation, since}};
 
-	host->post(host, &event);
+	ctx->post_event(ctx, &event);
 }
 
 /* The node is to stay off (rule X12). An unverified level has switched, but proves nothing. */
-static void switched_off_by_hand(struct fencing *fencing, struct fence_job *job)
+static void confirm_manual_power_off(struct fencing *fencing, struct fence_job *job)
 {
 	const struct core_event event = {
 		.type = CORE_EVENT_FENCED,
 		.fenced = {job->target, job->incarnation, job->began, true, job->level}};
 
 	fencing->on_at[job->target] = HA_TIME_ZERO;
-	if (!job->stale && fence_is_trusted(fence_level_grade(fencing, job->target, job->level))) {
-		fencing->host->post(fencing->host, &event);
-		fence_verify_confirmed(fencing, job->target, job->level, job->incarnation);
+	if (!job->stale && fence_verification_is_trusted(fence_level_verification(fencing, job->target, job->level))) {
+		fencing->ctx->post_event(fencing->ctx, &event);
+		fence_verify_record_off(fencing, job->target, job->level, job->incarnation);
 		return;
 	}
 	job->end.ok = false;
@@ -379,296 +379,296 @@ static void switched_off_by_hand(struct fencing *fencing, struct fence_job *job)
 	(void)snprintf(job->end.text, sizeof job->end.text,
 		       "the devices read off, but they are not verified. Check the machine, then "
 		       "run: holdfast fence confirm %s",
-		       names_node(fencing->host->config, job->target));
+		       config_node_name(fencing->ctx->config, job->target));
 }
 
-static void hand_ended(struct fencing *fencing, struct fence_job *job)
+static void handle_manual_level_result(struct fencing *fencing, struct fence_job *job)
 {
-	if (job->kind == FENCE_JOB_HAND && job->verb == FENCE_VERB_OFF && job->end.ok)
-		switched_off_by_hand(fencing, job);
-	if (job->verb == FENCE_VERB_ON && job->end.ok)
-		on_ended(fencing, job);
-	if (job->verb == FENCE_VERB_TEST && !job->stale) { /* the status must not contradict it */
-		fence_check_judge(fencing, job);
-		fence_check_soon(fencing, job->target);
+	if (job->kind == FENCE_JOB_MANUAL && job->action == FENCE_OP_OFF && job->end.ok)
+		confirm_manual_power_off(fencing, job);
+	if (job->action == FENCE_OP_ON && job->end.ok)
+		handle_power_on_result(fencing, job);
+	if (job->action == FENCE_OP_TEST && !job->stale) { /* the status must not contradict it */
+		fence_devices_update_from_job(fencing, job);
+		fence_schedule_early_check(fencing, job->target);
 	}
 	if (job->all_ok && !job->end.ok)
 		memcpy(job->failure, job->end.text, sizeof job->failure);
 	job->all_ok = job->all_ok && job->end.ok;
-	job->power = join_power(job->power, job->end.power);
-	if (!looks_at_all(job->verb))
+	job->power = combine_power_readings(job->power, job->end.power);
+	if (!action_queries_all_levels(job->action))
 		fence_history_add(fencing, job);
-	if (!next_level(fencing, job))
-		finish(fencing, job);
+	if (!start_next_level(fencing, job))
+		finish_manual_request(fencing, job);
 }
 
-#define refuse(why, error, ...) say_why(why, FENCE_WHY, -(error), __VA_ARGS__)
+#define fail_with(why, error, ...) set_errmsg(why, FENCE_ERRMSG_SIZE, -(error), __VA_ARGS__)
 
-static int begin(struct fencing *fencing, struct fence_job *job, char why[FENCE_WHY])
+static int start_first_level(struct fencing *fencing, struct fence_job *job, char errmsg[FENCE_ERRMSG_SIZE])
 {
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 	int r;
 
 	job->began = now;
 	job->all_ok = true;
-	job->incarnation = incarnation_of(fencing->host, job->target);
-	fence_check_stop(fencing);
+	job->incarnation = get_target_incarnation(fencing->ctx, job->target);
+	fence_check_abort_all(fencing);
 	r = fence_job_start(fencing, job);
-	return r < 0 ? refuse(why, -r, "cannot start a process: %s", strerror(-r)) : 0;
+	return r < 0 ? fail_with(errmsg, -r, "cannot start a process: %s", strerror(-r)) : 0;
 }
 
-int fencing_order(struct fencing *fencing, const struct fence_order_by_hand *order,
-		  char why[FENCE_WHY])
+int fencing_start_manual_request(struct fencing *fencing, const struct fence_manual_request *request,
+		  char errmsg[FENCE_ERRMSG_SIZE])
 {
-	const char *name = names_node(fencing->host->config, order->target);
-	struct fence_job job = {.kind = FENCE_JOB_HAND,
-				.verb = order->verb,
-				.target = order->target,
-				.order = *order};
+	const char *name = config_node_name(fencing->ctx->config, request->target);
+	struct fence_job job = {.kind = FENCE_JOB_MANUAL,
+				.action = request->action,
+				.target = request->target,
+				.request = *request};
 	int r;
 
-	if (!name || order->verb >= FENCE_VERB_DIAG)
-		return refuse(why, EINVAL, "there is no such node or command");
-	if (order->target == fencing->host->self &&
-	    (!looks_at_all(order->verb) || order->power_test))
-		return refuse(why, EINVAL,
+	if (!name || request->action >= FENCE_OP_DIAG)
+		return fail_with(errmsg, EINVAL, "there is no such node or command");
+	if (request->target == fencing->ctx->self &&
+	    (!action_queries_all_levels(request->action) || request->power_test))
+		return fail_with(errmsg, EINVAL,
 			      "%s is this node. Run the command on another node, or use 'holdfast "
 			      "server shutdown' or 'reboot'",
 			      name);
-	if (fencing->host->config->nodes[order->target].n_fence_levels == 0)
-		return refuse(why, ENODEV, "no fencing device is configured for %s", name);
-	if (fence_job_find(fencing, order->target) ||
-	    fence_power_test_switches(fencing, order->target))
-		return refuse(why, EBUSY, "%s is already being fenced or checked", name);
-	if (order->power_test)
-		return fence_power_test_begin(fencing, order, why);
-	job.level = usable_level(fencing, &job, 0);
-	if (job.level == fencing->host->config->nodes[order->target].n_fence_levels)
-		return refuse(
-			why, ENODEV,
+	if (fencing->ctx->config->nodes[request->target].n_fence_levels == 0)
+		return fail_with(errmsg, ENODEV, "no fencing device is configured for %s", name);
+	if (fence_job_find_by_target(fencing, request->target) ||
+	    fence_power_test_is_cutting(fencing, request->target))
+		return fail_with(errmsg, EBUSY, "%s is already being fenced or checked", name);
+	if (request->power_test)
+		return fence_power_test_begin(fencing, request, errmsg);
+	job.level = first_usable_level(fencing, &job, 0);
+	if (job.level == fencing->ctx->config->nodes[request->target].n_fence_levels)
+		return fail_with(
+			errmsg, ENODEV,
 			"no fencing device of %s is trusted, and they could switch off another "
 			"machine. Check: holdfast fence status %s",
 			name, name);
-	r = begin(fencing, &job, why);
+	r = start_first_level(fencing, &job, errmsg);
 	if (r >= 0)
-		say_command(fencing->host, &job, COMMAND_BEGUN, NULL);
+		log_manual_request(fencing->ctx, &job, COMMAND_BEGUN, NULL);
 	return r;
 }
 
-static bool forget(struct fence_order_by_hand *order, const void *userdata)
+static bool clear_request_callbacks(struct fence_manual_request *request, const void *userdata)
 {
-	if (order->userdata != userdata)
+	if (request->userdata != userdata)
 		return false;
-	order->step = NULL;
-	order->end = NULL;
-	order->userdata = NULL;
+	request->step = NULL;
+	request->end = NULL;
+	request->userdata = NULL;
 	return true;
 }
 
-bool fencing_forget(struct fencing *fencing, const void *userdata)
+bool fencing_detach_client(struct fencing *fencing, const void *userdata)
 {
-	bool found = forget(&fencing->power_test.order, userdata);
+	bool found = clear_request_callbacks(&fencing->power_test.request, userdata);
 
 	for (struct fence_job *job = fencing->jobs; job; job = job->next)
-		if (job->kind != FENCE_JOB_SELF && forget(&job->order, userdata))
+		if (job->kind != FENCE_JOB_SELF && clear_request_callbacks(&job->request, userdata))
 			found = true;
 	return found;
 }
 
-int fencing_self(struct fencing *fencing, enum fence_verb verb,
+int fencing_fence_local_node(struct fencing *fencing, enum fence_op action,
 		 void (*done)(const struct fence_end *end, void *userdata), void *userdata)
 {
-	const struct host *host = fencing->host;
+	const struct daemon_context *ctx = fencing->ctx;
 	struct fence_job job = {.kind = FENCE_JOB_SELF,
-				.verb = verb,
-				.target = host->self,
-				.order = {.end = done, .userdata = userdata}};
-	char why[FENCE_WHY];
+				.action = action,
+				.target = ctx->self,
+				.request = {.end = done, .userdata = userdata}};
+	char errmsg[FENCE_ERRMSG_SIZE];
 
-	if (host->config->nodes[host->self].n_fence_levels == 0)
+	if (ctx->config->nodes[ctx->self].n_fence_levels == 0)
 		return -ENODEV;
-	return begin(fencing, &job, why);
+	return start_first_level(fencing, &job, errmsg);
 }
 
 /* ---- while an order waits (rule X10a) ---- */
 
-static void look(struct fencing *fencing, uint8_t target, enum fence_verb verb, bool early)
+static void start_probe_or_power_on_job(struct fencing *fencing, uint8_t target, enum fence_op action, bool early)
 {
 	const struct fence_job job = {
-		.kind = FENCE_JOB_LOOK,
-		.verb = verb,
+		.kind = FENCE_JOB_POWER_PROBE,
+		.action = action,
 		.target = target,
-		.level = verb == FENCE_VERB_ON ? fencing->targets[target].on_level : 0,
+		.level = action == FENCE_OP_ON ? fencing->targets[target].on_level : 0,
 		.early = early,
-		.began = clock_boot(),
-		.incarnation = incarnation_of(fencing->host, target)};
+		.began = clock_boottime(),
+		.incarnation = get_target_incarnation(fencing->ctx, target)};
 	int r;
 
-	fence_check_stop(fencing);
+	fence_check_abort_all(fencing);
 	r = fence_job_start(fencing, &job);
 	if (r < 0)
 		log_warning("cannot start a process: %s", strerror(-r));
 }
 
-static bool can_look(const struct fencing *fencing, uint8_t target)
+static bool can_probe_power(const struct fencing *fencing, uint8_t target)
 {
-	const struct config *config = fencing->host->config;
+	const struct config *config = fencing->ctx->config;
 
 	return config->nodes[target].n_fence_levels &&
-	       !(config_storage_levels(config, target) & 1) &&
-	       fence_is_trusted(fence_level_grade(fencing, target, 0)) &&
-	       !fence_power_test_switches(fencing, target);
+	       !(config_storage_fence_levels(config, target) & 1) &&
+	       fence_verification_is_trusted(fence_level_verification(fencing, target, 0)) &&
+	       !fence_power_test_is_cutting(fencing, target);
 }
 
 /* The target was read off, and is switched on again as after an order (X7b), but not at once: what
  * is taken over needs this node's processors now. */
-static void conclude(struct fencing *fencing, uint8_t target, uint64_t incarnation, ha_time since)
+static void confirm_target_found_off(struct fencing *fencing, uint8_t target, uint64_t incarnation, ha_time since)
 {
-	prove(fencing->host, target, incarnation, since);
-	fence_verify_confirmed(fencing, target, 0, incarnation);
-	if (fencing->host->config->fencing.off)
+	post_node_fenced(fencing->ctx, target, incarnation, since);
+	fence_verify_record_off(fencing, target, 0, incarnation);
+	if (fencing->ctx->config->fencing.off)
 		return;
 	if (!fencing->targets[target].on_failure[0])
 		fencing->targets[target].on_tries = 0;
-	plan_on(fencing, target, 0, ON_US);
+	schedule_power_on(fencing, target, 0, POWER_ON_DELAY_US);
 }
 
-void fencing_late(struct fencing *fencing, uint8_t target)
+void fencing_on_peer_late(struct fencing *fencing, uint8_t target)
 {
 	struct fence_early *early = &fencing->early[target];
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 
-	if (!config_fence_tie(fencing->host->config) || !can_look(fencing, target) ||
-	    fence_job_find(fencing, target) ||
-	    (early->began.us && ha_time_since(now, early->began) < EARLY_APART_US))
+	if (!config_fencing_breaks_tie(fencing->ctx->config) || !can_probe_power(fencing, target) ||
+	    fence_job_find_by_target(fencing, target) ||
+	    (early->began.us && ha_time_since(now, early->began) < EARLY_PROBE_INTERVAL_US))
 		return;
 	*early = (struct fence_early){.began = now};
-	look(fencing, target, FENCE_VERB_STATUS, true);
+	start_probe_or_power_on_job(fencing, target, FENCE_OP_STATUS, true);
 }
 
 /* An early reading that said off, and began after all that was heard of the target. */
-static bool is_read_off(const struct fencing *fencing, uint8_t target)
+static bool early_probe_found_off(const struct fencing *fencing, uint8_t target)
 {
 	const struct fence_early *early = &fencing->early[target];
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 	struct core_peer_info info;
 
-	core_peer_info(fencing->host->core, target, now, &info);
+	core_get_peer_info(fencing->ctx->core, target, now, &info);
 	return early->off && info.incarnation == early->incarnation &&
 	       ha_time_since(now, early->began) <= info.silence_us;
 }
 
-void fencing_waits(struct fencing *fencing, uint8_t target)
+void fencing_on_fence_delayed(struct fencing *fencing, uint8_t target)
 {
-	struct fence_job *job = fence_job_find(fencing, target);
+	struct fence_job *job = fence_job_find_by_target(fencing, target);
 	struct fence_early *early = &fencing->early[target];
 
-	if (!can_look(fencing, target))
+	if (!can_probe_power(fencing, target))
 		return;
 	if (job) {
 		job->early = false; /* it counts when it ends */
-	} else if (is_read_off(fencing, target)) {
+	} else if (early_probe_found_off(fencing, target)) {
 		early->off = false; /* once: it may be on by the next time */
-		conclude(fencing, target, early->incarnation, early->began);
+		confirm_target_found_off(fencing, target, early->incarnation, early->began);
 	} else {
-		look(fencing, target, FENCE_VERB_STATUS, false);
+		start_probe_or_power_on_job(fencing, target, FENCE_OP_STATUS, false);
 	}
 }
 
-static void say_on(struct fencing *fencing, uint8_t target, uint8_t level, int word,
+static void log_power_on_event(struct fencing *fencing, uint8_t target, uint8_t level, int phase,
 		   const char *text)
 {
-	struct event event = host_event(fencing->host, EVENT_FENCE_ON);
+	struct event event = context_make_event(fencing->ctx, EVENT_FENCE_ON);
 
 	event.node = target;
-	event.arg[0] = (uint64_t)word;
+	event.arg[0] = (uint64_t)phase;
 	event.arg[1] = level + 1U;
 	(void)snprintf(event.text, sizeof event.text, "%.95s", text);
-	fencing->host->record(fencing->host, &event);
+	fencing->ctx->log_event(fencing->ctx, &event);
 }
 
 /* Not in maintenance mode nor after an administrator's word, and not against a newer order. */
-static bool may_switch_on(const struct fencing *fencing, uint8_t target, uint8_t level)
+static bool may_power_on(const struct fencing *fencing, uint8_t target, uint8_t level)
 {
-	const struct host *host = fencing->host;
+	const struct daemon_context *ctx = fencing->ctx;
 	struct core_cluster_info cluster;
 	struct core_fence_info info;
 
-	core_cluster_info(host->core, clock_boot(), &cluster);
-	core_fence_info(host->core, target, clock_boot(), &info);
-	return level < host->config->nodes[target].n_fence_levels &&
-	       !(config_storage_levels(host->config, target) & 1U << level) &&
-	       cluster.intent.mode != CLUSTER_SUSPENDED && !info.confirmed_by_person &&
+	core_get_cluster_info(ctx->core, clock_boottime(), &cluster);
+	core_get_fence_info(ctx->core, target, clock_boottime(), &info);
+	return level < ctx->config->nodes[target].n_fence_levels &&
+	       !(config_storage_fence_levels(ctx->config, target) & 1U << level) &&
+	       cluster.desired.mode != CLUSTER_SUSPENDED && !info.confirmed_by_admin &&
 	       info.state != FENCE_RUNNING;
 }
 
-void fence_switch_on(struct fencing *fencing, uint8_t target)
+void fence_power_on_target(struct fencing *fencing, uint8_t target)
 {
 	uint8_t level = fencing->targets[target].on_level;
 
 	fencing->on_at[target] = HA_TIME_ZERO;
-	if (!may_switch_on(fencing, target, level))
+	if (!may_power_on(fencing, target, level))
 		return;
-	say_on(fencing, target, level, SWITCHING_ON, "");
-	look(fencing, target, FENCE_VERB_ON, false);
+	log_power_on_event(fencing, target, level, FENCE_ON_STARTED, "");
+	start_probe_or_power_on_job(fencing, target, FENCE_OP_ON, false);
 }
 
-static bool order_waits(const struct fencing *fencing, uint8_t target)
+static bool is_fencing_delayed(const struct fencing *fencing, uint8_t target)
 {
 	struct core_fence_info info;
 
-	core_fence_info(fencing->host->core, target, clock_boot(), &info);
+	core_get_fence_info(fencing->ctx->core, target, clock_boottime(), &info);
 	return info.state == FENCE_DELAYED;
 }
 
-void fence_look_again(struct fencing *fencing, uint8_t target)
+void fence_repeat_power_probe(struct fencing *fencing, uint8_t target)
 {
-	fencing->look_at[target] = HA_TIME_ZERO;
-	if (can_look(fencing, target) && order_waits(fencing, target))
-		look(fencing, target, FENCE_VERB_STATUS, false);
+	fencing->probe_at[target] = HA_TIME_ZERO;
+	if (can_probe_power(fencing, target) && is_fencing_delayed(fencing, target))
+		start_probe_or_power_on_job(fencing, target, FENCE_OP_STATUS, false);
 }
 
-static void look_ended(struct fencing *fencing, const struct fence_job *job)
+static void handle_probe_job_result(struct fencing *fencing, const struct fence_job *job)
 {
 	bool off = job->end.ok && job->end.power == FENCE_READ_OFF;
 
 	if (job->stale)
 		return;
-	if (job->verb == FENCE_VERB_ON)
-		on_ended(fencing, job);
-	if (job->verb != FENCE_VERB_STATUS)
-		say_on(fencing, job->target, job->level,
-		       job->end.ok ? SWITCHED_ON : NOT_SWITCHED_ON, job->end.text);
+	if (job->action == FENCE_OP_ON)
+		handle_power_on_result(fencing, job);
+	if (job->action != FENCE_OP_STATUS)
+		log_power_on_event(fencing, job->target, job->level,
+		       job->end.ok ? FENCE_ON_SUCCEEDED : FENCE_ON_FAILED, job->end.text);
 	else if (off && job->early)
 		fencing->early[job->target] =
 			(struct fence_early){job->began, job->incarnation, true};
 	else if (off)
-		conclude(fencing, job->target, job->incarnation, job->began);
-	else if (order_waits(fencing, job->target)) /* it may have lost its power just then */
-		fencing->look_at[job->target] = ha_time_add(clock_boot(), AGAIN_US);
+		confirm_target_found_off(fencing, job->target, job->incarnation, job->began);
+	else if (is_fencing_delayed(fencing, job->target)) /* it may have lost its power just then */
+		fencing->probe_at[job->target] = ha_time_add(clock_boottime(), PROBE_INTERVAL_US);
 }
 
 /* ---- ends ---- */
 
-void fence_job_ended(struct fencing *fencing, struct fence_job *job, uint8_t result)
+void fence_dispatch_job_result(struct fencing *fencing, struct fence_job *job, uint8_t result)
 {
 	switch (job->kind) {
 	case FENCE_JOB_CORE:
-		core_ended(fencing, job, result);
+		finish_core_request(fencing, job, result);
 		break;
 	case FENCE_JOB_CHECK:
-		fence_check_ended(fencing, job);
+		fence_check_on_job_end(fencing, job);
 		break;
-	case FENCE_JOB_LOOK:
-		look_ended(fencing, job);
+	case FENCE_JOB_POWER_PROBE:
+		handle_probe_job_result(fencing, job);
 		break;
 	case FENCE_JOB_POWER_TEST:
 		fence_power_test_job_ended(fencing, job);
 		break;
-	case FENCE_JOB_HAND:
+	case FENCE_JOB_MANUAL:
 	case FENCE_JOB_SELF:
 	default:
-		hand_ended(fencing, job);
+		handle_manual_level_result(fencing, job);
 		break;
 	}
 }

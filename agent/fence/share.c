@@ -13,22 +13,22 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RESEND_MOST_US (5 * USEC_PER_SEC) /* an older version never acknowledges */
+#define RESEND_MAX_US (5 * USEC_PER_SEC) /* an older version never acknowledges */
 
-_Static_assert(FENCE_REPORT_SIZE <= HB_BLOB_MAX, "a report fits into one datagram");
+_Static_assert(FENCE_REPORT_SIZE <= HB_EVENT_MSG_MAX, "a report fits into one datagram");
 
 /* ---- sending ---- */
 
-static struct fence_finding finding_of(const struct fencing *fencing, uint8_t target)
+static struct fence_finding get_local_finding(const struct fencing *fencing, uint8_t target)
 {
 	struct fence_finding finding = {.controls = NODE_NONE};
 
 	for (uint8_t l = 0; l < fencing->targets[target].n_levels; l++) {
-		enum fence_verification grade = fence_level_grade(fencing, target, l);
+		enum fence_verification grade = fence_level_verification(fencing, target, l);
 
-		if (fence_is_trusted(grade) && finding.verification == FENCE_UNVERIFIED)
+		if (fence_verification_is_trusted(grade) && finding.verification == FENCE_UNVERIFIED)
 			finding.verification = (uint8_t)grade;
-		if (fence_is_faulty(grade) && finding.fault == FENCE_UNVERIFIED) {
+		if (fence_verification_is_faulty(grade) && finding.fault == FENCE_UNVERIFIED) {
 			finding.fault = (uint8_t)grade;
 			finding.controls = fencing->targets[target].levels[l].controls;
 		}
@@ -38,7 +38,7 @@ static struct fence_finding finding_of(const struct fencing *fencing, uint8_t ta
 	return finding;
 }
 
-static void add_tests(const struct fencing *fencing, enum fence_test_result result,
+static void add_tests_to_report(const struct fencing *fencing, enum fence_test_result result,
 		      struct fence_report *report)
 {
 	for (uint8_t n = 0; n < NODES_MAX; n++)
@@ -53,19 +53,19 @@ static void add_tests(const struct fencing *fencing, enum fence_test_result resu
 		}
 }
 
-static void make_report(const struct fencing *fencing, struct fence_report *ret)
+static void build_local_report(const struct fencing *fencing, struct fence_report *ret)
 {
-	const struct host *host = fencing->host;
+	const struct daemon_context *ctx = fencing->ctx;
 	uint8_t data[FENCE_REPORT_SIZE];
 
-	*ret = (struct fence_report){.identity = fencing->identities[host->self],
-				     .n_nodes = host->config->n_nodes};
+	*ret = (struct fence_report){.identity = fencing->identities[ctx->self],
+				     .n_nodes = ctx->config->n_nodes};
 	for (uint8_t n = 0; n < ret->n_nodes; n++)
-		ret->findings[n] = finding_of(fencing, n);
+		ret->findings[n] = get_local_finding(fencing, n);
 	/* If they do not all fit, the results that withdraw trust go first. */
-	add_tests(fencing, FENCE_TEST_NOT_PASSED, ret);
-	add_tests(fencing, FENCE_UNTESTED, ret);
-	add_tests(fencing, FENCE_TEST_PASSED, ret);
+	add_tests_to_report(fencing, FENCE_TEST_NOT_PASSED, ret);
+	add_tests_to_report(fencing, FENCE_UNTESTED, ret);
+	add_tests_to_report(fencing, FENCE_TEST_PASSED, ret);
 	(void)fence_report_encode(ret, data); /* for the digest */
 }
 
@@ -75,34 +75,34 @@ static void send_report(struct fencing *fencing, uint8_t node, struct fence_repo
 
 	report->wants_reply = fencing->peers[node].acknowledged != report->digest;
 	report->acknowledges = fencing->peers[node].report.digest;
-	hb_lan_send_blob(fencing->lan, node, data, fence_report_encode(report, data), clock_boot());
+	hb_udp_send_event_msg(fencing->lan, node, data, fence_report_encode(report, data), clock_boottime());
 }
 
-void fence_share_send(struct fencing *fencing, ha_time now)
+void fence_share_send_reports(struct fencing *fencing, ha_time now)
 {
 	struct fence_report report;
 
 	fencing->share_at = HA_TIME_NEVER;
 	if (!fencing->lan || fencing->n_devices == 0)
 		return;
-	make_report(fencing, &report);
-	for (uint8_t n = 0; n < fencing->host->config->n_nodes; n++) {
-		if (!fencing->peers[n].heard || fencing->peers[n].acknowledged == report.digest)
+	build_local_report(fencing, &report);
+	for (uint8_t n = 0; n < fencing->ctx->config->n_nodes; n++) {
+		if (!fencing->peers[n].reachable || fencing->peers[n].acknowledged == report.digest)
 			continue;
 		send_report(fencing, n, &report);
 		fencing->share_at = ha_time_add(now, fencing->resend_us);
 	}
-	fencing->resend_us = backoff_delay_us(1, fencing->resend_us, RESEND_MOST_US);
+	fencing->resend_us = backoff_delay_us(1, fencing->resend_us, RESEND_MAX_US);
 }
 
 /* ---- receiving ---- */
 
-static void take_test(struct fencing *fencing, uint8_t from, const struct fence_report_test *test)
+static void apply_reported_test(struct fencing *fencing, uint8_t from, const struct fence_report_test *test)
 {
 	char text[EVENT_TEXT_SIZE];
 
 	(void)snprintf(text, sizeof text, "reported by %s",
-		       fencing->host->config->nodes[from].name);
+		       fencing->ctx->config->nodes[from].name);
 	for (uint8_t n = 0; n < NODES_MAX; n++)
 		for (uint8_t l = 0; l < fencing->targets[n].n_levels; l++) {
 			struct fence_level *level = &fencing->targets[n].levels[l];
@@ -111,31 +111,31 @@ static void take_test(struct fencing *fencing, uint8_t from, const struct fence_
 			    !fence_evidence_add_test(&level->evidence, test->number, test->result))
 				continue;
 			level->fault[0] = '\0';
-			fence_verify_changed(fencing, n, l, text);
-			fence_check_soon(fencing, n);
+			fence_verify_on_evidence_change(fencing, n, l, text);
+			fence_schedule_early_check(fencing, n);
 		}
 }
 
-void fence_share_take_tests(struct fencing *fencing, uint8_t from)
+void fence_share_apply_peer_tests(struct fencing *fencing, uint8_t from)
 {
 	const struct fence_report *report = &fencing->peers[from].report;
 
 	for (uint8_t i = 0; i < report->n_tests; i++)
-		take_test(fencing, from, &report->tests[i]);
+		apply_reported_test(fencing, from, &report->tests[i]);
 }
 
-static void take_identity(struct fencing *fencing, uint8_t from, const struct fence_identity *own)
+static void update_peer_identity(struct fencing *fencing, uint8_t from, const struct fence_identity *identity)
 {
-	if (memcmp(own, &fencing->identities[from], sizeof *own) == 0)
+	if (memcmp(identity, &fencing->identities[from], sizeof *identity) == 0)
 		return;
-	fencing->identities[from] = *own;
-	fencing->save_at = ha_time_min(fencing->save_at, clock_boot());
+	fencing->identities[from] = *identity;
+	fencing->save_at = ha_time_min(fencing->save_at, clock_boottime());
 	/* The device of any node may turn out to control this one. */
-	for (uint8_t n = 0; n < fencing->host->config->n_nodes; n++)
-		fence_check_soon(fencing, n);
+	for (uint8_t n = 0; n < fencing->ctx->config->n_nodes; n++)
+		fence_schedule_early_check(fencing, n);
 }
 
-bool fencing_receive(struct fencing *fencing, uint8_t from, const void *data, size_t n)
+bool fencing_receive_report(struct fencing *fencing, uint8_t from, const void *data, size_t n)
 {
 	struct fence_peer *peer = &fencing->peers[from];
 	struct fence_report report;
@@ -148,24 +148,24 @@ bool fencing_receive(struct fencing *fencing, uint8_t from, const void *data, si
 	}
 	peer->report = report;
 	peer->acknowledged = report.acknowledges;
-	take_identity(fencing, from, &report.identity);
-	fence_share_take_tests(fencing, from);
-	make_report(fencing, &report);
+	update_peer_identity(fencing, from, &report.identity);
+	fence_share_apply_peer_tests(fencing, from);
+	build_local_report(fencing, &report);
 	if (peer->report.wants_reply)
 		send_report(fencing, from, &report);
 	if (peer->acknowledged != report.digest)
 		fencing->share_at = ha_time_min(fencing->share_at,
-						ha_time_add(clock_boot(), FENCE_RESEND_FIRST_US));
+						ha_time_add(clock_boottime(), FENCE_RESEND_FIRST_US));
 	return true;
 }
 
 /* ---- what is shown ---- */
 
-static void describe(const struct config *config, uint8_t target,
+static void format_finding_fault(const struct config *config, uint8_t target,
 		     const struct fence_finding *finding, char ret[FENCE_TEXT])
 {
 	const char *name = config->nodes[target].name;
-	const char *other = names_node(config, finding->controls);
+	const char *other = config_node_name(config, finding->controls);
 
 	if (finding->fault == FENCE_WRONG_MACHINE)
 		(void)snprintf(ret, FENCE_TEXT, "a device controls %s%s, not node %s",
@@ -179,40 +179,40 @@ static void describe(const struct config *config, uint8_t target,
 }
 
 /* False: `by` is not asked about `target`, or has not reported on it. */
-static bool finding_by(const struct fencing *fencing, uint8_t by, uint8_t target,
+static bool get_finding_of_node(const struct fencing *fencing, uint8_t by, uint8_t target,
 		       struct fence_finding *ret)
 {
 	const struct fence_peer *peer = &fencing->peers[by];
 
 	if (by == target)
 		return false;
-	if (by == fencing->host->self) {
-		*ret = finding_of(fencing, target);
+	if (by == fencing->ctx->self) {
+		*ret = get_local_finding(fencing, target);
 		return true;
 	}
 	*ret = peer->report.findings[target];
-	return peer->heard && target < peer->report.n_nodes;
+	return peer->reachable && target < peer->report.n_nodes;
 }
 
-void fencing_summary(const struct fencing *fencing, uint8_t target, struct fence_summary *ret)
+void fencing_get_summary(const struct fencing *fencing, uint8_t target, struct fence_summary *ret)
 {
-	const struct fence_target *own = &fencing->targets[target];
+	const struct fence_target *local = &fencing->targets[target];
 	struct fence_finding finding;
 
 	*ret = (struct fence_summary){0};
-	if (own->n_levels == 0)
+	if (local->n_levels == 0)
 		return;
-	memcpy(ret->on_failure, own->on_failure, sizeof ret->on_failure);
+	memcpy(ret->on_failure, local->on_failure, sizeof ret->on_failure);
 	/* This node's own text comes first, because it names the device. */
-	for (uint8_t l = 0; target != fencing->host->self && l < own->n_levels; l++)
-		if (!ret->fault[0] && fence_is_faulty(fence_level_grade(fencing, target, l)))
-			memcpy(ret->fault, own->levels[l].fault, sizeof ret->fault);
-	for (uint8_t by = 0; by < fencing->host->config->n_nodes; by++) {
-		if (!finding_by(fencing, by, target, &finding))
+	for (uint8_t l = 0; target != fencing->ctx->self && l < local->n_levels; l++)
+		if (!ret->fault[0] && fence_verification_is_faulty(fence_level_verification(fencing, target, l)))
+			memcpy(ret->fault, local->levels[l].fault, sizeof ret->fault);
+	for (uint8_t by = 0; by < fencing->ctx->config->n_nodes; by++) {
+		if (!get_finding_of_node(fencing, by, target, &finding))
 			continue;
 		if (finding.verification > ret->verification)
 			ret->verification = finding.verification;
 		if (!ret->fault[0])
-			describe(fencing->host->config, target, &finding, ret->fault);
+			format_finding_fault(fencing->ctx->config, target, &finding, ret->fault);
 	}
 }

@@ -21,34 +21,34 @@
 #define DMI_VARIABLE	 "HOLDFAST_DMI_DIRECTORY" /* for tests, whose nodes share one machine */
 #define IDENTITY_WAIT_US (2 * USEC_PER_SEC)	  /* an older version never sends its identity */
 #define SAVE_LIMIT_US	 (30 * USEC_PER_SEC)
-#define SAVE_AGAIN_US	 (10 * USEC_PER_SEC)
+#define SAVE_RETRY_US	 (10 * USEC_PER_SEC)
 #define SURVIVAL_US	 (2 * USEC_PER_SEC) /* beyond the detection time; a BMC may be early */
 #define SURVIVAL_POLL_US (500 * USEC_PER_MSEC)
 
 /* ---- questions ---- */
 
-bool fence_peer_is_heard(const struct fencing *fencing, uint8_t node, struct core_peer_info *ret)
+bool fence_peer_is_reachable(const struct fencing *fencing, uint8_t node, struct core_peer_info *ret)
 {
-	core_peer_info(fencing->host->core, node, clock_boot(), ret);
+	core_get_peer_info(fencing->ctx->core, node, clock_boottime(), ret);
 	if (ret->state == PEER_LEFT || ret->state == PEER_QUARANTINED)
 		return ret->paths != 0;
-	return ret->state != PEER_UNKNOWN && ret->state != PEER_SILENT;
+	return ret->state != PEER_UNKNOWN && ret->state != PEER_UNREACHABLE;
 }
 
-static bool is_assigned(const struct fencing *fencing, uint16_t group, uint8_t node)
+static bool is_group_assigned_to(const struct fencing *fencing, uint16_t group, uint8_t node)
 {
 	struct core_group_info info;
 
-	core_group_info(fencing->host->core, group, clock_boot(), &info);
+	core_get_group_info(fencing->ctx->core, group, clock_boottime(), &info);
 	return info.current == node ||
-	       (info.intent.wanted == WANTED_ONLINE && info.intent.owner == node);
+	       (info.desired.target_state == TARGET_ONLINE && info.desired.owner == node);
 }
 
-bool fence_runs_group(const struct fencing *fencing, uint8_t node, uint16_t *ret_group)
+bool fence_node_runs_group(const struct fencing *fencing, uint8_t node, uint16_t *ret_group)
 {
-	for (uint16_t g = 0; g < fencing->host->config->n_groups; g++) {
+	for (uint16_t g = 0; g < fencing->ctx->config->n_groups; g++) {
 		*ret_group = g;
-		if (is_assigned(fencing, g, node))
+		if (is_group_assigned_to(fencing, g, node))
 			return true;
 	}
 	return false;
@@ -74,7 +74,7 @@ static void import_level(const struct config *config, const struct fence_ledger 
 			 uint8_t target, uint8_t l, struct fence_level *ret)
 {
 	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
-	uint8_t n = config_fence_outlets(config, &config->nodes[target].fence[l], outlets);
+	uint8_t n = config_list_fence_outlets(config, &config->nodes[target].fence[l], outlets);
 
 	*ret = (struct fence_level){.fingerprint = fence_level_fingerprint(config, target, l),
 				    .evidence.n_devices = n,
@@ -89,7 +89,7 @@ static void import_level(const struct config *config, const struct fence_ledger 
 /* Levels and nodes that the ledger does not know with these very settings start anew (X20). */
 static void import_ledger(struct fencing *fencing, const struct fence_ledger *ledger)
 {
-	const struct config *config = fencing->host->config;
+	const struct config *config = fencing->ctx->config;
 
 	for (uint8_t n = 0; n < NODES_MAX; n++) {
 		struct fence_target *target = &fencing->targets[n];
@@ -132,7 +132,7 @@ static void format_ledger(const struct fencing *fencing, char ret[FENCE_LEDGER_S
 	fence_ledger_format(&ledger, ret);
 }
 
-static uint64_t ledger_hash(const struct fencing *fencing, char text[FENCE_LEDGER_SIZE])
+static uint64_t format_and_hash_ledger(const struct fencing *fencing, char text[FENCE_LEDGER_SIZE])
 {
 	format_ledger(fencing, text);
 	return hash64(HASH64_INIT, text, strlen(text));
@@ -148,7 +148,7 @@ void fence_verify_load(struct fencing *fencing)
 	int r;
 
 	(void)snprintf(path, sizeof path, "%s/" FENCE_LEDGER_FILE,
-		       fencing->host->config->state_directory);
+		       fencing->ctx->config->state_directory);
 	r = file_load(path, FENCE_LEDGER_SIZE, &text, &n, NULL);
 	if (r >= 0)
 		r = fence_ledger_parse(text, n, &ledger);
@@ -156,44 +156,44 @@ void fence_verify_load(struct fencing *fencing)
 		log_warning("cannot read %s: %s. Fence devices are verified again", path,
 			    strerror(-r));
 	import_ledger(fencing, &ledger);
-	fencing->identities[fencing->host->self] = fence_identity_read(dmi ? dmi : DMI_DIRECTORY);
+	fencing->identities[fencing->ctx->self] = fence_identity_read_dmi(dmi ? dmi : DMI_DIRECTORY);
 	fencing->saved_hash = r >= 0 ? hash64(HASH64_INIT, text, n) : 0;
 }
 
-static void save_failed(struct fencing *fencing, const char *why)
+static void schedule_save_retry(struct fencing *fencing, const char *errmsg)
 {
-	log_warning("cannot save the verification of the fence devices: %s", why);
-	fencing->save_at = ha_time_add(clock_boot(), SAVE_AGAIN_US);
+	log_warning("cannot save the verification of the fence devices: %s", errmsg);
+	fencing->save_at = ha_time_add(clock_boottime(), SAVE_RETRY_US);
 }
 
-static void saved(void *userdata, bool ok, const char *answer, size_t)
+static void on_ledger_saved(void *userdata, bool ok, const char *reply, size_t)
 {
 	struct fencing *fencing = userdata;
 
 	fencing->saved_hash = ok ? fencing->saving_hash : 0;
 	fencing->saving_hash = 0;
-	fencing->save_at = clock_boot(); /* it may have changed meanwhile */
+	fencing->save_at = clock_boottime(); /* it may have changed meanwhile */
 	if (!ok)
-		save_failed(fencing, answer);
+		schedule_save_retry(fencing, reply);
 }
 
 bool fence_verify_is_saved(const struct fencing *fencing)
 {
 	char text[FENCE_LEDGER_SIZE];
 
-	return !fencing->saving_hash && ledger_hash(fencing, text) == fencing->saved_hash;
+	return !fencing->saving_hash && format_and_hash_ledger(fencing, text) == fencing->saved_hash;
 }
 
 void fence_verify_save(struct fencing *fencing)
 {
 	char text[FENCE_LEDGER_SIZE];
-	uint64_t hash = ledger_hash(fencing, text);
-	const struct files_job job = {.lane = FILES_DISK,
+	uint64_t hash = format_and_hash_ledger(fencing, text);
+	const struct worker_job job = {.queue = WORKER_QUEUE_DISK,
 				      .limit_us = SAVE_LIMIT_US,
-				      .args = {"fence", fencing->host->config->state_directory},
+				      .args = {"fence", fencing->ctx->config->state_directory},
 				      .text = text,
 				      .n = strlen(text),
-				      .done = saved,
+				      .done = on_ledger_saved,
 				      .userdata = fencing};
 	int r;
 
@@ -201,60 +201,60 @@ void fence_verify_save(struct fencing *fencing)
 	if (!fencing->files || fencing->saving_hash || hash == fencing->saved_hash ||
 	    (fencing->n_devices == 0 && !fencing->saved_hash))
 		return;
-	r = files_run(fencing->files, &job);
+	r = worker_submit_job(fencing->files, &job);
 	if (r < 0)
-		save_failed(fencing, strerror(-r));
+		schedule_save_retry(fencing, strerror(-r));
 	else
 		fencing->saving_hash = hash;
 }
 
 /* ---- changes ---- */
 
-static void announce(struct fencing *fencing, uint8_t target, uint8_t l, const char *text)
+static void log_verification_change(struct fencing *fencing, uint8_t target, uint8_t l, const char *text)
 {
 	struct fence_level *level = &fencing->targets[target].levels[l];
-	struct event event = host_event(fencing->host, EVENT_FENCE_VERIFICATION);
+	struct event event = context_make_event(fencing->ctx, EVENT_FENCE_VERIFICATION);
 
-	level->announced = (uint8_t)fence_level_grade(fencing, target, l);
+	level->announced = (uint8_t)fence_level_verification(fencing, target, l);
 	event.node = target;
 	event.arg[0] = level->announced;
 	event.arg[1] = l + 1U;
 	(void)snprintf(event.text, sizeof event.text, "%.95s", text);
-	fencing->host->record(fencing->host, &event);
+	fencing->ctx->log_event(fencing->ctx, &event);
 }
 
-void fence_verify_changed(struct fencing *fencing, uint8_t target, uint8_t l, const char *text)
+void fence_verify_on_evidence_change(struct fencing *fencing, uint8_t target, uint8_t l, const char *text)
 {
-	fencing->save_at = ha_time_min(fencing->save_at, clock_boot());
-	fence_share_changed(fencing);
-	if (fencing->targets[target].levels[l].announced == fence_level_grade(fencing, target, l))
+	fencing->save_at = ha_time_min(fencing->save_at, clock_boottime());
+	fence_schedule_report(fencing);
+	if (fencing->targets[target].levels[l].announced == fence_level_verification(fencing, target, l))
 		return;
-	announce(fencing, target, l, text);
-	fence_check_publish(fencing, target);
+	log_verification_change(fencing, target, l, text);
+	fence_post_check_result(fencing, target);
 }
 
 /* ---- nodes that survive their fencing (rule X21) ---- */
 
-void fence_verify_confirmed(struct fencing *fencing, uint8_t target, uint8_t l,
+void fence_verify_record_off(struct fencing *fencing, uint8_t target, uint8_t l,
 			    uint64_t incarnation)
 {
 	struct fence_level *level = &fencing->targets[target].levels[l];
 
-	if (config_storage_levels(fencing->host->config, target) & 1U << l)
+	if (config_storage_fence_levels(fencing->ctx->config, target) & 1U << l)
 		return;
-	level->off_at = clock_boot();
+	level->off_at = clock_boottime();
 	level->off_incarnation = incarnation;
-	if (fencing->peers[target].heard)
-		fencing->peers_at = clock_boot();
+	if (fencing->peers[target].reachable)
+		fencing->peers_at = clock_boottime();
 }
 
-void fence_verify_survival(struct fencing *fencing, uint8_t target, ha_time now)
+void fence_verify_check_survival(struct fencing *fencing, uint8_t target, ha_time now)
 {
 	struct core_cluster_info cluster;
 	struct core_peer_info info;
 
-	core_cluster_info(fencing->host->core, now, &cluster);
-	core_peer_info(fencing->host->core, target, now, &info);
+	core_get_cluster_info(fencing->ctx->core, now, &cluster);
+	core_get_peer_info(fencing->ctx->core, target, now, &info);
 	for (uint8_t l = 0; l < fencing->targets[target].n_levels; l++) {
 		struct fence_level *level = &fencing->targets[target].levels[l];
 
@@ -271,16 +271,16 @@ void fence_verify_survival(struct fencing *fencing, uint8_t target, ha_time now)
 					      FENCE_TEST_NOT_PASSED);
 		(void)snprintf(level->fault, sizeof level->fault,
 			       "node %s kept running although its devices confirmed off",
-			       fencing->host->config->nodes[target].name);
-		fence_verify_changed(fencing, target, l, level->fault);
+			       fencing->ctx->config->nodes[target].name);
+		fence_verify_on_evidence_change(fencing, target, l, level->fault);
 	}
 }
 
 /* ---- readings ---- */
 
-void fence_verify_step(struct fence_job *job, const struct fence_step *step)
+void fence_verify_record_step(struct fence_job *job, const struct fence_step *step)
 {
-	struct fence_observation *seen = &job->seen[step->outlet];
+	struct fence_observation *seen = &job->observed[step->outlet];
 
 	if (step->ok && strcmp(step->step, "status") == 0) {
 		seen->power = step->power;
@@ -295,14 +295,14 @@ void fence_verify_step(struct fence_job *job, const struct fence_step *step)
  * Only a run in which every device answered, and no agent was refused, can establish trust. That
  * all outlets read "off" counts against the level also if a later step has failed.
  */
-static bool has_readings(const struct fencing *fencing, const struct fence_job *job)
+static bool has_usable_readings(const struct fencing *fencing, const struct fence_job *job)
 {
 	const struct fence_level *level = &fencing->targets[job->target].levels[job->level];
 
-	if ((job->verb != FENCE_VERB_CHECK && job->verb != FENCE_VERB_TEST) || job->stale)
+	if ((job->action != FENCE_OP_CHECK && job->action != FENCE_OP_TEST) || job->stale)
 		return false;
 	for (uint8_t i = 0; !job->end.ok && i < level->evidence.n_devices; i++)
-		if (job->seen[i].power != FENCE_READ_OFF)
+		if (job->observed[i].power != FENCE_READ_OFF)
 			return false;
 	return true;
 }
@@ -311,83 +311,83 @@ static bool has_readings(const struct fencing *fencing, const struct fence_job *
  * A heartbeat that merely arrives after a reading may have been sent before the node lost power.
  * One that echoes a time stamp of ours from after the reading cannot have been.
  */
-static bool was_alive(const struct fencing *fencing, const struct fence_job *job)
+static bool target_was_alive_after_job(const struct fencing *fencing, const struct fence_job *job)
 {
 	struct core_peer_info info;
 
-	if (job->target == fencing->host->self)
+	if (job->target == fencing->ctx->self)
 		return true;
-	(void)fence_peer_is_heard(fencing, job->target, &info);
-	return job->heard_incarnation && job->heard_incarnation == info.incarnation &&
+	(void)fence_peer_is_reachable(fencing, job->target, &info);
+	return job->reachable_incarnation && job->reachable_incarnation == info.incarnation &&
 	       ha_time_before(job->finished, info.alive_at);
 }
 
-static bool awaits_identity(const struct fencing *fencing, const struct fence_job *job, ha_time now)
+static bool is_waiting_for_identity(const struct fencing *fencing, const struct fence_job *job, ha_time now)
 {
 	const struct fence_peer *peer = &fencing->peers[job->target];
 
 	for (size_t i = 0; i < FENCE_LEVEL_DEVICES_MAX; i++)
-		if (fence_identity_is_known(&job->seen[i].identity))
+		if (fence_identity_is_known(&job->observed[i].identity))
 			return !peer->report.digest &&
-			       ha_time_since(now, peer->heard_at) < IDENTITY_WAIT_US;
+			       ha_time_since(now, peer->first_seen_at) < IDENTITY_WAIT_US;
 	return false;
 }
 
-bool fence_verify_waits(const struct fencing *fencing, const struct fence_job *job, ha_time now)
+bool fence_verify_must_wait(const struct fencing *fencing, const struct fence_job *job, ha_time now)
 {
 	struct core_cluster_info cluster;
 	struct core_peer_info info;
 
-	if (!has_readings(fencing, job) || job->target == fencing->host->self ||
-	    !fence_peer_is_heard(fencing, job->target, &info) ||
-	    info.incarnation != job->heard_incarnation)
+	if (!has_usable_readings(fencing, job) || job->target == fencing->ctx->self ||
+	    !fence_peer_is_reachable(fencing, job->target, &info) ||
+	    info.incarnation != job->reachable_incarnation)
 		return false;
-	core_cluster_info(fencing->host->core, now, &cluster);
+	core_get_cluster_info(fencing->ctx->core, now, &cluster);
 	return ha_time_since(now, job->finished) < 2 * cluster.timeout_us + IDENTITY_WAIT_US &&
-	       (!was_alive(fencing, job) || awaits_identity(fencing, job, now));
+	       (!target_was_alive_after_job(fencing, job) || is_waiting_for_identity(fencing, job, now));
 }
 
 /* A node that runs no group may really be cut off from its storage (X17). */
-static bool off_is_plausible(const struct fencing *fencing, const struct fence_job *job)
+static bool is_off_reading_plausible(const struct fencing *fencing, const struct fence_job *job)
 {
 	uint16_t group;
 	bool off = false;
 
 	for (size_t i = 0; i < FENCE_LEVEL_DEVICES_MAX; i++)
-		off = off || job->seen[i].power == FENCE_READ_OFF;
+		off = off || job->observed[i].power == FENCE_READ_OFF;
 	return off &&
-	       (config_storage_levels(fencing->host->config, job->target) & 1U << job->level) &&
-	       !fence_runs_group(fencing, job->target, &group);
+	       (config_storage_fence_levels(fencing->ctx->config, job->target) & 1U << job->level) &&
+	       !fence_node_runs_group(fencing, job->target, &group);
 }
 
-static bool runs_disk(const struct fencing *fencing, uint8_t node)
+static bool node_runs_disk_resource(const struct fencing *fencing, uint8_t node)
 {
-	const struct config *config = fencing->host->config;
+	const struct config *config = fencing->ctx->config;
 
 	for (uint16_t r = 0; r < config->n_resources; r++)
 		if (strcmp(config->resources[r].type->name, "disk") == 0 &&
-		    is_assigned(fencing, config->resources[r].group, node))
+		    is_group_assigned_to(fencing, config->resources[r].group, node))
 			return true;
 	return false;
 }
 
 /* Replaces the readings of storage devices that would be misunderstood as power readings (X17). */
-static void interpret_storage(const struct fencing *fencing, struct fence_job *job)
+static void adjust_storage_readings(const struct fencing *fencing, struct fence_job *job)
 {
-	const struct config *config = fencing->host->config;
+	const struct config *config = fencing->ctx->config;
 	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
-	uint8_t n = config_fence_outlets(config, &config->nodes[job->target].fence[job->level],
+	uint8_t n = config_list_fence_outlets(config, &config->nodes[job->target].fence[job->level],
 					 outlets);
 	bool on = false, off = false;
 
 	for (uint8_t i = 0; job->end.ok && i < n; i++) {
-		uint8_t *power = &job->seen[i].power;
+		uint8_t *power = &job->observed[i].power;
 
 		if (outlets[i].device->cuts == FENCE_CUTS_POWER) {
 			on = on || *power == FENCE_READ_ON;
 			off = off || *power == FENCE_READ_OFF;
 		} else if (config_fence_agent_is(outlets[i].device, "fence_holdfast_scsi") &&
-			   !runs_disk(fencing, job->target)) {
+			   !node_runs_disk_resource(fencing, job->target)) {
 			/* The owner's reservation keeps the node out; no plug can be wrong. */
 			*power = FENCE_READ_ON;
 		}
@@ -395,20 +395,20 @@ static void interpret_storage(const struct fencing *fencing, struct fence_job *j
 	/* Access to the storage is no second power supply. */
 	for (uint8_t i = 0; off && !on && i < n; i++)
 		if (outlets[i].device->cuts == FENCE_CUTS_STORAGE &&
-		    job->seen[i].power == FENCE_READ_ON)
-			job->seen[i].power = FENCE_READ_UNKNOWN;
+		    job->observed[i].power == FENCE_READ_ON)
+			job->observed[i].power = FENCE_READ_UNKNOWN;
 }
 
 /* Why a device is not trusted, or what else is to be said about it; "" if there is nothing. */
-static void describe(const struct fencing *fencing, const struct fence_job *job, uint8_t i,
+static void describe_device_verification(const struct fencing *fencing, const struct fence_job *job, uint8_t i,
 		     uint8_t controls, char ret[FENCE_TEXT])
 {
-	const struct config *config = fencing->host->config;
+	const struct config *config = fencing->ctx->config;
 	const struct fence_level *level = &fencing->targets[job->target].levels[job->level];
 	enum fence_verification grade = fence_evidence_grade(&level->evidence);
 	const char *name = config->nodes[job->target].name;
 	uint8_t state = level->evidence.device[i];
-	bool off = job->seen[i].power == FENCE_READ_OFF;
+	bool off = job->observed[i].power == FENCE_READ_OFF;
 
 	ret[0] = '\0';
 	if (state == FENCE_WRONG_MACHINE && controls != NODE_NONE)
@@ -420,13 +420,13 @@ static void describe(const struct fencing *fencing, const struct fence_job *job,
 			ret, FENCE_TEXT,
 			"controls another machine (%.80s), not node %s. Correct its address, "
 			"or see check_identity",
-			*job->seen[i].machine ? job->seen[i].machine : "now unidentified", name);
+			*job->observed[i].machine ? job->observed[i].machine : "now unidentified", name);
 	else if (grade == FENCE_TEST_FAILED)
 		(void)snprintf(ret, FENCE_TEXT,
 			       "a real fencing or the power-cycle test of node %s failed. Correct "
 			       "the fault and run the test",
 			       name);
-	else if (state == FENCE_READS_OFF && !fence_is_trusted(grade))
+	else if (state == FENCE_READS_OFF && !fence_verification_is_trusted(grade))
 		(void)snprintf(
 			ret, FENCE_TEXT,
 			"reads off although node %s is running. Correct its address or plug%s",
@@ -435,16 +435,16 @@ static void describe(const struct fencing *fencing, const struct fence_job *job,
 				? "; if that power supply is really off, run the power-cycle "
 				  "test"
 				: "");
-	else if (!fence_is_trusted(grade))
+	else if (!fence_verification_is_trusted(grade))
 		(void)snprintf(ret, FENCE_TEXT,
 			       "not verified: it has not yet read on while node %s was running",
 			       name);
-	else if (off && was_alive(fencing, job) && !off_is_plausible(fencing, job))
+	else if (off && target_was_alive_after_job(fencing, job) && !is_off_reading_plausible(fencing, job))
 		(void)snprintf(ret, FENCE_TEXT, "off; node %s runs on another power supply", name);
 }
 
 /* Adds the step "verify" for one device, which is shown like those of the process. */
-static bool add_step(struct fencing *fencing, struct fence_job *job, uint8_t i, uint8_t controls)
+static bool add_verify_step(struct fencing *fencing, struct fence_job *job, uint8_t i, uint8_t controls)
 {
 	const struct fence_evidence *evidence =
 		&fencing->targets[job->target].levels[job->level].evidence;
@@ -453,14 +453,14 @@ static bool add_step(struct fencing *fencing, struct fence_job *job, uint8_t i, 
 	struct fence_step step = {.level = job->level, .outlet = i, .step = "verify"};
 
 	/* A check does not count a device as failed only because its node has not yet run. */
-	step.ok = fence_is_trusted(grade) ||
-		  (job->verb == FENCE_VERB_CHECK && grade == FENCE_UNVERIFIED) ||
-		  (grade != FENCE_TEST_FAILED && fence_is_trusted(evidence->device[i]));
+	step.ok = fence_verification_is_trusted(grade) ||
+		  (job->action == FENCE_OP_CHECK && grade == FENCE_UNVERIFIED) ||
+		  (grade != FENCE_TEST_FAILED && fence_verification_is_trusted(evidence->device[i]));
 	memcpy(step.device, device->device, sizeof step.device);
 	memcpy(step.plug, device->plug, sizeof step.plug);
-	if (grade == FENCE_TEST_FAILED || fence_is_trusted(grade) ||
-	    !fence_is_trusted(evidence->device[i]))
-		describe(fencing, job, i, controls, step.text);
+	if (grade == FENCE_TEST_FAILED || fence_verification_is_trusted(grade) ||
+	    !fence_verification_is_trusted(evidence->device[i]))
+		describe_device_verification(fencing, job, i, controls, step.text);
 	if (!step.text[0])
 		(void)snprintf(step.text, sizeof step.text, "%s",
 			       fence_verification_to_string(evidence->device[i]));
@@ -471,36 +471,36 @@ static bool add_step(struct fencing *fencing, struct fence_job *job, uint8_t i, 
 	return step.ok;
 }
 
-void fence_verify_ended(struct fencing *fencing, struct fence_job *job)
+void fence_verify_evaluate_job(struct fencing *fencing, struct fence_job *job)
 {
 	struct fence_level *level = &fencing->targets[job->target].levels[job->level];
 	struct fence_reading readings[FENCE_LEVEL_DEVICES_MAX] = {0};
 	uint8_t controls[FENCE_LEVEL_DEVICES_MAX] = {0};
 	bool ok = true;
 
-	if (!has_readings(fencing, job))
+	if (!has_usable_readings(fencing, job))
 		return;
-	interpret_storage(fencing, job);
+	adjust_storage_readings(fencing, job);
 	level->controls = NODE_NONE;
 	for (uint8_t i = 0; i < level->evidence.n_devices; i++) {
-		readings[i].power = job->seen[i].power;
+		readings[i].power = job->observed[i].power;
 		readings[i].match = (uint8_t)fence_identity_match(
-			&job->seen[i].identity, fencing->identities, job->target, &controls[i]);
+			&job->observed[i].identity, fencing->identities, job->target, &controls[i]);
 		if (controls[i] != NODE_NONE)
 			level->controls = controls[i];
 	}
-	fence_evidence_add(&level->evidence, readings,
-			   was_alive(fencing, job) && !off_is_plausible(fencing, job));
+	fence_evidence_add_check(&level->evidence, readings,
+			   target_was_alive_after_job(fencing, job) && !is_off_reading_plausible(fencing, job));
 	for (uint8_t i = 0; i < level->evidence.n_devices; i++) {
 		fence_device_at(fencing, job->target, job->level, i)->verification =
 			level->evidence.device[i];
-		ok = add_step(fencing, job, i, controls[i]) && ok;
+		ok = add_verify_step(fencing, job, i, controls[i]) && ok;
 	}
-	if (!ok && job->verb == FENCE_VERB_TEST) {
+	if (!ok && job->action == FENCE_OP_TEST) {
 		job->end.ok = false;
 		memcpy(job->end.text, job->fault, sizeof job->end.text);
 	}
 	memcpy(level->fault, job->fault, sizeof level->fault);
-	fence_check_judge(fencing, job);
-	fence_verify_changed(fencing, job->target, job->level, job->fault);
+	fence_devices_update_from_job(fencing, job);
+	fence_verify_on_evidence_change(fencing, job->target, job->level, job->fault);
 }

@@ -17,104 +17,104 @@
 #include <sysexits.h>
 
 #define JOBS_MAX   8 /* of one lane */
-#define ANSWER_MAX (1024 * 1024 + 4096)
-#define CHECK_US   (30 * USEC_PER_SEC)
+#define REPLY_MAX (1024 * 1024 + 4096)
+#define CHECK_TIMEOUT_US   (30 * USEC_PER_SEC)
 
-struct waiting {
-	char *args[FILES_ARGS_MAX + 1];
+struct queued_job {
+	char *args[WORKER_ARGS_MAX + 1];
 	uint64_t limit_us;
-	int memory;
-	void (*done)(void *userdata, bool ok, const char *answer, size_t n);
+	int memfd;
+	void (*done)(void *userdata, bool ok, const char *reply, size_t n);
 	void *userdata;
 };
 
-struct lane {
-	struct files *files;
-	struct waiting job[JOBS_MAX]; /* the first one runs */
+struct job_queue {
+	struct worker_client *files;
+	struct queued_job job[JOBS_MAX]; /* the first one runs */
 	unsigned int n;
 	uint32_t running; /* 0: none */
 };
 
-struct files {
-	struct host *host;
-	struct lane lane[FILES_LANES_];
+struct worker_client {
+	struct daemon_context *ctx;
+	struct job_queue queues[WORKER_QUEUE_COUNT_];
 };
 
-int files_new(struct host *host, struct files **ret)
+int worker_client_new(struct daemon_context *ctx, struct worker_client **ret)
 {
 	*ret = calloc(1, sizeof **ret);
 	if (!*ret)
 		return -ENOMEM;
-	(*ret)->host = host;
-	for (int i = 0; i < FILES_LANES_; i++)
-		(*ret)->lane[i].files = *ret;
+	(*ret)->ctx = ctx;
+	for (int i = 0; i < WORKER_QUEUE_COUNT_; i++)
+		(*ret)->queues[i].files = *ret;
 	return 0;
 }
 
-static void waiting_free(struct waiting *job)
+static void free_queued_job(struct queued_job *job)
 {
 	for (char **arg = job->args; *arg; arg++)
 		free(*arg);
-	if (job->memory > 0)
-		(void)close(job->memory);
-	*job = (struct waiting){0};
+	if (job->memfd > 0)
+		(void)close(job->memfd);
+	*job = (struct queued_job){0};
 }
 
-struct files *files_free(struct files *files)
+struct worker_client *worker_client_free(struct worker_client *files)
 {
 	if (!files)
 		return NULL;
-	for (int i = 0; i < FILES_LANES_; i++)
-		for (unsigned int k = 0; k < files->lane[i].n; k++)
-			waiting_free(&files->lane[i].job[k]);
+	for (int i = 0; i < WORKER_QUEUE_COUNT_; i++)
+		for (unsigned int k = 0; k < files->queues[i].n; k++)
+			free_queued_job(&files->queues[i].job[k]);
 	free(files);
 	return NULL;
 }
 
 /* ---- starting ---- */
 
-static void job_done(uint32_t job, const struct proc_end *end, void *userdata);
+static void on_worker_job_exit(uint32_t job, const struct proc_result *end, void *userdata);
 
-static int run(struct lane *lane)
+static int spawn_first_job(struct job_queue *queue)
 {
-	char *argv[FILES_ARGS_MAX + 2] = {(char[]){"files"}};
-	struct files *files = lane->files;
-	const struct waiting *first = &lane->job[0];
+	char *argv[WORKER_ARGS_MAX + 2] = {(char[]){"files"}};
+	struct worker_client *files = queue->files;
+	const struct queued_job *first = &queue->job[0];
 	struct proc_program program = {
-		.name = "files", .argv = argv, .input = first->memory, .limit_us = first->limit_us};
+		.name = "files", .argv = argv, .input = first->memfd, .timeout_us = first->limit_us};
 	int r;
 
 	for (size_t i = 0; first->args[i]; i++)
 		argv[1 + i] = first->args[i];
-	r = proc_job_run(files->host->work, &program, job_done, files);
+	r = proc_job_start(files->ctx->worker, &program, on_worker_job_exit, files);
 	if (r >= 0)
-		lane->running = (uint32_t)r;
+		queue->running = (uint32_t)r;
 	return r;
 }
 
 /* Takes the first one out and tells what came of it. */
-static void finish(struct lane *lane, bool ok, const char *answer, size_t n)
+static void complete_first_job(struct job_queue *queue, bool ok, const char *reply, size_t n)
 {
-	struct waiting job = lane->job[0];
+	struct queued_job job = queue->job[0];
 
-	lane->n--;
-	memmove(lane->job, lane->job + 1, lane->n * sizeof *lane->job);
-	lane->job[lane->n] = (struct waiting){0};
-	job.done(job.userdata, ok, answer, n);
-	waiting_free(&job);
+	queue->n--;
+	memmove(queue->job, queue->job + 1, queue->n * sizeof *queue->job);
+	queue->job[queue->n] = (struct queued_job){0};
+	job.done(job.userdata, ok, reply, n);
+	free_queued_job(&job);
 }
 
-static void start_next(struct lane *lane)
+static void start_next_job(struct job_queue *queue)
 {
-	while (lane->n > 0 && !lane->running) {
-		int r = run(lane);
+	while (queue->n > 0 && !queue->running) {
+		int r = spawn_first_job(queue);
 
 		if (r < 0)
-			finish(lane, false, strerror(-r), strlen(strerror(-r)));
+			complete_first_job(queue, false, strerror(-r), strlen(strerror(-r)));
 	}
 }
 
-static int copy_job(const struct files_job *from, struct waiting *to)
+static int copy_job(const struct worker_job *from, struct queued_job *to)
 {
 	int r;
 
@@ -123,107 +123,107 @@ static int copy_job(const struct files_job *from, struct waiting *to)
 		if (!to->args[i])
 			return -ENOMEM;
 	}
-	r = file_in_memory("holdfast-config", from->text, from->n);
+	r = file_create_memfd("holdfast-config", from->text, from->n);
 	if (r < 0)
 		return r;
-	to->memory = r;
+	to->memfd = r;
 	to->limit_us = from->limit_us;
 	to->done = from->done;
 	to->userdata = from->userdata;
 	return 0;
 }
 
-int files_run(struct files *files, const struct files_job *job)
+int worker_submit_job(struct worker_client *files, const struct worker_job *job)
 {
-	struct lane *lane = &files->lane[job->lane];
-	struct waiting waiting = {0};
+	struct job_queue *queue = &files->queues[job->queue];
+	struct queued_job waiting = {0};
 	int r;
 
-	if (lane->n == JOBS_MAX)
+	if (queue->n == JOBS_MAX)
 		return -EBUSY;
 	r = copy_job(job, &waiting);
 	if (r >= 0) {
-		lane->job[lane->n++] = waiting;
-		if (lane->running || lane->n > 1)
+		queue->job[queue->n++] = waiting;
+		if (queue->running || queue->n > 1)
 			return 0;
-		r = run(lane);
+		r = spawn_first_job(queue);
 		if (r >= 0)
 			return 0;
-		lane->n--;
-		waiting = lane->job[lane->n];
-		lane->job[lane->n] = (struct waiting){0};
+		queue->n--;
+		waiting = queue->job[queue->n];
+		queue->job[queue->n] = (struct queued_job){0};
 	}
-	waiting_free(&waiting);
+	free_queued_job(&waiting);
 	return r;
 }
 
 /* ---- ends ---- */
 
-static void lane_ended(struct lane *lane, const struct proc_end *end)
+static void read_reply_and_complete(struct job_queue *queue, const struct proc_result *end)
 {
-	const char *text = end->cut ? "it took too long" : end->text;
-	_cleanup_free_ char *answer = NULL;
-	bool ok = proc_is_good(end);
-	int memory = lane->job[0].memory;
+	const char *text = end->aborted ? "it took too long" : end->text;
+	_cleanup_free_ char *reply = NULL;
+	bool ok = proc_succeeded(end);
+	int memory = queue->job[0].memfd;
 	size_t n = 0;
 
-	if (lseek(memory, 0, SEEK_SET) < 0 || file_read_all(memory, ANSWER_MAX, &answer, &n) < 0)
-		finish(lane, false, "no memory", 9);
-	else if (ok || (n > 0 && end->how == PROC_EXITED && !end->cut))
-		finish(lane, ok, answer, n); /* a failed one wrote down why */
+	if (lseek(memory, 0, SEEK_SET) < 0 || file_read_all(memory, REPLY_MAX, &reply, &n) < 0)
+		complete_first_job(queue, false, "no memory", 9);
+	else if (ok || (n > 0 && end->outcome == PROC_EXITED && !end->aborted))
+		complete_first_job(queue, ok, reply, n); /* a failed one wrote down why */
 	else
-		finish(lane, false, text, strlen(text));
+		complete_first_job(queue, false, text, strlen(text));
 }
 
-static void job_done(uint32_t job, const struct proc_end *end, void *userdata)
+static void on_worker_job_exit(uint32_t job, const struct proc_result *end, void *userdata)
 {
-	struct files *files = userdata;
+	struct worker_client *files = userdata;
 
-	for (int i = 0; i < FILES_LANES_; i++) {
-		struct lane *lane = &files->lane[i];
+	for (int i = 0; i < WORKER_QUEUE_COUNT_; i++) {
+		struct job_queue *queue = &files->queues[i];
 
-		if (lane->running != job)
+		if (queue->running != job)
 			continue;
-		lane->running = 0;
-		lane_ended(lane, end);
-		start_next(lane);
-		files->host->turn(files->host);
+		queue->running = 0;
+		read_reply_and_complete(queue, end);
+		start_next_job(queue);
+		files->ctx->run_iteration(files->ctx);
 		return;
 	}
 }
 
 /* ---- at the start ---- */
 
-int files_check_now(const char *name, const char *text, struct config_report *report)
+int worker_check_config_sync(const char *name, const char *text, struct config_report *report)
 {
 	char path[PATH_MAX], lines[2 * sizeof *report] = "";
-	_cleanup_close_ int input = file_in_memory("holdfast-config", text, strlen(text));
+	_cleanup_close_ int input = file_create_memfd("holdfast-config", text, strlen(text));
 	const struct proc_program program = {
 		.argv = (char *[]){path, (char[]){"--check"}, (char *)(uintptr_t)name, NULL},
 		.input = input,
-		.limit_us = CHECK_US,
-		.ends_with_us = true};
-	struct proc_output output = {.errors_apart = true, .data = lines, .size = sizeof lines - 1};
+		.timeout_us = CHECK_TIMEOUT_US,
+		.dies_with_parent = true};
+	struct proc_output output = {.inherit_stderr = true, .data = lines, .size = sizeof lines - 1};
 	struct proc_watch check;
-	int r = input < 0 ? input : program_find(ONCE_PROGRAM, path);
+	int r = input < 0 ? input : program_find_executable(ADMIN_PROGRAM, path);
 
 	if (r >= 0) {
 		proc_watch_start(&check, &program, &output);
 		proc_watch_wait(&check);
-		if (proc_is_good(&check.end))
+		if (proc_succeeded(&check.result))
 			return 0;
 		config_report_add_lines(report, lines);
-		if (check.end.how == PROC_EXITED && check.end.code == EX_CONFIG)
+		if (check.result.outcome == PROC_EXITED && check.result.code == EX_CONFIG)
 			return -EINVAL;
 	}
-	log_err("cannot run " ONCE_PROGRAM " to check %s: %s. Install Holdfast again", name,
-		r < 0 ? strerror(-r) : check.end.text);
+	log_err("cannot run " ADMIN_PROGRAM " to check %s: %s. Install Holdfast again", name,
+		r < 0 ? strerror(-r) : check.result.text);
 	return -ENOEXEC;
 }
 
 /* ---- config.applied ---- */
 
-int files_parse_hash(const char *text, uint64_t *ret)
+int worker_parse_config_hash(const char *text, uint64_t *ret)
 {
 	uint64_t hash = 0;
 
@@ -236,7 +236,7 @@ int files_parse_hash(const char *text, uint64_t *ret)
 }
 
 /* The word behind `key` on the next line. */
-static int take_line(const char **text, const char *key, char *ret, size_t size)
+static int parse_key_value_line(const char **text, const char *key, char *ret, size_t size)
 {
 	size_t n = strcspn(*text, "\n"), k = strlen(key);
 
@@ -249,23 +249,23 @@ static int take_line(const char **text, const char *key, char *ret, size_t size)
 	return 0;
 }
 
-int files_parse_applied(const char *text, struct config_applied *ret)
+int worker_parse_applied_marker(const char *text, struct config_applied *ret)
 {
 	char generation[24], hash[24], wall[24];
 	struct config_applied applied;
 
-	if (take_line(&text, "generation", generation, sizeof generation) < 0 ||
-	    take_line(&text, "hash", hash, sizeof hash) < 0 ||
-	    take_line(&text, "wall_us", wall, sizeof wall) < 0 || *text ||
+	if (parse_key_value_line(&text, "generation", generation, sizeof generation) < 0 ||
+	    parse_key_value_line(&text, "hash", hash, sizeof hash) < 0 ||
+	    parse_key_value_line(&text, "wall_us", wall, sizeof wall) < 0 || *text ||
 	    parse_u64(generation, 0, EPOCH_MAX, &applied.generation) < 0 ||
-	    files_parse_hash(hash, &applied.hash) < 0 ||
+	    worker_parse_config_hash(hash, &applied.hash) < 0 ||
 	    parse_u64(wall, 0, UINT64_MAX, &applied.wall_us) < 0)
 		return -EBADMSG;
 	*ret = applied;
 	return 0;
 }
 
-int files_read_applied(const char *directory, struct config_applied *ret)
+int worker_read_applied_marker(const char *directory, struct config_applied *ret)
 {
 	char path[PATH_MAX], text[256];
 	_cleanup_close_ int fd = -1;
@@ -280,5 +280,5 @@ int files_read_applied(const char *directory, struct config_applied *ret)
 	if (n < 0)
 		return -errno;
 	text[n] = '\0';
-	return files_parse_applied(text, ret);
+	return worker_parse_applied_marker(text, ret);
 }

@@ -36,16 +36,16 @@
 #define CONFIG_APPLIED	    "config.applied"
 #define CONFIG_MANAGED_FILE "config.managed"
 
-enum files_lane { FILES_DISK, FILES_NETWORK, FILES_LANES_ }; /* of each one job at a time */
+enum worker_queue_id { WORKER_QUEUE_DISK, WORKER_QUEUE_NETWORK, WORKER_QUEUE_COUNT_ }; /* of each one job at a time */
 
-#define FILES_ARGS_MAX 6
+#define WORKER_ARGS_MAX 6
 
-struct host;
+struct daemon_context;
 
-struct files_job {
-	enum files_lane lane;
+struct worker_job {
+	enum worker_queue_id queue;
 	uint64_t limit_us;
-	const char *args[FILES_ARGS_MAX + 1]; /* verb and so on; copied */
+	const char *args[WORKER_ARGS_MAX + 1]; /* verb and so on; copied */
 	const char *text;		      /* NULL: none */
 	size_t n;
 	/* `answer` is terminated; what went wrong if not `ok`. */
@@ -53,28 +53,28 @@ struct files_job {
 	void *userdata;
 };
 
-struct files;
-_must_check_ int files_new(struct host *host, struct files **ret);
-struct files *files_free(struct files *files);
+struct worker_client;
+_must_check_ int worker_client_new(struct daemon_context *ctx, struct worker_client **ret);
+struct worker_client *worker_client_free(struct worker_client *files);
 /* Jobs of one lane are done in the order of their calls. -EBUSY: too many wait; -errno: no answer
  * follows. */
-_must_check_ int files_run(struct files *files, const struct files_job *job);
+_must_check_ int worker_submit_job(struct worker_client *files, const struct worker_job *job);
 
 /* In the other process: a name, the verb, and so on. The exit code. */
-int files_main(int argc, char **argv);
+int file_jobs_main(int argc, char **argv);
 
 /* As the job "check", for who may wait: at the start there are no jobs yet, so it is done by
  * holdfast-once. -EINVAL: `report` has errors; -ENOEXEC: the text could not be checked, and the log
  * says why. `name` stands in messages. */
-_must_check_ int files_check_now(const char *name, const char *text, struct config_report *report);
+_must_check_ int worker_check_config_sync(const char *name, const char *text, struct config_report *report);
 
 /* What config.applied says. -ENOENT, -EBADMSG. */
 struct config_applied {
 	uint64_t generation, hash, wall_us;
 };
-_must_check_ int files_read_applied(const char *directory, struct config_applied *ret);
+_must_check_ int worker_read_applied_marker(const char *directory, struct config_applied *ret);
 /* 16 hexadecimal digits. -EINVAL. */
-_must_check_ int files_parse_hash(const char *text, uint64_t *ret);
-_must_check_ int files_parse_applied(const char *text, struct config_applied *ret);
+_must_check_ int worker_parse_config_hash(const char *text, uint64_t *ret);
+_must_check_ int worker_parse_applied_marker(const char *text, struct config_applied *ret);
 
 #endif

@@ -20,11 +20,11 @@
 #define LOGIND_TIMEOUT_US (10 * USEC_PER_SEC)
 #define SYNC_US		  (10 * USEC_PER_SEC)
 /* The pause until a failed action is tried again; twice as long after each failure. */
-#define AGAIN_MIN_US (10 * USEC_PER_SEC)
-#define AGAIN_MAX_US (300 * USEC_PER_SEC)
+#define RETRY_MIN_US (10 * USEC_PER_SEC)
+#define RETRY_MAX_US (300 * USEC_PER_SEC)
 
 /* For `holdfastd --power`; NULL: it takes more than this machine's system to do it. */
-static const char *word_of(enum final_action action)
+static const char *power_tool_argument(enum final_action action)
 {
 	switch (action) {
 	case FINAL_SHUTDOWN:
@@ -53,114 +53,114 @@ static const char *word_of(enum final_action action)
 
 /* ---- the agent's side ---- */
 
-static struct event event_of(struct host *host, const struct core_action *action, enum event_id id,
+static struct event make_power_event(struct daemon_context *ctx, const struct core_action *action, enum event_id id,
 			     const char *text)
 {
-	struct event event = host_event(host, id);
+	struct event event = context_make_event(ctx, id);
 	uint16_t resource = action->power.resource;
 
 	event.resource = resource;
-	if (resource < host->config->n_resources)
-		event.group = host->config->resources[resource].group;
+	if (resource < ctx->config->n_resources)
+		event.group = ctx->config->resources[resource].group;
 	event.arg[0] = action->power.action;
 	event.arg[1] = action->power.monitor;
 	(void)snprintf(event.text, sizeof event.text, "%s", text);
 	return event;
 }
 
-static void say(struct host *host, const struct core_action *action, enum event_id id,
+static void log_power_event(struct daemon_context *ctx, const struct core_action *action, enum event_id id,
 		const char *text)
 {
-	struct event event = event_of(host, action, id, text);
+	struct event event = make_power_event(ctx, action, id, text);
 
-	host->record(host, &event);
+	ctx->log_event(ctx, &event);
 }
 
 /* The node is leaving for the last power action, or has left, and has not come back since. */
-static bool is_still_due(const struct power *power)
+static bool is_power_action_still_due(const struct power *power)
 {
 	struct core_self_info self;
 
-	core_self_info(power->host->core, clock_boot(), &self);
-	return self.incarnation == power->life &&
+	core_get_self_info(power->ctx->core, clock_boottime(), &self);
+	return self.incarnation == power->incarnation &&
 	       (self.mode == NODE_MODE_STOPPING || self.mode == NODE_MODE_STOPPED);
 }
 
-static void try_later(struct power *power, const char *why)
+static void schedule_power_retry(struct power *power, const char *reason)
 {
 	struct event event;
 
-	log_err("cannot switch off or reboot this node: %s", why);
-	if (!is_still_due(power)) {
-		say(power->host, &power->given, EVENT_FINAL_IMPOSSIBLE, why);
+	log_err("cannot switch off or reboot this node: %s", reason);
+	if (!is_power_action_still_due(power)) {
+		log_power_event(power->ctx, &power->program_action, EVENT_FINAL_IMPOSSIBLE, reason);
 		return;
 	}
-	power->pause_us = backoff_next_us(power->pause_us, AGAIN_MIN_US, AGAIN_MAX_US);
-	power->again_at = ha_time_add(clock_boot(), power->pause_us);
-	event = event_of(power->host, &power->given, EVENT_POWER_FAILED, why);
+	power->pause_us = backoff_next_us(power->pause_us, RETRY_MIN_US, RETRY_MAX_US);
+	power->retry_at = ha_time_add(clock_boottime(), power->pause_us);
+	event = make_power_event(power->ctx, &power->program_action, EVENT_POWER_FAILED, reason);
 	event.arg[2] = power->pause_us;
-	power->host->record(power->host, &event);
+	power->ctx->log_event(power->ctx, &event);
 }
 
-static void power_done(uint32_t, const struct proc_end *end, void *userdata)
+static void on_power_program_exit(uint32_t, const struct proc_result *end, void *userdata)
 {
-	if (proc_is_good(end))
+	if (proc_succeeded(end))
 		log_notice("this node is switching off or rebooting");
 	else
-		try_later(userdata, end->text);
+		schedule_power_retry(userdata, end->text);
 }
 
 /* Runs the power action, again later if it fails. Nobody else would finish it: all others take this
  * node for switched off in good order. */
-static void run(struct power *power)
+static void spawn_power_program(struct power *power)
 {
-	const struct host *host = power->host;
-	const char *word = word_of(power->given.power.action);
+	const struct daemon_context *ctx = power->ctx;
+	const char *name = power_tool_argument(power->program_action.power.action);
 	char *argument;
 	int r;
 
-	if (!word) /* only a stand-in is told these */
-		word = final_action_to_string(power->given.power.action);
-	argument = (char *)(uintptr_t)word;
-	char *with_command[] = {host->config->power_command, argument, NULL};
+	if (!name) /* only a stand-in is told these */
+		name = final_action_to_string(power->program_action.power.action);
+	argument = (char *)(uintptr_t)name;
+	char *with_command[] = {ctx->config->power_command, argument, NULL};
 	char *without[] = {(char[]){PROC_SELF}, (char[]){"--power"}, argument, NULL};
 	const struct proc_program program = {
 		.name = "power",
-		.argv = host->config->power_command ? with_command : without,
+		.argv = ctx->config->power_command ? with_command : without,
 	};
 
-	log_notice("%s of this node", word);
-	power->again_at = HA_TIME_ZERO;
-	r = proc_job_run(host->jobs, &program, power_done, power);
+	log_notice("%s of this node", name);
+	power->retry_at = HA_TIME_ZERO;
+	r = proc_job_start(ctx->jobs, &program, on_power_program_exit, power);
 	if (r < 0)
-		try_later(power, strerror(-r));
+		schedule_power_retry(power, strerror(-r));
 }
 
 /* Rule W5, by the agent's own watchdog. True: no process is needed for it. */
-static bool by_watchdog(struct power *power, const struct core_action *action)
+static bool execute_by_watchdog(struct power *power, const struct core_action *action)
 {
 	if (action->power.action == FINAL_WATCHDOG_PANIC)
-		watchdog_panic(power->watchdog);
+		watchdog_trigger_panic(power->watchdog);
 	if (action->power.action != FINAL_WATCHDOG_RESET)
 		return false;
-	if (watchdog_reset(power->watchdog)) {
-		say(power->host, action, EVENT_POWER_ACTION, "by the watchdog");
+	if (watchdog_trigger_reset(power->watchdog)) {
+		log_power_event(power->ctx, action, EVENT_POWER_ACTION, "by the watchdog");
 		return true;
 	}
-	say(power->host, action, EVENT_FINAL_IMPOSSIBLE, "no watchdog is active");
+	log_power_event(power->ctx, action, EVENT_FINAL_IMPOSSIBLE, "no watchdog is active");
 	log_err("cannot take the final action watchdog-reset: no watchdog is active");
 	return true;
 }
 
-static void impossible(struct host *host, const struct core_action *action, const char *why)
+static void log_action_impossible(struct daemon_context *ctx, const struct core_action *action, const char *reason)
 {
-	say(host, action, EVENT_FINAL_IMPOSSIBLE, why);
+	log_power_event(ctx, action, EVENT_FINAL_IMPOSSIBLE, reason);
 	log_err("cannot take the final action %s: %s", final_action_to_string(action->power.action),
-		why);
+		reason);
 }
 
 /* Nobody may be left to hear of a success. */
-static void devices_done(const struct fence_end *end, void *userdata)
+static void on_self_fencing_done(const struct fence_end *end, void *userdata)
 {
 	struct power *power = userdata;
 	char text[EVENT_TEXT_SIZE];
@@ -169,83 +169,83 @@ static void devices_done(const struct fence_end *end, void *userdata)
 	if (end->ok)
 		log_notice("the fencing devices of this node are switching its power");
 	else
-		impossible(power->host, &power->own, text);
+		log_action_impossible(power->ctx, &power->device_action, text);
 }
 
 /* Rule W5, by the first of this node's own levels that can. */
-static void by_devices(struct power *power, const struct core_action *action)
+static void execute_by_fence_devices(struct power *power, const struct core_action *action)
 {
-	static const enum fence_verb verbs[] = {
-		[FINAL_BMC_RESET] = FENCE_VERB_RESET,
-		[FINAL_BMC_OFF] = FENCE_VERB_OFF,
-		[FINAL_BMC_CYCLE] = FENCE_VERB_CYCLE,
-		[FINAL_BMC_NMI] = FENCE_VERB_DIAG,
+	static const enum fence_op verbs[] = {
+		[FINAL_BMC_RESET] = FENCE_OP_RESET,
+		[FINAL_BMC_OFF] = FENCE_OP_OFF,
+		[FINAL_BMC_CYCLE] = FENCE_OP_CYCLE,
+		[FINAL_BMC_NMI] = FENCE_OP_DIAG,
 	};
 	char text[EVENT_TEXT_SIZE];
 	int r;
 
-	if (power->host->config->nodes[power->host->self].n_fence_levels == 0) {
-		impossible(power->host, action, "no fencing device is configured");
+	if (power->ctx->config->nodes[power->ctx->self].n_fence_levels == 0) {
+		log_action_impossible(power->ctx, action, "no fencing device is configured");
 		return;
 	}
-	say(power->host, action, EVENT_POWER_ACTION, "by the fencing devices of the node");
-	power->host->publish(power->host);
-	power->own = *action;
-	r = fencing_self(power->fencing, verbs[action->power.action], devices_done, power);
+	log_power_event(power->ctx, action, EVENT_POWER_ACTION, "by the fencing devices of the node");
+	power->ctx->publish_events(power->ctx);
+	power->device_action = *action;
+	r = fencing_fence_local_node(power->fencing, verbs[action->power.action], on_self_fencing_done, power);
 	if (r >= 0)
 		return;
 	(void)snprintf(text, sizeof text, "cannot start a process: %s", strerror(-r));
-	impossible(power->host, action, text);
+	log_action_impossible(power->ctx, action, text);
 }
 
-static bool is_by_devices(uint8_t action)
+static bool action_needs_fence_devices(uint8_t action)
 {
 	return action == FINAL_BMC_RESET || action == FINAL_BMC_OFF || action == FINAL_BMC_CYCLE ||
 	       action == FINAL_BMC_NMI;
 }
 
-void power_action(struct power *power, const struct core_action *action)
+void power_execute_action(struct power *power, const struct core_action *action)
 {
-	const char *command = power->host->config->power_command;
+	const char *command = power->ctx->config->power_command;
 	struct core_self_info self;
 
-	if (!command && by_watchdog(power, action))
+	if (!command && execute_by_watchdog(power, action))
 		return;
 	/* a stand-in is told everything: it stands for the devices too */
-	if (!command && is_by_devices(action->power.action)) {
-		by_devices(power, action);
+	if (!command && action_needs_fence_devices(action->power.action)) {
+		execute_by_fence_devices(power, action);
 		return;
 	}
-	if (!command && !word_of(action->power.action)) {
-		impossible(power->host, action, "no fencing device is configured");
+	if (!command && !power_tool_argument(action->power.action)) {
+		log_action_impossible(power->ctx, action, "no fencing device is configured");
 		return;
 	}
-	say(power->host, action, EVENT_POWER_ACTION, command ? command : "");
-	power->host->publish(power->host);
-	core_self_info(power->host->core, clock_boot(), &self);
-	power->given = *action;
-	power->life = self.incarnation;
+	log_power_event(power->ctx, action, EVENT_POWER_ACTION, command ? command : "");
+	power->ctx->publish_events(power->ctx);
+	core_get_self_info(power->ctx->core, clock_boottime(), &self);
+	power->program_action = *action;
+	power->incarnation = self.incarnation;
 	power->pause_us = 0;
-	run(power);
+	spawn_power_program(power);
 }
 
 ha_time power_deadline(const struct power *power)
 {
-	return power->again_at.us ? power->again_at : HA_TIME_NEVER;
+	return power->retry_at.us ? power->retry_at : HA_TIME_NEVER;
 }
 
-void power_dispatch(struct power *power, ha_time now)
+void power_retry_if_due(struct power *power, ha_time now)
 {
 	if (!ha_time_reached(power_deadline(power), now))
 		return;
-	power->again_at = HA_TIME_ZERO;
-	if (is_still_due(power))
-		run(power);
+	power->retry_at = HA_TIME_ZERO;
+	if (is_power_action_still_due(power))
+		spawn_power_program(power);
 }
 
 /* ---- holdfastd --power ---- */
 
-static int ask_logind(const char *method)
+static int call_logind_method(const char *method)
 {
 	sd_bus_error error = SD_BUS_ERROR_NULL;
 	sd_bus *bus = NULL;
@@ -267,28 +267,28 @@ static int ask_logind(const char *method)
 	return r < 0 ? r : 0;
 }
 
-static int write_caches(int, char **)
+static int sync_file_systems(int, char **)
 {
 	sync();
 	return 0;
 }
 
 /* Another process syncs: that never ends while a volume is frozen, or a disk hangs. */
-static int ask_kernel(const char *word, int command)
+static int reboot_via_syscall(const char *name, int command)
 {
 	char *argv[] = {(char[]){"sync"}, NULL};
 	const struct proc_program program = {
-		.name = "sync", .argv = argv, .here = write_caches, .limit_us = SYNC_US};
+		.name = "sync", .argv = argv, .entry = sync_file_systems, .timeout_us = SYNC_US};
 
-	log_warning("asking the kernel for %s, without stopping the system first", word);
-	if (proc_run(&program, NULL) != 0)
+	log_warning("asking the kernel for %s, without stopping the system first", name);
+	if (proc_run_command(&program, NULL) != 0)
 		log_warning("not all cached data could be written to the disks");
 	if (reboot(command) < 0)
 		return -errno;
 	return 0;
 }
 
-static int panic(void)
+static int trigger_kernel_panic(void)
 {
 	int fd = open("/proc/sysrq-trigger", O_WRONLY | O_CLOEXEC);
 	ssize_t n;
@@ -302,24 +302,24 @@ static int panic(void)
 
 int power_main(int argc, char **argv)
 {
-	const char *word = argc == 2 ? argv[1] : "";
+	const char *name = argc == 2 ? argv[1] : "";
 	int r;
 
-	if (strcmp(word, "shutdown") == 0) {
-		r = ask_logind("PowerOff");
+	if (strcmp(name, "shutdown") == 0) {
+		r = call_logind_method("PowerOff");
 		if (r < 0)
-			r = ask_kernel(word, (int)LINUX_REBOOT_CMD_POWER_OFF);
-	} else if (strcmp(word, "reboot") == 0) {
-		r = ask_logind("Reboot");
+			r = reboot_via_syscall(name, (int)LINUX_REBOOT_CMD_POWER_OFF);
+	} else if (strcmp(name, "reboot") == 0) {
+		r = call_logind_method("Reboot");
 		if (r < 0)
-			r = ask_kernel(word, (int)LINUX_REBOOT_CMD_RESTART);
-	} else if (strcmp(word, "panic") == 0) {
-		r = panic();
+			r = reboot_via_syscall(name, (int)LINUX_REBOOT_CMD_RESTART);
+	} else if (strcmp(name, "panic") == 0) {
+		r = trigger_kernel_panic();
 	} else {
-		log_err("--power %s: not one of shutdown, reboot, panic", word);
+		log_err("--power %s: not one of shutdown, reboot, panic", name);
 		return EX_USAGE;
 	}
 	if (r < 0)
-		log_err("%s failed: %s", word, strerror(-r));
+		log_err("%s failed: %s", name, strerror(-r));
 	return r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }

@@ -13,23 +13,23 @@
 #include "agent/guard/watchdog.h"
 
 struct power {
-	struct host *host;
-	struct own_watchdog *watchdog;
+	struct daemon_context *ctx;
+	struct daemon_watchdog *watchdog;
 	struct fencing *fencing;
-	struct core_action own; /* a final action by this server's own devices, under way */
+	struct core_action device_action; /* a final action by this server's own devices, under way */
 	/* the last one that took a program; it is tried again until it succeeds */
-	struct core_action given;
-	uint64_t life;	  /* incarnation that was to end by it */
-	ha_time again_at; /* ZERO: not to be */
+	struct core_action program_action;
+	uint64_t incarnation;	  /* incarnation that was to end by it */
+	ha_time retry_at; /* ZERO: not to be */
 	uint64_t pause_us;
 };
 
 /* CORE_ACTION_POWER: records what is done, or that it cannot be done, and why. */
-void power_action(struct power *power, const struct core_action *action);
+void power_execute_action(struct power *power, const struct core_action *action);
 
 /* When one that failed is tried again, unless the node takes part again by then. */
 ha_time power_deadline(const struct power *power);
-void power_dispatch(struct power *power, ha_time now);
+void power_retry_if_due(struct power *power, ha_time now);
 
 /* `holdfastd --power ACTION`; argv[0] is "--power". The exit code. */
 int power_main(int argc, char **argv);

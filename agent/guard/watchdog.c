@@ -16,15 +16,15 @@
 #include <time.h>
 
 /* Where the descriptor is, for the program that this process executes in its place. */
-#define VARIABLE "HOLDFAST_WATCHDOG_FD"
+#define WATCHDOG_FD_VARIABLE "HOLDFAST_WATCHDOG_FD"
 /* Its name among those that the service manager keeps for the next agent. */
 #define FD_NAME "watchdog"
-#define BOOT_US (60 * USEC_PER_SEC)
+#define BOOT_WAIT_US (60 * USEC_PER_SEC)
 
 /* ---- one that a former agent left open ---- */
 
 /* Of descriptors that the service manager kept: ours, the others are closed. */
-static int kept_by_manager(void)
+static int get_fd_from_systemd_store(void)
 {
 	char **names = NULL;
 	int n = sd_listen_fds_with_names(1, &names), found = -1;
@@ -41,16 +41,16 @@ static int kept_by_manager(void)
 	return found;
 }
 
-static int find_inherited(void)
+static int find_inherited_watchdog_fd(void)
 {
-	const char *value = getenv(VARIABLE);
-	int kept = kept_by_manager(), fd = -1;
+	const char *value = getenv(WATCHDOG_FD_VARIABLE);
+	int kept = get_fd_from_systemd_store(), fd = -1;
 	uint64_t number;
 
 	if (value && parse_u64(value, STDERR_FILENO + 1, INT_MAX, &number) >= 0 &&
 	    fcntl((int)number, F_SETFD, FD_CLOEXEC) >= 0)
 		fd = (int)number;
-	(void)unsetenv(VARIABLE);
+	(void)unsetenv(WATCHDOG_FD_VARIABLE);
 	if (fd < 0)
 		return kept;
 	if (kept >= 0)
@@ -58,9 +58,9 @@ static int find_inherited(void)
 	return fd;
 }
 
-static bool adopt(struct watchdog *ret)
+static bool adopt_inherited_watchdog(struct watchdog *ret)
 {
-	_cleanup_close_ int fd = find_inherited();
+	_cleanup_close_ int fd = find_inherited_watchdog_fd();
 
 	if (fd < 0 || watchdog_adopt(&watchdog_io_kernel, fd, ret) < 0)
 		return false;
@@ -70,57 +70,57 @@ static bool adopt(struct watchdog *ret)
 
 /* ---- start ---- */
 
-static struct watchdog_times times_of(const struct config *config)
+static struct watchdog_times get_configured_timeouts(const struct config *config)
 {
 	uint64_t margin_us = config->timing.lease_margin_us / 2; /* rules W3, W4 */
 
 	return (struct watchdog_times){
 		.timeout_s = (unsigned int)(config->watchdog.timeout_us / USEC_PER_SEC),
-		.most_s = config_waits_for_watchdogs(config)
+		.max_s = config_waits_for_watchdogs(config)
 				  ? (unsigned int)(margin_us / USEC_PER_SEC)
 				  : 0,
 	};
 }
 
-static void say_armed(struct own_watchdog *own, bool taken_over)
+static void log_watchdog_armed(struct daemon_watchdog *watchdog, bool taken_over)
 {
-	const struct watchdog *w = &own->guard->device;
-	const char *device = own->host->config->watchdog.device;
+	const struct watchdog *w = &watchdog->policy->device;
+	const char *device = watchdog->ctx->config->watchdog.device;
 	char text[EVENT_TEXT_SIZE];
 
 	(void)snprintf(text, sizeof text, "%.30s, %.24s%s%s", device ? device : "a former device",
 		       w->identity, taken_over ? ", taken over" : "",
 		       w->nowayout ? ", nowayout" : "");
-	host_say(own->host, EVENT_WATCHDOG_ARMED, w->timeout_s * USEC_PER_SEC, 0, text);
+	context_log_event(watchdog->ctx, EVENT_WATCHDOG_ARMED, w->timeout_s * USEC_PER_SEC, 0, text);
 	if (strcmp(w->identity, "Software Watchdog") == 0)
-		own->host->warn(own->host,
+		watchdog->ctx->warn(watchdog->ctx,
 				"the watchdog is softdog, a part of the kernel. It cannot "
 				"reset this node if the kernel hangs");
-	if (w->nowayout || !w->closes)
-		own->host->warn(own->host,
+	if (w->nowayout || !w->has_magic_close)
+		watchdog->ctx->warn(watchdog->ctx,
 				"the watchdog cannot be switched off: it resets this node when "
 				"holdfastd is "
 				"stopped for longer than %u s",
 				w->timeout_s);
 }
 
-static int arm(struct own_watchdog *own, const struct watchdog *device, bool taken_over)
+static int arm_watchdog(struct daemon_watchdog *watchdog, const struct watchdog *device, bool taken_over)
 {
-	const struct config *config = own->host->config;
-	const struct watchdog_times times = times_of(config);
-	struct guard *guard = calloc(1, sizeof *guard);
+	const struct config *config = watchdog->ctx->config;
+	const struct watchdog_times times = get_configured_timeouts(config);
+	struct watchdog_policy *policy = calloc(1, sizeof *policy);
 
-	if (!guard)
+	if (!policy)
 		return -ENOMEM; /* before anything is told: it ticks on */
-	guard_init(guard, device, &times, clock_boot);
-	guard->unwanted = !config->watchdog.device;
-	if (guard->unwanted)
-		guard->timeout_s = device->timeout_s;
-	own->guard = guard;
+	watchdog_policy_init(policy, device, &times, clock_boottime);
+	policy->unwanted = !config->watchdog.device;
+	if (policy->unwanted)
+		policy->timeout_s = device->timeout_s;
+	watchdog->policy = policy;
 	/* The kernel feeds a device once more when the last descriptor of it is closed without a
 	 * good-bye: kept open it is reset in time, whatever becomes of this process. */
-	notify_manager_fd(own->notify, "FDSTORE=1\nFDNAME=" FD_NAME "\nFDPOLL=0", device->fd);
-	say_armed(own, taken_over);
+	notify_service_manager_fd(watchdog->notify, "FDSTORE=1\nFDNAME=" FD_NAME "\nFDPOLL=0", device->fd);
+	log_watchdog_armed(watchdog, taken_over);
 	return 0;
 }
 
@@ -129,170 +129,170 @@ static void wait_for_device(const char *device)
 {
 	const struct timespec pause = {.tv_nsec = 100000000};
 
-	for (bool said = false; access(device, F_OK) < 0 && clock_boot().us < BOOT_US;
-	     said = true) {
-		if (!said)
+	for (bool logged = false; access(device, F_OK) < 0 && clock_boottime().us < BOOT_WAIT_US;
+	     logged = true) {
+		if (!logged)
 			log_notice("waiting for %s", device);
 		(void)nanosleep(&pause, NULL);
 	}
 }
 
-static void refuse(struct own_watchdog *own, int r, char error[EVENT_TEXT_SIZE])
+static void report_open_failure(struct daemon_watchdog *watchdog, int r, char error[EVENT_TEXT_SIZE])
 {
-	const char *device = own->host->config->watchdog.device;
+	const char *device = watchdog->ctx->config->watchdog.device;
 	char holder[48];
 
-	if (r == -EBUSY && watchdog_holder(device, holder, sizeof holder))
+	if (r == -EBUSY && watchdog_find_holder(device, holder, sizeof holder))
 		(void)snprintf(error, EVENT_TEXT_SIZE, "%.30s is in use by %s", device, holder);
-	(void)snprintf(own->error, sizeof own->error, "%s", error);
-	host_say(own->host, EVENT_WATCHDOG_REFUSED, 0, 0, error);
-	own->host->warn(own->host, "no watchdog: %s", error);
+	(void)snprintf(watchdog->error, sizeof watchdog->error, "%s", error);
+	context_log_event(watchdog->ctx, EVENT_WATCHDOG_REFUSED, 0, 0, error);
+	watchdog->ctx->warn(watchdog->ctx, "no watchdog: %s", error);
 }
 
 /* Returns `r` if a group relies on the watchdog to enforce its lease, else 0. */
-static int is_needed(const struct own_watchdog *own, int r)
+static int fail_if_watchdog_required(const struct daemon_watchdog *watchdog, int r)
 {
-	for (uint16_t g = 0; g < own->host->config->n_groups; g++) {
-		if (!config_group_needs_watchdog(own->host->config, g))
+	for (uint16_t g = 0; g < watchdog->ctx->config->n_groups; g++) {
+		if (!config_group_needs_watchdog(watchdog->ctx->config, g))
 			continue;
-		log_err("cannot start: %s, and group %s requires a watchdog", own->error,
-			own->host->config->groups[g].name);
+		log_err("cannot start: %s, and group %s requires a watchdog", watchdog->error,
+			watchdog->ctx->config->groups[g].name);
 		return r;
 	}
 	return 0;
 }
 
-int watchdog_start(struct own_watchdog *own)
+int watchdog_start(struct daemon_watchdog *watchdog)
 {
-	const struct config *config = own->host->config;
+	const struct config *config = watchdog->ctx->config;
 	char error[EVENT_TEXT_SIZE] = "";
 	struct watchdog device;
 	int r;
 
-	if (adopt(&device))
-		return arm(own, &device, true);
+	if (adopt_inherited_watchdog(&device))
+		return arm_watchdog(watchdog, &device, true);
 	if (!config->watchdog.device)
 		return 0;
 	wait_for_device(config->watchdog.device);
-	r = watchdog_open(&watchdog_io_kernel, config->watchdog.device, times_of(config), &device,
+	r = watchdog_open(&watchdog_io_kernel, config->watchdog.device, get_configured_timeouts(config), &device,
 			  error);
 	if (r >= 0)
-		return arm(own, &device, false);
-	refuse(own, r, error);
-	return is_needed(own, r);
+		return arm_watchdog(watchdog, &device, false);
+	report_open_failure(watchdog, r, error);
+	return fail_if_watchdog_required(watchdog, r);
 }
 
 /* ---- while it runs ---- */
 
-static void say_news(struct own_watchdog *own, enum guard_news news)
+static void log_watchdog_change(struct daemon_watchdog *watchdog, enum watchdog_change change)
 {
-	const struct guard *g = own->guard;
+	const struct watchdog_policy *g = watchdog->policy;
 
-	if (news != GUARD_SAME)
-		(void)snprintf(own->error, sizeof own->error, "%s", g->armed ? g->error : "");
-	switch (news) {
-	case GUARD_SILENT:
-		host_say(own->host, EVENT_WATCHDOG_SILENT, guard_left_us(g, clock_boot()), 0, "");
+	if (change != WATCHDOG_UNCHANGED)
+		(void)snprintf(watchdog->error, sizeof watchdog->error, "%s", g->armed ? g->error : "");
+	switch (change) {
+	case WATCHDOG_EXPIRING:
+		context_log_event(watchdog->ctx, EVENT_WATCHDOG_SILENT, watchdog_policy_time_left_us(g, clock_boottime()), 0, "");
 		break;
-	case GUARD_SERVED:
+	case WATCHDOG_FED_AGAIN:
 		log_notice("all groups have stopped: the watchdog will not reset this node");
 		break;
-	case GUARD_FAILING:
+	case WATCHDOG_FAILING:
 		log_err("the watchdog fails: %s", g->error);
 		break;
-	case GUARD_WORKS:
+	case WATCHDOG_RECOVERED:
 		log_notice("the watchdog works again");
 		break;
-	case GUARD_DISARMED:
-		notify_manager(own->notify, "FDSTOREREMOVE=1\nFDNAME=" FD_NAME);
-		host_say(own->host, EVENT_WATCHDOG_CLOSED, 0, 0,
+	case WATCHDOG_DISARMED:
+		notify_service_manager(watchdog->notify, "FDSTOREREMOVE=1\nFDNAME=" FD_NAME);
+		context_log_event(watchdog->ctx, EVENT_WATCHDOG_CLOSED, 0, 0,
 			 "it was removed from the configuration");
 		break;
-	case GUARD_SAME:
+	case WATCHDOG_UNCHANGED:
 	default:
 		break;
 	}
 }
 
-void watchdog_turn(struct own_watchdog *own, bool progress)
+void watchdog_feed_if_allowed(struct daemon_watchdog *watchdog, bool progress)
 {
 	struct core_self_info self;
-	struct guard_look look = {.progress = progress};
+	struct watchdog_input input = {.progress = progress};
 
-	if (!own->guard)
+	if (!watchdog->policy)
 		return;
-	core_self_info(own->host->core, clock_boot(), &self);
-	look.quiet = self.holds_nothing;
-	look.lease_until = self.lease_valid ? self.held_until : HA_TIME_ZERO;
-	say_news(own, guard_serve(own->guard, &look));
+	core_get_self_info(watchdog->ctx->core, clock_boottime(), &self);
+	input.all_offline = self.holds_nothing;
+	input.lease_until = self.lease_valid ? self.may_run_until : HA_TIME_ZERO;
+	log_watchdog_change(watchdog, watchdog_policy_update(watchdog->policy, &input));
 }
 
-ha_time watchdog_deadline(const struct own_watchdog *own)
+ha_time watchdog_deadline(const struct daemon_watchdog *watchdog)
 {
-	return own->guard ? guard_deadline(own->guard) : HA_TIME_NEVER;
+	return watchdog->policy ? watchdog_policy_deadline(watchdog->policy) : HA_TIME_NEVER;
 }
 
-void watchdog_status(const struct own_watchdog *own, ha_time now, struct watchdog_status *ret)
+void watchdog_get_status(const struct daemon_watchdog *watchdog, ha_time now, struct watchdog_status *ret)
 {
-	const struct guard *g = own->guard;
+	const struct watchdog_policy *g = watchdog->policy;
 
 	*ret = (struct watchdog_status){
-		.device = own->host->config->watchdog.device, .identity = "", .error = own->error};
+		.device = watchdog->ctx->config->watchdog.device, .identity = "", .error = watchdog->error};
 	if (!g || !g->armed)
 		return;
 	ret->identity = g->device.identity;
 	ret->timeout_us = g->device.timeout_s * USEC_PER_SEC;
-	ret->fed_us = guard_fed_us(g, now);
+	ret->fed_us = watchdog_policy_since_fed_us(g, now);
 	ret->armed = true;
-	ret->silent = g->silent || g->over;
-	ret->nowayout = g->device.nowayout || !g->device.closes;
+	ret->expiring = g->expiring || g->final;
+	ret->nowayout = g->device.nowayout || !g->device.has_magic_close;
 	ret->error = g->error;
 }
 
-bool watchdog_reset(struct own_watchdog *own)
+bool watchdog_trigger_reset(struct daemon_watchdog *watchdog)
 {
-	if (!own->guard || !own->guard->armed)
+	if (!watchdog->policy || !watchdog->policy->armed)
 		return false;
-	guard_reset(own->guard);
+	watchdog_policy_force_reset(watchdog->policy);
 	return true;
 }
 
-void watchdog_panic(struct own_watchdog *own)
+void watchdog_trigger_panic(struct daemon_watchdog *watchdog)
 {
-	if (own->guard && !guard_panic(own->guard))
+	if (watchdog->policy && !watchdog_policy_force_panic(watchdog->policy))
 		log_debug("the watchdog cannot cause a panic before its reset");
 }
 
 /* ---- end ---- */
 
-void watchdog_end(struct own_watchdog *own, bool in_order)
+void watchdog_shutdown(struct daemon_watchdog *watchdog, bool graceful)
 {
 	struct core_self_info self;
 
-	if (!own->guard)
+	if (!watchdog->policy)
 		return;
-	core_self_info(own->host->core, clock_boot(), &self);
-	if (own->guard->armed && in_order && self.holds_nothing && !own->guard->over) {
-		notify_manager(own->notify, "FDSTOREREMOVE=1\nFDNAME=" FD_NAME);
-		guard_close(own->guard);
-		host_say(own->host, EVENT_WATCHDOG_CLOSED, 0, 0, "");
-	} else if (own->guard->armed) {
+	core_get_self_info(watchdog->ctx->core, clock_boottime(), &self);
+	if (watchdog->policy->armed && graceful && self.holds_nothing && !watchdog->policy->final) {
+		notify_service_manager(watchdog->notify, "FDSTOREREMOVE=1\nFDNAME=" FD_NAME);
+		watchdog_policy_disarm(watchdog->policy);
+		context_log_event(watchdog->ctx, EVENT_WATCHDOG_CLOSED, 0, 0, "");
+	} else if (watchdog->policy->armed) {
 		log_warning("the watchdog is still on: it resets this node unless holdfastd "
 			    "starts again");
 	}
-	free(own->guard);
-	own->guard = NULL;
+	free(watchdog->policy);
+	watchdog->policy = NULL;
 }
 
-void watchdog_hand_over(struct own_watchdog *own)
+void watchdog_keep_across_exec(struct daemon_watchdog *watchdog)
 {
 	char number[16];
 
-	if (!own->guard || !own->guard->armed)
+	if (!watchdog->policy || !watchdog->policy->armed)
 		return;
-	(void)snprintf(number, sizeof number, "%d", own->guard->device.fd);
-	if (fcntl(own->guard->device.fd, F_SETFD, 0) < 0 || setenv(VARIABLE, number, 1) < 0)
+	(void)snprintf(number, sizeof number, "%d", watchdog->policy->device.fd);
+	if (fcntl(watchdog->policy->device.fd, F_SETFD, 0) < 0 || setenv(WATCHDOG_FD_VARIABLE, number, 1) < 0)
 		log_err("cannot hand the watchdog over: %s", strerror(errno));
-	free(own->guard);
-	own->guard = NULL;
+	free(watchdog->policy);
+	watchdog->policy = NULL;
 }

@@ -15,10 +15,10 @@
 #include "util/time.h"
 
 /* The agent's own. */
-struct own_watchdog {
-	struct host *host;
+struct daemon_watchdog {
+	struct daemon_context *ctx;
 	struct notify *notify;	     /* the service manager keeps the device for the next agent */
-	struct guard *guard;	     /* NULL: none is open */
+	struct watchdog_policy *policy;	     /* NULL: none is open */
 	char error[EVENT_TEXT_SIZE]; /* why it may not reset this node in time; "" if it will */
 };
 
@@ -28,29 +28,29 @@ struct watchdog_status {
 	uint64_t timeout_us;  /* that it really took */
 	uint64_t fed_us;      /* since it was last fed */
 	bool armed;	      /* open, and counting */
-	bool silent;	      /* not fed: this server will be reset */
+	bool expiring;	      /* not fed: this server will be reset */
 	bool nowayout;	      /* it cannot be disarmed */
 	const char *error;    /* why it is not armed, or cannot be fed; "" */
 };
 /* Strings are the agent's, until it changes something. */
-void watchdog_status(const struct own_watchdog *own, ha_time now, struct watchdog_status *ret);
+void watchdog_get_status(const struct daemon_watchdog *watchdog, ha_time now, struct watchdog_status *ret);
 
 /*
  * W1: opens the watchdog, or takes over one that the former agent left ticking. Everything is said
  * there. -errno only if something here must not run without one.
  */
-_must_check_ int watchdog_start(struct own_watchdog *own);
+_must_check_ int watchdog_start(struct daemon_watchdog *watchdog);
 /* W2, at the end of a turn. `progress`: the core was stepped, and nothing is overdue. */
-void watchdog_turn(struct own_watchdog *own, bool progress);
-ha_time watchdog_deadline(const struct own_watchdog *own);
+void watchdog_feed_if_allowed(struct daemon_watchdog *watchdog, bool progress);
+ha_time watchdog_deadline(const struct daemon_watchdog *watchdog);
 /* The agent ends. W4: only if it has left `in_order`, and holds nothing, is it disarmed. */
-void watchdog_end(struct own_watchdog *own, bool in_order);
+void watchdog_shutdown(struct daemon_watchdog *watchdog, bool graceful);
 /* This process is about to execute itself again: the device stays open. */
-void watchdog_hand_over(struct own_watchdog *own);
+void watchdog_keep_across_exec(struct daemon_watchdog *watchdog);
 
 /* The final action watchdog-reset (W5). False: no watchdog is armed. */
-_must_check_ bool watchdog_reset(struct own_watchdog *own);
+_must_check_ bool watchdog_trigger_reset(struct daemon_watchdog *watchdog);
 /* The watchdog will not be fed again either; the caller panics too. */
-void watchdog_panic(struct own_watchdog *own);
+void watchdog_trigger_panic(struct daemon_watchdog *watchdog);
 
 #endif

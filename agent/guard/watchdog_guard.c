@@ -12,65 +12,65 @@
 /* One late reading proves nothing: an emulated device stops while its virtual machine is paused. */
 #define LATE_READINGS_MAX 3
 
-static uint64_t timeout_us(const struct guard *g)
+static uint64_t device_timeout_us(const struct watchdog_policy *g)
 {
 	return g->device.timeout_s * USEC_PER_SEC;
 }
 
-static void fed(struct guard *g, ha_time now)
+static void record_feeding(struct watchdog_policy *g, ha_time now)
 {
-	g->fed = now;
-	g->next = ha_time_add(now, timeout_us(g) / 4);
+	g->fed_at = now;
+	g->next_at = ha_time_add(now, device_timeout_us(g) / 4);
 }
 
-void guard_init(struct guard *guard, const struct watchdog *device,
+void watchdog_policy_init(struct watchdog_policy *policy, const struct watchdog *device,
 		const struct watchdog_times *times, ha_time (*clock)(void))
 {
-	*guard = (struct guard){
+	*policy = (struct watchdog_policy){
 		.device = *device,
 		.clock = clock,
 		.armed = true,
 		.timeout_s = times->timeout_s,
-		.most_s = times->most_s,
+		.max_s = times->max_s,
 	};
-	fed(guard, clock());
-	if (device->wanted_s != times->timeout_s)
-		guard->next = guard->fed; /* it is given its time as soon as it may be */
+	record_feeding(policy, clock());
+	if (device->requested_s != times->timeout_s)
+		policy->next_at = policy->fed_at; /* it is given its time as soon as it may be */
 }
 
-uint64_t guard_fed_us(const struct guard *guard, ha_time now)
+uint64_t watchdog_policy_since_fed_us(const struct watchdog_policy *policy, ha_time now)
 {
-	return ha_time_since(now, guard->fed);
+	return ha_time_since(now, policy->fed_at);
 }
 
-uint64_t guard_left_us(const struct guard *guard, ha_time now)
+uint64_t watchdog_policy_time_left_us(const struct watchdog_policy *policy, ha_time now)
 {
-	uint64_t gone = guard_fed_us(guard, now);
+	uint64_t elapsed = watchdog_policy_since_fed_us(policy, now);
 
-	return gone < timeout_us(guard) ? timeout_us(guard) - gone : 0;
+	return elapsed < device_timeout_us(policy) ? device_timeout_us(policy) - elapsed : 0;
 }
 
 /* A device that was taken over may have another timeout: setting it feeds too, so only now. */
-static int feed(struct guard *g)
+static int feed_device(struct watchdog_policy *g)
 {
-	int r = g->device.wanted_s == g->timeout_s ? watchdog_feed(&g->device)
+	int r = g->device.requested_s == g->timeout_s ? watchdog_feed(&g->device)
 						   : watchdog_set_timeout(&g->device, g->timeout_s);
 
-	if (r >= 0 && g->most_s && g->device.timeout_s > g->most_s)
+	if (r >= 0 && g->max_s && g->device.timeout_s > g->max_s)
 		return -ERANGE;
 	return r;
 }
 
 /* To the shortest time of at least `least_s` that the device takes and that is sooner than now. */
-static void shorten(struct guard *g, unsigned int least_s, unsigned int most_s, uint64_t left_us)
+static void shorten_device_timeout(struct watchdog_policy *g, unsigned int min_s, unsigned int max_s, uint64_t left_us)
 {
 	unsigned int before = g->device.timeout_s;
 
-	for (unsigned int s = least_s; s <= most_s && s < before; s++) {
+	for (unsigned int s = min_s; s <= max_s && s < before; s++) {
 		if (s > 1 && s * USEC_PER_SEC > left_us)
 			return;
 		if (watchdog_set_timeout(&g->device, s) >= 0) {
-			fed(g, g->clock());
+			record_feeding(g, g->clock());
 			return;
 		}
 	}
@@ -80,37 +80,37 @@ static void shorten(struct guard *g, unsigned int least_s, unsigned int most_s, 
  * This agent was not run between the look at the clock and the feeding, and has prolonged what it
  * had no right to: the device is given what was left, as near as it counts.
  */
-static void fed_too_late(struct guard *g, uint64_t left_us)
+static void undo_late_feeding(struct watchdog_policy *g, uint64_t left_us)
 {
 	unsigned int left_s = (unsigned int)(left_us / USEC_PER_SEC);
 
 	if (left_s < 1)
 		left_s = 1;
-	fed(g, g->clock());
+	record_feeding(g, g->clock());
 	if (left_s < g->device.timeout_s && watchdog_set_timeout(&g->device, left_s) >= 0)
-		fed(g, g->clock());
+		record_feeding(g, g->clock());
 }
 
 /*
  * A driver may accept a timeout that its hardware does not apply, or its timer may not run. If the
  * device shows its countdown, that is compared with our clock before each feeding (rule W6).
  */
-static void check_countdown(struct guard *g)
+static void check_device_countdown(struct watchdog_policy *g)
 {
 	/* The count is rounded up, and some devices count a long timeout in minutes. */
 	uint64_t unit_us = (g->device.timeout_s < 60 ? 1 : 60) * USEC_PER_SEC;
-	uint64_t most_us = guard_left_us(g, g->clock()) + unit_us;
+	uint64_t max_us = watchdog_policy_time_left_us(g, g->clock()) + unit_us;
 	int left_s = watchdog_time_left(&g->device);
 
-	if (left_s < 0 || (unsigned int)left_s <= most_us / USEC_PER_SEC)
+	if (left_s < 0 || (unsigned int)left_s <= max_us / USEC_PER_SEC)
 		g->late_readings = 0;
 	else if (g->late_readings < LATE_READINGS_MAX)
 		g->late_readings++;
 }
 
-static enum guard_news say_failure(struct guard *g, int r)
+static enum watchdog_change record_feed_failure(struct watchdog_policy *g, int r)
 {
-	bool said = g->failure < 0;
+	bool logged = g->failure < 0;
 
 	g->failure = r;
 	(void)snprintf(g->error, sizeof g->error,
@@ -118,83 +118,83 @@ static enum guard_news say_failure(struct guard *g, int r)
 		       : r == -ETIME ? "the device does not count down from its timeout of %u s"
 				     : "the device does not respond within %u s: %s",
 		       g->device.timeout_s, strerror(-r));
-	return said ? GUARD_SAME : GUARD_FAILING;
+	return logged ? WATCHDOG_UNCHANGED : WATCHDOG_FAILING;
 }
 
-static enum guard_news feed_now(struct guard *g, const struct guard_look *look)
+static enum watchdog_change feed_and_recheck_lease(struct watchdog_policy *g, const struct watchdog_input *input)
 {
 	bool failed = g->failure < 0;
 	uint64_t left_us;
 	ha_time after;
 	int r;
 
-	check_countdown(g);
-	r = feed(g);
+	check_device_countdown(g);
+	r = feed_device(g);
 	after = g->clock();
-	left_us = guard_left_us(g, after);
-	if (!look->quiet && !ha_time_before(after, look->lease_until)) {
+	left_us = watchdog_policy_time_left_us(g, after);
+	if (!input->all_offline && !ha_time_before(after, input->lease_until)) {
 		if (r >= 0)
-			fed_too_late(g, left_us);
-		g->silent = true;
-		return GUARD_SILENT;
+			undo_late_feeding(g, left_us);
+		g->expiring = true;
+		return WATCHDOG_EXPIRING;
 	}
 	if (r >= 0 || r == -ERANGE)
-		fed(g, after);
+		record_feeding(g, after);
 	else
-		g->next = ha_time_add(after, timeout_us(g) / 8);
+		g->next_at = ha_time_add(after, device_timeout_us(g) / 8);
 	if (r >= 0 && g->late_readings == LATE_READINGS_MAX)
 		r = -ETIME;
 	if (r < 0)
-		return say_failure(g, r);
+		return record_feed_failure(g, r);
 	g->failure = 0;
 	g->error[0] = '\0';
-	return failed ? GUARD_WORKS : GUARD_SAME;
+	return failed ? WATCHDOG_RECOVERED : WATCHDOG_UNCHANGED;
 }
 
-enum guard_news guard_serve(struct guard *guard, const struct guard_look *look)
+enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy, const struct watchdog_input *input)
 {
-	ha_time now = guard->clock();
+	ha_time now = policy->clock();
 
-	if (!guard->armed || guard->over)
-		return GUARD_SAME;
-	if (!look->quiet && !ha_time_before(now, look->lease_until)) {
-		if (guard->silent)
-			return GUARD_SAME;
-		guard->silent = true;
-		return GUARD_SILENT;
+	if (!policy->armed || policy->final)
+		return WATCHDOG_UNCHANGED;
+	if (!input->all_offline && !ha_time_before(now, input->lease_until)) {
+		if (policy->expiring)
+			return WATCHDOG_UNCHANGED;
+		policy->expiring = true;
+		return WATCHDOG_EXPIRING;
 	}
 	/* A lease ends the silence too: one begins only when everything is OFFLINE (L8), which may
 	 * be over before anybody looks here. */
-	if (!look->progress)
-		return GUARD_SAME;
-	if (guard->unwanted && look->quiet) {
-		guard_close(guard);
-		return GUARD_DISARMED;
+	if (!input->progress)
+		return WATCHDOG_UNCHANGED;
+	if (policy->unwanted && input->all_offline) {
+		watchdog_policy_disarm(policy);
+		return WATCHDOG_DISARMED;
 	}
-	if (guard->silent) {
-		enum guard_news news;
+	if (policy->expiring) {
+		enum watchdog_change change;
 
-		guard->silent = false;
-		news = feed_now(guard, look);
-		return news == GUARD_FAILING || news == GUARD_SILENT ? news : GUARD_SERVED;
+		policy->expiring = false;
+		change = feed_and_recheck_lease(policy, input);
+		return change == WATCHDOG_FAILING || change == WATCHDOG_EXPIRING ? change : WATCHDOG_FED_AGAIN;
 	}
-	return ha_time_reached(guard->next, now) ? feed_now(guard, look) : GUARD_SAME;
+	return ha_time_reached(policy->next_at, now) ? feed_and_recheck_lease(policy, input) : WATCHDOG_UNCHANGED;
 }
 
-ha_time guard_deadline(const struct guard *guard)
+ha_time watchdog_policy_deadline(const struct watchdog_policy *policy)
 {
-	return !guard->armed || guard->over || guard->silent ? HA_TIME_NEVER : guard->next;
+	return !policy->armed || policy->final || policy->expiring ? HA_TIME_NEVER : policy->next_at;
 }
 
-void guard_reset(struct guard *guard)
+void watchdog_policy_force_reset(struct watchdog_policy *policy)
 {
-	if (!guard->armed)
+	if (!policy->armed)
 		return;
-	guard->over = true;
-	shorten(guard, 1, SHORTEST_MAX_S, guard_left_us(guard, guard->clock()));
+	policy->final = true;
+	shorten_device_timeout(policy, 1, SHORTEST_MAX_S, watchdog_policy_time_left_us(policy, policy->clock()));
 }
 
-static bool govern(struct guard *g)
+static bool select_panic_governor(struct watchdog_policy *g)
 {
 	static const char governor[] = "panic";
 	_cleanup_close_ int fd =
@@ -203,24 +203,24 @@ static bool govern(struct guard *g)
 	return fd >= 0 && write(fd, governor, sizeof governor - 1) == sizeof governor - 1;
 }
 
-bool guard_panic(struct guard *guard)
+bool watchdog_policy_force_panic(struct watchdog_policy *policy)
 {
 	int before_s = 1;
 
-	if (!guard->armed)
+	if (!policy->armed)
 		return false;
-	guard->over = true;
+	policy->final = true;
 	/* two seconds at least: one of them is for the panic */
-	shorten(guard, 2, SHORTEST_MAX_S, guard_left_us(guard, guard->clock()));
-	return (guard->device.options & WDIOF_PRETIMEOUT) && guard->device.timeout_s >= 2 &&
-	       govern(guard) &&
-	       guard->device.io->ioctl(guard->device.fd, WDIOC_SETPRETIMEOUT, &before_s) >= 0;
+	shorten_device_timeout(policy, 2, SHORTEST_MAX_S, watchdog_policy_time_left_us(policy, policy->clock()));
+	return (policy->device.options & WDIOF_PRETIMEOUT) && policy->device.timeout_s >= 2 &&
+	       select_panic_governor(policy) &&
+	       policy->device.io->ioctl(policy->device.fd, WDIOC_SETPRETIMEOUT, &before_s) >= 0;
 }
 
-void guard_close(struct guard *guard)
+void watchdog_policy_disarm(struct watchdog_policy *policy)
 {
-	if (!guard->armed)
+	if (!policy->armed)
 		return;
-	watchdog_close(&guard->device);
-	guard->armed = guard->silent = false;
+	watchdog_close(&policy->device);
+	policy->armed = policy->expiring = false;
 }

@@ -15,10 +15,10 @@
 #define SETTLE_US	(50 * USEC_PER_MSEC)
 #define DEFER_US	(2 * USEC_PER_SEC) /* for new container ports (K13a) */
 #define AWAIT_US	(50 * USEC_PER_MSEC)
-#define SILENT_CHECKS	60 /* without a report; counted, since a frozen node stops both processes */
-#define MESSAGES_A_TURN 64
+#define MISSED_REPORTS_MAX	60 /* without a report; counted, since a frozen node stops both processes */
+#define MESSAGES_MAX 64
 
-struct order {
+struct attach_request {
 	uint32_t number;
 	unsigned int n;
 	int links[ATTACHER_LINKS_MAX]; /* only `n` are sent */
@@ -28,7 +28,7 @@ struct order {
 enum message_kind { MESSAGE_CHANGE, MESSAGE_PROBLEM, MESSAGE_SUMMARY };
 
 struct summary {
-	uint32_t order; /* the newest one that has been carried out */
+	uint32_t request; /* the newest one that has been carried out */
 	unsigned int interfaces;
 	bool attached; /* programs were added somewhere */
 	unsigned int n;
@@ -38,48 +38,48 @@ struct summary {
 struct message {
 	enum message_kind kind;
 	union {
-		struct hb_kernel_problem problem;
+		struct hb_bpf_problem problem;
 		struct summary summary;
 	};
 };
 
 struct problems {
-	struct hb_kernel_problem *at;
+	struct hb_bpf_problem *at;
 	unsigned int n;
 };
 
 struct attacher {
-	struct host *host;
-	struct hb_kernel *programs;
+	struct daemon_context *ctx;
+	struct hb_bpf *programs;
 	pid_t pid; /* 0: none, or reaped */
 	int fd;	   /* -1: the child is gone or was killed */
 	sd_event_source *source;
 	bool restarted;
-	uint32_t orders;
-	unsigned int silent_checks;
+	uint32_t n_requests;
+	unsigned int missed_reports;
 	struct summary summary;
 	struct problems problems, arriving;
 };
 
-static void summarize(const struct hb_kernel *programs, struct summary *ret)
+static void summarize_attachments(const struct hb_bpf *programs, struct summary *ret)
 {
-	ret->interfaces = hb_kernel_interfaces(programs);
-	ret->n = hb_kernel_list(programs, ret->links, ATTACHER_LINKS_MAX);
+	ret->interfaces = hb_bpf_count_attached(programs);
+	ret->n = hb_bpf_list_attached(programs, ret->links, ATTACHER_LINKS_MAX);
 }
 
 /* ---- the child ---- */
 
-static void send_message(int fd, const struct message *message)
+static void send_to_daemon(int fd, const struct message *message)
 {
 	if (send(fd, message, sizeof *message, MSG_NOSIGNAL) < 0)
 		_exit(0);
 }
 
-static void attach_and_report(int fd, struct hb_kernel *programs, uint32_t order)
+static void attach_and_report(int fd, struct hb_bpf *programs, uint32_t request)
 {
 	struct message message = {.kind = MESSAGE_CHANGE};
 	char error[HB_ERROR_SIZE] = "";
-	int r = hb_kernel_look(programs, error);
+	int r = hb_bpf_recheck_interfaces(programs, error);
 
 	if (r < 0) {
 		/* -EINTR: interfaces changed during the dump, and netlink will tell of that */
@@ -87,48 +87,48 @@ static void attach_and_report(int fd, struct hb_kernel *programs, uint32_t order
 			log_warning("%s", error[0] ? error : strerror(-r));
 		return;
 	}
-	while (hb_kernel_news(programs, &message.problem) > 0)
-		send_message(fd, &message);
+	while (hb_bpf_next_attach_change(programs, &message.problem) > 0)
+		send_to_daemon(fd, &message);
 	message.kind = MESSAGE_PROBLEM;
-	for (unsigned int i = 0; hb_kernel_problem(programs, i, &message.problem) > 0; i++)
-		send_message(fd, &message);
+	for (unsigned int i = 0; hb_bpf_get_attach_problem(programs, i, &message.problem) > 0; i++)
+		send_to_daemon(fd, &message);
 	message = (struct message){.kind = MESSAGE_SUMMARY,
-				   .summary = {.order = order, .attached = r > 0}};
-	summarize(programs, &message.summary);
-	send_message(fd, &message);
+				   .summary = {.request = request, .attached = r > 0}};
+	summarize_attachments(programs, &message.summary);
+	send_to_daemon(fd, &message);
 }
 
-static void receive_order(int fd, struct hb_kernel *programs, struct order *order)
+static void receive_attach_request(int fd, struct hb_bpf *programs, struct attach_request *request)
 {
-	if (recv(fd, order, sizeof *order, 0) < (ssize_t)offsetof(struct order, links))
+	if (recv(fd, request, sizeof *request, 0) < (ssize_t)offsetof(struct attach_request, links))
 		_exit(0);
-	for (unsigned int i = 0; i < order->n; i++)
-		hb_kernel_touch(programs, order->links[i]);
+	for (unsigned int i = 0; i < request->n; i++)
+		hb_bpf_mark_iface_changed(programs, request->links[i]);
 }
 
-static void run_child(int fd, void *userdata)
+static void run_attacher_child(int fd, void *userdata)
 {
 	const struct attacher *a = userdata;
 	ha_time due = HA_TIME_NEVER;
-	struct order order = {0};
+	struct attach_request request = {0};
 
 	if (a->restarted) /* the previous child has consumed notifications */
-		(void)!hb_kernel_attach(a->programs, (char[HB_ERROR_SIZE]){0});
+		(void)!hb_bpf_attach_all(a->programs, (char[HB_ERROR_SIZE]){0});
 	for (;;) {
 		struct pollfd fds[] = {{.fd = fd, .events = POLLIN},
-				       {.fd = hb_kernel_fd(a->programs), .events = POLLIN}};
+				       {.fd = hb_bpf_notification_fd(a->programs), .events = POLLIN}};
 
-		(void)poll(fds, 2, ha_time_poll_ms(due, clock_boot()));
-		if (fds[1].revents && hb_kernel_changed(a->programs))
-			due = ha_time_min(due, ha_time_add(clock_boot(), SETTLE_US));
+		(void)poll(fds, 2, ha_time_poll_timeout_ms(due, clock_boottime()));
+		if (fds[1].revents && hb_bpf_read_iface_changes(a->programs))
+			due = ha_time_min(due, ha_time_add(clock_boottime(), SETTLE_US));
 		if (fds[0].revents)
-			receive_order(fd, a->programs, &order);
-		else if (!ha_time_reached(due, clock_boot()))
+			receive_attach_request(fd, a->programs, &request);
+		else if (!ha_time_reached(due, clock_boottime()))
 			continue;
 		due = HA_TIME_NEVER;
-		hb_kernel_defer(a->programs,
-				&(struct hb_kernel_deferral){DEFER_US, order.links, order.n});
-		attach_and_report(fd, a->programs, order.number);
+		hb_bpf_defer_container_ports(a->programs,
+				&(struct hb_bpf_deferral){DEFER_US, request.links, request.n});
+		attach_and_report(fd, a->programs, request.number);
 	}
 }
 
@@ -145,9 +145,9 @@ static void stop_child(struct attacher *a)
 		(void)kill(a->pid, SIGKILL); /* it is not reaped yet, so the PID is still its own */
 }
 
-static int add_problem(struct problems *list, const struct hb_kernel_problem *problem)
+static int append_attach_problem(struct problems *list, const struct hb_bpf_problem *problem)
 {
-	struct hb_kernel_problem *at = reallocarray(list->at, list->n + 1U, sizeof *at);
+	struct hb_bpf_problem *at = reallocarray(list->at, list->n + 1U, sizeof *at);
 
 	if (!at)
 		return -ENOMEM;
@@ -156,77 +156,77 @@ static int add_problem(struct problems *list, const struct hb_kernel_problem *pr
 	return 0;
 }
 
-static void record_change(struct host *host, const struct hb_kernel_problem *change)
+static void log_attachment_change(struct daemon_context *ctx, const struct hb_bpf_problem *change)
 {
-	if (change->raised)
-		host_say(host, EVENT_KERNEL_FIRST, 0, 0, change->interface);
+	if (change->moved_first)
+		context_log_event(ctx, EVENT_KERNEL_FIRST, 0, 0, change->interface);
 	else if (change->error < 0)
-		host_say(host, EVENT_KERNEL_INTERFACE, (uint64_t)-change->error, 0, change->text);
+		context_log_event(ctx, EVENT_KERNEL_INTERFACE, (uint64_t)-change->error, 0, change->text);
 	else
-		host_say(host, EVENT_KERNEL_INTERFACE_OK, 0, 0, change->interface);
+		context_log_event(ctx, EVENT_KERNEL_INTERFACE_OK, 0, 0, change->interface);
 }
 
-static void apply_summary(struct attacher *a, const struct summary *summary)
+static void apply_child_report(struct attacher *a, const struct summary *summary)
 {
 	const struct problems previous = a->problems;
 
 	if (summary->attached || summary->interfaces != a->summary.interfaces)
-		host_say(a->host, EVENT_KERNEL_PATH, summary->interfaces, 0, "");
+		context_log_event(a->ctx, EVENT_KERNEL_PATH, summary->interfaces, 0, "");
 	a->summary = *summary;
 	a->problems = a->arriving;
 	a->arriving = (struct problems){.at = previous.at};
-	a->silent_checks = 0;
+	a->missed_reports = 0;
 }
 
-static void receive_messages(struct attacher *a)
+static void receive_child_messages(struct attacher *a)
 {
 	struct message message;
 
-	for (int i = 0; i < MESSAGES_A_TURN; i++) {
+	for (int i = 0; i < MESSAGES_MAX; i++) {
 		ssize_t n = recv(a->fd, &message, sizeof message, 0);
 
 		if (n < 0 && errno == EAGAIN)
 			return;
 		if (n != sizeof message || (message.kind == MESSAGE_PROBLEM &&
-					    add_problem(&a->arriving, &message.problem) < 0)) {
+					    append_attach_problem(&a->arriving, &message.problem) < 0)) {
 			log_warning("lost contact with holdfast-attach; starting it again");
 			stop_child(a);
 			return;
 		}
 		if (message.kind == MESSAGE_CHANGE)
-			record_change(a->host, &message.problem);
+			log_attachment_change(a->ctx, &message.problem);
 		else if (message.kind == MESSAGE_SUMMARY)
-			apply_summary(a, &message.summary);
+			apply_child_report(a, &message.summary);
 	}
 }
 
-static int on_readable(sd_event_source *, int, uint32_t, void *userdata)
+static int on_child_readable(sd_event_source *, int, uint32_t, void *userdata)
 {
 	struct attacher *a = userdata;
 
-	receive_messages(a);
-	a->host->turn(a->host);
+	receive_child_messages(a);
+	a->ctx->run_iteration(a->ctx);
 	return 0;
 }
 
 static void start_child(struct attacher *a)
 {
 	struct proc_child child = {.name = "holdfast-attach",
-				   .run = run_child,
+				   .run = run_attacher_child,
 				   .userdata = a,
-				   .deaf = true,
-				   .ends_with_us = true};
+				   .ignore_signals = true,
+				   .dies_with_parent = true};
 	int r;
 
-	_Static_assert(sizeof child.keep >= HB_KERNEL_ATTACH_FDS * sizeof(int), "all fit");
+	_Static_assert(sizeof child.keep_fds >= HB_BPF_ATTACH_FDS * sizeof(int), "all fit");
 	if (a->pid > 0 && waitpid(a->pid, NULL, WNOHANG) == 0)
 		return; /* the previous child is stuck in the kernel, as a new one would be */
-	hb_kernel_attach_fds(a->programs, child.keep);
-	r = proc_fork(&child, &a->fd);
+	hb_bpf_get_attach_fds(a->programs, child.keep_fds);
+	r = proc_fork_helper(&child, &a->fd);
 	a->pid = r < 0 ? 0 : r;
-	a->silent_checks = 0;
+	a->missed_reports = 0;
 	if (r >= 0)
-		r = sd_event_add_io(a->host->event, &a->source, a->fd, EPOLLIN, on_readable, a);
+		r = sd_event_add_io(a->ctx->event, &a->source, a->fd, EPOLLIN, on_child_readable, a);
 	if (r >= 0)
 		return;
 	log_warning("cannot start holdfast-attach: %s. New interfaces get no eBPF lease filter",
@@ -234,17 +234,17 @@ static void start_child(struct attacher *a)
 	stop_child(a);
 }
 
-struct attacher *attacher_new(struct host *host, struct hb_kernel *programs)
+struct attacher *attacher_new(struct daemon_context *ctx, struct hb_bpf *programs)
 {
 	struct attacher *a = calloc(1, sizeof *a);
-	struct hb_kernel_problem problem;
+	struct hb_bpf_problem problem;
 
 	if (!a)
 		return NULL;
-	*a = (struct attacher){.host = host, .programs = programs, .fd = -1};
-	summarize(programs, &a->summary);
-	for (unsigned int i = 0; hb_kernel_problem(programs, i, &problem) > 0; i++)
-		if (add_problem(&a->problems, &problem) < 0)
+	*a = (struct attacher){.ctx = ctx, .programs = programs, .fd = -1};
+	summarize_attachments(programs, &a->summary);
+	for (unsigned int i = 0; hb_bpf_get_attach_problem(programs, i, &problem) > 0; i++)
+		if (append_attach_problem(&a->problems, &problem) < 0)
 			return attacher_free(a);
 	start_child(a);
 	return a;
@@ -263,28 +263,28 @@ struct attacher *attacher_free(struct attacher *a)
 	return NULL;
 }
 
-static bool send_order(struct attacher *a, const int *links, unsigned int n)
+static bool send_attach_request(struct attacher *a, const int *links, unsigned int n)
 {
-	struct order order = {.number = ++a->orders, .n = n};
+	struct attach_request request = {.number = ++a->n_requests, .n = n};
 
-	memcpy(order.links, links, n * sizeof *links);
-	return a->fd >= 0 && send(a->fd, &order, offsetof(struct order, links) + n * sizeof *links,
+	memcpy(request.links, links, n * sizeof *links);
+	return a->fd >= 0 && send(a->fd, &request, offsetof(struct attach_request, links) + n * sizeof *links,
 				  MSG_NOSIGNAL) > 0;
 }
 
-void attacher_check(struct attacher *a, const int *links, unsigned int n)
+void attacher_request_check(struct attacher *a, const int *links, unsigned int n)
 {
-	if (a->fd >= 0 && ++a->silent_checks > SILENT_CHECKS) {
+	if (a->fd >= 0 && ++a->missed_reports > MISSED_REPORTS_MAX) {
 		log_warning("holdfast-attach has not reported for %d s; starting it again",
-			    SILENT_CHECKS);
+			    MISSED_REPORTS_MAX);
 		stop_child(a);
 	}
 	if (a->fd < 0)
 		start_child(a);
-	(void)send_order(a, links, n); /* the next check repeats it */
+	(void)send_attach_request(a, links, n); /* the next check repeats it */
 }
 
-static bool is_reported(const struct attacher *a, int link)
+static bool is_interface_reported(const struct attacher *a, int link)
 {
 	for (unsigned int i = 0; i < a->summary.n; i++)
 		if (a->summary.links[i] == link)
@@ -295,31 +295,31 @@ static bool is_reported(const struct attacher *a, int link)
 	return false;
 }
 
-bool attacher_await(struct attacher *a, int link)
+bool attacher_wait_for_interface(struct attacher *a, int link)
 {
-	ha_time limit = ha_time_add(clock_boot(), AWAIT_US);
+	ha_time limit = ha_time_add(clock_boottime(), AWAIT_US);
 
-	if (is_reported(a, link))
+	if (is_interface_reported(a, link))
 		return true;
-	if (!send_order(a, &link, 1))
+	if (!send_attach_request(a, &link, 1))
 		return false;
-	while (a->fd >= 0 && a->summary.order != a->orders && !is_reported(a, link)) {
+	while (a->fd >= 0 && a->summary.request != a->n_requests && !is_interface_reported(a, link)) {
 		struct pollfd readable = {.fd = a->fd, .events = POLLIN};
 
-		if (ha_time_reached(limit, clock_boot()))
+		if (ha_time_reached(limit, clock_boottime()))
 			return false;
-		(void)poll(&readable, 1, ha_time_poll_ms(limit, clock_boot()));
-		receive_messages(a);
+		(void)poll(&readable, 1, ha_time_poll_timeout_ms(limit, clock_boottime()));
+		receive_child_messages(a);
 	}
 	return a->fd >= 0;
 }
 
-unsigned int attacher_interfaces(const struct attacher *a)
+unsigned int attacher_interface_count(const struct attacher *a)
 {
 	return a->summary.interfaces;
 }
 
-const struct hb_kernel_problem *attacher_problem(const struct attacher *a, unsigned int nth)
+const struct hb_bpf_problem *attacher_get_problem(const struct attacher *a, unsigned int nth)
 {
 	return nth < a->problems.n ? &a->problems.at[nth] : NULL;
 }

@@ -17,20 +17,20 @@ struct attacher;
 
 /* After hb_kernel_attach(), whose result is the first report. `programs` must outlive the attacher.
  * NULL: out of memory. If the child cannot be started, attacher_check() tries again. */
-struct attacher *attacher_new(struct host *host, struct hb_kernel *programs);
+struct attacher *attacher_new(struct daemon_context *ctx, struct hb_bpf *programs);
 /* Ends the child and waits for it. The programs stay attached. Accepts and returns NULL. */
 struct attacher *attacher_free(struct attacher *attacher);
 
 /* To be called once a second. Has the child check these `n` interfaces and some others, and
  * replaces a child that has died or hangs. Does not block. */
-void attacher_check(struct attacher *attacher, const int *links, unsigned int n);
+void attacher_request_check(struct attacher *attacher, const int *links, unsigned int n);
 /* Whether the child has dealt with this interface; attacher_problem() has the result. Waits up to
  * 50 ms if the last report does not list the interface, as when it has just been created. */
-bool attacher_await(struct attacher *attacher, int link);
+bool attacher_wait_for_interface(struct attacher *attacher, int link);
 
 /* As hb_kernel_interfaces() and hb_kernel_problem(), from the last report. The result of
  * attacher_problem() is NULL after the last problem, and valid until the next report. */
-unsigned int attacher_interfaces(const struct attacher *attacher);
-const struct hb_kernel_problem *attacher_problem(const struct attacher *attacher, unsigned int nth);
+unsigned int attacher_interface_count(const struct attacher *attacher);
+const struct hb_bpf_problem *attacher_get_problem(const struct attacher *attacher, unsigned int nth);
 
 #endif

@@ -11,14 +11,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NAMED_MAX 8 /* each takes a look at all neighbours */
+#define LOOKUPS_MAX 8 /* each takes a look at all neighbours */
 
-static const struct net_fip_config *address_of(const struct conflicts *c, uint16_t resource)
+static const struct net_fip_config *get_resource_fip(const struct address_conflicts *c, uint16_t resource)
 {
-	return c->host->config->resources[resource].fip;
+	return c->ctx->config->resources[resource].fip;
 }
 
-static const char *format(const struct net_fip_config *fip, char buf[static INET6_ADDRSTRLEN])
+static const char *format_fip_address(const struct net_fip_config *fip, char buf[static INET6_ADDRSTRLEN])
 {
 	return inet_ntop(fip->family, &fip->address, buf, INET6_ADDRSTRLEN) ? buf : "?";
 }
@@ -26,55 +26,55 @@ static const char *format(const struct net_fip_config *fip, char buf[static INET
 /* ---- on this node ---- */
 
 /* The group of this resource is served by another node, and nothing is to be left alone here. */
-static bool is_served_elsewhere(const struct conflicts *c, uint16_t resource, ha_time now)
+static bool group_runs_on_other_node(const struct address_conflicts *c, uint16_t resource, ha_time now)
 {
-	uint16_t group = c->host->config->resources[resource].group;
+	uint16_t group = c->ctx->config->resources[resource].group;
 	struct core_cluster_info cluster;
 	struct core_group_info info;
 	struct core_self_info self;
 
-	core_self_info(c->host->core, now, &self);
-	core_cluster_info(c->host->core, now, &cluster);
-	core_group_info(c->host->core, group, now, &info);
-	return self.lease_valid && cluster.intent.mode != CLUSTER_SUSPENDED &&
+	core_get_self_info(c->ctx->core, now, &self);
+	core_get_cluster_info(c->ctx->core, now, &cluster);
+	core_get_group_info(c->ctx->core, group, now, &info);
+	return self.lease_valid && cluster.desired.mode != CLUSTER_SUSPENDED &&
 	       info.state == GROUP_ONLINE && info.current != NODE_NONE &&
-	       info.current != c->host->self && info.intent.owner == info.current;
+	       info.current != c->ctx->self && info.desired.owner == info.current;
 }
 
 /* Rule K17: mutes a floating IP that another program keeps putting back here while its group runs
  * elsewhere: each time would tell the whole network. */
-static void mute(struct conflicts *c, uint16_t i, ha_time now)
+static void update_fip_muting(struct address_conflicts *c, uint16_t i, ha_time now)
 {
-	const struct net_fip_config *fip = address_of(c, i);
-	bool want = net_is_contended(c->net, fip, now) && is_served_elsewhere(c, i, now);
+	const struct net_fip_config *fip = get_resource_fip(c, i);
+	bool want = net_is_address_contended(c->net, fip, now) && group_runs_on_other_node(c, i, now);
 
 	if (!want && c->muted[i])
-		kernel_unmute(c->kernel, fip);
-	c->muted[i] = want && kernel_mute(c->kernel, fip);
+		datapath_unmute_fip(c->bpf, fip);
+	c->muted[i] = want && datapath_mute_fip(c->bpf, fip);
 }
 
-void conflicts_look(struct conflicts *c)
+void conflicts_scan_local(struct address_conflicts *c)
 {
 	char interface[NET_IFNAME_MAX], ip[INET6_ADDRSTRLEN], text[EVENT_TEXT_SIZE];
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 
-	c->named = 0;
-	for (uint16_t i = 0; i < c->host->config->n_resources; i++) {
-		const struct net_fip_config *fip = address_of(c, i);
-		bool here = fip && net_find_stray(c->net, fip, now, interface) == NET_STRAY_FOUND;
+	c->n_lookups = 0;
+	for (uint16_t i = 0; i < c->ctx->config->n_resources; i++) {
+		const struct net_fip_config *fip = get_resource_fip(c, i);
+		bool here = fip && net_find_local_dup(c->net, fip, now, interface) == NET_LOCAL_DUP_REMOVABLE;
 
 		if (fip)
-			mute(c, i, now);
+			update_fip_muting(c, i, now);
 		/* Again while it is there: it may have been removed and put back since. */
-		if (!here && !c->told[i])
+		if (!here && !c->reported[i])
 			continue;
-		c->told[i] = here;
+		c->reported[i] = here;
 		if (here)
-			(void)snprintf(text, sizeof text, "%s is on %.32s", format(fip, ip),
+			(void)snprintf(text, sizeof text, "%s is on %.32s", format_fip_address(fip, ip),
 				       interface);
-		c->host->post(c->host, &(struct core_event){
-					       .type = CORE_EVENT_FOUND,
-					       .found = {i, here ? FOUND_RUNNING : FOUND_NOTHING,
+		c->ctx->post_event(c->ctx, &(struct core_event){
+					       .type = CORE_EVENT_UNMANAGED,
+					       .unmanaged = {i, here ? UNMANAGED_RUNNING : UNMANAGED_NONE,
 							 here ? text : NULL}});
 	}
 }
@@ -83,7 +83,7 @@ void conflicts_look(struct conflicts *c)
 
 /* Of "all" and of the interface the higher value counts; 0: it answers for any address of this
  * node. What cannot be read is no reason to complain. */
-static bool answers_for_all(const char *interface)
+static bool is_arp_ignore_off(const char *interface)
 {
 	char path[64 + IF_NAMESIZE], value[2] = "";
 	int fd;
@@ -99,32 +99,32 @@ static bool answers_for_all(const char *interface)
 }
 
 /* An address on loopback is asked for where the floating IP would be (IPv4 only). */
-static bool answers_by_mistake(const struct conflicts *c, const struct net_fip_config *fip)
+static bool answers_arp_for_loopback_fip(const struct address_conflicts *c, const struct net_fip_config *fip)
 {
 	char name[IF_NAMESIZE];
-	struct net_place place;
+	struct net_fip_location place;
 
-	return fip->family == AF_INET && net_fip_place(c->net, fip, &place) >= 0 &&
-	       if_indextoname((unsigned int)place.link, name) && answers_for_all("all") &&
-	       answers_for_all(name);
+	return fip->family == AF_INET && net_fip_locate(c->net, fip, &place) >= 0 &&
+	       if_indextoname((unsigned int)place.link, name) && is_arp_ignore_off("all") &&
+	       is_arp_ignore_off(name);
 }
 
-bool conflicts_any(const struct conflicts *c, uint16_t resource, bool theirs)
+bool conflicts_has_duplicate(const struct address_conflicts *c, uint16_t resource, bool group_stopped)
 {
-	const struct net_fip_config *fip = address_of(c, resource);
+	const struct net_fip_config *fip = get_resource_fip(c, resource);
 	char interface[NET_IFNAME_MAX];
-	struct net_rival rival;
+	struct net_remote_dup remote;
 
-	if (net_find_rival(c->net, fip, clock_boot(), &rival))
+	if (net_find_remote_dup(c->net, fip, clock_boottime(), &remote))
 		return true;
-	switch (net_find_stray(c->net, fip, clock_boot(), interface)) {
-	case NET_STRAY_QUIET:
-		return answers_by_mistake(c, fip);
-	case NET_STRAY_FOUND:
-	case NET_STRAY_FOUGHT:
-	case NET_STRAY_LONE:
-		return !theirs;
-	case NET_STRAY_NONE:
+	switch (net_find_local_dup(c->net, fip, clock_boottime(), interface)) {
+	case NET_LOCAL_DUP_NOARP:
+		return answers_arp_for_loopback_fip(c, fip);
+	case NET_LOCAL_DUP_REMOVABLE:
+	case NET_LOCAL_DUP_RECURRING:
+	case NET_LOCAL_DUP_SOLE_ADDRESS:
+		return !group_stopped;
+	case NET_LOCAL_DUP_NONE:
 	default:
 		return false;
 	}
@@ -132,62 +132,62 @@ bool conflicts_any(const struct conflicts *c, uint16_t resource, bool theirs)
 
 /* ---- starts that failed since another host had the address ---- */
 
-#define AWAIT_BIT     0x40000000u /* of the operation: the core leaves it free */
-#define AWAIT_WAIT_US (200 * USEC_PER_MSEC)
+#define PROBE_OPERATION_BIT     0x40000000u /* of the operation: the core leaves it free */
+#define PROBE_WAIT_US (200 * USEC_PER_MSEC)
 /* A rival that comes and goes is left to the core, which tries ever more rarely (rule G20). */
-#define FREED_US (300 * USEC_PER_SEC)
+#define FREED_HOLDOFF_US (300 * USEC_PER_SEC)
 
-void conflicts_await(struct conflicts *c, uint16_t group, bool failed)
+void conflicts_probe_failed_group(struct address_conflicts *c, uint16_t group, bool failed)
 {
-	const struct core_action action = {.type = CORE_ACTION_ASK,
-					   .ask = {.operation = AWAIT_BIT | group,
+	const struct core_action action = {.type = CORE_ACTION_PROBE_ADDRESS,
+					   .address_probe = {.operation = PROBE_OPERATION_BIT | group,
 						   .group = group,
-						   .wait_us = AWAIT_WAIT_US,
+						   .wait_us = PROBE_WAIT_US,
 						   .all = true}};
 
 	if (!failed)
-		c->taken[group] = false;
-	else if (!config_has_arbiter(c->host->config)) /* there the core asks (rule A5) */
-		resources_ask(c->resources, &action);
+		c->in_use[group] = false;
+	else if (!config_has_arbiter(c->ctx->config)) /* there the core asks (rule A5) */
+		resources_probe_addresses(c->resources, &action);
 }
 
-bool conflicts_answered(struct conflicts *c, const struct core_event *event)
+bool conflicts_on_probe_result(struct address_conflicts *c, const struct core_event *event)
 {
 	uint16_t group = (uint16_t)event->asked.operation;
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 	struct core_group_info info;
 	bool gone;
 
-	if (event->type != CORE_EVENT_ASKED || !(event->asked.operation & AWAIT_BIT))
+	if (event->type != CORE_EVENT_ADDRESS_PROBED || !(event->asked.operation & PROBE_OPERATION_BIT))
 		return false;
-	if (group >= c->host->config->n_groups || event->asked.result == ASKED_UNCONFIRMED)
+	if (group >= c->ctx->config->n_groups || event->asked.result == ADDRESS_PROBE_UNCONFIRMED)
 		return true;
-	core_group_info(c->host->core, group, now, &info);
-	if (info.local_obstacle == OBSTACLE_MISSING) /* the event below would clear that too */
+	core_get_group_info(c->ctx->core, group, now, &info);
+	if (info.local_unmet_prereq == PREREQ_MISSING) /* the event below would clear that too */
 		return true;
-	gone = c->taken[group] && event->asked.result == ASKED_NOBODY;
-	c->taken[group] = event->asked.result == ASKED_ANSWERED;
-	if (!gone || (c->freed[group].us && ha_time_since(now, c->freed[group]) < FREED_US))
+	gone = c->in_use[group] && event->asked.result == ADDRESS_PROBE_NO_REPLY;
+	c->in_use[group] = event->asked.result == ADDRESS_PROBE_REPLIED;
+	if (!gone || (c->freed_at[group].us && ha_time_since(now, c->freed_at[group]) < FREED_HOLDOFF_US))
 		return true;
-	c->freed[group] = now;
-	c->host->post(c->host,
-		      &(struct core_event){.type = CORE_EVENT_OBSTACLE,
-					   .obstacle = {.group = group,
-							.obstacle = OBSTACLE_NONE,
+	c->freed_at[group] = now;
+	c->ctx->post_event(c->ctx,
+		      &(struct core_event){.type = CORE_EVENT_PREREQ,
+					   .prereq = {.group = group,
+							.prereq = PREREQ_OK,
 							.text = "its floating IP is free"}});
 	return true;
 }
 
 /* ---- in words ---- */
 
-struct search {
+struct node_search {
 	const struct config *config;
 	const char *name;
 };
 
-static bool is_node(const struct sockaddr_storage *address, void *userdata)
+static bool match_node_address(const struct sockaddr_storage *address, void *userdata)
 {
-	struct search *s = userdata;
+	struct node_search *s = userdata;
 
 	for (uint8_t n = 0; n < s->config->n_nodes; n++)
 		for (uint8_t k = 0; k < s->config->nodes[n].n_links; k++)
@@ -196,63 +196,63 @@ static bool is_node(const struct sockaddr_storage *address, void *userdata)
 	return s->name;
 }
 
-static void explain_rival(struct conflicts *c, const char *ip, const struct net_rival *rival,
+static void describe_remote_duplicate(struct address_conflicts *c, const char *ip, const struct net_remote_dup *remote,
 			  char ret[static EVENT_TEXT_SIZE])
 {
-	struct search s = {.config = c->host->config};
+	struct node_search s = {.config = c->ctx->config};
 
-	if (c->named++ < NAMED_MAX)
-		net_find_host(c->net, rival, is_node, &s);
-	(void)snprintf(ret, EVENT_TEXT_SIZE, "%s is also used by %s%s%s%s", ip, rival->mac,
+	if (c->n_lookups++ < LOOKUPS_MAX)
+		net_identify_remote_dup(c->net, remote, match_node_address, &s);
+	(void)snprintf(ret, EVENT_TEXT_SIZE, "%s is also used by %s%s%s%s", ip, remote->mac,
 		       s.name ? " (node " : "", s.name ? s.name : "", s.name ? ")" : "");
 }
 
-static void explain(struct conflicts *c, uint16_t resource, char ret[static EVENT_TEXT_SIZE])
+static void describe_fip_conflict(struct address_conflicts *c, uint16_t resource, char ret[static EVENT_TEXT_SIZE])
 {
 	static const struct {
 		const char *between, *behind; /* address and interface */
-	} words[] = {
-		[NET_STRAY_NONE] = {"", ""},
-		[NET_STRAY_QUIET] = {" on ", " answers ARP. Run: sysctl "
+	} phrases[] = {
+		[NET_LOCAL_DUP_NONE] = {"", ""},
+		[NET_LOCAL_DUP_NOARP] = {" on ", " answers ARP. Run: sysctl "
 					     "net.ipv4.conf.all.arp_ignore=1"},
-		[NET_STRAY_FOUND] = {" is on ", ", but Holdfast did not put it there"},
-		[NET_STRAY_FOUGHT] = {" on ", ": another program keeps adding it"},
-		[NET_STRAY_LONE] = {" is the only address of ", ", so it is not removed"},
+		[NET_LOCAL_DUP_REMOVABLE] = {" is on ", ", but Holdfast did not put it there"},
+		[NET_LOCAL_DUP_RECURRING] = {" on ", ": another program keeps adding it"},
+		[NET_LOCAL_DUP_SOLE_ADDRESS] = {" is the only address of ", ", so it is not removed"},
 	};
-	const struct net_fip_config *fip = address_of(c, resource);
+	const struct net_fip_config *fip = get_resource_fip(c, resource);
 	char interface[NET_IFNAME_MAX], buf[INET6_ADDRSTRLEN];
-	const char *ip = format(fip, buf);
-	struct net_rival rival;
-	enum net_stray stray;
+	const char *ip = format_fip_address(fip, buf);
+	struct net_remote_dup remote;
+	enum net_local_dup local;
 
-	if (net_find_rival(c->net, fip, clock_boot(), &rival)) {
-		explain_rival(c, ip, &rival, ret);
+	if (net_find_remote_dup(c->net, fip, clock_boottime(), &remote)) {
+		describe_remote_duplicate(c, ip, &remote, ret);
 		return;
 	}
-	stray = net_find_stray(c->net, fip, clock_boot(), interface);
-	if (stray != NET_STRAY_NONE)
-		(void)snprintf(ret, EVENT_TEXT_SIZE, "%s%s%.15s%s%s", ip, words[stray].between,
-			       interface, words[stray].behind,
+	local = net_find_local_dup(c->net, fip, clock_boottime(), interface);
+	if (local != NET_LOCAL_DUP_NONE)
+		(void)snprintf(ret, EVENT_TEXT_SIZE, "%s%s%.15s%s%s", ip, phrases[local].between,
+			       interface, phrases[local].behind,
 			       c->muted[resource] ? ". It is blocked" : "");
 }
 
-void conflicts_explain(struct conflicts *c, uint16_t group, char ret[static EVENT_TEXT_SIZE])
+void conflicts_describe_group(struct address_conflicts *c, uint16_t group, char ret[static EVENT_TEXT_SIZE])
 {
-	for (uint16_t i = 0; i < c->host->config->n_resources; i++) {
-		const struct resource_config *r = &c->host->config->resources[i];
+	for (uint16_t i = 0; i < c->ctx->config->n_resources; i++) {
+		const struct resource_config *r = &c->ctx->config->resources[i];
 
-		if (r->group != group || !r->fip || !conflicts_any(c, i, false))
+		if (r->group != group || !r->fip || !conflicts_has_duplicate(c, i, false))
 			continue;
-		explain(c, i, ret);
+		describe_fip_conflict(c, i, ret);
 		return;
 	}
 }
 
-void conflicts_reload(struct conflicts *c)
+void conflicts_reload(struct address_conflicts *c)
 {
-	memset(c->told, 0, sizeof c->told);
+	memset(c->reported, 0, sizeof c->reported);
 	memset(c->muted, 0, sizeof c->muted);
-	memset(c->taken, 0, sizeof c->taken);
-	memset(c->freed, 0, sizeof c->freed);
-	kernel_unmute(c->kernel, NULL); /* those that are to be will be again */
+	memset(c->in_use, 0, sizeof c->in_use);
+	memset(c->freed_at, 0, sizeof c->freed_at);
+	datapath_unmute_fip(c->bpf, NULL); /* those that are to be will be again */
 }

@@ -12,15 +12,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#define BPF_FOLDER "/sys/fs/bpf/"
-#define LOOK_US	   USEC_PER_SEC
+#define BPF_FS_DIRECTORY "/sys/fs/bpf/"
+#define CHECK_INTERVAL_US	   USEC_PER_SEC
 
 /* ---- start and end ---- */
 
-int kernel_detach(void)
+int datapath_detach_all(void)
 {
 	char error[HB_ERROR_SIZE] = "";
-	int r = hb_kernel_detach(error);
+	int r = hb_bpf_detach_all(error);
 
 	if (r < 0)
 		log_err("cannot remove old kernel support from the interfaces. It may still "
@@ -30,10 +30,10 @@ int kernel_detach(void)
 }
 
 /* `incarnation`, `number`: of a lease to go on with; 0. */
-static int load(struct kernel_path *k, uint64_t incarnation, uint64_t number)
+static int load_bpf_programs(struct bpf_datapath *k, uint64_t incarnation, uint64_t number)
 {
-	_cleanup_free_ struct hb_kernel_config *kernel = calloc(1, sizeof *kernel);
-	const struct config *config = k->host->config;
+	_cleanup_free_ struct hb_bpf_config *kernel = calloc(1, sizeof *kernel);
+	const struct config *config = k->ctx->config;
 	struct hb_keys keys;
 	int r;
 
@@ -41,7 +41,7 @@ static int load(struct kernel_path *k, uint64_t incarnation, uint64_t number)
 		return -ENOMEM;
 	kernel->cluster_id =
 		hash64(HASH64_INIT, config->cluster_name, strlen(config->cluster_name));
-	kernel->self = k->host->self;
+	kernel->self = k->ctx->self;
 	kernel->n_nodes = config->n_nodes;
 	kernel->n_links = config->n_links;
 	kernel->port = config->port;
@@ -51,64 +51,64 @@ static int load(struct kernel_path *k, uint64_t incarnation, uint64_t number)
 		kernel->votes[n] = config->nodes[n].votes;
 		memcpy(kernel->address[n], config->nodes[n].link, sizeof kernel->address[n]);
 	}
-	r = hb_keys_load(k->host->config->key_file, &keys, k->problem);
+	r = hb_keys_load(k->ctx->config->key_file, &keys, k->problem);
 	if (r < 0)
 		return r;
 	kernel->keys = &keys;
-	r = hb_kernel_new(kernel, &k->programs, k->problem);
+	r = hb_bpf_new(kernel, &k->programs, k->problem);
 	hb_keys_wipe(&keys);
 	return r;
 }
 
 /* Others are in the way at the only interface: the programs still do what they can there. */
-static bool is_bearable(int r)
+static bool is_tolerable_attach_error(int r)
 {
 	return r >= 0 || r == -ENOTUNIQ || r == -EBUSY || r == -EEXIST;
 }
 
-static int start_attacher(struct kernel_path *k)
+static int start_attacher(struct bpf_datapath *k)
 {
-	k->attacher = attacher_new(k->host, k->programs);
+	k->attacher = attacher_new(k->ctx, k->programs);
 	return k->attacher ? 0 : -ENOMEM;
 }
 
-int kernel_start(struct kernel_path *k)
+int datapath_start(struct bpf_datapath *k)
 {
-	uint64_t began_us = clock_boot().us;
+	uint64_t began_us = clock_boottime().us;
 	char error[HB_ERROR_SIZE] = "";
 	int r;
 
-	if (k->host->config->kernel_support == KERNEL_SUPPORT_OFF) {
-		r = kernel_detach();
+	if (k->ctx->config->kernel_support == KERNEL_SUPPORT_OFF) {
+		r = datapath_detach_all();
 		return r < 0 ? r : 0;
 	}
-	r = load(k, 0, 0);
+	r = load_bpf_programs(k, 0, 0);
 	if (r >= 0) {
-		r = hb_kernel_attach(k->programs, error);
-		if (hb_kernel_interfaces(k->programs) || is_bearable(r))
+		r = hb_bpf_attach_all(k->programs, error);
+		if (hb_bpf_count_attached(k->programs) || is_tolerable_attach_error(r))
 			r = 0;
 		else
 			(void)snprintf(k->problem, sizeof k->problem, "%s", error);
 	}
-	log_debug("kernel support took %" PRIu64 " us", clock_boot().us - began_us);
+	log_debug("kernel support took %" PRIu64 " us", clock_boottime().us - began_us);
 	if (r >= 0)
 		return start_attacher(k);
-	k->programs = hb_kernel_free(k->programs);
-	k->refused = r;
+	k->programs = hb_bpf_free(k->programs);
+	k->load_error = r;
 	if (!k->problem[0])
 		(void)snprintf(k->problem, sizeof k->problem, "%s", strerror(-r));
-	r = kernel_detach();
+	r = datapath_detach_all();
 	return r < 0 ? r : 0;
 }
 
-int kernel_resume(struct kernel_path *k, uint64_t incarnation, ha_time until, uint64_t number)
+int datapath_resume_lease(struct bpf_datapath *k, uint64_t incarnation, ha_time until, uint64_t number)
 {
 	char error[HB_ERROR_SIZE] = "";
 	int r;
 
-	if (k->host->config->kernel_support == KERNEL_SUPPORT_OFF)
+	if (k->ctx->config->kernel_support == KERNEL_SUPPORT_OFF)
 		return -EOPNOTSUPP;
-	r = load(k, incarnation, number);
+	r = load_bpf_programs(k, incarnation, number);
 	if (r < 0) {
 		k->problem[0] = '\0';
 		return r;
@@ -116,46 +116,46 @@ int kernel_resume(struct kernel_path *k, uint64_t incarnation, ha_time until, ui
 	k->incarnation = incarnation;
 	k->lease_until = until;
 	k->lease_number = number;
-	r = hb_kernel_attach(k->programs, error);
+	r = hb_bpf_attach_all(k->programs, error);
 	if (r < 0)
 		log_debug("%s", error); /* the attacher reports each interface */
 	r = start_attacher(k);
 	if (r < 0)
-		kernel_stop(k);
+		datapath_stop(k);
 	return r;
 }
 
-void kernel_say(struct kernel_path *k)
+void datapath_log_start_result(struct bpf_datapath *k)
 {
 	if (k->programs)
-		host_say(k->host, EVENT_KERNEL_PATH, attacher_interfaces(k->attacher), 0, "");
-	if (!k->refused)
+		context_log_event(k->ctx, EVENT_KERNEL_PATH, attacher_interface_count(k->attacher), 0, "");
+	if (!k->load_error)
 		return;
 	log_warning("no kernel support: %s. If holdfastd hangs, floating IPs are not protected",
 		    k->problem);
-	host_say(k->host, EVENT_KERNEL_UNAVAILABLE, (uint64_t)-k->refused, 0, k->problem);
+	context_log_event(k->ctx, EVENT_KERNEL_UNAVAILABLE, (uint64_t)-k->load_error, 0, k->problem);
 }
 
-void kernel_stop(struct kernel_path *k)
+void datapath_stop(struct bpf_datapath *k)
 {
-	kernel_unmute(k, NULL); /* a person may need one of them now */
+	datapath_unmute_fip(k, NULL); /* a person may need one of them now */
 	/* rule K16: nobody is to wait for a lease that nobody is to go on with */
 	if (k->programs && k->lease_until.us)
-		hb_kernel_lease(k->programs, k->lease_number + 1, HA_TIME_ZERO, 0, 0);
+		hb_bpf_set_lease(k->programs, k->lease_number + 1, HA_TIME_ZERO, 0, 0);
 	k->attacher = attacher_free(k->attacher);
-	k->programs = hb_kernel_free(k->programs); /* what is attached stays: rule K10 */
+	k->programs = hb_bpf_free(k->programs); /* what is attached stays: rule K10 */
 }
 
-void kernel_release(struct kernel_path *k)
+void datapath_release_units(struct bpf_datapath *k)
 {
 	if (k->programs)
-		hb_kernel_release(k->programs);
+		hb_bpf_release_units(k->programs);
 }
 
-void kernel_forget(bool services_remain)
+void datapath_clear_dead_daemon(bool services_remain)
 {
 	char error[HB_ERROR_SIZE] = "";
-	int r = services_remain ? hb_kernel_end_lease(error) : hb_kernel_forget(error);
+	int r = services_remain ? hb_bpf_end_lease(error) : hb_bpf_clear_lease_and_fips(error);
 
 	if (r < 0)
 		log_warning("%s", error[0] ? error : strerror(-r));
@@ -163,199 +163,199 @@ void kernel_forget(bool services_remain)
 
 /* ---- changes ---- */
 
-void kernel_set_keys(struct kernel_path *k, const struct hb_keys *keys)
+void datapath_set_keys(struct bpf_datapath *k, const struct hb_keys *keys)
 {
 	if (k->programs)
-		hb_kernel_set_keys(k->programs, keys);
+		hb_bpf_set_keys(k->programs, keys);
 }
 
-ha_time kernel_deadline(const struct kernel_path *k)
+ha_time datapath_deadline(const struct bpf_datapath *k)
 {
-	return k->programs ? k->look_at : HA_TIME_NEVER;
+	return k->programs ? k->check_at : HA_TIME_NEVER;
 }
 
 /* Where floating IPs are, or would go to, is checked each time: tcx tells nobody of changes. */
-void kernel_dispatch(struct kernel_path *k, ha_time now)
+void datapath_check_attachments(struct bpf_datapath *k, ha_time now)
 {
 	int links[RESOURCES_MAX];
-	struct net_place place;
+	struct net_fip_location place;
 	unsigned int n = 0;
 
 	_Static_assert(RESOURCES_MAX <= ATTACHER_LINKS_MAX, "one order holds all");
-	if (!ha_time_reached(kernel_deadline(k), now))
+	if (!ha_time_reached(datapath_deadline(k), now))
 		return;
-	k->look_at = ha_time_add(now, LOOK_US);
-	for (uint16_t i = 0; i < k->host->config->n_resources; i++) {
-		const struct resource_config *r = &k->host->config->resources[i];
+	k->check_at = ha_time_add(now, CHECK_INTERVAL_US);
+	for (uint16_t i = 0; i < k->ctx->config->n_resources; i++) {
+		const struct resource_config *r = &k->ctx->config->resources[i];
 
-		if (r->fip && net_fip_place(k->net, r->fip, &place) >= 0)
+		if (r->fip && net_fip_locate(k->net, r->fip, &place) >= 0)
 			links[n++] = place.link;
 	}
-	attacher_check(k->attacher, links, n);
+	attacher_request_check(k->attacher, links, n);
 }
 
 /* ---- leases ---- */
 
-bool kernel_news(struct kernel_path *k, ha_time now, struct core_event *ret)
+bool datapath_poll_lease_update(struct bpf_datapath *k, ha_time now, struct core_event *ret)
 {
-	node_mask pacers = core_paced_by(k->host->core);
-	bool due = pacers || ha_time_reached(k->lease_until, now);
-	struct hb_kernel_lease lease;
+	node_mask probers = core_offload_probers(k->ctx->core);
+	bool due = probers || ha_time_reached(k->lease_until, now);
+	struct hb_bpf_lease lease;
 	unsigned int n;
 
-	if (!k->programs || !k->lease_until.us || (!due && !hb_kernel_refuses(k->programs)))
+	if (!k->programs || !k->lease_until.us || (!due && !hb_bpf_is_lease_refused(k->programs)))
 		return false;
-	hb_kernel_read(k->programs, now, &lease);
+	hb_bpf_read_lease(k->programs, now, &lease);
 	if (lease.number != k->lease_number || (!due && !lease.refused_epoch))
 		return false;
-	*ret = (struct core_event){.type = CORE_EVENT_KERNEL,
+	*ret = (struct core_event){.type = CORE_EVENT_BPF_STATE,
 				   .kernel = {.lease = lease.number,
 					      .refused_epoch = lease.refused_epoch,
 					      .refused_by = lease.refused_by}};
 	memcpy(ret->kernel.until, lease.until, sizeof ret->kernel.until);
-	node_mask_for_each (n, pacers)
-		ret->kernel.paced[n] = hb_kernel_paced(k->programs, (uint8_t)n);
+	node_mask_for_each (n, probers)
+		ret->kernel.probed_at[n] = hb_bpf_timer_armed_at(k->programs, (uint8_t)n);
 	return true;
 }
 
-int kernel_bell_fd(const struct kernel_path *k)
+int datapath_wakeup_fd(const struct bpf_datapath *k)
 {
-	return k->programs && core_sleeps(k->host->core) ? hb_kernel_bell_fd(k->programs) : -1;
+	return k->programs && core_is_offload_idle(k->ctx->core) ? hb_bpf_wakeup_fd(k->programs) : -1;
 }
 
-void kernel_bell_heard(struct kernel_path *k)
+void datapath_ack_wakeup(struct bpf_datapath *k)
 {
-	hb_kernel_bell_heard(k->programs);
+	hb_bpf_ack_wakeup(k->programs);
 }
 
-bool kernel_lease(struct kernel_path *k, const struct core_action *action)
+bool datapath_set_lease(struct bpf_datapath *k, const struct core_action *action)
 {
 	k->lease_until = action->lease.until;
 	k->lease_number = action->lease.number;
 	if (!k->programs)
 		return false;
-	hb_kernel_lease(k->programs, action->lease.number, action->lease.until, action->lease.epoch,
+	hb_bpf_set_lease(k->programs, action->lease.number, action->lease.until, action->lease.epoch,
 			action->lease.installed);
-	return !attacher_problem(k->attacher, 0);
+	return !attacher_get_problem(k->attacher, 0);
 }
 
-void kernel_delegate(struct kernel_path *k, struct core_event *ret)
+void datapath_update_delegations(struct bpf_datapath *k, struct core_event *ret)
 {
 	struct delegation delegation;
 
-	core_delegation(k->host->core, &delegation);
-	*ret = (struct core_event){.type = CORE_EVENT_TAKEN_BACK,
-				   .taken_back = {.number = delegation.number}};
+	core_get_delegation(k->ctx->core, &delegation);
+	*ret = (struct core_event){.type = CORE_EVENT_DELEGATION_REVOKED,
+				   .revoked = {.number = delegation.number}};
 	if (k->programs)
-		hb_kernel_delegate(k->programs, &delegation, ret->taken_back.granted_at);
+		hb_bpf_delegate_grants(k->programs, &delegation, ret->revoked.granted_at);
 }
 
-void kernel_sent(struct kernel_path *k, const struct vector *v, ha_time now)
+void datapath_on_heartbeat_sent(struct bpf_datapath *k, const struct heartbeat *v, ha_time now)
 {
 	if (!k->programs)
 		return;
 	/* A life begins for peers when it tells of itself: then it is on disk (rule P1). It is the
 	 * first one, or that after `server stop` and `server start`. */
-	if (k->incarnation != v->head.incarnation) {
-		k->incarnation = v->head.incarnation;
-		hb_kernel_begin(k->programs, v->head.incarnation);
+	if (k->incarnation != v->header.incarnation) {
+		k->incarnation = v->header.incarnation;
+		hb_bpf_set_incarnation(k->programs, v->header.incarnation);
 	}
-	k->sequence = v->head.sequence;
-	kernel_beat(k, now);
+	k->sequence = v->header.sequence;
+	datapath_record_progress(k, now);
 }
 
-void kernel_beat(struct kernel_path *k, ha_time now)
+void datapath_record_progress(struct bpf_datapath *k, ha_time now)
 {
 	if (k->programs)
-		hb_kernel_progress(k->programs, k->sequence, now);
+		hb_bpf_record_heartbeat(k->programs, k->sequence, now);
 }
 
 /* ---- floating IPs ---- */
 
-void kernel_protect(struct kernel_path *k, struct net_guarded *list, size_t n)
+void datapath_protect_fips(struct bpf_datapath *k, struct net_guard_request *list, size_t n)
 {
-	char why[HB_PROBLEM_SIZE];
+	char errmsg[HB_PROBLEM_SIZE];
 	bool enforced = false;
 
 	for (size_t i = 0; i < n; i++) {
 		const struct net_fip_config *fip = list[i].config;
-		int r = k->programs ? hb_kernel_protect(k->programs, fip->family, &fip->address)
+		int r = k->programs ? hb_bpf_protect_address(k->programs, fip->family, &fip->address)
 				    : 0;
 
 		if (i == 0 || list[i].link != list[i - 1].link)
-			enforced = k->programs && attacher_await(k->attacher, list[i].link) &&
-				   kernel_enforces_on(k, list[i].link, why);
+			enforced = k->programs && attacher_wait_for_interface(k->attacher, list[i].link) &&
+				   datapath_enforces_interface(k, list[i].link, errmsg);
 		list[i].result = r < 0 ? r : enforced;
 	}
 }
 
-void kernel_unprotect(struct kernel_path *k, const struct net_fip_config *fip)
+void datapath_unprotect_fip(struct bpf_datapath *k, const struct net_fip_config *fip)
 {
 	if (k->programs)
-		hb_kernel_unprotect(k->programs, fip->family, &fip->address);
+		hb_bpf_unprotect_address(k->programs, fip->family, &fip->address);
 }
 
-void kernel_retire(struct kernel_path *k, const struct net_fip_config *fip)
+void datapath_retire_fip(struct bpf_datapath *k, const struct net_fip_config *fip)
 {
 	if (!k->programs)
 		return;
-	hb_kernel_retire(k->programs, fip->family, &fip->address);
+	hb_bpf_retire_address(k->programs, fip->family, &fip->address);
 	k->retains = true;
 }
 
-bool kernel_mute(struct kernel_path *k, const struct net_fip_config *fip)
+bool datapath_mute_fip(struct bpf_datapath *k, const struct net_fip_config *fip)
 {
-	return k->programs && hb_kernel_mute(k->programs, fip->family, &fip->address) >= 0;
+	return k->programs && hb_bpf_mute_address(k->programs, fip->family, &fip->address) >= 0;
 }
 
-void kernel_unmute(struct kernel_path *k, const struct net_fip_config *fip)
+void datapath_unmute_fip(struct bpf_datapath *k, const struct net_fip_config *fip)
 {
 	if (k->programs)
-		hb_kernel_unmute(k->programs, fip ? fip->family : 0, fip ? &fip->address : NULL);
+		hb_bpf_unmute_address(k->programs, fip ? fip->family : 0, fip ? &fip->address : NULL);
 }
 
-static bool is_served(int family, const void *ip, void *resources)
+static bool address_may_be_served(int family, const void *ip, void *resources)
 {
-	return resources_may_serve(resources, family, ip);
+	return resources_fip_may_be_served(resources, family, ip);
 }
 
-void kernel_prune(struct kernel_path *k, struct resources *resources)
+void datapath_prune_retired_fips(struct bpf_datapath *k, struct resources *resources)
 {
-	k->retains = k->programs && hb_kernel_prune_except(k->programs, is_served, resources) > 0;
+	k->retains = k->programs && hb_bpf_prune_addresses_except(k->programs, address_may_be_served, resources) > 0;
 }
 
-bool kernel_enforces(const struct kernel_path *k, const struct net_fip_config *fip,
-		     char why[HB_PROBLEM_SIZE])
+bool datapath_enforces_fip(const struct bpf_datapath *k, const struct net_fip_config *fip,
+		     char errmsg[HB_PROBLEM_SIZE])
 {
-	struct net_place place;
+	struct net_fip_location place;
 
-	return kernel_enforces_on(k, net_fip_place(k->net, fip, &place) < 0 ? 0 : place.link, why);
+	return datapath_enforces_interface(k, net_fip_locate(k->net, fip, &place) < 0 ? 0 : place.link, errmsg);
 }
 
-bool kernel_enforces_on(const struct kernel_path *k, int link, char why[HB_PROBLEM_SIZE])
+bool datapath_enforces_interface(const struct bpf_datapath *k, int link, char errmsg[HB_PROBLEM_SIZE])
 {
-	const struct hb_kernel_problem *problem;
+	const struct hb_bpf_problem *problem;
 
-	(void)snprintf(why, HB_PROBLEM_SIZE, "%.*s", HB_PROBLEM_SIZE - 1, k->problem);
+	(void)snprintf(errmsg, HB_PROBLEM_SIZE, "%.*s", HB_PROBLEM_SIZE - 1, k->problem);
 	if (!k->programs)
 		return false;
-	for (unsigned int i = 0; (problem = attacher_problem(k->attacher, i)); i++) {
+	for (unsigned int i = 0; (problem = attacher_get_problem(k->attacher, i)); i++) {
 		if (problem->index != link)
 			continue;
-		memcpy(why, problem->text, HB_PROBLEM_SIZE);
+		memcpy(errmsg, problem->text, HB_PROBLEM_SIZE);
 		return false;
 	}
 	return true;
 }
 
-bool kernel_enforces_group(const struct kernel_path *k, uint16_t group)
+bool datapath_enforces_group(const struct bpf_datapath *k, uint16_t group)
 {
 	char ignored[HB_PROBLEM_SIZE];
 
-	for (uint16_t i = 0; i < k->host->config->n_resources; i++) {
-		const struct resource_config *r = &k->host->config->resources[i];
+	for (uint16_t i = 0; i < k->ctx->config->n_resources; i++) {
+		const struct resource_config *r = &k->ctx->config->resources[i];
 
-		if (r->group == group && r->fip && !kernel_enforces(k, r->fip, ignored))
+		if (r->group == group && r->fip && !datapath_enforces_fip(k, r->fip, ignored))
 			return false;
 	}
 	return true;
@@ -363,33 +363,33 @@ bool kernel_enforces_group(const struct kernel_path *k, uint16_t group)
 
 /* ---- units under lease ---- */
 
-int kernel_offer(const struct kernel_path *k, char ret[static PATH_MAX], char why[HB_ERROR_SIZE])
+int datapath_pin_unit_filter(const struct bpf_datapath *k, char ret[static PATH_MAX], char errmsg[HB_ERROR_SIZE])
 {
 	/* one for each agent of this machine; such a file system allows no dots in names */
-	int n = snprintf(ret, PATH_MAX, "%s%s", BPF_FOLDER, k->host->config->run_directory + 1);
+	int n = snprintf(ret, PATH_MAX, "%s%s", BPF_FS_DIRECTORY, k->ctx->config->run_directory + 1);
 
 	if (!k->programs || n < 0 || n >= PATH_MAX) {
-		(void)snprintf(why, HB_ERROR_SIZE, "%s",
+		(void)snprintf(errmsg, HB_ERROR_SIZE, "%s",
 			       k->problem[0] ? k->problem : "kernel support is off");
 		return -EOPNOTSUPP;
 	}
-	for (char *c = ret + strlen(BPF_FOLDER); *c; c++)
+	for (char *c = ret + strlen(BPF_FS_DIRECTORY); *c; c++)
 		if (*c == '/' || *c == '.')
 			*c = '-';
-	return hb_kernel_offer(k->programs, ret, why);
+	return hb_bpf_pin_unit_filter(k->programs, ret, errmsg);
 }
 
-bool kernel_holds(const struct kernel_path *k, pid_t process, char why[HB_ERROR_SIZE])
+bool datapath_enforces_process(const struct bpf_datapath *k, pid_t process, char errmsg[HB_ERROR_SIZE])
 {
 	_cleanup_close_ int cgroup = proc_open_cgroup(process);
 	int r = !k->programs ? -EOPNOTSUPP
 		: cgroup < 0 ? cgroup
-			     : hb_kernel_holds(k->programs, cgroup);
+			     : hb_bpf_is_cgroup_filtered(k->programs, cgroup);
 
 	if (r < 0)
-		(void)snprintf(why, HB_ERROR_SIZE, "cannot look at its cgroup: %s", strerror(-r));
+		(void)snprintf(errmsg, HB_ERROR_SIZE, "cannot look at its cgroup: %s", strerror(-r));
 	else if (r == 0)
-		(void)snprintf(why, HB_ERROR_SIZE,
+		(void)snprintf(errmsg, HB_ERROR_SIZE,
 			       "the kernel would not stop its traffic without quorum");
 	return r > 0;
 }

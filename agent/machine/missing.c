@@ -11,23 +11,23 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LOOK_US	 (60 * USEC_PER_SEC)
-#define ROOM_US	 (10 * USEC_PER_SEC) /* if there are disks that may fill up */
-#define SOON_US	 (5 * USEC_PER_SEC)  /* while something is missing */
-#define LIMIT_US (20 * USEC_PER_SEC)
+#define SCAN_INTERVAL_US	 (60 * USEC_PER_SEC)
+#define SPACE_INTERVAL_US	 (10 * USEC_PER_SEC) /* if there are disks that may fill up */
+#define RESCAN_INTERVAL_US	 (5 * USEC_PER_SEC)  /* while something is missing */
+#define SCAN_TIMEOUT_US (20 * USEC_PER_SEC)
 
-static void ask_for(const struct resource_config *r, uint16_t i, FILE *out)
+static void print_resource_needs(const struct resource_config *r, uint16_t i, FILE *out)
 {
-	char need[RESOURCE_NEED_SIZE];
+	char need[RESOURCE_PREREQ_SIZE];
 
-	for (unsigned int k = 0; r->type->need && r->type->need(r, k, need); k++)
+	for (unsigned int k = 0; r->type->get_prerequisite && r->type->get_prerequisite(r, k, need); k++)
 		(void)fprintf(out, "%u %s\n", i, need);
 }
 
 /* What another resource of the group may bring, with a file system say, is not missed. */
-static char *make_question(struct missing *m)
+static char *build_scan_request(struct prereq_scan *m)
 {
-	const struct config *config = m->host->config;
+	const struct config *config = m->ctx->config;
 	char *text = NULL;
 	size_t size;
 	FILE *out = open_memstream(&text, &size);
@@ -35,16 +35,16 @@ static char *make_question(struct missing *m)
 	if (!out)
 		return NULL;
 	for (uint16_t i = 0; i < config->n_resources; i++) {
-		const char *mounted = config_mount_point(&config->resources[i]);
+		const char *mounted = config_get_mount_point(&config->resources[i]);
 
 		if (mounted)
-			m->look_at = ha_time_min(m->look_at, ha_time_add(clock_boot(), ROOM_US));
-		m->room[i] = mounted && core_resource_state(m->host->core, i, m->host->self) ==
+			m->scan_at = ha_time_min(m->scan_at, ha_time_add(clock_boottime(), SPACE_INTERVAL_US));
+		m->space_checked[i] = mounted && core_get_resource_state(m->ctx->core, i, m->ctx->self) ==
 						RESOURCE_ONLINE;
-		if (m->room[i])
+		if (m->space_checked[i])
 			(void)fprintf(out, "%u room %s\n", i, mounted);
 		else if (config->resources[i].n_deps == 0)
-			ask_for(&config->resources[i], i, out);
+			print_resource_needs(&config->resources[i], i, out);
 	}
 	if (fclose(out) == 0)
 		return text;
@@ -52,60 +52,60 @@ static char *make_question(struct missing *m)
 	return NULL;
 }
 
-static void take_line(struct missing *m, char *line)
+static void parse_scan_reply_line(struct prereq_scan *m, char *line)
 {
 	char *rest = line;
 	const char *number = strsep(&rest, " ");
 	uint64_t i;
 
-	if (rest && parse_u64(number, 0, m->host->config->n_resources - 1U, &i) >= 0)
+	if (rest && parse_u64(number, 0, m->ctx->config->n_resources - 1U, &i) >= 0)
 		(void)snprintf(m->text[i], EVENT_TEXT_SIZE, "%s", rest);
 }
 
-static void answered(void *userdata, bool ok, const char *answer, size_t n)
+static void on_scan_reply(void *userdata, bool ok, const char *reply, size_t n)
 {
-	struct missing *m = userdata;
-	_cleanup_free_ char *text = ok ? strndup(answer, n) : NULL;
+	struct prereq_scan *m = userdata;
+	_cleanup_free_ char *text = ok ? strndup(reply, n) : NULL;
 	char *rest = text, *line;
 
-	m->asked = false;
-	if (m->hash != m->host->config->hash)
+	m->in_progress = false;
+	if (m->hash != m->ctx->config->hash)
 		return; /* resources have other numbers now */
 	if (!text) {
-		log_debug("cannot look for programs that groups need: %s", answer);
+		log_debug("cannot look for programs that groups need: %s", reply);
 		return;
 	}
 	memset(m->text, 0, sizeof m->text);
 	if (*text)
-		m->look_at = ha_time_add(clock_boot(), SOON_US);
+		m->scan_at = ha_time_add(clock_boottime(), RESCAN_INTERVAL_US);
 	while ((line = strsep(&rest, "\n")))
-		take_line(m, line);
+		parse_scan_reply_line(m, line);
 }
 
-void missing_look(struct missing *m, ha_time now)
+void prereq_scan_start_if_due(struct prereq_scan *m, ha_time now)
 {
-	struct files_job job = {.lane = FILES_DISK,
-				.limit_us = LIMIT_US,
+	struct worker_job job = {.queue = WORKER_QUEUE_DISK,
+				.limit_us = SCAN_TIMEOUT_US,
 				.args = {"missing"},
-				.done = answered,
+				.done = on_scan_reply,
 				.userdata = m};
-	_cleanup_free_ char *question = NULL;
+	_cleanup_free_ char *request = NULL;
 
-	if (m->asked || !ha_time_reached(m->look_at, now))
+	if (m->in_progress || !ha_time_reached(m->scan_at, now))
 		return;
-	m->look_at = ha_time_add(now, LOOK_US);
-	question = make_question(m);
-	if (!question || !*question)
+	m->scan_at = ha_time_add(now, SCAN_INTERVAL_US);
+	request = build_scan_request(m);
+	if (!request || !*request)
 		return;
-	job.text = question;
-	job.n = strlen(question);
-	m->hash = m->host->config->hash;
-	m->asked = files_run(m->files, &job) >= 0; /* else it is tried again at look_at */
+	job.text = request;
+	job.n = strlen(request);
+	m->hash = m->ctx->config->hash;
+	m->in_progress = worker_submit_job(m->files, &job) >= 0; /* else it is tried again at look_at */
 }
 
-const char *missing_text(const struct missing *m, uint16_t resource, bool runs)
+const char *prereq_scan_get_message(const struct prereq_scan *m, uint16_t resource, bool runs)
 {
 	const char *text = m->text[resource];
 
-	return *text && m->room[resource] == runs ? text : NULL;
+	return *text && m->space_checked[resource] == runs ? text : NULL;
 }

@@ -13,23 +13,23 @@
 
 #include "agent/host.h"
 
-struct missing {
-	struct host *host;
-	struct files *files;
+struct prereq_scan {
+	struct daemon_context *ctx;
+	struct worker_client *files;
 	char text[RESOURCES_MAX][EVENT_TEXT_SIZE]; /* by resource; "": nothing is missing */
-	bool room[RESOURCES_MAX];		   /* it runs, and was asked about for that */
+	bool space_checked[RESOURCES_MAX];		   /* it runs, and was asked about for that */
 	uint64_t hash;				   /* of the configuration that was asked about */
-	bool asked;				   /* the answer is to come */
-	ha_time look_at;
+	bool in_progress;				   /* the answer is to come */
+	ha_time scan_at;
 };
 
 /* Asks now and then. */
-void missing_look(struct missing *missing, ha_time now);
+void prereq_scan_start_if_due(struct prereq_scan *missing, ha_time now);
 /* What is missing for a resource that does not run here, or room for one that does, as a sentence;
  * NULL: nothing, as far as is known. */
-const char *missing_text(const struct missing *missing, uint16_t resource, bool runs);
+const char *prereq_scan_get_message(const struct prereq_scan *missing, uint16_t resource, bool runs);
 
 /* In the other process. */
-void missing_find(const char *question, FILE *answer);
+void prereq_scan_run(const char *request, FILE *reply);
 
 #endif

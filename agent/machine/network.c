@@ -10,7 +10,7 @@
 #define SAME_RETURN_US USEC_PER_SEC
 
 /* Each run of the daemon, and each `server start`, reports the node's problems from the start. */
-static bool resets_problems(const struct event *event)
+static bool event_resets_problems(const struct event *event)
 {
 	return event->id == EVENT_AGENT_STARTED || event->id == EVENT_AGENT_RESUMED;
 }
@@ -22,13 +22,13 @@ static bool has_lease(void *userdata)
 {
 	const struct network *network = userdata;
 
-	return ha_time_before(clock_boot(), network->kernel->lease_until);
+	return ha_time_before(clock_boottime(), network->bpf->lease_until);
 }
 
-void network_init(struct network *network, struct host *host, struct net *net,
-		  const struct kernel_path *kernel)
+void network_init(struct network *network, struct daemon_context *ctx, struct net *net,
+		  const struct bpf_datapath *bpf)
 {
-	*network = (struct network){.host = host, .net = net, .kernel = kernel};
+	*network = (struct network){.ctx = ctx, .net = net, .bpf = bpf};
 	net_set_lease_check(net, has_lease, network);
 }
 
@@ -36,10 +36,10 @@ void network_init(struct network *network, struct host *host, struct net *net,
  * Whether an event shows that a part of the network is reachable again. Clients in that part may
  * have missed the announcements, or may have been served by the other node of a pair (rule A8).
  */
-static bool describe_return(const struct network *network, const struct event *event,
+static bool describe_restored_connectivity(const struct network *network, const struct event *event,
 			    char ret[EVENT_TEXT_SIZE])
 {
-	const struct config *config = network->host->config;
+	const struct config *config = network->ctx->config;
 	const char *node = event->node < config->n_nodes ? config->nodes[event->node].name : "?";
 
 	if (event->id == EVENT_NODE_HEARD)
@@ -54,22 +54,22 @@ static bool describe_return(const struct network *network, const struct event *e
 	return true;
 }
 
-void network_note_event(struct network *network, const struct event *event)
+void network_on_local_event(struct network *network, const struct event *event)
 {
 	char reason[EVENT_TEXT_SIZE];
 	ha_time now;
 	size_t n;
 
-	if (resets_problems(event))
+	if (event_resets_problems(event))
 		memset(&network->reported, 0, sizeof network->reported);
-	if (!network->net || !describe_return(network, event, reason))
+	if (!network->net || !describe_restored_connectivity(network, event, reason))
 		return;
-	now = clock_boot();
-	n = net_announce(network->net, now);
+	now = clock_boottime();
+	n = net_reannounce_all(network->net, now);
 	if (n == 0 || ha_time_since(now, network->reannounced_at) < SAME_RETURN_US)
 		return;
 	network->reannounced_at = now;
-	host_say(network->host, EVENT_FIPS_REANNOUNCED, n, 0, reason);
+	context_log_event(network->ctx, EVENT_FIPS_REANNOUNCED, n, 0, reason);
 }
 
 void network_report_gateways(struct network *network)
@@ -77,16 +77,16 @@ void network_report_gateways(struct network *network)
 	struct net_gateway gateway;
 	char text[EVENT_TEXT_SIZE];
 
-	while (net_take_recovered_gateway(network->net, &gateway)) {
+	while (net_pop_recovered_gateway(network->net, &gateway)) {
 		(void)snprintf(text, sizeof text, "%s on %s", gateway.address, gateway.interface);
-		host_say(network->host, EVENT_GATEWAY_RECOVERED, gateway.silent_us, 0, text);
+		context_log_event(network->ctx, EVENT_GATEWAY_RECOVERED, gateway.unanswered_us, 0, text);
 	}
 }
 
 /* ---- problems of this node ---- */
 
 /* Keeps the first finding of each kind. */
-#define NOTE(found, kind, ...)                                                             \
+#define RECORD_PROBLEM(found, kind, ...)                                                             \
 	do {                                                                               \
 		if (!(found)->text[kind][0])                                               \
 			(void)snprintf((found)->text[kind], EVENT_TEXT_SIZE, __VA_ARGS__); \
@@ -96,36 +96,36 @@ static void check_bonds(const struct net *net, int interface, struct network_pro
 {
 	struct net_bond bond;
 
-	if (!net_find_weak_bond(net, interface, &bond))
+	if (!net_find_degraded_bond(net, interface, &bond))
 		return;
 	if (bond.working < bond.ports)
-		NOTE(found, NETWORK_BOND_PORT_FAILED, "port %s of bond %s is down (%u of %u work)",
+		RECORD_PROBLEM(found, NETWORK_BOND_PORT_FAILED, "port %s of bond %s is down (%u of %u work)",
 		     bond.failed_port, bond.name, bond.working, bond.ports);
 	else
-		NOTE(found, NETWORK_BOND_SINGLE_PORT, "bond %s has %s port", bond.name,
+		RECORD_PROBLEM(found, NETWORK_BOND_SINGLE_PORT, "bond %s has %s port", bond.name,
 		     bond.ports ? "only one" : "no");
 }
 
 /* A lost carrier is not reported here: the cause is elsewhere, and the link is shown down. */
-static void check_link(struct network *network, uint8_t link, int interface,
+static void check_link_interface_up(struct network *network, uint8_t link, int interface,
 		       struct network_problems *found)
 {
 	char *name = network->link_interfaces[link];
 
 	if (net_interface_is_up(network->net, interface, name) || !name[0])
 		return;
-	if (interface || net_link_fault(network->net, name))
-		NOTE(found, NETWORK_INTERFACE_DOWN, "interface %s of link %u was taken down", name,
+	if (interface || net_describe_link_fault(network->net, name))
+		RECORD_PROBLEM(found, NETWORK_INTERFACE_DOWN, "interface %s of link %u was taken down", name,
 		     link + 1U);
 	else
-		NOTE(found, NETWORK_INTERFACE_DOWN, "the address of link %u was removed from %s",
+		RECORD_PROBLEM(found, NETWORK_INTERFACE_DOWN, "the address of link %u was removed from %s",
 		     link + 1U, name);
 }
 
 static void check_heartbeat_links(struct network *network, struct network_problems *found)
 {
-	const struct config *config = network->host->config;
-	const struct node_config *self = &config->nodes[network->host->self];
+	const struct config *config = network->ctx->config;
+	const struct node_config *self = &config->nodes[network->ctx->self];
 	int interfaces[LINKS_MAX];
 	char device[NET_DEVICE_SIZE];
 
@@ -133,37 +133,37 @@ static void check_heartbeat_links(struct network *network, struct network_proble
 		interfaces[k] = net_interface_by_address(network->net, &self->link[k]);
 		if (self->link[k].ss_family == AF_UNSPEC)
 			continue;
-		check_link(network, k, interfaces[k], found);
+		check_link_interface_up(network, k, interfaces[k], found);
 		check_bonds(network->net, interfaces[k], found);
 		for (uint8_t i = 0; i < k; i++)
 			if (net_find_shared_device(network->net, interfaces[i], interfaces[k],
 						   device))
-				NOTE(found, NETWORK_SHARED_DEVICE,
+				RECORD_PROBLEM(found, NETWORK_SHARED_DEVICE,
 				     "heartbeat links %u and %u share device %s", i + 1U, k + 1U,
 				     device);
 	}
 }
 
-static bool may_host(const struct host *host, uint16_t group)
+static bool can_host_group(const struct daemon_context *ctx, uint16_t group)
 {
-	const struct group_config *config = &host->config->groups[group];
+	const struct group_config *config = &ctx->config->groups[group];
 
-	return memchr(config->nodes, host->self, config->n_nodes) != NULL;
+	return memchr(config->nodes, ctx->self, config->n_nodes) != NULL;
 }
 
 static void check_client_interfaces(const struct network *network, struct network_problems *found)
 {
-	const struct config *config = network->host->config;
-	struct net_place place;
+	const struct config *config = network->ctx->config;
+	struct net_fip_location place;
 
 	if (!net_has_bonds(network->net))
 		return;
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct net_fip_config *fip = config->resources[i].fip;
 
-		if (!fip || !may_host(network->host, config->resources[i].group))
+		if (!fip || !can_host_group(network->ctx, config->resources[i].group))
 			continue;
-		if (net_fip_place(network->net, fip, &place) >= 0)
+		if (net_fip_locate(network->net, fip, &place) >= 0)
 			check_bonds(network->net, place.link, found);
 		for (char **uplink = fip->uplinks; uplink && *uplink; uplink++)
 			check_bonds(network->net, net_interface_by_name(network->net, *uplink),
@@ -171,15 +171,15 @@ static void check_client_interfaces(const struct network *network, struct networ
 	}
 }
 
-void network_check(struct network *network)
+void network_check_problems(struct network *network)
 {
 	struct network_problems found = {0};
 	struct net_gateway gateway;
 
 	check_heartbeat_links(network, &found);
 	check_client_interfaces(network, &found);
-	if (net_find_silent_gateway(network->net, clock_boot(), &gateway))
-		NOTE(&found, NETWORK_GATEWAY_SILENT, "gateway %s on %s does not answer",
+	if (net_find_unresponsive_gateway(network->net, clock_boottime(), &gateway))
+		RECORD_PROBLEM(&found, NETWORK_GATEWAY_SILENT, "gateway %s on %s does not answer",
 		     gateway.address, gateway.interface);
 	for (unsigned int kind = 0; kind < NETWORK_PROBLEM_COUNT_; kind++) {
 		char *before = network->reported.text[kind];
@@ -187,7 +187,7 @@ void network_check(struct network *network)
 
 		if (strcmp(before, now) == 0)
 			continue;
-		host_say(network->host, now[0] ? EVENT_NETWORK_PROBLEM : EVENT_NETWORK_RESTORED,
+		context_log_event(network->ctx, now[0] ? EVENT_NETWORK_PROBLEM : EVENT_NETWORK_RESTORED,
 			 kind, 0, now[0] ? now : before);
 		memcpy(before, now, EVENT_TEXT_SIZE);
 	}
@@ -195,14 +195,14 @@ void network_check(struct network *network)
 
 /* ---- problems of all nodes ---- */
 
-void network_hear_event(struct network *network, const struct event *event)
+void network_apply_event(struct network *network, const struct event *event)
 {
 	struct network_problems *problems;
 
 	if (event->origin >= NODES_MAX)
 		return;
 	problems = &network->nodes[event->origin];
-	if (resets_problems(event))
+	if (event_resets_problems(event))
 		memset(problems, 0, sizeof *problems);
 	if (event->arg[0] >= NETWORK_PROBLEM_COUNT_) /* a later version may know more kinds */
 		return;
@@ -212,10 +212,10 @@ void network_hear_event(struct network *network, const struct event *event)
 		problems->text[event->arg[0]][0] = '\0';
 }
 
-void network_recall(struct network *network, struct store *store)
+void network_replay_events(struct network *network, struct store *store)
 {
 	const struct event_record *record = store_event_after(store, 0);
 
 	for (; record; record = store_event_after(store, record->number))
-		network_hear_event(network, &record->event);
+		network_apply_event(network, &record->event);
 }

@@ -14,18 +14,18 @@
 #define SETTLE_US (20 * USEC_PER_MSEC) /* word of changes comes in swarms */
 /* How long a link has to be back before a group comes for it: its own may be back, too. Twice as
  * long each time that it is lost again so soon, up to REFUSED_US. */
-#define BACK_US	   (300 * USEC_PER_MSEC)
-#define AGAIN_US   (60 * USEC_PER_SEC)
-#define REFUSED_US (300 * USEC_PER_SEC)
+#define LINK_HOLD_MIN_US	   (300 * USEC_PER_MSEC)
+#define FLAP_WINDOW_US   (60 * USEC_PER_SEC)
+#define LINK_HOLD_MAX_US (300 * USEC_PER_SEC)
 
 struct finding {
-	enum group_obstacle obstacle;
-	uint64_t lost_us, gone_us; /* where the group runs: as in struct reach */
+	enum unmet_prereq obstacle;
+	uint64_t lost_us, outage_us; /* where the group runs: as in struct reach */
 	char text[EVENT_TEXT_SIZE];
-	uint32_t waits; /* a checksum of the text, if an instance waits: that is told again */
+	uint32_t wait_checksum; /* a checksum of the text, if an instance waits: that is told again */
 };
 
-static void note(struct finding *finding, enum group_obstacle obstacle, const char *text)
+static void record_finding(struct finding *finding, enum unmet_prereq obstacle, const char *text)
 {
 	if (obstacle <= finding->obstacle)
 		return; /* the worst one is told */
@@ -34,22 +34,22 @@ static void note(struct finding *finding, enum group_obstacle obstacle, const ch
 }
 
 /* A link leads to the floating IP, or none is asked for. */
-static bool is_linked(const struct obstacles *o, const struct net_fip_config *fip,
-		      const struct net_place *place)
+static bool fip_has_link(const struct prereqs *o, const struct net_fip_config *fip,
+		      const struct net_fip_location *place)
 {
 	if (!fip->link_timeout_us)
 		return true;
 	for (size_t i = 0; fip->uplinks && fip->uplinks[i]; i++)
-		if (net_has_link(o->net, fip->uplinks[i]))
+		if (net_interface_has_carrier(o->net, fip->uplinks[i]))
 			return true;
-	return !fip->uplinks && net_has_link(o->net, place->interface);
+	return !fip->uplinks && net_interface_has_carrier(o->net, place->interface);
 }
 
-static void describe_loss(const struct reach *reach, const struct resource_config *r,
-			  const struct net_place *place, char text[EVENT_TEXT_SIZE])
+static void describe_link_loss(const struct fip_reachability *reach, const struct resource_config *r,
+			  const struct net_fip_location *place, char text[EVENT_TEXT_SIZE])
 {
-	char *const own[] = {(char *)place->interface, NULL};
-	char *const *uplinks = r->fip->uplinks ? r->fip->uplinks : own;
+	char *const interface_only[] = {(char *)place->interface, NULL};
+	char *const *uplinks = r->fip->uplinks ? r->fip->uplinks : interface_only;
 	int n;
 
 	if (place->text[0] || !reach->lost) {
@@ -64,241 +64,241 @@ static void describe_loss(const struct reach *reach, const struct resource_confi
 }
 
 /* A link_timeout of 0 is about links only: an address that is away for a moment moves nothing. */
-static uint64_t patience_us(const struct net_fip_config *fip)
+static uint64_t link_loss_grace_us(const struct net_fip_config *fip)
 {
-	return fip->link_timeout_us ? fip->link_timeout_us : BACK_US;
+	return fip->link_timeout_us ? fip->link_timeout_us : LINK_HOLD_MIN_US;
 }
 
 /*
  * What would move a group has to last first: a loss where it runs, a return elsewhere. What lets it
  * stay counts at once.
  */
-static bool is_unreached(struct obstacles *o, uint16_t i, bool here, ha_time now)
+static bool is_fip_unreachable(struct prereqs *o, uint16_t i, bool here, ha_time now)
 {
-	const struct reach *reach = &o->reach[i];
-	uint64_t us = here ? patience_us(o->host->config->resources[i].fip) : reach->hold_us;
+	const struct fip_reachability *reach = &o->reach[i];
+	uint64_t us = here ? link_loss_grace_us(o->ctx->config->resources[i].fip) : reach->hold_us;
 	ha_time at = ha_time_add(reach->since, us);
 	bool waits = here == reach->lost && !ha_time_reached(at, now);
 
 	if (waits)
-		o->look_at = ha_time_min(o->look_at, at);
+		o->check_at = ha_time_min(o->check_at, at);
 	return here ? reach->lost && !waits : reach->lost || waits;
 }
 
-static void note_change(struct reach *reach, bool lost, ha_time now)
+static void record_reachability_change(struct fip_reachability *reach, bool lost, ha_time now)
 {
-	bool again = lost && ha_time_since(now, reach->since) < AGAIN_US;
+	bool again = lost && ha_time_since(now, reach->since) < FLAP_WINDOW_US;
 
 	if (lost)
-		reach->hold_us = again ? 2 * reach->hold_us : BACK_US;
-	if (reach->hold_us < BACK_US)
-		reach->hold_us = BACK_US;
-	if (reach->hold_us > REFUSED_US)
-		reach->hold_us = REFUSED_US;
-	reach->gone_us = !lost && reach->since.us ? ha_time_since(now, reach->since) : 0;
+		reach->hold_us = again ? 2 * reach->hold_us : LINK_HOLD_MIN_US;
+	if (reach->hold_us < LINK_HOLD_MIN_US)
+		reach->hold_us = LINK_HOLD_MIN_US;
+	if (reach->hold_us > LINK_HOLD_MAX_US)
+		reach->hold_us = LINK_HOLD_MAX_US;
+	reach->outage_us = !lost && reach->since.us ? ha_time_since(now, reach->since) : 0;
 	reach->lost = lost;
 	reach->since = now;
 }
 
 /* An address that others keep removing, or the kernel refuses, until its group has to go, counts as
  * unreached for long after the group has gone, too. */
-static void note_reach(struct reach *reach, const struct net_fip_config *fip, bool linked,
+static void update_fip_reachability(struct fip_reachability *reach, const struct net_fip_config *fip, bool linked,
 		       int error, ha_time now)
 {
 	bool refused = error < 0 && error != -ENODEV && error != -ENETDOWN;
 
 	if (reach->lost == linked)
-		note_change(reach, !linked, now);
-	if (refused && ha_time_since(now, reach->since) >= patience_us(fip))
-		reach->hold_us = REFUSED_US;
+		record_reachability_change(reach, !linked, now);
+	if (refused && ha_time_since(now, reach->since) >= link_loss_grace_us(fip))
+		reach->hold_us = LINK_HOLD_MAX_US;
 }
 
 /* What clients have missed where the group runs, also if it was too short to move it. */
-static void note_outage(struct reach *reach, bool here, ha_time now, struct finding *finding)
+static void record_outage_duration(struct fip_reachability *reach, bool here, ha_time now, struct finding *finding)
 {
 	uint64_t lost_us = reach->lost && reach->since.us ? ha_time_since(now, reach->since) : 0;
 
 	if (here && lost_us > finding->lost_us)
 		finding->lost_us = lost_us;
-	if (here && reach->gone_us > finding->gone_us)
-		finding->gone_us = reach->gone_us;
-	reach->gone_us = 0;
+	if (here && reach->outage_us > finding->outage_us)
+		finding->outage_us = reach->outage_us;
+	reach->outage_us = 0;
 }
 
 /* Nothing else ends its addresses in time, and nobody has accepted that. */
-static bool relies_on_kernel(const struct config *config, uint16_t group)
+static bool group_relies_on_lease_filter(const struct config *config, uint16_t group)
 {
-	return config_group_needs_kernel(config, group) &&
+	return config_group_needs_bpf(config, group) &&
 	       !config->groups[group].accept_split_brain_risk &&
-	       !config_group_unenforced(config, group) && !config_watchdog_enforces(config);
+	       !config_is_group_unenforced(config, group) && !config_watchdog_enforces(config);
 }
 
 /* `here`: its group runs here, or is about to. */
-static void look_at_address(struct obstacles *o, uint16_t i, bool here, ha_time now,
+static void check_fip_prereqs(struct prereqs *o, uint16_t i, bool here, ha_time now,
 			    struct finding *finding)
 {
-	const struct host *host = o->host;
-	const struct resource_config *r = &host->config->resources[i];
-	char text[EVENT_TEXT_SIZE], why[HB_PROBLEM_SIZE];
-	struct net_place place;
-	int error = net_fip_place(o->net, r->fip, &place);
+	const struct daemon_context *ctx = o->ctx;
+	const struct resource_config *r = &ctx->config->resources[i];
+	char text[EVENT_TEXT_SIZE], errmsg[HB_PROBLEM_SIZE];
+	struct net_fip_location place;
+	int error = net_fip_locate(o->net, r->fip, &place);
 
 	/* What it depends on may bring the interface. */
 	if (error < 0 && r->n_deps > 0 &&
-	    core_resource_state(host->core, i, host->self) != RESOURCE_ONLINE)
+	    core_get_resource_state(ctx->core, i, ctx->self) != RESOURCE_ONLINE)
 		return;
 	if (error < 0 && !here)
-		note(finding, OBSTACLE_MISSING, place.text);
-	note_reach(&o->reach[i], r->fip, error >= 0 && is_linked(o, r->fip, &place), error, now);
-	note_outage(&o->reach[i], here, now, finding);
-	if (is_unreached(o, i, here, now)) {
-		describe_loss(&o->reach[i], r, &place, text);
-		note(finding, OBSTACLE_LINK, text);
+		record_finding(finding, PREREQ_MISSING, place.text);
+	update_fip_reachability(&o->reach[i], r->fip, error >= 0 && fip_has_link(o, r->fip, &place), error, now);
+	record_outage_duration(&o->reach[i], here, now, finding);
+	if (is_fip_unreachable(o, i, here, now)) {
+		describe_link_loss(&o->reach[i], r, &place, text);
+		record_finding(finding, PREREQ_NO_LINK, text);
 	}
-	if (here && net_fip_lacks_route(o->net, i))
-		note(finding, OBSTACLE_ROUTE, net_fip_lacks_route(o->net, i));
-	if (error >= 0 && relies_on_kernel(host->config, r->group) &&
-	    !kernel_enforces_on(o->kernel, place.link, why))
-		note(finding, OBSTACLE_LEASE, why);
+	if (here && net_fip_get_missing_route(o->net, i))
+		record_finding(finding, PREREQ_NO_ROUTE, net_fip_get_missing_route(o->net, i));
+	if (error >= 0 && group_relies_on_lease_filter(ctx->config, r->group) &&
+	    !datapath_enforces_interface(o->bpf, place.link, errmsg))
+		record_finding(finding, PREREQ_LEASE_UNENFORCED, errmsg);
 }
 
-static bool may_run_here(const struct host *host, const struct group_config *group)
+static bool may_run_here(const struct daemon_context *ctx, const struct group_config *group)
 {
 	for (uint8_t i = 0; i < group->n_nodes; i++)
-		if (group->nodes[i] == host->self)
+		if (group->nodes[i] == ctx->self)
 			return true;
 	return false;
 }
 
 /* Rule G44: the instance of a resource that runs on all nodes does not run here. */
-static void note_instance(const struct obstacles *o, uint16_t i, struct finding *finding)
+static void record_instance_not_running(const struct prereqs *o, uint16_t i, struct finding *finding)
 {
 	char text[EVENT_TEXT_SIZE];
 
 	(void)snprintf(text, sizeof text, "resource %s does not run there: %.50s",
-		       o->host->config->resources[i].name,
-		       resources_instance_problem(o->conflicts.resources, i));
-	note(finding, OBSTACLE_MISSING, text);
+		       o->ctx->config->resources[i].name,
+		       resources_clone_failure_reason(o->conflicts.resources, i));
+	record_finding(finding, PREREQ_MISSING, text);
 }
 
 /* Rule G48: the instance here must not be promoted yet. */
-static void note_wait(const struct obstacles *o, uint16_t i, struct finding *finding)
+static void record_instance_waiting(const struct prereqs *o, uint16_t i, struct finding *finding)
 {
 	char text[2 * EVENT_TEXT_SIZE];
 
-	(void)snprintf(text, sizeof text, "resource %s: %s", o->host->config->resources[i].name,
-		       resources_instance_waits(o->conflicts.resources, i));
-	note(finding, OBSTACLE_MISSING, text);
+	(void)snprintf(text, sizeof text, "resource %s: %s", o->ctx->config->resources[i].name,
+		       resources_clone_wait_reason(o->conflicts.resources, i));
+	record_finding(finding, PREREQ_MISSING, text);
 }
 
 /* The other nodes take over on the assumption that the watchdog has reset this node (rule W6). */
-static void note_watchdog(const struct obstacles *o, uint16_t g, struct finding *finding)
+static void check_watchdog_prereq(const struct prereqs *o, uint16_t g, struct finding *finding)
 {
 	char text[2 * EVENT_TEXT_SIZE];
 
 	if (!o->watchdog_error || !*o->watchdog_error ||
-	    !config_group_needs_watchdog(o->host->config, g))
+	    !config_group_needs_watchdog(o->ctx->config, g))
 		return;
 	(void)snprintf(text, sizeof text, "its watchdog fails: %s", o->watchdog_error);
-	note(finding, OBSTACLE_LEASE, text);
+	record_finding(finding, PREREQ_LEASE_UNENFORCED, text);
 }
 
-static void look_at_group(struct obstacles *o, uint16_t g, ha_time now)
+static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 {
-	bool listed = may_run_here(o->host, &o->host->config->groups[g]);
-	struct finding finding = {.obstacle = OBSTACLE_NONE};
+	bool listed = may_run_here(o->ctx, &o->ctx->config->groups[g]);
+	struct finding finding = {.obstacle = PREREQ_OK};
 	struct core_group_info info;
 
-	core_group_info(o->host->core, g, now, &info);
-	conflicts_await(&o->conflicts, g,
-			info.intent.wanted == WANTED_ONLINE && info.state != GROUP_ONLINE &&
-				(node_mask_has(info.failed_on, o->host->self) ||
-				 info.current == o->host->self));
-	for (uint16_t i = 0; i < o->host->config->n_resources; i++) {
-		const struct resource_config *r = &o->host->config->resources[i];
+	core_get_group_info(o->ctx->core, g, now, &info);
+	conflicts_probe_failed_group(&o->conflicts, g,
+			info.desired.target_state == TARGET_ONLINE && info.state != GROUP_ONLINE &&
+				(node_mask_has(info.failed_on, o->ctx->self) ||
+				 info.current == o->ctx->self));
+	for (uint16_t i = 0; i < o->ctx->config->n_resources; i++) {
+		const struct resource_config *r = &o->ctx->config->resources[i];
 
-		bool here = info.current == o->host->self;
+		bool here = info.current == o->ctx->self;
 
 		if (r->group != g)
 			continue;
-		if (r->fip && conflicts_any(&o->conflicts, i, info.intent.wanted == WANTED_OFFLINE))
-			note(&finding, OBSTACLE_CONFLICT, "");
+		if (r->fip && conflicts_has_duplicate(&o->conflicts, i, info.desired.target_state == TARGET_OFFLINE))
+			record_finding(&finding, PREREQ_ADDRESS_CONFLICT, "");
 		if (!listed)
 			continue;
 		if (r->fip)
-			look_at_address(o, i, here, now, &finding);
-		else if (storage_obstacle(&o->storage, i, here))
-			note(&finding, OBSTACLE_MISSING, storage_obstacle(&o->storage, i, here));
-		else if (!here && resources_instance_problem(o->conflicts.resources, i))
-			note_instance(o, i, &finding);
-		else if (missing_text(&o->missing, i, here))
-			note(&finding, here ? OBSTACLE_FULL : OBSTACLE_MISSING,
-			     missing_text(&o->missing, i, here));
-		if (!here && resources_instance_waits(o->conflicts.resources, i)) {
-			note_wait(o, i, &finding);
-			finding.waits = crc32c(0, finding.text, strlen(finding.text));
+			check_fip_prereqs(o, i, here, now, &finding);
+		else if (path_monitor_resource_blocker(&o->storage, i, here))
+			record_finding(&finding, PREREQ_MISSING, path_monitor_resource_blocker(&o->storage, i, here));
+		else if (!here && resources_clone_failure_reason(o->conflicts.resources, i))
+			record_instance_not_running(o, i, &finding);
+		else if (prereq_scan_get_message(&o->scan, i, here))
+			record_finding(&finding, here ? PREREQ_DISK_FULL : PREREQ_MISSING,
+			     prereq_scan_get_message(&o->scan, i, here));
+		if (!here && resources_clone_wait_reason(o->conflicts.resources, i)) {
+			record_instance_waiting(o, i, &finding);
+			finding.wait_checksum = crc32c(0, finding.text, strlen(finding.text));
 		}
 	}
 	if (listed)
-		note_watchdog(o, g, &finding);
-	bool over = finding.obstacle == OBSTACLE_NONE && !finding.lost_us && finding.gone_us;
-	if (finding.obstacle == info.local_obstacle && !over && finding.waits == o->said[g] &&
-	    (o->told || finding.obstacle == OBSTACLE_NONE))
+		check_watchdog_prereq(o, g, &finding);
+	bool outage_ended = finding.obstacle == PREREQ_OK && !finding.lost_us && finding.outage_us;
+	if (finding.obstacle == info.local_unmet_prereq && !outage_ended && finding.wait_checksum == o->wait_checksum[g] &&
+	    (o->reported || finding.obstacle == PREREQ_OK))
 		return;
-	if (info.obstacle[o->host->self] == OBSTACLE_IN_USE)
+	if (info.unmet_prereq[o->ctx->self] == PREREQ_DISK_IN_USE)
 		return; /* worse than all others, and known to the core by itself (rule G30) */
-	o->said[g] = finding.waits;
-	uint64_t unreached_us = over ? finding.gone_us : 0;
-	if (finding.obstacle == OBSTACLE_LINK)
+	o->wait_checksum[g] = finding.wait_checksum;
+	uint64_t unreached_us = outage_ended ? finding.outage_us : 0;
+	if (finding.obstacle == PREREQ_NO_LINK)
 		unreached_us = finding.lost_us;
-	if (finding.obstacle == OBSTACLE_CONFLICT)
-		conflicts_explain(&o->conflicts, g, finding.text);
-	o->host->post(o->host,
-		      &(struct core_event){.type = CORE_EVENT_OBSTACLE,
-					   .obstacle = {.group = g,
-							.obstacle = (uint8_t)finding.obstacle,
-							.unreached_us = unreached_us,
+	if (finding.obstacle == PREREQ_ADDRESS_CONFLICT)
+		conflicts_describe_group(&o->conflicts, g, finding.text);
+	o->ctx->post_event(o->ctx,
+		      &(struct core_event){.type = CORE_EVENT_PREREQ,
+					   .prereq = {.group = g,
+							.prereq = (uint8_t)finding.obstacle,
+							.unreachable_us = unreached_us,
 							.text = finding.text}});
 }
 
-void obstacles_look(struct obstacles *o)
+void prereq_check_all(struct prereqs *o)
 {
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 
-	o->look_at = HA_TIME_NEVER;
-	missing_look(&o->missing, now);
-	storage_check(&o->storage, now);
-	conflicts_look(&o->conflicts);
-	for (uint16_t g = 0; g < o->host->config->n_groups; g++)
-		look_at_group(o, g, now);
-	o->told = true;
+	o->check_at = HA_TIME_NEVER;
+	prereq_scan_start_if_due(&o->scan, now);
+	path_monitor_update(&o->storage, now);
+	conflicts_scan_local(&o->conflicts);
+	for (uint16_t g = 0; g < o->ctx->config->n_groups; g++)
+		check_group_prereqs(o, g, now);
+	o->reported = true;
 }
 
-void obstacles_changed(struct obstacles *o, ha_time now)
+void prereq_schedule_check(struct prereqs *o, ha_time now)
 {
-	o->look_at = ha_time_min(o->look_at, ha_time_add(now, SETTLE_US));
+	o->check_at = ha_time_min(o->check_at, ha_time_add(now, SETTLE_US));
 }
 
-void obstacles_recall(struct obstacles *o, struct store *store)
+void prereq_replay_events(struct prereqs *o, struct store *store)
 {
 	const struct event_record *record = store_event_after(store, 0);
 
 	for (; record; record = store_event_after(store, record->number)) {
-		struct event event = names_now(record, o->host->config);
+		struct event event = event_names_map_to_config(record, o->ctx->config);
 
-		obstacles_note(o, &event);
-		storage_hear_event(&o->storage, &event);
+		prereq_apply_event(o, &event);
+		path_monitor_apply_event(&o->storage, &event);
 	}
 }
 
-void obstacles_reload(struct obstacles *o)
+void prereq_reset_for_reload(struct prereqs *o)
 {
-	memset(o->words, 0, sizeof o->words);
+	memset(o->messages, 0, sizeof o->messages);
 	memset(o->reach, 0, sizeof o->reach);
-	memset(o->said, 0, sizeof o->said);
-	o->told = false;
+	memset(o->wait_checksum, 0, sizeof o->wait_checksum);
+	o->reported = false;
 	conflicts_reload(&o->conflicts);
-	storage_reload(&o->storage);
-	memset(o->missing.text, 0, sizeof o->missing.text);
-	o->missing.look_at = HA_TIME_ZERO;
+	path_monitor_reload(&o->storage);
+	memset(o->scan.text, 0, sizeof o->scan.text);
+	o->scan.scan_at = HA_TIME_ZERO;
 }

@@ -5,26 +5,26 @@
 #include <string.h>
 
 /* OBSTACLE_WORDS_MAX: there is none. */
-static size_t find_word(const struct obstacles *o, uint16_t group, uint8_t node)
+static size_t find_prereq_message(const struct prereqs *o, uint16_t group, uint8_t node)
 {
 	size_t i = 0;
 
-	while (i < OBSTACLE_WORDS_MAX &&
-	       !(o->words[i].text[0] && o->words[i].group == group && o->words[i].node == node))
+	while (i < PREREQ_MESSAGES_MAX &&
+	       !(o->messages[i].text[0] && o->messages[i].group == group && o->messages[i].node == node))
 		i++;
 	return i;
 }
 
-static size_t free_word(const struct obstacles *o)
+static size_t find_free_message_slot(const struct prereqs *o)
 {
 	size_t i = 0;
 
-	while (i < OBSTACLE_WORDS_MAX && o->words[i].text[0])
+	while (i < PREREQ_MESSAGES_MAX && o->messages[i].text[0])
 		i++;
 	return i;
 }
 
-void obstacles_note(struct obstacles *o, const struct event *event)
+void prereq_apply_event(struct prereqs *o, const struct event *event)
 {
 	bool failure =
 		event->id == EVENT_RESOURCE_START_FAILED || event->id == EVENT_RESOURCE_STOP_FAILED;
@@ -32,19 +32,19 @@ void obstacles_note(struct obstacles *o, const struct event *event)
 		failure || event->id == EVENT_GROUP_OBSTACLE || event->id == EVENT_DISK_IN_USE;
 	uint8_t node =
 		failure || event->id == EVENT_GROUP_ONLINE ? (uint8_t)NODE_NONE : event->node;
-	struct obstacle_word *word;
+	struct prereq_message *message;
 	size_t i;
 
 	if (!begins && event->id != EVENT_GROUP_CLEAR && event->id != EVENT_DISK_FREE &&
 	    event->id != EVENT_GROUP_ONLINE)
 		return;
-	i = find_word(o, event->group, node);
-	if (i == OBSTACLE_WORDS_MAX && begins)
-		i = free_word(o);
-	if (i == OBSTACLE_WORDS_MAX)
+	i = find_prereq_message(o, event->group, node);
+	if (i == PREREQ_MESSAGES_MAX && begins)
+		i = find_free_message_slot(o);
+	if (i == PREREQ_MESSAGES_MAX)
 		return;
-	word = &o->words[i];
-	*word = (struct obstacle_word){.group = event->group, .node = node};
+	message = &o->messages[i];
+	*message = (struct prereq_message){.group = event->group, .node = node};
 	if (begins)
-		memcpy(word->text, event->text, sizeof word->text);
+		memcpy(message->text, event->text, sizeof message->text);
 }

@@ -22,43 +22,43 @@ static int make_directory(const char *path, mode_t mode)
 }
 
 /* What cannot be looked at fails where it is used, with a better word. */
-static int judge(int r, const char *what, const char *why)
+static int fail_if_path_unsafe(int r, const char *label, const char *errmsg)
 {
 	if (r != -EINVAL)
 		return 0;
-	log_err("%s: %s", what, why);
+	log_err("%s: %s", label, errmsg);
 	return -EPERM;
 }
 
-static int check_folder(const char *what, const char *path)
+static int check_directory_permissions(const char *label, const char *path)
 {
-	char why[SECRET_WHY];
+	char errmsg[SECRET_ERRMSG_SIZE];
 
-	return judge(secret_folder_check(path, why), what, why);
+	return fail_if_path_unsafe(secret_check_dir_perms(path, errmsg), label, errmsg);
 }
 
-static int check_file(const char *what, const char *path)
+static int check_file_permissions(const char *label, const char *path)
 {
-	char real[PATH_MAX], why[SECRET_WHY];
+	char real[PATH_MAX], errmsg[SECRET_ERRMSG_SIZE];
 
 	/* A relative one is of a person who tries something. */
-	return path[0] == '/' ? judge(secret_path_check(path, false, real, why), what, why) : 0;
+	return path[0] == '/' ? fail_if_path_unsafe(secret_check_path_perms(path, false, real, errmsg), label, errmsg) : 0;
 }
 
-static int check_socket(const char *path)
+static int check_socket_directory(const char *path)
 {
-	char folder[PATH_MAX];
+	char directory[PATH_MAX];
 	char *slash;
 
-	(void)snprintf(folder, sizeof folder, "%s", path);
-	slash = strrchr(folder, '/');
-	if (!slash || slash == folder)
+	(void)snprintf(directory, sizeof directory, "%s", path);
+	slash = strrchr(directory, '/');
+	if (!slash || slash == directory)
 		return 0;
 	*slash = '\0';
-	return check_folder("folder of the socket", folder);
+	return check_directory_permissions("folder of the socket", directory);
 }
 
-int places_check(const struct config *config, const char *path)
+int path_perms_check_all(const struct config *config, const char *path)
 {
 	int r;
 
@@ -66,14 +66,14 @@ int places_check(const struct config *config, const char *path)
 	if (r >= 0)
 		r = make_directory(config->run_directory, 0755);
 	if (r >= 0)
-		r = check_file("configuration", path);
+		r = check_file_permissions("configuration", path);
 	if (r >= 0)
-		r = check_file("key_file", config->key_file);
+		r = check_file_permissions("key_file", config->key_file);
 	if (r >= 0)
-		r = check_folder("state_directory", config->state_directory);
+		r = check_directory_permissions("state_directory", config->state_directory);
 	if (r >= 0)
-		r = check_folder("run_directory", config->run_directory);
+		r = check_directory_permissions("run_directory", config->run_directory);
 	if (r >= 0)
-		r = check_socket(config->socket_path);
+		r = check_socket_directory(config->socket_path);
 	return r;
 }

@@ -8,6 +8,6 @@
 
 /* Makes the folders of state and sockets if only they are missing. -EPERM: others than root could
  * change what the agent believes, or what runs as root; the log has the command that mends it. */
-_must_check_ int places_check(const struct config *config, const char *config_path);
+_must_check_ int path_perms_check_all(const struct config *config, const char *config_path);
 
 #endif

@@ -10,67 +10,67 @@
 #include <stdio.h>
 #include <string.h>
 
-static struct sockaddr_storage address_of(const struct host *host, uint8_t link)
+static struct sockaddr_storage local_link_address(const struct daemon_context *ctx, uint8_t link)
 {
-	struct sockaddr_storage address = host->config->nodes[host->self].link[link];
+	struct sockaddr_storage address = ctx->config->nodes[ctx->self].link[link];
 
-	address_set_port(&address, host->config->port);
+	address_set_port(&address, ctx->config->port);
 	return address;
 }
 
-static bool is_held(const struct ports *ports, uint8_t link)
+static bool is_port_in_use(const struct port_conflicts *ports, uint8_t link)
 {
 	struct hb_link_stats stats;
 
-	hb_lan_link_stats(ports->lan, ports->host->self, link, &stats);
+	hb_udp_get_link_stats(ports->lan, ports->ctx->self, link, &stats);
 	return !stats.open && stats.error == -EADDRINUSE;
 }
 
 /* A name can be chosen, being root cannot. One that root hides could be an agent. */
-static bool is_agent(const struct port_holder *holder)
+static bool holder_may_be_holdfastd(const struct port_holder *holder)
 {
 	return holder->uid == 0 && (holder->pid == 0 || strcmp(holder->name, "holdfastd") == 0);
 }
 
-int ports_check(struct ports *ports)
+int port_conflict_detect(struct port_conflicts *ports)
 {
 	struct port_holder holder;
-	char who[PORT_TEXT_SIZE];
+	char description[PORT_TEXT_SIZE];
 
-	for (uint8_t k = 0; k < ports->host->config->n_links; k++) {
-		struct sockaddr_storage address = address_of(ports->host, k);
+	for (uint8_t k = 0; k < ports->ctx->config->n_links; k++) {
+		struct sockaddr_storage address = local_link_address(ports->ctx, k);
 
-		if (!is_held(ports, k) || port_find_holder(false, &address, &holder) < 0)
+		if (!is_port_in_use(ports, k) || port_find_holder(false, &address, &holder) < 0)
 			continue;
-		port_describe(&holder, who);
-		if (is_agent(&holder)) {
+		port_describe_holder(&holder, description);
+		if (holder_may_be_holdfastd(&holder)) {
 			log_err("UDP port %u is in use: another holdfastd runs on this node, %s",
-				ports->host->config->port, who);
+				ports->ctx->config->port, description);
 			return -EADDRINUSE;
 		}
 		log_err("UDP port %u is in use by %s: no heartbeat on link %u until that ends. "
 			"Trying again every second",
-			ports->host->config->port, who, k + 1U);
-		ports->held |= (uint8_t)(1U << k);
-		(void)snprintf(ports->holder, sizeof ports->holder, "%s", who);
+			ports->ctx->config->port, description, k + 1U);
+		ports->in_use |= (uint8_t)(1U << k);
+		(void)snprintf(ports->holder, sizeof ports->holder, "%s", description);
 	}
 	return 0;
 }
 
-void ports_say(struct ports *ports)
+void port_conflict_log(struct port_conflicts *ports)
 {
-	for (uint8_t k = 0; k < ports->host->config->n_links; k++)
-		if (ports->held & 1U << k)
-			host_say(ports->host, EVENT_PORT_HELD, ports->host->config->port, k,
+	for (uint8_t k = 0; k < ports->ctx->config->n_links; k++)
+		if (ports->in_use & 1U << k)
+			context_log_event(ports->ctx, EVENT_PORT_HELD, ports->ctx->config->port, k,
 				 ports->holder);
 }
 
-void ports_look(struct ports *ports)
+void port_conflict_recheck(struct port_conflicts *ports)
 {
-	for (uint8_t k = 0; ports->held && k < ports->host->config->n_links; k++) {
-		if (!(ports->held & 1U << k) || is_held(ports, k))
+	for (uint8_t k = 0; ports->in_use && k < ports->ctx->config->n_links; k++) {
+		if (!(ports->in_use & 1U << k) || is_port_in_use(ports, k))
 			continue;
-		ports->held &= (uint8_t) ~(1U << k);
-		host_say(ports->host, EVENT_PORT_FREE, ports->host->config->port, k, "");
+		ports->in_use &= (uint8_t) ~(1U << k);
+		context_log_event(ports->ctx, EVENT_PORT_FREE, ports->ctx->config->port, k, "");
 	}
 }

@@ -7,18 +7,18 @@
 #include "agent/host.h"
 #include "include/hb.h"
 
-struct ports {
-	struct host *host;
-	const struct hb_lan *lan;
-	uint8_t held; /* bit k: another process has the port of link k */
+struct port_conflicts {
+	struct daemon_context *ctx;
+	const struct hb_udp *lan;
+	uint8_t in_use; /* bit k: another process has the port of link k */
 	char holder[EVENT_TEXT_SIZE];
 };
 
 /* After the sockets of the links were opened. -EADDRINUSE: another agent runs on this node. */
-_must_check_ int ports_check(struct ports *ports);
+_must_check_ int port_conflict_detect(struct port_conflicts *ports);
 /* Events for what ports_check() found. */
-void ports_say(struct ports *ports);
+void port_conflict_log(struct port_conflicts *ports);
 /* Called now and then: says which held ports this agent has got since. */
-void ports_look(struct ports *ports);
+void port_conflict_recheck(struct port_conflicts *ports);
 
 #endif

@@ -10,7 +10,7 @@
 
 #define STACK_TOUCH_BYTES (128 * 1024)
 
-int realtime_schedule(void)
+int realtime_enable_scheduling(void)
 {
 	/* RLIMIT_RTTIME is left alone: its signal would kill an agent that is merely busy. */
 	struct sched_param param = {.sched_priority = REALTIME_PRIORITY};
@@ -20,7 +20,7 @@ int realtime_schedule(void)
 	return 0;
 }
 
-void realtime_end(void)
+void realtime_disable(void)
 {
 	const struct sched_param normal = {0};
 
@@ -28,7 +28,7 @@ void realtime_end(void)
 	(void)munlockall();
 }
 
-static __attribute__((noinline)) void touch_stack(void)
+static __attribute__((noinline)) void prefault_stack(void)
 {
 	volatile uint8_t page[STACK_TOUCH_BYTES];
 
@@ -37,7 +37,7 @@ static __attribute__((noinline)) void touch_stack(void)
 }
 
 /* Is this line of /proc/self/maps code that a failover runs through? */
-static int is_hot(const char *line, uintptr_t *ret_start, uintptr_t *ret_end)
+static int is_failover_code_mapping(const char *line, uintptr_t *ret_start, uintptr_t *ret_end)
 {
 	static const char *const names[] = {"/holdfastd", "/libnl-", "/libc.so", "/libnettle"};
 	char *next;
@@ -59,7 +59,7 @@ static int is_hot(const char *line, uintptr_t *ret_start, uintptr_t *ret_end)
 }
 
 /* Code of a rare path is not in memory until it first runs; then a slow disk would delay it. */
-static void populate_code(void)
+static void prefault_failover_code(void)
 {
 	FILE *maps = fopen("/proc/self/maps", "re");
 	uintptr_t start, end;
@@ -68,7 +68,7 @@ static void populate_code(void)
 	if (!maps)
 		return;
 	while (fgets(line, sizeof line, maps))
-		if (is_hot(line, &start, &end))
+		if (is_failover_code_mapping(line, &start, &end))
 			(void)madvise((void *)start, end - start, MADV_POPULATE_READ);
 	(void)fclose(maps);
 }
@@ -78,7 +78,7 @@ int realtime_lock_memory(void)
 	/* On fault: what is never used, most of the libraries, need not be kept in RAM. */
 	if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) < 0)
 		return -errno;
-	touch_stack();
-	populate_code();
+	prefault_stack();
+	prefault_failover_code();
 	return 0;
 }

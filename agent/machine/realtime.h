@@ -10,9 +10,9 @@
 #define REALTIME_PRIORITY 10
 
 /* SCHED_RR for this process; what it starts later begins as normal processes. -errno. */
-_must_check_ int realtime_schedule(void);
+_must_check_ int realtime_enable_scheduling(void);
 /* Back to normal scheduling and unlocked memory, for what is executed in this process's place. */
-void realtime_end(void);
+void realtime_disable(void);
 /* Locks every page that is or will be in use, and brings in those that a failover needs. -errno. */
 _must_check_ int realtime_lock_memory(void);
 

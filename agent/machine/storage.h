@@ -12,14 +12,14 @@
 #include "agent/peers/companion.h"
 #include "include/board.h"
 
-struct storage {
-	struct host *host;
+struct path_monitor {
+	struct daemon_context *ctx;
 	ha_time *check_at; /* set to request a call of storage_check() */
-	struct companion process;
+	struct supervised_helper process;
 	char **argv;	  /* allocated; NULL: this node has no shared disks */
 	bool configured;  /* `argv` matches the configuration */
 	bool current;	  /* `report` is from the process that runs now */
-	ha_time heard_at; /* of the last report, or when the process was first started */
+	ha_time report_at; /* of the last report, or when the process was first started */
 	ha_time ended_at; /* when the process was last ended for being silent */
 	struct storage_report report;
 	ha_time used_since[RESOURCES_MAX]; /* ZERO: the resource is offline here */
@@ -35,19 +35,19 @@ struct storage {
 };
 
 /* `storage` must be zeroed. Borrows `host` and `check_at`. */
-void storage_init(struct storage *storage, struct host *host, ha_time *check_at);
-void storage_done(struct storage *storage);
+void path_monitor_init(struct path_monitor *storage, struct daemon_context *ctx, ha_time *check_at);
+void path_monitor_destroy(struct path_monitor *storage);
 /* The configuration is about to change. */
-void storage_reload(struct storage *storage);
+void path_monitor_reload(struct path_monitor *storage);
 /* Called at least once a second: supervises the process, and passes on what has changed. */
-void storage_check(struct storage *storage, ha_time now);
+void path_monitor_update(struct path_monitor *storage, ha_time now);
 /* Why the resource cannot run here, or cannot go on if its group runs `here`; otherwise NULL. The
  * text is valid until the next report. */
-const char *storage_obstacle(const struct storage *storage, uint16_t resource, bool here);
+const char *path_monitor_resource_blocker(const struct path_monitor *storage, uint16_t resource, bool here);
 
 /* Called with each event of this node. */
-void storage_note_event(struct storage *storage, const struct event *event);
+void path_monitor_on_local_event(struct path_monitor *storage, const struct event *event);
 /* Called with the events of all nodes, in their order. */
-void storage_hear_event(struct storage *storage, const struct event *event);
+void path_monitor_apply_event(struct path_monitor *storage, const struct event *event);
 
 #endif

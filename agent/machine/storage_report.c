@@ -7,19 +7,19 @@
 #include <string.h>
 
 /* Succeeds only if something follows the number. */
-static bool take_number(char **rest, uint64_t max, uint64_t *ret)
+static bool parse_number_field(char **rest, uint64_t max, uint64_t *ret)
 {
-	const char *word = strsep(rest, " ");
+	const char *field = strsep(rest, " ");
 
-	return *rest && parse_u64(word, 0, max, ret) >= 0;
+	return *rest && parse_u64(field, 0, max, ret) >= 0;
 }
 
-static bool parse_disk(char *rest, struct disk_paths *ret)
+static bool parse_disk_line(char *rest, struct disk_paths *ret)
 {
 	uint64_t id, working, total;
 
-	if (!take_number(&rest, UINT32_MAX, &id) || !take_number(&rest, UINT8_MAX, &working) ||
-	    !take_number(&rest, UINT8_MAX, &total) || total == 0 || working > total)
+	if (!parse_number_field(&rest, UINT32_MAX, &id) || !parse_number_field(&rest, UINT8_MAX, &working) ||
+	    !parse_number_field(&rest, UINT8_MAX, &total) || total == 0 || working > total)
 		return false;
 	*ret = (struct disk_paths){
 		.id = (uint32_t)id, .working = (uint8_t)working, .total = (uint8_t)total};
@@ -27,17 +27,17 @@ static bool parse_disk(char *rest, struct disk_paths *ret)
 	return true;
 }
 
-static void parse_target(const char *kind, char *rest, struct storage_report *report)
+static void parse_target_line(const char *kind, char *rest, struct storage_report *report)
 {
 	bool lost = strcmp(kind, "lost") == 0, blocked = strcmp(kind, "blocked") == 0;
 	struct storage_target *target;
 	uint64_t number, ms;
 
-	if (!take_number(&rest, STORAGE_QUORUM_TARGET, &number))
+	if (!parse_number_field(&rest, STORAGE_QUORUM_TARGET, &number))
 		return;
 	target = &report->targets[number];
 	if (lost || strcmp(kind, "recovering") == 0) {
-		if (!take_number(&rest, UINT64_MAX / USEC_PER_SEC, &ms))
+		if (!parse_number_field(&rest, UINT64_MAX / USEC_PER_SEC, &ms))
 			return;
 		target->access = lost ? STORAGE_LOST : STORAGE_RECOVERING;
 		target->silent_us = ms * USEC_PER_MSEC;
@@ -50,7 +50,7 @@ static void parse_target(const char *kind, char *rest, struct storage_report *re
 	}
 }
 
-void storage_report_parse(char *text, struct storage_report *ret)
+void path_report_parse(char *text, struct storage_report *ret)
 {
 	size_t n_disks = 0;
 	char *line;
@@ -62,8 +62,8 @@ void storage_report_parse(char *text, struct storage_report *ret)
 		if (!line)
 			continue;
 		if (strcmp(kind, "disk") != 0)
-			parse_target(kind, line, ret);
-		else if (n_disks < DISK_PATHS_DISKS_MAX && parse_disk(line, &ret->disks[n_disks]))
+			parse_target_line(kind, line, ret);
+		else if (n_disks < DISK_PATHS_DISKS_MAX && parse_disk_line(line, &ret->disks[n_disks]))
 			n_disks++;
 	}
 }

@@ -25,6 +25,6 @@ struct storage_report {
 };
 
 /* Modifies `text`. Lines that are unknown or malformed are skipped. */
-void storage_report_parse(char *text, struct storage_report *ret);
+void path_report_parse(char *text, struct storage_report *ret);
 
 #endif

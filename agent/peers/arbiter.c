@@ -16,11 +16,11 @@
  * unanswered ping is therefore repeated early only if the regular rate is below the limit of
  * ARBITER_PING_GAP_US, and only while a reply can still save the lease.
  */
-#define PER_TIMEOUT    6  /* regular pings */
-#define AGAIN_PER_TIME 60 /* repeated pings in a timeout, at most */
-#define AGAIN_TIMEOUTS 2  /* without a reply, after which pings are no longer repeated */
-#define QUESTIONS      64 /* a reply to an older ping is of no use */
-#define SILENT_MISSES  15 /* regular pings without a reply, after which an event is logged */
+#define PINGS_PER_TIMEOUT    6  /* regular pings */
+#define RETRIES_PER_TIMEOUT 60 /* repeated pings in a timeout, at most */
+#define RETRY_TIMEOUTS_MAX 2  /* without a reply, after which pings are no longer repeated */
+#define PING_SLOTS      64 /* a reply to an older ping is of no use */
+#define UNREACHABLE_MISSES  15 /* regular pings without a reply, after which an event is logged */
 #define LOSS_WINDOW    50 /* regular pings over which the loss is measured */
 #define PACKETS_MAX    64 /* read in one turn */
 
@@ -36,29 +36,29 @@ struct arbiter {
 		uint64_t cookie; /* 0: answered, or none */
 		ha_time at;
 		uint64_t number; /* among the regular pings, from 1; 0: a repeated ping */
-	} questions[QUESTIONS];	 /* a ring, by `asked` */
-	ha_time ask_at, regular_at, resolve_at;
+	} pings[PING_SLOTS];	 /* a ring, by `asked` */
+	ha_time ping_at, regular_at, resolve_at;
 	ha_time sent;	 /* the newest ping */
 	ha_time reached; /* when the newest question was sent that was answered */
-	uint64_t since_wall_us, rtt_us, asked, answered;
+	uint64_t since_wall_us, rtt_us, n_pings, n_replies;
 	uint64_t unanswered; /* pings since the last reply, repeated ones included */
 	uint64_t regular;    /* regular pings so far */
 	uint64_t missing;    /* bit i: regular ping number `regular` - i has had no reply */
 	unsigned int misses;
 	enum arbiter_state state;
 	char address[INET6_ADDRSTRLEN];
-	bool own;
+	bool is_local;
 };
 
 struct arbiters {
-	struct host *host;
+	struct daemon_context *ctx;
 	struct net *net;
 	struct echo_socket sockets[2]; /* IPv4, IPv6 */
 	sd_event_source *sources[2];
 	uint16_t id;
 	size_t n;
 	struct arbiter all[CONFIG_ARBITERS_MAX];
-	ha_time told; /* of which question the core knows that it was answered */
+	ha_time reported_at; /* of which question the core knows that it was answered */
 	/* The newest control ping (rule A5); `cookie` is 0 if none is outstanding. */
 	struct {
 		uint64_t cookie;
@@ -67,9 +67,9 @@ struct arbiters {
 };
 
 /* Rule A22: no lease depends on an arbiter without a vote, so it is pinged less often. */
-static uint64_t timeout_us(const struct arbiters *a)
+static uint64_t ping_timeout_us(const struct arbiters *a)
 {
-	const struct config *config = a->host->config;
+	const struct config *config = a->ctx->config;
 	uint64_t least = config_has_arbiter(config) ? 0 : ARBITER_NO_VOTE_TIMEOUT_US;
 
 	return config->timing.timeout_us > least ? config->timing.timeout_us : least;
@@ -77,18 +77,18 @@ static uint64_t timeout_us(const struct arbiters *a)
 
 /* ---- what is known of them ---- */
 
-static void change(struct arbiters *a, struct arbiter *arbiter, enum arbiter_state state)
+static void set_arbiter_state(struct arbiters *a, struct arbiter *arbiter, enum arbiter_state state)
 {
 	char text[INET6_ADDRSTRLEN + 40];
 
 	if (arbiter->state == state)
 		return;
-	if (arbiter->state != ARBITER_UNKNOWN || state == ARBITER_SILENT) {
+	if (arbiter->state != ARBITER_UNKNOWN || state == ARBITER_UNREACHABLE) {
 		(void)snprintf(text, sizeof text, "%s%s", arbiter->address,
-			       arbiter->own ? " is an address of the node itself" : "");
-		host_say(a->host,
-			 state == ARBITER_SILENT ? EVENT_ARBITER_SILENT : EVENT_ARBITER_ANSWERS,
-			 !config_has_arbiter(a->host->config), 0, text);
+			       arbiter->is_local ? " is an address of the node itself" : "");
+		context_log_event(a->ctx,
+			 state == ARBITER_UNREACHABLE ? EVENT_ARBITER_SILENT : EVENT_ARBITER_ANSWERS,
+			 !config_has_arbiter(a->ctx->config), 0, text);
 	}
 	arbiter->state = state;
 	arbiter->missing = 0; /* an outage that is over does not count as loss */
@@ -96,7 +96,7 @@ static void change(struct arbiters *a, struct arbiter *arbiter, enum arbiter_sta
 }
 
 /* The newest ping is left out, because its reply may be on the way. */
-static unsigned int loss_percent(const struct arbiter *arbiter)
+static unsigned int ping_loss_percent(const struct arbiter *arbiter)
 {
 	uint64_t window = arbiter->missing >> 1 & ((UINT64_C(1) << LOSS_WINDOW) - 1);
 
@@ -109,24 +109,24 @@ static uint8_t least_loss_percent(const struct arbiters *a)
 	unsigned int least = 100;
 
 	for (size_t i = 0; i < a->n; i++)
-		if (a->all[i].state == ARBITER_ANSWERS && loss_percent(&a->all[i]) < least)
-			least = loss_percent(&a->all[i]);
+		if (a->all[i].state == ARBITER_REACHABLE && ping_loss_percent(&a->all[i]) < least)
+			least = ping_loss_percent(&a->all[i]);
 	return (uint8_t)least;
 }
 
-bool arbiters_info(const struct arbiters *arbiters, size_t i, struct arbiter_info *ret)
+bool arbiters_get_info(const struct arbiters *arbiters, size_t i, struct arbiter_info *ret)
 {
 	const struct arbiter *a = &arbiters->all[i];
 
 	if (i >= arbiters->n)
 		return false;
 	*ret = (struct arbiter_info){.state = a->state,
-				     .own = a->own,
+				     .is_local = a->is_local,
 				     .since_wall_us = a->since_wall_us,
 				     .rtt_us = a->rtt_us,
-				     .percent = 100 - loss_percent(a),
-				     .asked = a->asked,
-				     .answered = a->answered};
+				     .percent = 100 - ping_loss_percent(a),
+				     .n_probes = a->n_pings,
+				     .n_replies = a->n_replies};
 	memcpy(ret->address, a->address, sizeof ret->address);
 	return true;
 }
@@ -134,50 +134,50 @@ bool arbiters_info(const struct arbiters *arbiters, size_t i, struct arbiter_inf
 /* ---- answers ---- */
 
 /* Rule A20: every ping is scheduled here, so that none can exceed the rate limit. */
-static void plan(struct arbiter *arbiter, ha_time at)
+static void schedule_next_ping(struct arbiter *arbiter, ha_time at)
 {
-	arbiter->ask_at = ha_time_max(at, ha_time_add(arbiter->sent, ARBITER_PING_GAP_US));
+	arbiter->ping_at = ha_time_max(at, ha_time_add(arbiter->sent, ARBITER_PING_GAP_US));
 }
 
 /* When the question was sent; ZERO: there is none that this answers. */
-static ha_time take_answer(struct arbiters *a, struct arbiter *arbiter, uint64_t cookie)
+static ha_time match_ping_reply(struct arbiters *a, struct arbiter *arbiter, uint64_t cookie)
 {
-	for (size_t i = 0; i < QUESTIONS; i++) {
-		uint64_t number = arbiter->questions[i].number;
-		ha_time at = arbiter->questions[i].at;
+	for (size_t i = 0; i < PING_SLOTS; i++) {
+		uint64_t number = arbiter->pings[i].number;
+		ha_time at = arbiter->pings[i].at;
 
-		if (cookie == 0 || arbiter->questions[i].cookie != cookie)
+		if (cookie == 0 || arbiter->pings[i].cookie != cookie)
 			continue;
-		arbiter->questions[i].cookie = 0;
+		arbiter->pings[i].cookie = 0;
 		arbiter->misses = 0;
-		arbiter->answered++;
+		arbiter->n_replies++;
 		arbiter->unanswered = 0;
 		if (number && arbiter->regular - number <= LOSS_WINDOW)
 			arbiter->missing &= ~(UINT64_C(1) << (arbiter->regular - number));
 		arbiter->reached = ha_time_max(arbiter->reached, at);
-		plan(arbiter, arbiter->regular_at);
-		arbiter->rtt_us = ha_time_since(clock_boot(), at);
-		change(a, arbiter, ARBITER_ANSWERS);
+		schedule_next_ping(arbiter, arbiter->regular_at);
+		arbiter->rtt_us = ha_time_since(clock_boottime(), at);
+		set_arbiter_state(a, arbiter, ARBITER_REACHABLE);
 		return at;
 	}
 	return HA_TIME_ZERO;
 }
 
-static int on_packet(sd_event_source *source, int, uint32_t, void *userdata)
+static int on_icmp_readable(sd_event_source *source, int, uint32_t, void *userdata)
 {
 	struct arbiters *a = userdata;
 	const struct echo_socket *s = &a->sockets[source == a->sources[1]];
 	struct sockaddr_storage from;
-	ha_time newest = a->told;
+	ha_time newest = a->reported_at;
 	uint32_t operation = 0;
 	struct echo echo;
 	int r = 0;
 
 	for (int i = 0; i < PACKETS_MAX && r != -EAGAIN; i++) {
-		r = echo_answer(s, &from, &echo);
+		r = echo_receive_reply(s, &from, &echo);
 		for (size_t k = 0; r > 0 && k < a->n; k++) {
 			ha_time at = address_equal(&a->all[k].to, &from)
-					     ? take_answer(a, &a->all[k], echo.cookie)
+					     ? match_ping_reply(a, &a->all[k], echo.cookie)
 					     : HA_TIME_ZERO;
 
 			if (at.us && echo.cookie == a->control.cookie)
@@ -185,29 +185,29 @@ static int on_packet(sd_event_source *source, int, uint32_t, void *userdata)
 			newest = ha_time_max(newest, at);
 		}
 	}
-	if (!ha_time_before(a->told, newest) && !operation)
+	if (!ha_time_before(a->reported_at, newest) && !operation)
 		return 0;
-	a->told = newest;
-	a->host->post(a->host,
+	a->reported_at = newest;
+	a->ctx->post_event(a->ctx,
 		      &(struct core_event){.type = CORE_EVENT_ARBITER,
 					   .arbiter = {newest, least_loss_percent(a), operation}});
-	a->host->turn(a->host);
+	a->ctx->run_iteration(a->ctx);
 	return 0;
 }
 
 /* ---- questions ---- */
 
-static int open_socket(struct arbiters *a, bool v6)
+static int open_icmp_socket(struct arbiters *a, bool v6)
 {
 	struct echo_socket *s = &a->sockets[v6];
 	int r;
 
 	if (s->fd >= 0)
 		return 0;
-	r = echo_open(v6, s);
+	r = echo_open_socket(v6, s);
 	if (r < 0)
 		return r;
-	r = sd_event_add_io(a->host->event, &a->sources[v6], s->fd, EPOLLIN, on_packet, a);
+	r = sd_event_add_io(a->ctx->event, &a->sources[v6], s->fd, EPOLLIN, on_icmp_readable, a);
 	if (r >= 0)
 		return sd_event_source_set_priority(a->sources[v6], AGENT_PRIORITY_HEARTBEAT);
 	(void)close(s->fd);
@@ -215,7 +215,7 @@ static int open_socket(struct arbiters *a, bool v6)
 	return r;
 }
 
-static struct net_fip_config address_of(const struct arbiter *arbiter)
+static struct net_fip_config arbiter_address(const struct arbiter *arbiter)
 {
 	struct net_fip_config config = {.family = arbiter->to.ss_family};
 
@@ -227,21 +227,21 @@ static struct net_fip_config address_of(const struct arbiter *arbiter)
 }
 
 /* An arbiter whose address this node has itself would answer whatever is cut off. */
-static bool is_own(const struct arbiters *a, const struct arbiter *arbiter)
+static bool is_local_address(const struct arbiters *a, const struct arbiter *arbiter)
 {
-	struct net_fip_config address = address_of(arbiter);
+	struct net_fip_config address = arbiter_address(arbiter);
 
-	return net_is_local(a->net, &address);
+	return net_is_local_address(a->net, &address);
 }
 
 /*
  * Rule A21: a router that has failed over may have another hardware address. If its announcement
  * was lost, the kernel would go on sending to the old one for up to a minute.
  */
-static void resolve_if_silent(struct arbiters *a, struct arbiter *arbiter, ha_time now)
+static void reresolve_next_hop(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 {
 	bool recent = ha_time_since(now, arbiter->reached) < RESOLVE_FAST_US;
-	struct net_fip_config address = address_of(arbiter);
+	struct net_fip_config address = arbiter_address(arbiter);
 
 	if (arbiter->unanswered < RESOLVE_AFTER || !ha_time_reached(arbiter->resolve_at, now))
 		return;
@@ -250,87 +250,87 @@ static void resolve_if_silent(struct arbiters *a, struct arbiter *arbiter, ha_ti
 }
 
 /* Counts a regular question, as opposed to a repeated one; returns whether this is one. */
-static bool count(struct arbiters *a, struct arbiter *arbiter, ha_time now)
+static bool count_regular_ping(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 {
 	if (!ha_time_reached(arbiter->regular_at, now))
 		return false;
-	arbiter->regular_at = ha_time_add(now, timeout_us(a) / PER_TIMEOUT);
-	if (++arbiter->misses > SILENT_MISSES)
-		change(a, arbiter, ARBITER_SILENT);
+	arbiter->regular_at = ha_time_add(now, ping_timeout_us(a) / PINGS_PER_TIMEOUT);
+	if (++arbiter->misses > UNREACHABLE_MISSES)
+		set_arbiter_state(a, arbiter, ARBITER_UNREACHABLE);
 	arbiter->regular++;
 	arbiter->missing = arbiter->missing << 1 | 1;
 	return true;
 }
 
 /* When to ask next, if there is no answer until then. */
-static ha_time ask_again_at(const struct arbiters *a, const struct arbiter *arbiter, ha_time now)
+static ha_time next_retry_time(const struct arbiters *a, const struct arbiter *arbiter, ha_time now)
 {
-	if (ha_time_since(now, arbiter->reached) > AGAIN_TIMEOUTS * timeout_us(a))
+	if (ha_time_since(now, arbiter->reached) > RETRY_TIMEOUTS_MAX * ping_timeout_us(a))
 		return arbiter->regular_at;
 	return ha_time_min(arbiter->regular_at,
-			   ha_time_add(now, timeout_us(a) / AGAIN_PER_TIME + 2 * arbiter->rtt_us));
+			   ha_time_add(now, ping_timeout_us(a) / RETRIES_PER_TIMEOUT + 2 * arbiter->rtt_us));
 }
 
-static void ask(struct arbiters *a, struct arbiter *arbiter, ha_time now)
+static void send_ping(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 {
-	unsigned int slot = arbiter->asked % QUESTIONS;
+	unsigned int slot = arbiter->n_pings % PING_SLOTS;
 	/* Confirming keeps the neighbour entry from changing its state twice a minute. After each
 	 * change, Linux ignores an ARP reply with a new address for a second (locktime). */
 	struct echo echo = {.id = a->id,
-			    .sequence = (uint16_t)arbiter->asked,
-			    .confirm = arbiter->answered && !arbiter->unanswered};
-	bool v6 = arbiter->to.ss_family == AF_INET6, regular = count(a, arbiter, now);
+			    .sequence = (uint16_t)arbiter->n_pings,
+			    .confirm = arbiter->n_replies && !arbiter->unanswered};
+	bool v6 = arbiter->to.ss_family == AF_INET6, regular = count_regular_ping(a, arbiter, now);
 
-	arbiter->sent = ha_time_max(now, clock_boot());
-	plan(arbiter, ask_again_at(a, arbiter, now));
-	arbiter->own = is_own(a, arbiter);
-	arbiter->questions[slot].cookie = 0;
-	if (arbiter->own || open_socket(a, v6) < 0 ||
+	arbiter->sent = ha_time_max(now, clock_boottime());
+	schedule_next_ping(arbiter, next_retry_time(a, arbiter, now));
+	arbiter->is_local = is_local_address(a, arbiter);
+	arbiter->pings[slot].cookie = 0;
+	if (arbiter->is_local || open_icmp_socket(a, v6) < 0 ||
 	    getrandom(&echo.cookie, sizeof echo.cookie, GRND_NONBLOCK) < 0)
 		return;
-	arbiter->questions[slot].cookie = echo.cookie;
-	arbiter->questions[slot].at = clock_boot();
-	arbiter->questions[slot].number = regular ? arbiter->regular : 0;
-	arbiter->asked++;
-	resolve_if_silent(a, arbiter, now);
+	arbiter->pings[slot].cookie = echo.cookie;
+	arbiter->pings[slot].at = clock_boottime();
+	arbiter->pings[slot].number = regular ? arbiter->regular : 0;
+	arbiter->n_pings++;
+	reresolve_next_hop(a, arbiter, now);
 	arbiter->unanswered++;
-	if (echo_ask(&a->sockets[v6], &arbiter->to, &echo) < 0)
-		arbiter->questions[slot].cookie = 0; /* no route, for example: that is silence */
+	if (echo_send_request(&a->sockets[v6], &arbiter->to, &echo) < 0)
+		arbiter->pings[slot].cookie = 0; /* no route, for example: that is silence */
 }
 
 /* Lower is better. One that has just fallen silent has lost few pings yet. */
-static unsigned int badness(const struct arbiters *a, const struct arbiter *arbiter, ha_time now)
+static unsigned int arbiter_penalty(const struct arbiters *a, const struct arbiter *arbiter, ha_time now)
 {
-	return loss_percent(arbiter) +
-	       (ha_time_since(now, arbiter->reached) < timeout_us(a) ? 0 : 200);
+	return ping_loss_percent(arbiter) +
+	       (ha_time_since(now, arbiter->reached) < ping_timeout_us(a) ? 0 : 200);
 }
 
-void arbiters_ping(struct arbiters *a, uint32_t operation)
+void arbiters_send_control_ping(struct arbiters *a, uint32_t operation)
 {
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 	struct arbiter *best = &a->all[0];
 	unsigned int slot;
 
 	if (a->n == 0)
 		return;
 	for (size_t i = 1; i < a->n; i++)
-		if (badness(a, &a->all[i], now) < badness(a, best, now))
+		if (arbiter_penalty(a, &a->all[i], now) < arbiter_penalty(a, best, now))
 			best = &a->all[i];
-	slot = best->asked % QUESTIONS;
+	slot = best->n_pings % PING_SLOTS;
 	best->regular_at = now; /* it takes the place of the next regular ping */
-	ask(a, best, now);
-	a->control.cookie = best->questions[slot].cookie;
+	send_ping(a, best, now);
+	a->control.cookie = best->pings[slot].cookie;
 	a->control.operation = operation;
 	/* Leaves room for the next control ping, and limits the two kinds to 34 a second. */
 	best->sent = ha_time_add(best->sent, ARBITER_PING_GAP_US / 2);
-	plan(best, best->ask_at);
+	schedule_next_ping(best, best->ping_at);
 }
 
-void arbiters_dispatch(struct arbiters *a, ha_time now)
+void arbiters_send_due_pings(struct arbiters *a, ha_time now)
 {
 	for (size_t i = 0; i < a->n; i++)
-		if (ha_time_reached(a->all[i].ask_at, now))
-			ask(a, &a->all[i], now);
+		if (ha_time_reached(a->all[i].ping_at, now))
+			send_ping(a, &a->all[i], now);
 }
 
 ha_time arbiters_deadline(const struct arbiters *a)
@@ -338,7 +338,7 @@ ha_time arbiters_deadline(const struct arbiters *a)
 	ha_time t = HA_TIME_NEVER;
 
 	for (size_t i = 0; i < a->n; i++)
-		t = ha_time_min(t, a->all[i].ask_at);
+		t = ha_time_min(t, a->all[i].ping_at);
 	return t;
 }
 
@@ -346,7 +346,7 @@ ha_time arbiters_deadline(const struct arbiters *a)
 
 void arbiters_reload(struct arbiters *a)
 {
-	const struct config *config = a->host->config;
+	const struct config *config = a->ctx->config;
 	struct arbiter old[CONFIG_ARBITERS_MAX];
 	size_t n_old = a->n;
 
@@ -366,13 +366,13 @@ void arbiters_reload(struct arbiters *a)
 	}
 }
 
-int arbiters_new(struct host *host, struct net *net, struct arbiters **ret)
+int arbiters_new(struct daemon_context *ctx, struct net *net, struct arbiters **ret)
 {
 	struct arbiters *a = calloc(1, sizeof *a);
 
 	if (!a)
 		return -ENOMEM;
-	a->host = host;
+	a->ctx = ctx;
 	a->net = net;
 	a->sockets[0].fd = a->sockets[1].fd = -1;
 	a->id = (uint16_t)getpid();

@@ -15,18 +15,18 @@
 struct arbiters;
 
 /* `net` is borrowed. It tells which addresses are local, and resolves next hops (rule A21). */
-_must_check_ int arbiters_new(struct host *host, struct net *net, struct arbiters **ret);
+_must_check_ int arbiters_new(struct daemon_context *ctx, struct net *net, struct arbiters **ret);
 struct arbiters *arbiters_free(struct arbiters *arbiters);
 /* host->config is another one now. */
 void arbiters_reload(struct arbiters *arbiters);
 
 /* CORE_ACTION_PING: pings the best arbiter now. The caller keeps such pings 40 ms apart. */
-void arbiters_ping(struct arbiters *arbiters, uint32_t operation);
+void arbiters_send_control_ping(struct arbiters *arbiters, uint32_t operation);
 
 ha_time arbiters_deadline(const struct arbiters *arbiters);
-void arbiters_dispatch(struct arbiters *arbiters, ha_time now);
+void arbiters_send_due_pings(struct arbiters *arbiters, ha_time now);
 
 /* Arbiter `i`. False: there are fewer. */
-bool arbiters_info(const struct arbiters *arbiters, size_t i, struct arbiter_info *ret);
+bool arbiters_get_info(const struct arbiters *arbiters, size_t i, struct arbiter_info *ret);
 
 #endif

@@ -16,28 +16,28 @@
 #define PAUSE_FIRST_US (USEC_PER_SEC)
 #define PAUSE_MAX_US   (60 * USEC_PER_SEC)
 
-struct channel_process {
-	struct host *host;
+struct proxy_client {
+	struct daemon_context *ctx;
 	char program[PATH_MAX]; /* "": it is not installed */
 	char *argv[2];
-	struct channel_settings settings;
-	struct companion process;
+	struct proxy_settings settings;
+	struct supervised_helper process;
 };
 
 /* ---- settings ---- */
 
-static void fill_settings(const struct host *host, struct channel_settings *s)
+static void fill_proxy_settings(const struct daemon_context *ctx, struct proxy_settings *s)
 {
-	const struct config *config = host->config;
+	const struct config *config = ctx->config;
 
 	s->size = sizeof *s;
-	s->self = host->self;
+	s->self = ctx->self;
 	s->n_nodes = config->n_nodes;
 	s->n_links = config->n_links;
 	s->port = config->channel_port;
 	(void)snprintf(s->cluster, sizeof s->cluster, "%s", config->cluster_name);
 	(void)snprintf(s->agent_socket, sizeof s->agent_socket, "%s", config->socket_path);
-	for (size_t i = 0; i < CTL_ACCESS_COUNT_; i++)
+	for (size_t i = 0; i < VARLINK_ACCESS_COUNT_; i++)
 		(void)snprintf(s->group[i], sizeof s->group[i], "%s",
 			       config->access_group[i] ? config->access_group[i] : "");
 	memset(s->node, 0, sizeof s->node);
@@ -50,15 +50,15 @@ static void fill_settings(const struct host *host, struct channel_settings *s)
 }
 
 /* The key that signs comes first: a node that does not have it yet is offered the other one. */
-static void fill_secrets(struct channel_settings *s, const char *cluster,
+static void derive_proxy_secrets(struct proxy_settings *s, const char *cluster,
 			 const struct hb_keys *keys)
 {
 	for (uint8_t i = 0; i < keys->n; i++)
-		channel_secret_derive(keys->key[i], keys->id[i], cluster, &s->secret[i]);
+		proxy_derive_secret(keys->key[i], keys->id[i], cluster, &s->secret[i]);
 	s->n_secrets = keys->n;
 }
 
-static int send_settings(const struct channel_process *p)
+static int send_proxy_settings(const struct proxy_client *p)
 {
 	ssize_t n =
 		send(p->process.fd, &p->settings, sizeof p->settings, MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -70,54 +70,54 @@ static int send_settings(const struct channel_process *p)
 
 /* ---- the process ---- */
 
-static int on_opened(void *userdata)
+static int on_proxy_starting(void *userdata)
 {
-	return send_settings(userdata);
+	return send_proxy_settings(userdata);
 }
 
-static void on_ended(void *userdata, uint64_t pause_us, const char *why)
+static void on_proxy_exited(void *userdata, uint64_t pause_us, const char *errmsg)
 {
-	const struct channel_process *p = userdata;
+	const struct proxy_client *p = userdata;
 
-	host_say(p->host, EVENT_CHANNEL_ENDED, pause_us, 0, why);
+	context_log_event(p->ctx, EVENT_CHANNEL_ENDED, pause_us, 0, errmsg);
 }
 
-int channel_new(struct host *host, const struct hb_keys *keys, struct channel_process **ret)
+int proxy_client_new(struct daemon_context *ctx, const struct hb_keys *keys, struct proxy_client **ret)
 {
-	struct channel_process *p = calloc(1, sizeof *p);
+	struct proxy_client *p = calloc(1, sizeof *p);
 	int r;
 
 	if (!p)
 		return -ENOMEM;
-	p->host = host;
+	p->ctx = ctx;
 	p->argv[0] = p->program;
-	p->process = (struct companion){.host = host,
+	p->process = (struct supervised_helper){.ctx = ctx,
 					.name = "channel",
 					.argv = p->argv,
 					.pause_first_us = PAUSE_FIRST_US,
 					.pause_max_us = PAUSE_MAX_US,
 					.userdata = p,
-					.opened = on_opened,
-					.ended = on_ended,
+					.on_starting = on_proxy_starting,
+					.on_exited = on_proxy_exited,
 					.fd = -1};
 	*ret = p;
-	r = program_find(CHANNEL_PROGRAM, p->program);
+	r = program_find_executable(PROXY_PROGRAM, p->program);
 	if (r < 0) {
-		log_warning("cannot find " CHANNEL_PROGRAM ": no commands to and from other nodes");
-		host->warn(host, CHANNEL_PROGRAM " is not installed: no commands to and from "
+		log_warning("cannot find " PROXY_PROGRAM ": no commands to and from other nodes");
+		ctx->warn(ctx, PROXY_PROGRAM " is not installed: no commands to and from "
 						 "other nodes");
 		return 0;
 	}
-	fill_settings(host, &p->settings);
-	fill_secrets(&p->settings, host->config->cluster_name, keys);
+	fill_proxy_settings(ctx, &p->settings);
+	derive_proxy_secrets(&p->settings, ctx->config->cluster_name, keys);
 	return 0; /* the loop starts it, when the agent's own socket is there */
 }
 
-struct channel_process *channel_free(struct channel_process *p)
+struct proxy_client *proxy_client_free(struct proxy_client *p)
 {
 	if (!p)
 		return NULL;
-	companion_close(&p->process); /* it ends by that */
+	supervise_close_socket(&p->process); /* it ends by that */
 	explicit_bzero(p, sizeof *p);
 	free(p);
 	return NULL;
@@ -125,38 +125,38 @@ struct channel_process *channel_free(struct channel_process *p)
 
 /* The process takes the settings over, or ends where it cannot; without a process they are for the
  * next one. */
-static void tell(struct channel_process *p)
+static void resend_proxy_settings(struct proxy_client *p)
 {
-	if (p->process.fd >= 0 && send_settings(p) < 0)
-		companion_close(&p->process); /* it does not read: the end of its input ends it */
+	if (p->process.fd >= 0 && send_proxy_settings(p) < 0)
+		supervise_close_socket(&p->process); /* it does not read: the end of its input ends it */
 }
 
-void channel_keys(struct channel_process *p, const struct hb_keys *keys)
+void proxy_client_set_keys(struct proxy_client *p, const struct hb_keys *keys)
 {
 	if (!p->program[0])
 		return;
-	fill_secrets(&p->settings, p->host->config->cluster_name, keys);
-	tell(p);
+	derive_proxy_secrets(&p->settings, p->ctx->config->cluster_name, keys);
+	resend_proxy_settings(p);
 }
 
 /* Most configurations change none of the channel's settings: then the process is not told. */
-void channel_reload(struct channel_process *p)
+void proxy_client_reload(struct proxy_client *p)
 {
-	uint64_t told = hash64(HASH64_INIT, &p->settings, sizeof p->settings);
+	uint64_t old_hash = hash64(HASH64_INIT, &p->settings, sizeof p->settings);
 
 	if (!p->program[0])
 		return;
-	fill_settings(p->host, &p->settings);
-	if (hash64(HASH64_INIT, &p->settings, sizeof p->settings) != told)
-		tell(p);
+	fill_proxy_settings(p->ctx, &p->settings);
+	if (hash64(HASH64_INIT, &p->settings, sizeof p->settings) != old_hash)
+		resend_proxy_settings(p);
 }
 
-ha_time channel_deadline(const struct channel_process *p)
+ha_time proxy_client_deadline(const struct proxy_client *p)
 {
-	return companion_deadline(&p->process);
+	return supervise_next_start_time(&p->process);
 }
 
-void channel_dispatch(struct channel_process *p, ha_time now)
+void proxy_client_start_if_due(struct proxy_client *p, ha_time now)
 {
-	companion_dispatch(&p->process, now);
+	supervise_start_if_due(&p->process, now);
 }

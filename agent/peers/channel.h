@@ -8,18 +8,18 @@
 #include "agent/host.h"
 #include "include/hb.h"
 
-struct channel_process;
+struct proxy_client;
 
 /* Derives from `keys` and starts the process. Without its program the agent runs on alone. */
-_must_check_ int channel_new(struct host *host, const struct hb_keys *keys,
-			     struct channel_process **ret);
-struct channel_process *channel_free(struct channel_process *process);
+_must_check_ int proxy_client_new(struct daemon_context *ctx, const struct hb_keys *keys,
+			     struct proxy_client **ret);
+struct proxy_client *proxy_client_free(struct proxy_client *process);
 /* The key file was read again. */
-void channel_keys(struct channel_process *process, const struct hb_keys *keys);
+void proxy_client_set_keys(struct proxy_client *process, const struct hb_keys *keys);
 /* host->config is another one now. */
-void channel_reload(struct channel_process *process);
+void proxy_client_reload(struct proxy_client *process);
 
-ha_time channel_deadline(const struct channel_process *process);
-void channel_dispatch(struct channel_process *process, ha_time now);
+ha_time proxy_client_deadline(const struct proxy_client *process);
+void proxy_client_start_if_due(struct proxy_client *process, ha_time now);
 
 #endif

@@ -10,20 +10,20 @@
 
 #include "agent/host.h"
 
-struct companion {
+struct supervised_helper {
 	/* from who has it */
-	struct host *host;
+	struct daemon_context *ctx;
 	const char *name;  /* of its lines in the journal */
 	char *const *argv; /* with its path, by program_find(); "": it is not installed */
 	uint64_t pause_first_us, pause_max_us;
 	void *userdata;
 	/* `fd` is open, and the program about to start: it finds there what is sent now. -errno: it
 	 * is started later. */
-	int (*opened)(void *userdata);
+	int (*on_starting)(void *userdata);
 	/* A message waits at `fd`. False: it is the end. NULL: the program never says anything. */
-	bool (*spoke)(void *userdata);
+	bool (*on_message)(void *userdata);
 	/* The process has ended, or could not be started. */
-	void (*ended)(void *userdata, uint64_t pause_us, const char *why);
+	void (*on_exited)(void *userdata, uint64_t pause_us, const char *why);
 
 	int fd; /* our end; -1: it does not run, which is how it begins */
 
@@ -35,11 +35,11 @@ struct companion {
 };
 
 /* When the process is to be started, and its start. */
-ha_time companion_deadline(const struct companion *companion);
-void companion_dispatch(struct companion *companion, ha_time now);
+ha_time supervise_next_start_time(const struct supervised_helper *companion);
+void supervise_start_if_due(struct supervised_helper *companion, ha_time now);
 /* Closes our end: the program ends, and is started again unless the agent ends too. */
-void companion_close(struct companion *companion);
+void supervise_close_socket(struct supervised_helper *companion);
 /* Ends a program that may hang; it is started again. */
-void companion_end(struct companion *companion);
+void supervise_terminate_helper(struct supervised_helper *companion);
 
 #endif

@@ -9,43 +9,43 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NOTE_MAX 4096
+#define STATE_FILE_MAX 4096
 
 /* The place of a volume, or that of one that is gone: there are as many as volumes. */
-static size_t find(struct copy_links *links, const struct host *host, uint32_t id)
+static size_t find_or_add_volume_slot(struct replica_links *links, const struct daemon_context *ctx, uint32_t id)
 {
-	size_t free = 0;
+	size_t slot = 0;
 
 	for (size_t i = 0; i < VOLUMES_MAX; i++) {
 		if (links->volume[i].id == id)
 			return i;
-		if (config_volume_by_id(host->config, links->volume[i].id) < 0)
-			free = i;
+		if (config_find_volume_by_id(ctx->config, links->volume[i].id) < 0)
+			slot = i;
 	}
-	links->volume[free].id = id;
-	links->volume[free].may = false;
-	links->volume[free].choice = (struct copy_link){0};
-	return free;
+	links->volume[slot].id = id;
+	links->volume[slot].may_connect = false;
+	links->volume[slot].choice = (struct link_selection){0};
+	return slot;
 }
 
-uint8_t copy_links_get(struct copy_links *links, const struct host *host, uint32_t id)
+uint8_t replica_links_get(struct replica_links *links, const struct daemon_context *ctx, uint32_t id)
 {
-	return links->volume[find(links, host, id)].choice.link;
+	return links->volume[find_or_add_volume_slot(links, ctx, id)].choice.link;
 }
 
-void copy_links_allow(struct copy_links *links, const struct host *host, uint32_t id, bool may)
+void replica_links_allow_connect(struct replica_links *links, const struct daemon_context *ctx, uint32_t id, bool may_connect)
 {
-	links->volume[find(links, host, id)].may = may;
+	links->volume[find_or_add_volume_slot(links, ctx, id)].may_connect = may_connect;
 }
 
 /* The copy says that it is there, so nothing but the link keeps it from being connected. */
-static bool can_connect(uint8_t copy)
+static bool replica_can_connect(uint8_t state)
 {
-	return copy == COPY_WHOLE || copy == COPY_OLD || copy == COPY_PARTIAL;
+	return state == REPLICA_CONSISTENT || state == REPLICA_OUTDATED || state == REPLICA_PARTIAL;
 }
 
 /* The link that an agent has told last since this node was booted, from 1; 0: none. */
-static uint8_t read_former(const struct host *host, uint32_t id)
+static uint8_t read_previous_link(const struct daemon_context *ctx, uint32_t id)
 {
 	static const char key[] = "\nlink=";
 	_cleanup_free_ char *text = NULL;
@@ -54,9 +54,9 @@ static uint8_t read_former(const struct host *host, uint32_t id)
 	uint8_t link;
 	size_t n;
 
-	(void)snprintf(path, sizeof path, "%s/" VOLUME_FOLDER "/%" PRIu32 VOLUME_NOTE,
-		       host->config->run_directory, id);
-	if (file_load(path, NOTE_MAX, &text, &n, NULL) < 0)
+	(void)snprintf(path, sizeof path, "%s/" VOLUME_RUN_SUBDIR "/%" PRIu32 VOLUME_SETTINGS_SUFFIX,
+		       ctx->config->run_directory, id);
+	if (file_load(path, STATE_FILE_MAX, &text, &n, NULL) < 0)
 		return 0;
 	line = strstr(text, key);
 	link = line ? (uint8_t)strtoul(line + strlen(key), NULL, 10) : 0;
@@ -64,30 +64,30 @@ static uint8_t read_former(const struct host *host, uint32_t id)
 	return link;
 }
 
-bool copy_links_choose(struct copy_links *links, const struct host *host, uint8_t index,
+bool replica_links_select(struct replica_links *links, const struct daemon_context *ctx, uint8_t index,
 		       const struct volume_report *report)
 {
-	const struct volume_config *volume = &host->config->volumes[index];
-	size_t i = find(links, host, volume->id);
-	struct copy_link_facts facts = {.connected = report && report->connected,
-					.leads = volume->nodes[0] == host->self};
-	uint8_t self = host->self, other = volume->nodes[facts.leads];
+	const struct volume_config *volume = &ctx->config->volumes[index];
+	size_t i = find_or_add_volume_slot(links, ctx, volume->id);
+	struct link_select_input input = {.connected = report && report->connected,
+					.is_leader = volume->nodes[0] == ctx->self};
+	uint8_t self = ctx->self, other = volume->nodes[input.is_leader];
 	struct core_volume_info info;
 	struct core_peer_info peer;
 
-	facts.n = config_copy_links(host->config, volume, facts.links);
-	facts.apart = report && report->copy != COPY_UNKNOWN && !report->connected;
+	input.n = config_rank_replica_links(ctx->config, volume, input.links);
+	input.disconnected = report && report->replica_state != REPLICA_UNKNOWN && !report->connected;
 	if (!links->volume[i].choice.chosen)
-		facts.former = read_former(host, volume->id);
-	if (host->core) {
-		facts.hears = core_paths(host->core, self, other);
-		facts.heard = facts.hears & core_paths(host->core, other, self);
-		core_peer_info(host->core, other, clock_boot(), &peer);
-		facts.silence_us = peer.silence_us;
-		facts.late = peer.silence_us > 2 * host->config->timing.interval_us;
-		core_volume_info(host->core, index, &info);
-		facts.tries = links->volume[i].may && can_connect(info.on[self].copy) &&
-			      can_connect(info.on[other].copy);
+		input.previous = read_previous_link(ctx, volume->id);
+	if (ctx->core) {
+		input.receiving = core_get_working_links(ctx->core, self, other);
+		input.working = input.receiving & core_get_working_links(ctx->core, other, self);
+		core_get_peer_info(ctx->core, other, clock_boottime(), &peer);
+		input.silence_us = peer.silence_us;
+		input.late = peer.silence_us > 2 * ctx->config->timing.interval_us;
+		core_get_volume_info(ctx->core, index, &info);
+		input.should_connect = links->volume[i].may_connect && replica_can_connect(info.on[self].replica_state) &&
+			      replica_can_connect(info.on[other].replica_state);
 	}
-	return copy_link_choose(&links->volume[i].choice, &facts, clock_boot());
+	return link_select_update(&links->volume[i].choice, &input, clock_boottime());
 }

@@ -9,20 +9,20 @@
 #include "agent/peers/copy_link.h"
 #include "include/volume.h"
 
-struct copy_links {
+struct replica_links {
 	struct {
 		uint32_t id; /* 0: free */
-		bool may;    /* it may be connected (struct copy_clearance) */
-		struct copy_link choice;
+		bool may_connect;    /* it may be connected (struct copy_clearance) */
+		struct link_selection choice;
 	} volume[VOLUMES_MAX];
-	ha_time looked_at;
+	ha_time checked_at;
 };
 
 /* The link that is chosen for volume `id`, from 0. */
-uint8_t copy_links_get(struct copy_links *links, const struct host *host, uint32_t id);
-void copy_links_allow(struct copy_links *links, const struct host *host, uint32_t id, bool may);
+uint8_t replica_links_get(struct replica_links *links, const struct daemon_context *ctx, uint32_t id);
+void replica_links_allow_connect(struct replica_links *links, const struct daemon_context *ctx, uint32_t id, bool may_connect);
 /* `report`: of the copy here; NULL: none. True: it is another link than before. */
-bool copy_links_choose(struct copy_links *links, const struct host *host, uint8_t index,
+bool replica_links_select(struct replica_links *links, const struct daemon_context *ctx, uint8_t index,
 		       const struct volume_report *report);
 
 #endif

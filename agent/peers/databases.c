@@ -16,329 +16,329 @@
 #define CONNECT_US (20 * USEC_PER_MSEC)
 
 /* Of the clearance, what changes by itself. */
-struct news {
+struct directive_state {
 	uint32_t chosen, change;
-	uint8_t heard; /* bit by link */
-	bool there, follow, old, doubt, go_on;
+	uint8_t working_links; /* bit by link */
+	bool peer_present, follow, stale, maybe_stale, standalone;
 	uint8_t padding[2];
 };
 
-struct copy {
-	struct databases *all;
+struct pg_replica {
+	struct databases *client;
 	uint32_t id; /* 0: this place is free */
 	int fd;	     /* with its keeper; -1: none */
 	sd_event_source *source;
-	ha_time tried;
+	ha_time connect_at;
 	struct postgres_report report;	 /* COPY_UNKNOWN: nothing yet */
-	struct copy_clearance clearance; /* of the core */
-	struct news told;
-	bool stale; /* all of it is to be told again */
+	struct replica_directive directive; /* of the core */
+	struct directive_state last_sent;
+	bool needs_resend; /* all of it is to be told again */
 };
 
 struct databases {
-	struct host *host;
-	struct channel_secret secret;
-	struct copy copies[VOLUMES_MAX];
+	struct daemon_context *ctx;
+	struct proxy_secret secret;
+	struct pg_replica replicas[VOLUMES_MAX];
 };
 
 /* ---- which there are ---- */
 
-static const uint8_t *nodes_of(const struct config *config, const struct database_config *database)
+static const uint8_t *database_nodes(const struct config *config, const struct database_config *database)
 {
 	return config->groups[config->resources[database->resource].group].nodes;
 }
 
-static bool is_here(const struct host *host, const struct database_config *database)
+static bool has_local_replica(const struct daemon_context *ctx, const struct database_config *database)
 {
-	return memchr(nodes_of(host->config, database), host->self, VOLUME_COPIES);
+	return memchr(database_nodes(ctx->config, database), ctx->self, VOLUME_REPLICAS);
 }
 
 /* The other node of a database that has a copy here. */
-static uint8_t other_of(const struct host *host, const struct database_config *database)
+static uint8_t other_replica_node(const struct daemon_context *ctx, const struct database_config *database)
 {
-	const uint8_t *nodes = nodes_of(host->config, database);
+	const uint8_t *nodes = database_nodes(ctx->config, database);
 
-	return nodes[nodes[0] == host->self];
+	return nodes[nodes[0] == ctx->self];
 }
 
 /* NULL: it is gone, or has no copy here any more. */
-static const struct database_config *config_of(const struct copy *copy)
+static const struct database_config *find_database_config(const struct pg_replica *replica)
 {
-	const struct host *host = copy->all->host;
+	const struct daemon_context *ctx = replica->client->ctx;
 
-	for (uint8_t i = 0; i < host->config->n_databases; i++)
-		if (host->config->databases[i].id == copy->id &&
-		    is_here(host, &host->config->databases[i]))
-			return &host->config->databases[i];
+	for (uint8_t i = 0; i < ctx->config->n_databases; i++)
+		if (ctx->config->databases[i].id == replica->id &&
+		    has_local_replica(ctx, &ctx->config->databases[i]))
+			return &ctx->config->databases[i];
 	return NULL;
 }
 
-static struct copy *find_copy(const struct databases *d, uint32_t id)
+static struct pg_replica *find_replica_by_id(const struct databases *d, uint32_t id)
 {
 	for (size_t i = 0; i < VOLUMES_MAX; i++)
-		if (d->copies[i].id == id)
-			return (struct copy *)(uintptr_t)&d->copies[i];
+		if (d->replicas[i].id == id)
+			return (struct pg_replica *)(uintptr_t)&d->replicas[i];
 	return NULL;
 }
 
 /* ---- from the keeper ---- */
 
 /* There is no link that would have to be cut first (rule U21): each clearance is carried out. */
-static void tell_core(const struct copy *copy)
+static void post_replica_state(const struct pg_replica *replica)
 {
-	const struct database_config *database = config_of(copy);
-	const struct postgres_report *r = &copy->report;
-	struct host *host = copy->all->host;
-	uint8_t other = other_of(host, database);
-	bool in_sync = r->in_sync && strcmp(r->other, host->config->nodes[other].name) == 0;
+	const struct database_config *database = find_database_config(replica);
+	const struct postgres_report *r = &replica->report;
+	struct daemon_context *ctx = replica->client->ctx;
+	uint8_t other = other_replica_node(ctx, database);
+	bool in_sync = r->in_sync && strcmp(r->peer, ctx->config->nodes[other].name) == 0;
 
-	host->post(host,
+	ctx->post_event(ctx,
 		   &(struct core_event){
 			   .type = CORE_EVENT_VOLUME,
-			   .volume = {.volume = config_database_volume(host->config, database),
-				      .copy = r->copy,
+			   .volume = {.volume = config_database_volume_index(ctx->config, database),
+				      .state = r->replica_state,
 				      .percent = r->percent,
 				      .frozen = r->frozen,
 				      .ahead = r->ahead,
-				      .serves = true,
-				      .change = r->change,
-				      .clearance = copy->clearance.number,
+				      .site_may_use = true,
+				      .seq = r->change,
+				      .applied_directive = replica->directive.number,
 				      .in_sync = in_sync ? node_bit(other) : 0,
-				      .promoted = r->promoted ? node_bit(host->self) : 0,
+				      .promoted = r->promoted ? node_bit(ctx->self) : 0,
 				      .wall_s = clock_wall_us() / USEC_PER_SEC}});
 }
 
-static void take_report(struct copy *copy, const struct postgres_report *report)
+static void handle_supervisor_report(struct pg_replica *replica, const struct postgres_report *report)
 {
-	struct postgres_report last = copy->report;
-	struct host *host = copy->all->host;
+	struct postgres_report last = replica->report;
+	struct daemon_context *ctx = replica->client->ctx;
 	struct event event =
-		host_event(host, *report->problem ? EVENT_DATABASE_PROBLEM : EVENT_DATABASE_WORKS);
+		context_make_event(ctx, *report->problem ? EVENT_DATABASE_PROBLEM : EVENT_DATABASE_WORKS);
 
-	copy->report = *report;
-	if (last.copy != report->copy || last.change != report->change ||
+	replica->report = *report;
+	if (last.replica_state != report->replica_state || last.change != report->change ||
 	    last.percent != report->percent || last.promoted != report->promoted ||
 	    last.in_sync != report->in_sync)
-		tell_core(copy);
+		post_replica_state(replica);
 	if (strcmp(last.problem, report->problem) == 0)
 		return;
-	event.resource = config_of(copy)->resource;
-	event.group = host->config->resources[event.resource].group;
+	event.resource = find_database_config(replica)->resource;
+	event.group = ctx->config->resources[event.resource].group;
 	(void)snprintf(event.text, sizeof event.text, "%s", report->problem);
-	host->record(host, &event);
+	ctx->log_event(ctx, &event);
 }
 
-static void hang_up(struct copy *copy)
+static void disconnect_supervisor(struct pg_replica *replica)
 {
-	copy->source = sd_event_source_disable_unref(copy->source);
-	if (copy->fd >= 0)
-		(void)close(TAKE_FD(copy->fd));
+	replica->source = sd_event_source_disable_unref(replica->source);
+	if (replica->fd >= 0)
+		(void)close(TAKE_FD(replica->fd));
 }
 
 /* A server ends with its keeper; its data stay what they were. */
-static int on_message(sd_event_source *, int, uint32_t, void *userdata)
+static int on_supervisor_message(sd_event_source *, int, uint32_t, void *userdata)
 {
-	struct copy *copy = userdata;
-	struct postgres_report report = copy->report;
+	struct pg_replica *replica = userdata;
+	struct postgres_report report = replica->report;
 	json_t *json = NULL;
-	int r = postgres_receive(copy->fd, &json);
+	int r = postgres_receive_message(replica->fd, &json);
 
 	if (r == -EAGAIN)
 		return 0;
 	if (r < 0 || postgres_report_from_json(json, &report) < 0) {
-		hang_up(copy);
+		disconnect_supervisor(replica);
 		report.promoted = report.in_sync = report.frozen = false;
 		report.behind_bytes = -1;
 	}
 	json_decref(json);
-	take_report(copy, &report);
-	copy->all->host->turn(copy->all->host);
+	handle_supervisor_report(replica, &report);
+	replica->client->ctx->run_iteration(replica->client->ctx);
 	return 0;
 }
 
 /* ---- to the keeper ---- */
 
-static struct news gather(const struct copy *copy, const struct database_config *database,
+static struct directive_state compute_directive_state(const struct pg_replica *replica, const struct database_config *database,
 			  ha_time now)
 {
-	const struct host *host = copy->all->host;
-	uint8_t other = other_of(host, database);
+	const struct daemon_context *ctx = replica->client->ctx;
+	uint8_t other = other_replica_node(ctx, database);
 	struct core_volume_info info;
 	struct core_self_info self;
-	const struct request_id *by = &info.intent.request;
+	const struct request_id *by = &info.desired.request;
 	bool known;
 
-	core_self_info(host->core, now, &self);
-	core_volume_info(host->core, config_database_volume(host->config, database), &info);
-	known = self.view.epoch && info.intent.version.epoch == self.view.epoch && !info.doubt;
+	core_get_self_info(ctx->core, now, &self);
+	core_get_volume_info(ctx->core, config_database_volume_index(ctx->config, database), &info);
+	known = self.view.epoch && info.desired.version.epoch == self.view.epoch && !info.maybe_stale;
 	if (!known) /* what goes on is left as it is, and nothing is overwritten */
-		return (struct news){.heard = copy->told.heard,
-				     .chosen = copy->told.chosen,
-				     .there = !self.view.epoch ||
+		return (struct directive_state){.working_links = replica->last_sent.working_links,
+				     .chosen = replica->last_sent.chosen,
+				     .peer_present = !self.view.epoch ||
 					      node_mask_has(self.view.members, other),
-				     .follow = copy->told.follow && !info.doubt &&
-					       copy->report.behind_bytes >= 0,
-				     .doubt = self.view.epoch && info.doubt &&
+				     .follow = replica->last_sent.follow && !info.maybe_stale &&
+					       replica->report.behind_bytes >= 0,
+				     .maybe_stale = self.view.epoch && info.maybe_stale &&
 					      node_mask_has(self.view.members, other)};
-	return (struct news){
-		.heard = core_paths(host->core, host->self, other) &
-			 core_paths(host->core, other, host->self),
-		.there = node_mask_has(self.view.members, other),
-		.follow = node_mask_has(self.view.members, other) && info.intent.by == other,
-		.old = !node_mask_has(info.intent.current, host->self),
+	return (struct directive_state){
+		.working_links = core_get_working_links(ctx->core, ctx->self, other) &
+			 core_get_working_links(ctx->core, other, ctx->self),
+		.peer_present = node_mask_has(self.view.members, other),
+		.follow = node_mask_has(self.view.members, other) && info.desired.last_owner == other,
+		.stale = !node_mask_has(info.desired.up_to_date, ctx->self),
 		.chosen = by->number ? 1U | (uint32_t)hash64_u64(hash64_u64(by->node, by->number),
 								 by->incarnation)
 				     : 0,
-		.go_on = copy->clearance.go_on,
-		.change = copy->clearance.go_on ? copy->clearance.change : 0};
+		.standalone = replica->directive.resume_io,
+		.change = replica->directive.resume_io ? replica->directive.report_seq : 0};
 }
 
 /* Links that work come first, of these the ones that clients do not use (rule U9b). */
-static void put_addresses(const struct host *host, uint8_t other, uint8_t heard,
-			  struct postgres_clearance *ret)
+static void fill_replication_addresses(const struct daemon_context *ctx, uint8_t other, uint8_t working_links,
+			  struct postgres_directive *ret)
 {
-	const struct config *config = host->config;
+	const struct config *config = ctx->config;
 	uint8_t links[LINKS_MAX], n = 0;
-	uint8_t all = config_copy_links(config, &(struct volume_config){.nodes = {other}}, links);
+	uint8_t all = config_rank_replica_links(config, &(struct volume_config){.nodes = {other}}, links);
 
 	for (int works = 1; works >= 0; works--)
 		for (uint8_t i = 0; i < all; i++)
-			if ((heard >> links[i] & 1) == works)
-				address_text(&config->nodes[other].link[links[i]],
-					     ret->theirs[n++]);
+			if ((working_links >> links[i] & 1) == works)
+				address_format(&config->nodes[other].link[links[i]],
+					     ret->peer_addresses[n++]);
 	for (uint8_t i = 0; i < config->n_links; i++)
-		address_text(&config->nodes[host->self].link[i], ret->ours[i]);
+		address_format(&config->nodes[ctx->self].link[i], ret->local_addresses[i]);
 }
 
-static void tell_keeper(struct copy *copy, const struct database_config *database,
-			const struct news *news)
+static void send_directive(struct pg_replica *replica, const struct database_config *database,
+			const struct directive_state *state)
 {
-	const struct databases *d = copy->all;
-	uint8_t other = other_of(d->host, database), digest[DIGEST_BYTES];
-	struct postgres_clearance clearance = {
+	const struct databases *d = replica->client;
+	uint8_t other = other_replica_node(d->ctx, database), digest[DIGEST_BYTES];
+	struct postgres_directive directive = {
 		.timeout_ms = (uint32_t)(database->timeout_us / USEC_PER_MSEC),
-		.there = news->there,
-		.follow = news->follow,
-		.old = news->old,
-		.chosen = news->chosen,
-		.doubt = news->doubt,
-		.go_on = news->go_on,
-		.change = news->change};
+		.peer_is_member = state->peer_present,
+		.follow = state->follow,
+		.stale = state->stale,
+		.chosen = state->chosen,
+		.newest_unknown = state->maybe_stale,
+		.allow_async = state->standalone,
+		.change = state->change};
 
-	memcpy(clearance.other, d->host->config->nodes[other].name, sizeof clearance.other);
-	put_addresses(d->host, other, news->heard, &clearance);
-	digest_hmac(d->secret.bytes, sizeof d->secret.bytes, &copy->id, sizeof copy->id, digest);
-	hex_write(digest, POSTGRES_SECRET_SIZE / 2, clearance.secret);
-	copy->stale = postgres_send(copy->fd, postgres_clearance_to_json(&clearance)) < 0;
-	copy->told = *news;
-	explicit_bzero(clearance.secret, sizeof clearance.secret);
+	memcpy(directive.peer, d->ctx->config->nodes[other].name, sizeof directive.peer);
+	fill_replication_addresses(d->ctx, other, state->working_links, &directive);
+	digest_hmac(d->secret.bytes, sizeof d->secret.bytes, &replica->id, sizeof replica->id, digest);
+	hex_encode(digest, POSTGRES_SECRET_SIZE / 2, directive.secret);
+	replica->needs_resend = postgres_send_message(replica->fd, postgres_directive_to_json(&directive)) < 0;
+	replica->last_sent = *state;
+	explicit_bzero(directive.secret, sizeof directive.secret);
 }
 
-static void find_keeper(struct copy *copy, const struct database_config *database, ha_time now)
+static void connect_to_supervisor(struct pg_replica *replica, const struct database_config *database, ha_time now)
 {
-	const struct host *host = copy->all->host;
+	const struct daemon_context *ctx = replica->client->ctx;
 	int fd;
 
-	if (ha_time_since(now, copy->tried) < CONNECT_US)
+	if (ha_time_since(now, replica->connect_at) < CONNECT_US)
 		return;
-	copy->tried = now;
-	fd = postgres_connect(host->config->run_directory,
-			      host->config->resources[database->resource].name);
-	copy->fd = fd < 0 ? -1 : fd;
-	copy->stale = true;
+	replica->connect_at = now;
+	fd = postgres_connect_supervisor(ctx->config->run_directory,
+			      ctx->config->resources[database->resource].name);
+	replica->fd = fd < 0 ? -1 : fd;
+	replica->needs_resend = true;
 	if (fd >= 0 &&
-	    (sd_event_add_io(host->event, &copy->source, fd, EPOLLIN, on_message, copy) < 0 ||
-	     sd_event_source_set_priority(copy->source, AGENT_PRIORITY_STORE) < 0))
-		hang_up(copy);
+	    (sd_event_add_io(ctx->event, &replica->source, fd, EPOLLIN, on_supervisor_message, replica) < 0 ||
+	     sd_event_source_set_priority(replica->source, AGENT_PRIORITY_STORE) < 0))
+		disconnect_supervisor(replica);
 }
 
 /* People restore backups while the group is stopped: the next keeper says what is there then. */
-static void forget_stopped(struct copy *copy, const struct database_config *database, ha_time now)
+static void reset_stopped_replica_state(struct pg_replica *replica, const struct database_config *database, ha_time now)
 {
-	const struct host *host = copy->all->host;
+	const struct daemon_context *ctx = replica->client->ctx;
 	struct core_volume_info volume;
 	struct core_group_info group;
 
-	core_group_info(host->core, host->config->resources[database->resource].group, now, &group);
-	core_volume_info(host->core, config_database_volume(host->config, database), &volume);
-	if (group.intent.wanted != WANTED_OFFLINE || !node_mask_has(volume.complete, host->self))
+	core_get_group_info(ctx->core, ctx->config->resources[database->resource].group, now, &group);
+	core_get_volume_info(ctx->core, config_database_volume_index(ctx->config, database), &volume);
+	if (group.desired.target_state != TARGET_OFFLINE || !node_mask_has(volume.up_to_date, ctx->self))
 		return;
-	copy->report.copy = COPY_UNKNOWN;
-	tell_core(copy);
+	replica->report.replica_state = REPLICA_UNKNOWN;
+	post_replica_state(replica);
 }
 
-void databases_settle(struct databases *d, ha_time now)
+void databases_update_supervisors(struct databases *d, ha_time now)
 {
-	for (size_t i = 0; d->host->config->n_databases && d->host->core && i < VOLUMES_MAX; i++) {
-		struct copy *copy = &d->copies[i];
-		const struct database_config *database = copy->id ? config_of(copy) : NULL;
-		struct news news;
+	for (size_t i = 0; d->ctx->config->n_databases && d->ctx->core && i < VOLUMES_MAX; i++) {
+		struct pg_replica *replica = &d->replicas[i];
+		const struct database_config *database = replica->id ? find_database_config(replica) : NULL;
+		struct directive_state state;
 
-		if (database && copy->fd < 0)
-			find_keeper(copy, database, now);
-		if (database && copy->fd < 0 && copy->report.copy == COPY_WHOLE)
-			forget_stopped(copy, database, now);
-		if (!database || copy->fd < 0)
+		if (database && replica->fd < 0)
+			connect_to_supervisor(replica, database, now);
+		if (database && replica->fd < 0 && replica->report.replica_state == REPLICA_CONSISTENT)
+			reset_stopped_replica_state(replica, database, now);
+		if (!database || replica->fd < 0)
 			continue;
-		news = gather(copy, database, now);
-		if (copy->stale || memcmp(&news, &copy->told, sizeof news) != 0)
-			tell_keeper(copy, database, &news);
+		state = compute_directive_state(replica, database, now);
+		if (replica->needs_resend || memcmp(&state, &replica->last_sent, sizeof state) != 0)
+			send_directive(replica, database, &state);
 	}
 }
 
-void databases_allow(struct databases *d, const struct core_action *action)
+void databases_apply_directive(struct databases *d, const struct core_action *action)
 {
-	const struct config *config = d->host->config;
-	struct copy *copy =
-		find_copy(d, config->databases[action->volume.volume - config->n_volumes].id);
+	const struct config *config = d->ctx->config;
+	struct pg_replica *replica =
+		find_replica_by_id(d, config->databases[action->volume.volume - config->n_volumes].id);
 
-	if (!copy)
+	if (!replica)
 		return;
-	copy->clearance = action->volume;
-	if (copy->report.copy != COPY_UNKNOWN)
-		tell_core(copy);
+	replica->directive = action->volume;
+	if (replica->report.replica_state != REPLICA_UNKNOWN)
+		post_replica_state(replica);
 }
 
 /* ---- life cycle ---- */
 
 void databases_reload(struct databases *d)
 {
-	const struct config *config = d->host->config;
+	const struct config *config = d->ctx->config;
 
 	for (size_t i = 0; i < VOLUMES_MAX; i++) {
-		struct copy *copy = &d->copies[i];
+		struct pg_replica *replica = &d->replicas[i];
 
-		copy->stale = true;
-		if (copy->id && config_of(copy))
+		replica->needs_resend = true;
+		if (replica->id && find_database_config(replica))
 			continue;
-		hang_up(copy);
-		*copy = (struct copy){.all = d, .fd = -1};
+		disconnect_supervisor(replica);
+		*replica = (struct pg_replica){.client = d, .fd = -1};
 	}
 	for (uint8_t i = 0; i < config->n_databases; i++)
-		if (is_here(d->host, &config->databases[i]) &&
-		    !find_copy(d, config->databases[i].id))
-			find_copy(d, 0)->id = config->databases[i].id;
+		if (has_local_replica(d->ctx, &config->databases[i]) &&
+		    !find_replica_by_id(d, config->databases[i].id))
+			find_replica_by_id(d, 0)->id = config->databases[i].id;
 }
 
-void databases_keys(struct databases *d, const struct hb_keys *keys)
+void databases_set_keys(struct databases *d, const struct hb_keys *keys)
 {
 	char purpose[NAME_SIZE + 16];
 
-	(void)snprintf(purpose, sizeof purpose, "databases of %s", d->host->config->cluster_name);
-	channel_secret_derive(keys->key[0], keys->id[0], purpose, &d->secret);
+	(void)snprintf(purpose, sizeof purpose, "databases of %s", d->ctx->config->cluster_name);
+	proxy_derive_secret(keys->key[0], keys->id[0], purpose, &d->secret);
 	databases_reload(d);
 }
 
-int databases_new(struct host *host, const struct hb_keys *keys, struct databases **ret)
+int databases_new(struct daemon_context *ctx, const struct hb_keys *keys, struct databases **ret)
 {
 	struct databases *d = calloc(1, sizeof *d);
 
 	if (!d)
 		return -ENOMEM;
-	d->host = host;
+	d->ctx = ctx;
 	for (size_t i = 0; i < VOLUMES_MAX; i++)
-		d->copies[i].fd = -1;
-	databases_keys(d, keys);
+		d->replicas[i].fd = -1;
+	databases_set_keys(d, keys);
 	*ret = d;
 	return 0;
 }
@@ -346,16 +346,16 @@ int databases_new(struct host *host, const struct hb_keys *keys, struct database
 struct databases *databases_free(struct databases *d)
 {
 	for (size_t i = 0; d && i < VOLUMES_MAX; i++)
-		hang_up(&d->copies[i]);
+		disconnect_supervisor(&d->replicas[i]);
 	if (d)
 		explicit_bzero(d, sizeof *d);
 	free(d);
 	return NULL;
 }
 
-const struct postgres_report *databases_report(const struct databases *d, uint32_t id)
+const struct postgres_report *databases_get_report(const struct databases *d, uint32_t id)
 {
-	const struct copy *copy = find_copy(d, id);
+	const struct pg_replica *replica = find_replica_by_id(d, id);
 
-	return copy && copy->report.copy != COPY_UNKNOWN ? &copy->report : NULL;
+	return replica && replica->report.replica_state != REPLICA_UNKNOWN ? &replica->report : NULL;
 }

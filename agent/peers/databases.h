@@ -12,20 +12,20 @@
 #include "include/postgres.h"
 
 struct databases;
-_must_check_ int databases_new(struct host *host, const struct hb_keys *keys,
+_must_check_ int databases_new(struct daemon_context *ctx, const struct hb_keys *keys,
 			       struct databases **ret);
 struct databases *databases_free(struct databases *databases);
 /* The key file was read again. */
-void databases_keys(struct databases *databases, const struct hb_keys *keys);
+void databases_set_keys(struct databases *databases, const struct hb_keys *keys);
 /* host->config is another one now. */
 void databases_reload(struct databases *databases);
 
 /* CORE_ACTION_VOLUME, of what is a database. */
-void databases_allow(struct databases *databases, const struct core_action *action);
+void databases_apply_directive(struct databases *databases, const struct core_action *action);
 /* After steps of the core: finds keepers that have begun, and tells them what has changed. */
-void databases_settle(struct databases *databases, ha_time now);
+void databases_update_supervisors(struct databases *databases, ha_time now);
 
 /* What the keeper here has said last, by the id of the database; NULL: nothing. */
-const struct postgres_report *databases_report(const struct databases *databases, uint32_t id);
+const struct postgres_report *databases_get_report(const struct databases *databases, uint32_t id);
 
 #endif

@@ -17,138 +17,138 @@
 #define PAUSE_FIRST_US (50 * USEC_PER_MSEC)
 #define PAUSE_MAX_US   USEC_PER_SEC
 
-#define ARGUMENTS 9
+#define N_ARGUMENTS 9
 
-struct disk_link {
-	struct host *host;
+struct qdisk_client {
+	struct daemon_context *ctx;
 	char program[PATH_MAX]; /* "": it is not installed */
-	char *arguments[ARGUMENTS + 1];
-	struct companion process;
-	uint32_t round; /* not answered yet; 0: none */
-	char problem[DISK_TEXT_SIZE];
+	char *arguments[N_ARGUMENTS + 1];
+	struct supervised_helper process;
+	uint32_t cycle; /* not answered yet; 0: none */
+	char problem[QDISK_TEXT_SIZE];
 	struct durable_state persisted; /* here */
 	/* the newest message, which the core is shown, and what it says of another node */
 	struct {
-		struct disk_reply reply;
+		struct qdisk_reply reply;
 		uint8_t state[STATE_SLOT_BYTES];
 	} message;
-	struct durable_state theirs;
-	uint8_t task[sizeof(struct disk_task) + STATE_SLOT_BYTES];
+	struct durable_state peer_state;
+	uint8_t task[sizeof(struct qdisk_task) + STATE_SLOT_BYTES];
 };
 
 /* ---- answers ---- */
 
-static void set_problem(struct disk_link *l, const char *why)
+static void set_last_error(struct qdisk_client *l, const char *errmsg)
 {
-	if (why != l->problem)
-		(void)snprintf(l->problem, sizeof l->problem, "%s", why);
+	if (errmsg != l->problem)
+		(void)snprintf(l->problem, sizeof l->problem, "%s", errmsg);
 }
 
-static void fail(struct disk_link *l, int result, const char *why)
+static void fail_io_cycle(struct qdisk_client *l, int result, const char *errmsg)
 {
 	const struct core_event event = {
 		.type = CORE_EVENT_DISK,
-		.disk = {.round = l->round, .result = result, .text = l->problem}};
+		.disk = {.round = l->cycle, .result = result, .text = l->problem}};
 
-	set_problem(l, why);
-	l->round = 0;
-	l->host->post(l->host, &event);
+	set_last_error(l, errmsg);
+	l->cycle = 0;
+	l->ctx->post_event(l->ctx, &event);
 }
 
-static void done(struct disk_link *l)
+static void complete_io_cycle(struct qdisk_client *l)
 {
-	const struct disk_reply *reply = &l->message.reply;
+	const struct qdisk_reply *reply = &l->message.reply;
 	const struct core_event event = {
 		.type = CORE_EVENT_DISK,
-		.disk = {.round = l->round, .beats = reply->beats, .order = reply->order}};
+		.disk = {.round = l->cycle, .slots = reply->heartbeats, .poison_pill = reply->pill}};
 
 	if (reply->result < 0) {
-		fail(l, reply->result, reply->text[0] ? reply->text : strerror(-reply->result));
+		fail_io_cycle(l, reply->result, reply->text[0] ? reply->text : strerror(-reply->result));
 		return;
 	}
 	l->problem[0] = '\0';
-	l->round = 0;
-	l->host->post(l->host, &event);
+	l->cycle = 0;
+	l->ctx->post_event(l->ctx, &event);
 }
 
 /* Who cannot read what another node has decided must not go on without it (rule B12). */
-static void take_state(struct disk_link *l)
+static void post_peer_state(struct qdisk_client *l)
 {
-	const struct core_event event = {.type = CORE_EVENT_DISK_ROWS,
-					 .disk_rows = {.state = &l->theirs}};
-	const char *name = names_node(l->host->config, l->message.reply.node);
-	char why[DISK_TEXT_SIZE];
+	const struct core_event event = {.type = CORE_EVENT_DISK_RECORDS,
+					 .disk_records = {.state = &l->peer_state}};
+	const char *name = config_node_name(l->ctx->config, l->message.reply.node);
+	char errmsg[QDISK_TEXT_SIZE];
 
-	if (state_decode(l->message.state, &l->theirs) >= 0) {
-		l->host->post(l->host, &event);
+	if (state_decode_slot(l->message.state, &l->peer_state) >= 0) {
+		l->ctx->post_event(l->ctx, &event);
 		return;
 	}
-	(void)snprintf(why, sizeof why, "what node %s has written there cannot be read",
+	(void)snprintf(errmsg, sizeof errmsg, "what node %s has written there cannot be read",
 		       name ? name : "?");
-	fail(l, -EBADMSG, why);
+	fail_io_cycle(l, -EBADMSG, errmsg);
 }
 
 /* One message at a time: the core's event points into it, and the next one overwrites it. */
-static bool on_message(void *userdata)
+static bool on_helper_message(void *userdata)
 {
-	struct disk_link *l = userdata;
-	struct disk_reply *reply = &l->message.reply;
+	struct qdisk_client *l = userdata;
+	struct qdisk_reply *reply = &l->message.reply;
 	ssize_t n = recv(l->process.fd, &l->message, sizeof l->message, MSG_DONTWAIT);
 
 	if (n <= 0)
 		return n < 0 && (errno == EAGAIN || errno == EINTR);
 	reply->text[sizeof reply->text - 1] = '\0';
-	if (n < (ssize_t)sizeof *reply || !l->round || reply->round != l->round)
+	if (n < (ssize_t)sizeof *reply || !l->cycle || reply->cycle != l->cycle)
 		return true; /* of a round that has failed already */
-	if (reply->kind == DISK_REPLY_ROWS && n == sizeof l->message)
-		take_state(l);
-	else if (reply->kind == DISK_REPLY_DONE)
-		done(l);
-	l->host->turn(l->host);
+	if (reply->kind == QDISK_REPLY_RECORDS && n == sizeof l->message)
+		post_peer_state(l);
+	else if (reply->kind == QDISK_REPLY_DONE)
+		complete_io_cycle(l);
+	l->ctx->run_iteration(l->ctx);
 	return true;
 }
 
 /* ---- rounds ---- */
 
 /* Returns how many bytes of `task` are used. */
-static size_t make_task(struct disk_link *l, const struct core_action *a)
+static size_t build_io_task(struct qdisk_client *l, const struct core_action *a)
 {
-	const struct disk_task task = {
-		.round = a->disk.round,
+	const struct qdisk_task task = {
+		.cycle = a->disk.round,
 		.state = a->disk.state,
 		.write = a->disk.write,
-		.rows = a->disk.rows,
-		.order_to = a->disk.order_to,
-		.order = a->disk.order,
-		.beat = a->disk.beat,
+		.read_records = a->disk.read_records,
+		.pill_target = a->disk.command_to,
+		.pill = a->disk.command,
+		.heartbeat = a->disk.beat,
 		.timeout_us = a->disk.timeout_us,
 	};
 
 	memcpy(l->task, &task, sizeof task);
 	if (!task.state)
 		return sizeof task;
-	state_encode(&l->persisted, 0, l->task + sizeof task);
+	state_encode_slot(&l->persisted, 0, l->task + sizeof task);
 	return sizeof l->task;
 }
 
-void disk_link_round(struct disk_link *l, const struct core_action *action)
+void qdisk_client_start_cycle(struct qdisk_client *l, const struct core_action *action)
 {
 	size_t n;
 
 	if (!l)
 		return;
-	disk_link_dispatch(l, clock_boot());
-	l->round = action->disk.round;
+	qdisk_client_start_if_due(l, clock_boottime());
+	l->cycle = action->disk.round;
 	if (l->process.fd < 0) {
-		fail(l, -ENOTCONN, l->problem[0] ? l->problem : "its process does not run");
+		fail_io_cycle(l, -ENOTCONN, l->problem[0] ? l->problem : "its process does not run");
 		return;
 	}
-	n = make_task(l, action);
+	n = build_io_task(l, action);
 	if (send(l->process.fd, l->task, n, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
-		fail(l, -errno, strerror(errno));
+		fail_io_cycle(l, -errno, strerror(errno));
 }
 
-void disk_link_persisted(struct disk_link *l, const struct durable_state *state)
+void qdisk_client_set_local_state(struct qdisk_client *l, const struct durable_state *state)
 {
 	if (l)
 		l->persisted = *state;
@@ -156,39 +156,39 @@ void disk_link_persisted(struct disk_link *l, const struct durable_state *state)
 
 /* ---- the process ---- */
 
-static int on_opened(void *)
+static int on_helper_starting(void *)
 {
 	return 0;
 }
 
-static void on_ended(void *userdata, uint64_t pause_us, const char *why)
+static void on_helper_exited(void *userdata, uint64_t pause_us, const char *errmsg)
 {
-	struct disk_link *l = userdata;
-	char text[DISK_TEXT_SIZE];
+	struct qdisk_client *l = userdata;
+	char text[QDISK_TEXT_SIZE];
 
 	if (pause_us < PAUSE_MAX_US) /* then the status says it, and the journal is not filled */
 		log_warning("the process that uses the quorum disk has ended (%s). Starting it "
 			    "again",
-			    why);
-	(void)snprintf(text, sizeof text, "its process ended: %s", why);
-	if (l->round)
-		fail(l, -EPIPE, text);
+			    errmsg);
+	(void)snprintf(text, sizeof text, "its process ended: %s", errmsg);
+	if (l->cycle)
+		fail_io_cycle(l, -EPIPE, text);
 	else
-		set_problem(l, text);
+		set_last_error(l, text);
 }
 
-ha_time disk_link_deadline(const struct disk_link *l)
+ha_time qdisk_client_deadline(const struct qdisk_client *l)
 {
-	return l ? companion_deadline(&l->process) : HA_TIME_NEVER;
+	return l ? supervise_next_start_time(&l->process) : HA_TIME_NEVER;
 }
 
-void disk_link_dispatch(struct disk_link *l, ha_time now)
+void qdisk_client_start_if_due(struct qdisk_client *l, ha_time now)
 {
 	if (l)
-		companion_dispatch(&l->process, now);
+		supervise_start_if_due(&l->process, now);
 }
 
-const char *disk_link_problem(const struct disk_link *l)
+const char *qdisk_client_last_error(const struct qdisk_client *l)
 {
 	return l ? l->problem : "";
 }
@@ -196,7 +196,7 @@ const char *disk_link_problem(const struct disk_link *l)
 /* ---- life cycle ---- */
 
 /* NULL: no memory. */
-static char *argument(const char *name, const char *value)
+static char *format_key_value(const char *name, const char *value)
 {
 	char *ret;
 
@@ -204,61 +204,61 @@ static char *argument(const char *name, const char *value)
 }
 
 /* None of it changes while the agent runs. */
-static int make_arguments(struct disk_link *l)
+static int build_helper_argv(struct qdisk_client *l)
 {
-	const struct config *config = l->host->config;
+	const struct config *config = l->ctx->config;
 	char lock[PATH_MAX], node[8], nodes[8];
 
-	(void)snprintf(node, sizeof node, "%u", l->host->self);
+	(void)snprintf(node, sizeof node, "%u", l->ctx->self);
 	(void)snprintf(nodes, sizeof nodes, "%u", config->n_nodes);
 	(void)snprintf(lock, sizeof lock, "%s/quorum-disk.lock", config->run_directory);
 	l->arguments[0] = l->program;
 	l->arguments[1] = strdup("quorum");
-	l->arguments[2] = argument("device", config->quorum_disk.device);
-	l->arguments[3] = argument("id", config->quorum_disk.id);
-	l->arguments[4] = argument("cluster", config->cluster_name);
-	l->arguments[5] = argument("node", node);
-	l->arguments[6] = argument("nodes", nodes);
-	l->arguments[7] = argument("lock", lock);
-	l->arguments[8] = argument("name", config->nodes[l->host->self].name);
-	for (size_t i = 1; i < ARGUMENTS; i++)
+	l->arguments[2] = format_key_value("device", config->quorum_disk.device);
+	l->arguments[3] = format_key_value("id", config->quorum_disk.id);
+	l->arguments[4] = format_key_value("cluster", config->cluster_name);
+	l->arguments[5] = format_key_value("node", node);
+	l->arguments[6] = format_key_value("nodes", nodes);
+	l->arguments[7] = format_key_value("lock", lock);
+	l->arguments[8] = format_key_value("name", config->nodes[l->ctx->self].name);
+	for (size_t i = 1; i < N_ARGUMENTS; i++)
 		if (!l->arguments[i])
 			return -ENOMEM;
 	return 0;
 }
 
-int disk_link_new(struct host *host, struct disk_link **ret)
+int qdisk_client_new(struct daemon_context *ctx, struct qdisk_client **ret)
 {
-	struct disk_link *l;
+	struct qdisk_client *l;
 
-	if (!config_has_quorum_disk(host->config))
+	if (!config_has_quorum_disk(ctx->config))
 		return 0;
 	l = calloc(1, sizeof *l);
 	if (!l)
 		return -ENOMEM;
-	l->host = host;
-	l->process = (struct companion){.host = host,
+	l->ctx = ctx;
+	l->process = (struct supervised_helper){.ctx = ctx,
 					.name = "disk",
 					.argv = l->arguments,
 					.pause_first_us = PAUSE_FIRST_US,
 					.pause_max_us = PAUSE_MAX_US,
 					.userdata = l,
-					.opened = on_opened,
-					.spoke = on_message,
-					.ended = on_ended,
+					.on_starting = on_helper_starting,
+					.on_message = on_helper_message,
+					.on_exited = on_helper_exited,
 					.fd = -1};
 	*ret = l;
-	if (program_find(DISK_PROGRAM, l->program) < 0)
+	if (program_find_executable(DISK_PROGRAM, l->program) < 0)
 		(void)snprintf(l->problem, sizeof l->problem, DISK_PROGRAM " is not installed");
-	return make_arguments(l);
+	return build_helper_argv(l);
 }
 
-struct disk_link *disk_link_free(struct disk_link *l)
+struct qdisk_client *qdisk_client_free(struct qdisk_client *l)
 {
 	if (!l)
 		return NULL;
-	companion_close(&l->process);
-	for (size_t i = 1; i < ARGUMENTS; i++)
+	supervise_close_socket(&l->process);
+	for (size_t i = 1; i < N_ARGUMENTS; i++)
 		free(l->arguments[i]);
 	free(l);
 	return NULL;

@@ -11,19 +11,19 @@
 #include "agent/host.h"
 
 /* Without a quorum disk there is none: NULL, with which all of the below do nothing. */
-struct disk_link;
-_must_check_ int disk_link_new(struct host *host, struct disk_link **ret);
-struct disk_link *disk_link_free(struct disk_link *link);
+struct qdisk_client;
+_must_check_ int qdisk_client_new(struct daemon_context *ctx, struct qdisk_client **ret);
+struct qdisk_client *qdisk_client_free(struct qdisk_client *link);
 
 /* What is on this node's own disk from now on. */
-void disk_link_persisted(struct disk_link *link, const struct durable_state *state);
+void qdisk_client_set_local_state(struct qdisk_client *link, const struct durable_state *state);
 /* CORE_ACTION_DISK. */
-void disk_link_round(struct disk_link *link, const struct core_action *action);
+void qdisk_client_start_cycle(struct qdisk_client *link, const struct core_action *action);
 
-ha_time disk_link_deadline(const struct disk_link *link);
-void disk_link_dispatch(struct disk_link *link, ha_time now);
+ha_time qdisk_client_deadline(const struct qdisk_client *link);
+void qdisk_client_start_if_due(struct qdisk_client *link, ha_time now);
 
 /* Why the last round failed; "": it did not. */
-const char *disk_link_problem(const struct disk_link *link);
+const char *qdisk_client_last_error(const struct qdisk_client *link);
 
 #endif

@@ -10,16 +10,16 @@
 
 #include "include/store.h"
 
-#define MET_NODES 8 /* of more than so many */
+#define EVENT_FILTER_NODES 8 /* of more than so many */
 
-struct met {
+struct event_filter {
 	uint64_t last[NODES_MAX]; /* number of the last such event about this node */
 	node_mask changed;	  /* more than that has happened to them since this start */
 };
 
 /* An event of this node, and the number that it gets. */
-void met_note(struct met *met, const struct event *event, uint64_t number);
+void event_filter_record(struct event_filter *filter, const struct event *event, uint64_t number);
 /* Whether this event of ours is not copied to others. `incarnation`: of this node. */
-bool met_keeps(const struct met *met, const struct event_record *record, uint64_t incarnation);
+bool event_filter_is_local_only(const struct event_filter *filter, const struct event_record *record, uint64_t incarnation);
 
 #endif

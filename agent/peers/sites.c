@@ -19,120 +19,120 @@
 #define PAUSE_FIRST_US (USEC_PER_SEC)
 #define PAUSE_MAX_US   (60 * USEC_PER_SEC)
 
-struct site_process {
-	struct host *host;
+struct site_client {
+	struct daemon_context *ctx;
 	char program[PATH_MAX]; /* "": it is not installed */
 	char *argv[2];
 	struct hb_keys keys;
-	struct site_key used;		    /* uuid "": none */
+	struct site_key pairing_key;		    /* uuid "": none */
 	uint32_t volumes[SITE_VOLUMES_MAX]; /* ids of those that are copied from here or to here,
 						* each at its place; 0: free */
-	struct site_carried carried[SITE_VOLUMES_MAX];
-	struct companion process;
+	struct site_transfer_stats reports[SITE_VOLUMES_MAX];
+	struct supervised_helper process;
 };
 
 /* ---- secrets ---- */
 
-int sites_seal(const struct site_process *p, const uint8_t secret[SITE_SECRET_BYTES],
-	       char ret[SITE_SEALED_SIZE])
+int site_client_encrypt_secret(const struct site_client *p, const uint8_t secret[SITE_SECRET_BYTES],
+	       char ret[SITE_ENCRYPTED_SIZE])
 {
 	uint8_t random[16];
 
 	if (getrandom(random, sizeof random, 0) != sizeof random)
 		return -EIO;
-	site_seal(&p->keys, random, secret, ret);
+	site_encrypt_secret(&p->keys, random, secret, ret);
 	return 0;
 }
 
-int sites_unseal(const struct site_process *p, const char *sealed, uint8_t ret[SITE_SECRET_BYTES])
+int site_client_decrypt_secret(const struct site_client *p, const char *encrypted, uint8_t ret[SITE_SECRET_BYTES])
 {
-	return sealed ? site_unseal(&p->keys, sealed, ret) : -EINVAL;
+	return encrypted ? site_decrypt_secret(&p->keys, encrypted, ret) : -EINVAL;
 }
 
-void sites_volume_secret(const struct site_process *p, const struct site_config *site,
+void site_client_derive_drbd_secret(const struct site_client *p, const struct site_config *site,
 			 const char *uuid, char ret[SITE_VOLUME_SECRET])
 {
-	const char *const words[] = {"volume", uuid, NULL};
-	uint8_t secret[SITE_SECRET_BYTES], own[SITE_SECRET_BYTES];
+	const char *const labels[] = {"volume", uuid, NULL};
+	uint8_t secret[SITE_SECRET_BYTES], derived[SITE_SECRET_BYTES];
 
 	*ret = '\0';
-	if (sites_unseal(p, site->secret, secret) < 0)
+	if (site_client_decrypt_secret(p, site->secret, secret) < 0)
 		return;
-	digest_expand(secret, words, own);
-	hex_write(own, SITE_VOLUME_SECRET / 2, ret);
+	digest_derive_key(secret, labels, derived);
+	hex_encode(derived, SITE_VOLUME_SECRET / 2, ret);
 	explicit_bzero(secret, sizeof secret);
-	explicit_bzero(own, sizeof own);
+	explicit_bzero(derived, sizeof derived);
 }
 
-void sites_record_secret(const struct site_process *p, const struct site_config *site,
+void site_client_derive_etcd_secret(const struct site_client *p, const struct site_config *site,
 			 uint8_t ret[SITE_SECRET_BYTES])
 {
-	static const char *const words[] = {"record", NULL};
+	static const char *const labels[] = {"record", NULL};
 	uint8_t secret[SITE_SECRET_BYTES];
 
 	memset(ret, 0, SITE_SECRET_BYTES);
-	if (sites_unseal(p, site->secret, secret) >= 0)
-		digest_expand(secret, words, ret);
+	if (site_client_decrypt_secret(p, site->secret, secret) >= 0)
+		digest_derive_key(secret, labels, ret);
 	explicit_bzero(secret, sizeof secret);
 }
 
 /* ---- settings ---- */
 
 /* The addresses of the site, as far as they can be parsed. */
-static void fill_addresses(const struct site_config *site, struct site_link *link)
+static void fill_site_addresses(const struct site_config *site, struct site_link *link)
 {
-	char text[SITE_PLACE_SIZE];
+	char text[SITE_ENDPOINT_SIZE];
 
 	for (char *const *a = site->addresses; a && *a && link->n_addresses < SITE_ADDRESSES_MAX;
 	     a++) {
-		site_place_print(*a, site->port, text);
-		if (site_place_parse(text, &link->address[link->n_addresses]) >= 0)
+		site_format_endpoint(*a, site->port, text);
+		if (site_parse_endpoint(text, &link->address[link->n_addresses]) >= 0)
 			link->n_addresses++;
 	}
 }
 
-static bool fill_link(const struct site_process *p, const struct site_config *site,
+static bool fill_site_settings(const struct site_client *p, const struct site_config *site,
 		      struct site_link *link)
 {
-	const struct config *config = p->host->config;
+	const struct config *config = p->ctx->config;
 	struct site_key key;
 
 	*link = (struct site_link){.id = site->id,
 				   .state = site->cluster_uuid ? SITE_PAIRED : SITE_OFFERED,
 				   .made_here = site->key_here};
 	(void)snprintf(link->uuid, sizeof link->uuid, "%s", site->uuid);
-	if (sites_unseal(p, site->secret, link->secret) < 0) {
+	if (site_client_decrypt_secret(p, site->secret, link->secret) < 0) {
 		log_warning("the secret of site %s cannot be read with the present cluster key. "
 			    "Remove the site at both clusters, and pair them again",
 			    site->name);
 		return false;
 	}
 	if (link->state == SITE_PAIRED) {
-		fill_addresses(site, link);
+		fill_site_addresses(site, link);
 		return true;
 	}
-	site_make_key(config, site, link->secret, &key);
-	site_first_secret(&key, link->first);
+	site_build_pairing_key(config, site, link->secret, &key);
+	site_derive_bootstrap_secret(&key, link->bootstrap_secret);
 	explicit_bzero(&key, sizeof key);
 	return true;
 }
 
-static void fill_used(const struct site_key *key, struct site_link *link)
+static void fill_pairing_settings(const struct site_key *key, struct site_link *link)
 {
 	*link = (struct site_link){.state = SITE_USING};
 	memcpy(link->uuid, key->uuid, sizeof link->uuid);
-	site_first_secret(key, link->first);
-	if (site_place_parse(key->address, &link->address[0]) >= 0)
+	site_derive_bootstrap_secret(key, link->bootstrap_secret);
+	if (site_parse_endpoint(key->address, &link->address[0]) >= 0)
 		link->n_addresses = 1;
 }
 
-static void fill_volume(const struct config *config, uint32_t id, const struct site_settings *s,
+static void fill_volume_settings(const struct config *config, uint32_t id, const struct site_settings *s,
 			struct site_volume *ret)
 {
-	int volume = id ? config_volume_by_id(config, id) : -1;
+	int volume = id ? config_find_volume_by_id(config, id) : -1;
 	const struct pair_config *pair =
-		volume < 0 ? NULL : config_volume_pair(config, (uint8_t)volume);
-	int site = pair ? config_find(config, CONFIG_SITE, pair->site) : -1;
+		volume < 0 ? NULL : config_get_volume_pair(config, (uint8_t)volume);
+	int site = pair ? config_find_object(config, CONFIG_SITE, pair->site) : -1;
 
 	for (uint8_t i = 0; site >= 0 && i < s->n; i++) {
 		if (s->site[i].id != config->sites[site].id)
@@ -141,7 +141,7 @@ static void fill_volume(const struct config *config, uint32_t id, const struct s
 					    .site = i,
 					    .loopback = VOLUME_LOOPBACK + id % VOLUME_PORTS,
 					    .port = VOLUME_SITE_PORT,
-					    .carrier = VOLUME_CARRIER_PORT};
+					    .proxy_port = VOLUME_PROXY_PORT};
 		(void)snprintf(ret->uuid, sizeof ret->uuid, "%s", pair->uuid);
 	}
 }
@@ -157,9 +157,9 @@ static struct sockaddr_storage listen_address(const struct config *config)
 	return ret;
 }
 
-static int send_settings(const struct site_process *p)
+static int send_proxy_settings(const struct site_client *p)
 {
-	const struct config *config = p->host->config;
+	const struct config *config = p->ctx->config;
 	struct site_settings s = {.size = sizeof s,
 				  .buffer_mib = config->site.buffer_mib,
 				  .address = listen_address(config)};
@@ -168,108 +168,108 @@ static int send_settings(const struct site_process *p)
 	(void)snprintf(s.cluster, sizeof s.cluster, "%s", config->cluster_name);
 	(void)snprintf(s.agent_socket, sizeof s.agent_socket, "%s", config->socket_path);
 	for (uint8_t i = 0; i < config->n_sites; i++)
-		s.n = (uint8_t)(s.n + fill_link(p, &config->sites[i], &s.site[s.n]));
-	if (p->used.uuid[0])
-		fill_used(&p->used, &s.site[s.n++]);
+		s.n = (uint8_t)(s.n + fill_site_settings(p, &config->sites[i], &s.site[s.n]));
+	if (p->pairing_key.uuid[0])
+		fill_pairing_settings(&p->pairing_key, &s.site[s.n++]);
 	for (size_t i = 0; i < SITE_VOLUMES_MAX; i++)
-		fill_volume(config, p->volumes[i], &s, &s.volume[i]);
+		fill_volume_settings(config, p->volumes[i], &s, &s.volume[i]);
 	n = send(p->process.fd, &s, sizeof s, MSG_DONTWAIT | MSG_NOSIGNAL);
 	explicit_bzero(&s, sizeof s);
 	return n < 0 ? -errno : 0;
 }
 
-static int on_opened(void *userdata)
+static int on_proxy_starting(void *userdata)
 {
-	return send_settings(userdata);
+	return send_proxy_settings(userdata);
 }
 
-static void on_ended(void *userdata, uint64_t pause_us, const char *why)
+static void on_proxy_exited(void *userdata, uint64_t pause_us, const char *errmsg)
 {
-	const struct site_process *p = userdata;
+	const struct site_client *p = userdata;
 
-	host_say(p->host, EVENT_SITES_ENDED, pause_us, 0, why);
+	context_log_event(p->ctx, EVENT_SITES_ENDED, pause_us, 0, errmsg);
 }
 
-static bool on_message(void *userdata)
+static bool on_proxy_report(void *userdata)
 {
-	struct site_process *p = userdata;
-	struct site_carried carried;
+	struct site_client *p = userdata;
+	struct site_transfer_stats carried;
 	ssize_t n = recv(p->process.fd, &carried, sizeof carried, MSG_DONTWAIT);
 
 	if (n <= 0)
 		return n < 0 && (errno == EAGAIN || errno == EINTR);
 	for (size_t i = 0; n == sizeof carried && i < SITE_VOLUMES_MAX; i++)
 		if (carried.id && p->volumes[i] == carried.id)
-			p->carried[i] = carried;
+			p->reports[i] = carried;
 	return true;
 }
 
 /* ---- life cycle ---- */
 
-int sites_new(struct host *host, const struct hb_keys *keys, struct site_process **ret)
+int site_client_new(struct daemon_context *ctx, const struct hb_keys *keys, struct site_client **ret)
 {
-	struct site_process *p = calloc(1, sizeof *p);
+	struct site_client *p = calloc(1, sizeof *p);
 
 	if (!p)
 		return -ENOMEM;
-	p->host = host;
+	p->ctx = ctx;
 	p->keys = *keys;
 	p->argv[0] = p->program;
-	p->process = (struct companion){.host = host,
+	p->process = (struct supervised_helper){.ctx = ctx,
 					.name = "site",
 					.argv = p->argv,
 					.pause_first_us = PAUSE_FIRST_US,
 					.pause_max_us = PAUSE_MAX_US,
 					.userdata = p,
-					.opened = on_opened,
-					.spoke = on_message,
-					.ended = on_ended,
+					.on_starting = on_proxy_starting,
+					.on_message = on_proxy_report,
+					.on_exited = on_proxy_exited,
 					.fd = -1};
 	*ret = p;
-	if (program_find(SITE_PROGRAM, p->program) < 0 && host->config->site.address)
-		host->warn(host, SITE_PROGRAM " is not installed: no connection to other sites");
+	if (program_find_executable(SITE_PROGRAM, p->program) < 0 && ctx->config->site.address)
+		ctx->warn(ctx, SITE_PROGRAM " is not installed: no connection to other sites");
 	return 0;
 }
 
-struct site_process *sites_free(struct site_process *p)
+struct site_client *site_client_free(struct site_client *p)
 {
 	if (!p)
 		return NULL;
-	companion_close(&p->process); /* it ends by that */
+	supervise_close_socket(&p->process); /* it ends by that */
 	explicit_bzero(p, sizeof *p);
 	free(p);
 	return NULL;
 }
 
 /* The process takes the settings over; where it does not read, the end of its input ends it. */
-static void tell(struct site_process *p)
+static void resend_proxy_settings(struct site_client *p)
 {
-	if (p->process.fd >= 0 && (!p->host->config->site.address || send_settings(p) < 0))
-		companion_close(&p->process);
+	if (p->process.fd >= 0 && (!p->ctx->config->site.address || send_proxy_settings(p) < 0))
+		supervise_close_socket(&p->process);
 }
 
-void sites_keys(struct site_process *p, const struct hb_keys *keys)
+void site_client_set_keys(struct site_client *p, const struct hb_keys *keys)
 {
 	p->keys = *keys;
-	tell(p);
+	resend_proxy_settings(p);
 }
 
-void sites_reload(struct site_process *p)
+void site_client_reload(struct site_client *p)
 {
-	tell(p);
+	resend_proxy_settings(p);
 }
 
-void sites_use(struct site_process *p, const struct site_key *key)
+void site_client_set_pairing_key(struct site_client *p, const struct site_key *key)
 {
-	explicit_bzero(&p->used, sizeof p->used);
+	explicit_bzero(&p->pairing_key, sizeof p->pairing_key);
 	if (key)
-		p->used = *key;
-	tell(p);
+		p->pairing_key = *key;
+	resend_proxy_settings(p);
 }
 
 /* ---- volumes ---- */
 
-static bool has(const uint32_t *ids, size_t n, uint32_t id)
+static bool id_list_contains(const uint32_t *ids, size_t n, uint32_t id)
 {
 	for (size_t i = 0; i < n; i++)
 		if (ids[i] == id)
@@ -277,45 +277,45 @@ static bool has(const uint32_t *ids, size_t n, uint32_t id)
 	return false;
 }
 
-void sites_carry(struct site_process *p, const uint32_t *ids, size_t n)
+void site_client_set_volumes(struct site_client *p, const uint32_t *ids, size_t n)
 {
 	bool changed = false;
 
 	for (size_t i = 0; i < SITE_VOLUMES_MAX; i++)
-		if (p->volumes[i] && !has(ids, n, p->volumes[i])) {
+		if (p->volumes[i] && !id_list_contains(ids, n, p->volumes[i])) {
 			p->volumes[i] = 0;
 			changed = true;
 		}
 	for (size_t k = 0, i = 0; k < n; k++) {
-		if (has(p->volumes, SITE_VOLUMES_MAX, ids[k]))
+		if (id_list_contains(p->volumes, SITE_VOLUMES_MAX, ids[k]))
 			continue;
 		while (i < SITE_VOLUMES_MAX && p->volumes[i])
 			i++;
 		if (i == SITE_VOLUMES_MAX)
 			break;
 		p->volumes[i] = ids[k];
-		p->carried[i] = (struct site_carried){0};
+		p->reports[i] = (struct site_transfer_stats){0};
 		changed = true;
 	}
 	if (changed)
-		tell(p);
+		resend_proxy_settings(p);
 }
 
-const struct site_carried *sites_carried(const struct site_process *p, uint32_t id)
+const struct site_transfer_stats *site_client_get_volume_report(const struct site_client *p, uint32_t id)
 {
 	for (size_t i = 0; i < SITE_VOLUMES_MAX; i++)
-		if (id && p->carried[i].id == id && p->volumes[i] == id)
-			return &p->carried[i];
+		if (id && p->reports[i].id == id && p->volumes[i] == id)
+			return &p->reports[i];
 	return NULL;
 }
 
-ha_time sites_deadline(const struct site_process *p)
+ha_time site_client_deadline(const struct site_client *p)
 {
-	return p->host->config->site.address ? companion_deadline(&p->process) : HA_TIME_NEVER;
+	return p->ctx->config->site.address ? supervise_next_start_time(&p->process) : HA_TIME_NEVER;
 }
 
-void sites_dispatch(struct site_process *p, ha_time now)
+void site_client_start_if_due(struct site_client *p, ha_time now)
 {
-	if (p->host->config->site.address)
-		companion_dispatch(&p->process, now);
+	if (p->ctx->config->site.address)
+		supervise_start_if_due(&p->process, now);
 }

@@ -24,11 +24,11 @@
 
 #define PAUSE_FIRST_US (100 * USEC_PER_MSEC)
 #define PAUSE_MAX_US   (10 * USEC_PER_SEC)
-#define GOODBYE_MS     2500
-#define SAY_AGAIN_US   (60 * USEC_PER_SEC) /* another problem of the same copy */
-#define ORDERS_MAX     32
-#define LINKS_US       (100 * USEC_PER_MSEC)
-#define LET_GO_US      (5 * USEC_PER_SEC) /* for a clearance that may still come */
+#define DISCONNECT_TIMEOUT_MS     2500
+#define PROBLEM_LOG_INTERVAL_US   (60 * USEC_PER_SEC) /* another problem of the same copy */
+#define PENDING_COMMANDS_MAX     32
+#define LINK_CHECK_INTERVAL_US       (100 * USEC_PER_MSEC)
+#define RELEASE_GRACE_US      (5 * USEC_PER_SEC) /* for a clearance that may still come */
 
 struct snapshots {
 	uint8_t n;
@@ -36,45 +36,45 @@ struct snapshots {
 };
 
 /* What is known of the copy of one volume here. */
-struct copy {
+struct volume_replica {
 	struct volume_report report; /* id 0: nothing */
 	struct snapshots snapshots;
-	char said[VOLUME_PROBLEM_SIZE]; /* the problem that the last event has told; "": none */
-	ha_time said_at;
+	char logged_problem[VOLUME_PROBLEM_SIZE]; /* the problem that the last event has told; "": none */
+	ha_time logged_at;
 	ha_time frozen_at; /* writes wait since then; HA_TIME_ZERO: they do not */
 };
 
 /* This site's end of a volume that may be paired with one at another site. */
-struct end {
+struct pair_endpoint {
 	uint32_t id;			  /* of the volume; 0: free */
 	bool wanted;			  /* this site is to have it in use */
-	bool said;			  /* so the core was told that it has */
-	bool told;			  /* `pair` */
+	bool reported_serving;			  /* so the core was told that it has */
+	bool sent;			  /* `pair` */
 	struct volume_pair pair;	  /* as it is to be */
 	struct volume_pair_report report; /* id 0: nothing was said */
 };
 
-struct open_order {
+struct pending_volume_command {
 	uint32_t number; /* 0: free */
-	struct volume_order what;
+	struct volume_command command;
 	volumes_done_fn *done;
 	void *userdata;
 };
 
 struct volumes {
-	struct host *host;
-	struct channel_secret secret; /* of the links between copies */
+	struct daemon_context *ctx;
+	struct proxy_secret secret; /* of the links between copies */
 	char program[PATH_MAX];	      /* "": there has been nothing to do, or it is not installed */
-	char folder[PATH_MAX + 16];
+	char directory_arg[PATH_MAX + 16];
 	char *argv[4];
-	struct companion process;
+	struct supervised_helper process;
 	char problem[VOLUME_PROBLEM_SIZE];
-	struct copy copies[VOLUMES_MAX];
-	struct copy_links links;
-	ha_time look_until; /* at the links, also if nothing else wakes the agent */
-	struct end ends[VOLUMES_MAX];
-	uint32_t last_order;
-	struct open_order orders[ORDERS_MAX];
+	struct volume_replica replicas[VOLUMES_MAX];
+	struct replica_links links;
+	ha_time check_links_until; /* at the links, also if nothing else wakes the agent */
+	struct pair_endpoint endpoints[VOLUMES_MAX];
+	uint32_t last_command;
+	struct pending_volume_command commands[PENDING_COMMANDS_MAX];
 };
 
 /* Any message of the program. */
@@ -89,153 +89,153 @@ union message {
 /* ---- the copies on this node ---- */
 
 /* The place of this node's copy among the volume's copies; -1: there is none. */
-static int own_place(const struct host *host, const struct volume_config *volume)
+static int local_replica_position(const struct daemon_context *ctx, const struct volume_config *volume)
 {
 	for (uint8_t i = 0; i < volume->n_nodes; i++)
-		if (volume->nodes[i] == host->self)
+		if (volume->nodes[i] == ctx->self)
 			return i;
 	return -1;
 }
 
 /* This node has a copy, or is to have one, or had one that is not removed yet. */
-static bool is_here(const struct host *host, const struct volume_config *volume)
+static bool has_local_replica(const struct daemon_context *ctx, const struct volume_config *volume)
 {
-	return config_copy_of(host->config, volume, host->self) != CONFIG_COPY_NONE;
+	return config_get_replica_role(ctx->config, volume, ctx->self) != CONFIG_REPLICA_NONE;
 }
 
-static uint8_t count_copies(const struct host *host)
+static uint8_t count_local_replicas(const struct daemon_context *ctx)
 {
 	uint8_t n = 0;
 
-	for (uint8_t i = 0; i < host->config->n_volumes; i++)
-		n = (uint8_t)(n + is_here(host, &host->config->volumes[i]));
+	for (uint8_t i = 0; i < ctx->config->n_volumes; i++)
+		n = (uint8_t)(n + has_local_replica(ctx, &ctx->config->volumes[i]));
 	return n;
 }
 
-static int find_volume(const struct volumes *v, uint32_t id)
+static int find_local_volume_index(const struct volumes *v, uint32_t id)
 {
-	int i = config_volume_by_id(v->host->config, id);
+	int i = config_find_volume_by_id(v->ctx->config, id);
 
-	return i >= 0 && is_here(v->host, &v->host->config->volumes[i]) ? i : -1;
+	return i >= 0 && has_local_replica(v->ctx, &v->ctx->config->volumes[i]) ? i : -1;
 }
 
 /* The place of what is known of a copy, or a free one. */
-static struct copy *find_copy(struct volumes *v, uint32_t id)
+static struct volume_replica *find_replica_or_free_slot(struct volumes *v, uint32_t id)
 {
-	struct copy *free = NULL;
+	struct volume_replica *slot = NULL;
 
 	for (size_t i = 0; i < VOLUMES_MAX; i++) {
-		if (v->copies[i].report.id == id)
-			return &v->copies[i];
-		if (!free && !v->copies[i].report.id)
-			free = &v->copies[i];
+		if (v->replicas[i].report.id == id)
+			return &v->replicas[i];
+		if (!slot && !v->replicas[i].report.id)
+			slot = &v->replicas[i];
 	}
-	return free;
+	return slot;
 }
 
 /* ---- their ends towards other sites ---- */
 
 /* The end of volume `id`; NULL: there is none. `add`: then a blank one is made. */
-static struct end *find_end(struct volumes *v, uint32_t id, bool add)
+static struct pair_endpoint *find_pair_endpoint(struct volumes *v, uint32_t id, bool add)
 {
-	struct end *free = NULL;
+	struct pair_endpoint *slot = NULL;
 
 	for (size_t i = 0; i < VOLUMES_MAX; i++) {
-		if (v->ends[i].id == id)
-			return &v->ends[i];
-		if (!free && !v->ends[i].id)
-			free = &v->ends[i];
+		if (v->endpoints[i].id == id)
+			return &v->endpoints[i];
+		if (!slot && !v->endpoints[i].id)
+			slot = &v->endpoints[i];
 	}
-	if (!add || !free)
+	if (!add || !slot)
 		return NULL;
-	*free = (struct end){.id = id};
-	return free;
+	*slot = (struct pair_endpoint){.id = id};
+	return slot;
 }
 
 /* The program was told just this last. */
-static bool is_told(const struct end *end, const struct volume_pair *pair)
+static bool is_pair_already_sent(const struct pair_endpoint *endpoint, const struct volume_pair *pair)
 {
 	/* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): it is cleared as a whole */
-	return end->told && memcmp(&end->pair, pair, sizeof *pair) == 0;
+	return endpoint->sent && memcmp(&endpoint->pair, pair, sizeof *pair) == 0;
 }
 
 /* Forgets the ends of volumes that have no copy here any more. The program does so too, and has to
  * be told anew if one comes back. */
-static void forget_ends(struct volumes *v)
+static void drop_obsolete_endpoints(struct volumes *v)
 {
-	const struct config *config = v->host->config;
+	const struct config *config = v->ctx->config;
 
 	for (size_t i = 0; i < VOLUMES_MAX; i++) {
-		int k = v->ends[i].id ? config_volume_by_id(config, v->ends[i].id) : -1;
+		int k = v->endpoints[i].id ? config_find_volume_by_id(config, v->endpoints[i].id) : -1;
 
 		if (k < 0 ||
-		    config_copy_of(config, &config->volumes[k], v->host->self) != CONFIG_COPY_USED)
-			v->ends[i] = (struct end){0};
+		    config_get_replica_role(config, &config->volumes[k], v->ctx->self) != CONFIG_REPLICA_ACTIVE)
+			v->endpoints[i] = (struct pair_endpoint){0};
 	}
 }
 
 /* The program begins anew: it is told again, and what the last one said is over. */
-static void restart_ends(struct volumes *v)
+static void reset_endpoints(struct volumes *v)
 {
 	for (size_t i = 0; i < VOLUMES_MAX; i++) {
-		v->ends[i].told = false;
-		v->ends[i].report = (struct volume_pair_report){0};
+		v->endpoints[i].sent = false;
+		v->endpoints[i].report = (struct volume_pair_report){0};
 	}
 }
 
 /* Programs of this site may use the volume, as far as the core is concerned (rule Y5). */
-static bool site_serves(struct volumes *v, uint8_t volume)
+static bool site_may_use_volume(struct volumes *v, uint8_t volume)
 {
-	const struct volume_config *config = &v->host->config->volumes[volume];
-	const struct end *end = find_end(v, config->id, false);
+	const struct volume_config *config = &v->ctx->config->volumes[volume];
+	const struct pair_endpoint *endpoint = find_pair_endpoint(v, config->id, false);
 	struct core_volume_info info;
 
-	if (!end)
+	if (!endpoint)
 		return !config->target && !config->back &&
-		       !config_volume_pair(v->host->config, volume);
-	if (!end->wanted || !end->pair.uuid[0])
-		return end->wanted;
-	if (end->report.id)
-		return end->report.up && end->report.serves;
+		       !config_get_volume_pair(v->ctx->config, volume);
+	if (!endpoint->wanted || !endpoint->pair.uuid[0])
+		return endpoint->wanted;
+	if (endpoint->report.id)
+		return endpoint->report.up && endpoint->report.serves;
 	/* what runs goes on while the program that knows begins anew */
-	core_volume_info(v->host->core, volume, &info);
-	return !info.away;
+	core_get_volume_info(v->ctx->core, volume, &info);
+	return !info.at_other_site;
 }
 
 /* ---- settings for the program ---- */
 
 /* own_place(), but a copy that comes has the place of the one that it replaces, and one that
  * has gone the place of the one that replaced it. */
-static int find_place(const struct host *host, const struct volume_config *volume)
+static int effective_replica_position(const struct daemon_context *ctx, const struct volume_config *volume)
 {
-	int own = own_place(host, volume);
+	int position = local_replica_position(ctx, volume);
 
-	for (int i = 0; own < 0 && i < volume->n_nodes; i++)
-		if (config_copy_of(host->config, volume, host->self) == CONFIG_COPY_COMES
-			    ? strcmp(host->config->nodes[volume->nodes[i]].name, volume->from) == 0
-			    : volume->to && strcmp(host->config->nodes[volume->nodes[i]].name,
+	for (int i = 0; position < 0 && i < volume->n_nodes; i++)
+		if (config_get_replica_role(ctx->config, volume, ctx->self) == CONFIG_REPLICA_INCOMING
+			    ? strcmp(ctx->config->nodes[volume->nodes[i]].name, volume->from) == 0
+			    : volume->to && strcmp(ctx->config->nodes[volume->nodes[i]].name,
 						   volume->to) == 0)
 			return i;
-	return own < 0 ? 0 : own;
+	return position < 0 ? 0 : position;
 }
 
-static uint8_t wanted_here(const struct host *host, const struct volume_config *volume)
+static uint8_t desired_replica_state(const struct daemon_context *ctx, const struct volume_config *volume)
 {
-	bool goes = config_copy_of(host->config, volume, host->self) == CONFIG_COPY_GOES;
+	bool goes = config_get_replica_role(ctx->config, volume, ctx->self) == CONFIG_REPLICA_OUTGOING;
 
 	if (volume->purged_s || (goes && !volume->to))
 		return VOLUME_PURGED;
 	return volume->deleted_s || goes ? VOLUME_KEPT : VOLUME_IN_USE;
 }
 
-static void put_copy(const struct node_config *node, uint8_t link, struct volume_settings *s, int i)
+static void fill_replica_address(const struct node_config *node, uint8_t link, struct volume_settings *s, int i)
 {
-	memcpy(s->copy[i].name, node->name, NAME_SIZE);
-	s->copy[i].address = node->link[link];
+	memcpy(s->replica[i].name, node->name, NAME_SIZE);
+	s->replica[i].address = node->link[link];
 }
 
 /* Letters and digits that only the nodes of this cluster know. */
-static void put_secret(const struct channel_secret *secret, uint32_t id, struct volume_settings *s)
+static void fill_link_secret(const struct proxy_secret *secret, uint32_t id, struct volume_settings *s)
 {
 	uint8_t digest[DIGEST_BYTES];
 
@@ -245,34 +245,34 @@ static void put_secret(const struct channel_secret *secret, uint32_t id, struct 
 }
 
 /* All but `index` and `n`. */
-static void make_settings(struct volumes *v, uint8_t index, struct volume_settings *ret)
+static void build_replica_settings(struct volumes *v, uint8_t index, struct volume_settings *ret)
 {
-	const struct host *host = v->host;
-	const struct config *config = host->config;
+	const struct daemon_context *ctx = v->ctx;
+	const struct config *config = ctx->config;
 	const struct volume_config *volume = &config->volumes[index];
-	uint8_t link = copy_links_get(&v->links, host, volume->id);
-	int place = find_place(host, volume);
-	const char *self = config->nodes[host->self].name;
+	uint8_t link = replica_links_get(&v->links, ctx, volume->id);
+	int position = effective_replica_position(ctx, volume);
+	const char *self = config->nodes[ctx->self].name;
 
 	*ret = (struct volume_settings){
 		.kind = VOLUME_MESSAGE_SETTINGS,
-		.wanted = wanted_here(host, volume),
+		.target_state = desired_replica_state(ctx, volume),
 		.id = volume->id,
 		.bytes = volume->bytes,
 		.moved = volume->to && strcmp(volume->to, self) == 0 ? volume->moved_s : 0,
-		.first = place == 0,
+		.first = position == 0,
 		.link = (uint8_t)(link + 1),
 	};
 	memcpy(ret->name, volume->name, NAME_SIZE);
 	(void)snprintf(ret->group, sizeof ret->group, "%s", config->storage.volume_group);
 	if (volume->thin)
 		(void)snprintf(ret->pool, sizeof ret->pool, "%s", config->storage.thin_pool);
-	put_copy(&config->nodes[host->self], link, ret, 0);
-	put_copy(&config->nodes[volume->nodes[!place]], link, ret, 1);
-	put_secret(&v->secret, volume->id, ret);
+	fill_replica_address(&config->nodes[ctx->self], link, ret, 0);
+	fill_replica_address(&config->nodes[volume->nodes[!position]], link, ret, 1);
+	fill_link_secret(&v->secret, volume->id, ret);
 }
 
-static int tell(const struct volumes *v, const void *message, size_t n)
+static int send_to_helper(const struct volumes *v, const void *message, size_t n)
 {
 	ssize_t r = send(v->process.fd, message, n, MSG_DONTWAIT | MSG_NOSIGNAL);
 
@@ -281,31 +281,31 @@ static int tell(const struct volumes *v, const void *message, size_t n)
 	return r == (ssize_t)n ? 0 : -EMSGSIZE;
 }
 
-static int tell_none(const struct volumes *v)
+static int send_empty_settings(const struct volumes *v)
 {
 	const struct volume_settings none = {.kind = VOLUME_MESSAGE_SETTINGS};
 
-	return tell(v, &none, sizeof none);
+	return send_to_helper(v, &none, sizeof none);
 }
 
-static int tell_settings(struct volumes *v)
+static int send_all_replica_settings(struct volumes *v)
 {
-	const struct config *config = v->host->config;
-	uint8_t n = count_copies(v->host), index = 0;
-	int r = n ? 0 : tell_none(v);
+	const struct config *config = v->ctx->config;
+	uint8_t n = count_local_replicas(v->ctx), index = 0;
+	int r = n ? 0 : send_empty_settings(v);
 
 	for (uint8_t i = 0; r >= 0 && i < config->n_volumes; i++) {
 		struct volume_settings s;
 
-		if (!is_here(v->host, &config->volumes[i]))
+		if (!has_local_replica(v->ctx, &config->volumes[i]))
 			continue;
-		if (own_place(v->host, &config->volumes[i]) >= 0)
-			(void)copy_links_choose(&v->links, v->host, i,
-						volumes_report(v, config->volumes[i].id));
-		make_settings(v, i, &s);
+		if (local_replica_position(v->ctx, &config->volumes[i]) >= 0)
+			(void)replica_links_select(&v->links, v->ctx, i,
+						volumes_get_report(v, config->volumes[i].id));
+		build_replica_settings(v, i, &s);
 		s.index = index++;
 		s.n = n;
-		r = tell(v, &s, sizeof s);
+		r = send_to_helper(v, &s, sizeof s);
 		explicit_bzero(s.secret, sizeof s.secret);
 	}
 	return r;
@@ -314,182 +314,182 @@ static int tell_settings(struct volumes *v)
 /* ---- what the program says ---- */
 
 /* Tells the core of a report, but not of a copy that comes or goes: it knows none (rule U17). */
-static void tell_core(struct volumes *v, uint8_t index, const struct volume_report *r)
+static void post_replica_state(struct volumes *v, uint8_t index, const struct volume_report *r)
 {
-	const struct volume_config *volume = &v->host->config->volumes[index];
-	bool serves = site_serves(v, index);
-	struct end *end = find_end(v, volume->id, false);
-	node_mask self = node_bit(v->host->self);
-	node_mask other = node_bit(volume->nodes[!own_place(v->host, volume)]);
+	const struct volume_config *volume = &v->ctx->config->volumes[index];
+	bool serves = site_may_use_volume(v, index);
+	struct pair_endpoint *endpoint = find_pair_endpoint(v, volume->id, false);
+	node_mask self = node_bit(v->ctx->self);
+	node_mask other = node_bit(volume->nodes[!local_replica_position(v->ctx, volume)]);
 	const struct core_event event = {
 		.type = CORE_EVENT_VOLUME,
 		.volume = {.volume = index,
-			   .copy = r->copy,
+			   .state = r->replica_state,
 			   .percent = r->percent,
 			   .frozen = r->frozen,
 			   .ahead = r->ahead,
-			   .serves = serves,
-			   .change = r->change,
-			   .clearance = r->clearance,
+			   .site_may_use = serves,
+			   .seq = r->change,
+			   .applied_directive = r->directive,
 			   .connected = r->connected ? other : 0,
 			   .in_sync = r->in_sync ? other : 0,
-			   .promoted = (r->promoted ? self : 0) | (r->there ? other : 0),
+			   .promoted = (r->promoted ? self : 0) | (r->peer_promoted ? other : 0),
 			   .wall_s = clock_wall_us() / USEC_PER_SEC}};
 
-	if (own_place(v->host, volume) < 0)
+	if (local_replica_position(v->ctx, volume) < 0)
 		return;
-	v->host->post(v->host, &event);
-	if (end)
-		end->said = serves;
+	v->ctx->post_event(v->ctx, &event);
+	if (endpoint)
+		endpoint->reported_serving = serves;
 }
 
 /* An event is due when a copy begins to have a problem, and when that ends: at once. For one that
  * follows another: a while after the last event. */
-static ha_time trouble_due(const struct copy *copy)
+static ha_time problem_event_due_at(const struct volume_replica *replica)
 {
-	if (strcmp(copy->report.problem, copy->said) == 0)
+	if (strcmp(replica->report.problem, replica->logged_problem) == 0)
 		return HA_TIME_NEVER;
-	return *copy->report.problem && *copy->said ? ha_time_add(copy->said_at, SAY_AGAIN_US)
+	return *replica->report.problem && *replica->logged_problem ? ha_time_add(replica->logged_at, PROBLEM_LOG_INTERVAL_US)
 						    : HA_TIME_ZERO;
 }
 
-static void say_trouble(struct volumes *v, struct copy *copy, ha_time now)
+static void log_replica_problem(struct volumes *v, struct volume_replica *replica, ha_time now)
 {
-	const char *problem = copy->report.problem;
+	const char *problem = replica->report.problem;
 	int index;
 
-	if (!ha_time_reached(trouble_due(copy), now))
+	if (!ha_time_reached(problem_event_due_at(replica), now))
 		return;
-	memcpy(copy->said, problem, sizeof copy->said);
-	copy->said_at = now;
-	index = find_volume(v, copy->report.id);
+	memcpy(replica->logged_problem, problem, sizeof replica->logged_problem);
+	replica->logged_at = now;
+	index = find_local_volume_index(v, replica->report.id);
 	if (index >= 0)
-		host_say(v->host, *problem ? EVENT_VOLUME_PROBLEM : EVENT_VOLUME_WORKS,
+		context_log_event(v->ctx, *problem ? EVENT_VOLUME_PROBLEM : EVENT_VOLUME_WORKS,
 			 (uint64_t)index, 0, problem);
 }
 
 /* That a volume has grown is told by the node that has it in use, or by each if none has. */
-static void say_size(struct host *host, uint8_t index, uint64_t before,
+static void log_volume_growth(struct daemon_context *ctx, uint8_t index, uint64_t before,
 		     const struct volume_report *r)
 {
-	if (before && r->bytes > before && (r->promoted || !r->there))
-		host_say(host, EVENT_VOLUME_GROWN, index, r->bytes, "");
+	if (before && r->bytes > before && (r->promoted || !r->peer_promoted))
+		context_log_event(ctx, EVENT_VOLUME_GROWN, index, r->bytes, "");
 }
 
 /* Both nodes notice a split; the one with the first copy says it. One that looks for the first time
  * has said it before. */
-static void say_split(struct host *host, uint8_t index, uint8_t before, uint8_t now)
+static void log_split_brain_change(struct daemon_context *ctx, uint8_t index, uint8_t before, uint8_t now)
 {
-	if (before == now || before == COPY_UNKNOWN || now == COPY_UNKNOWN ||
-	    own_place(host, &host->config->volumes[index]) != 0)
+	if (before == now || before == REPLICA_UNKNOWN || now == REPLICA_UNKNOWN ||
+	    local_replica_position(ctx, &ctx->config->volumes[index]) != 0)
 		return;
-	if (now == COPY_SPLIT)
-		host_say(host, EVENT_VOLUME_SPLIT, index, 0, "");
-	else if (before == COPY_SPLIT)
-		host_say(host, EVENT_VOLUME_HEALED, index, 0, "");
+	if (now == REPLICA_SPLIT_BRAIN)
+		context_log_event(ctx, EVENT_VOLUME_SPLIT, index, 0, "");
+	else if (before == REPLICA_SPLIT_BRAIN)
+		context_log_event(ctx, EVENT_VOLUME_HEALED, index, 0, "");
 }
 
-static void take_report(struct volumes *v, struct volume_report *report)
+static void handle_replica_report(struct volumes *v, struct volume_report *report)
 {
-	int index = find_volume(v, report->id);
-	struct copy *copy = report->id ? find_copy(v, report->id) : NULL;
+	int index = find_local_volume_index(v, report->id);
+	struct volume_replica *replica = report->id ? find_replica_or_free_slot(v, report->id) : NULL;
 
 	report->problem[sizeof report->problem - 1] = '\0';
-	if (index < 0 || !copy || report->copy >= COPY_STATE_COUNT_)
+	if (index < 0 || !replica || report->replica_state >= REPLICA_STATE_COUNT_)
 		return; /* it was configured a moment ago */
 	/* a copy that comes or goes is not one of the volume's */
-	if (own_place(v->host, &v->host->config->volumes[index]) >= 0) {
-		say_size(v->host, (uint8_t)index, copy->report.bytes, report);
-		say_split(v->host, (uint8_t)index, copy->report.copy, report->copy);
+	if (local_replica_position(v->ctx, &v->ctx->config->volumes[index]) >= 0) {
+		log_volume_growth(v->ctx, (uint8_t)index, replica->report.bytes, report);
+		log_split_brain_change(v->ctx, (uint8_t)index, replica->report.replica_state, report->replica_state);
 	}
-	copy->report = *report;
-	if (report->copy != COPY_UNKNOWN) /* else only the problem counts */
-		tell_core(v, (uint8_t)index, report);
+	replica->report = *report;
+	if (report->replica_state != REPLICA_UNKNOWN) /* else only the problem counts */
+		post_replica_state(v, (uint8_t)index, report);
 	if (!report->promoted || !report->frozen)
-		copy->frozen_at = HA_TIME_ZERO;
-	else if (copy->frozen_at.us == 0)
-		copy->frozen_at = clock_boot();
-	say_trouble(v, copy, clock_boot());
+		replica->frozen_at = HA_TIME_ZERO;
+	else if (replica->frozen_at.us == 0)
+		replica->frozen_at = clock_boottime();
+	log_replica_problem(v, replica, clock_boottime());
 }
 
 /* Tells the core again if it has changed whether this site has the volume in use. */
-static void tell_core_again(struct volumes *v, const struct end *end)
+static void repost_if_serving_changed(struct volumes *v, const struct pair_endpoint *endpoint)
 {
-	int index = find_volume(v, end->id);
-	const struct volume_report *report = volumes_report(v, end->id);
+	int index = find_local_volume_index(v, endpoint->id);
+	const struct volume_report *report = volumes_get_report(v, endpoint->id);
 
-	if (index >= 0 && report && report->copy != COPY_UNKNOWN &&
-	    site_serves(v, (uint8_t)index) != end->said)
-		tell_core(v, (uint8_t)index, report);
+	if (index >= 0 && report && report->replica_state != REPLICA_UNKNOWN &&
+	    site_may_use_volume(v, (uint8_t)index) != endpoint->reported_serving)
+		post_replica_state(v, (uint8_t)index, report);
 }
 
-static void take_pair_report(struct volumes *v, struct volume_pair_report *report)
+static void handle_pair_report(struct volumes *v, struct volume_pair_report *report)
 {
-	struct end *end = report->id ? find_end(v, report->id, false) : NULL;
+	struct pair_endpoint *endpoint = report->id ? find_pair_endpoint(v, report->id, false) : NULL;
 
 	report->problem[sizeof report->problem - 1] = '\0';
-	if (!end)
+	if (!endpoint)
 		return;
-	if (report->back && !end->report.back && strcmp(end->pair.back, VOLUME_BACK_NOW) != 0 &&
-	    find_volume(v, report->id) >= 0)
-		host_say(v->host, EVENT_VOLUME_BACK, (uint64_t)find_volume(v, report->id), 0,
-			 end->pair.back);
-	end->report = *report;
-	tell_core_again(v, end);
+	if (report->rolled_back && !endpoint->report.rolled_back && strcmp(endpoint->pair.rollback, VOLUME_ROLLBACK_NONE) != 0 &&
+	    find_local_volume_index(v, report->id) >= 0)
+		context_log_event(v->ctx, EVENT_VOLUME_BACK, (uint64_t)find_local_volume_index(v, report->id), 0,
+			 endpoint->pair.rollback);
+	endpoint->report = *report;
+	repost_if_serving_changed(v, endpoint);
 }
 
-static void take_snapshot(struct volumes *v, struct volume_snapshot *snapshot)
+static void handle_snapshot_report(struct volumes *v, struct volume_snapshot *snapshot)
 {
-	struct copy *copy = snapshot->id ? find_copy(v, snapshot->id) : NULL;
+	struct volume_replica *replica = snapshot->id ? find_replica_or_free_slot(v, snapshot->id) : NULL;
 
 	snapshot->name[sizeof snapshot->name - 1] = '\0';
-	if (!copy || find_volume(v, snapshot->id) < 0 || snapshot->n > VOLUME_SNAPSHOTS_MAX)
+	if (!replica || find_local_volume_index(v, snapshot->id) < 0 || snapshot->n > VOLUME_SNAPSHOTS_MAX)
 		return;
-	copy->report.id = snapshot->id;
-	copy->snapshots.n = snapshot->n;
+	replica->report.id = snapshot->id;
+	replica->snapshots.n = snapshot->n;
 	if (snapshot->index < snapshot->n)
-		copy->snapshots.all[snapshot->index] = *snapshot;
+		replica->snapshots.all[snapshot->index] = *snapshot;
 }
 
 /* An order was carried out. Who has given the order looks for the snapshot at once; the list comes
  * later. `bytes`: of the volume. */
-static void snapshots_ordered(struct snapshots *s, const struct volume_order *order, uint64_t bytes)
+static void update_snapshot_list(struct snapshots *s, const struct volume_command *command, uint64_t bytes)
 {
 	struct volume_snapshot *last = &s->all[s->n % VOLUME_SNAPSHOTS_MAX];
 	uint8_t i = 0;
 
-	while (i < s->n && strcmp(s->all[i].name, order->name) != 0)
+	while (i < s->n && strcmp(s->all[i].name, command->name) != 0)
 		i++;
-	if (order->what == VOLUME_SNAPSHOT && i == s->n && i < VOLUME_SNAPSHOTS_MAX) {
+	if (command->type == VOLUME_SNAPSHOT && i == s->n && i < VOLUME_SNAPSHOTS_MAX) {
 		*last = (struct volume_snapshot){
-			.id = order->id, .created_wall_us = clock_wall_us(), .bytes = bytes};
-		memcpy(last->name, order->name, sizeof last->name);
+			.id = command->id, .created_wall_us = clock_wall_us(), .bytes = bytes};
+		memcpy(last->name, command->name, sizeof last->name);
 		s->n++;
-	} else if (order->what == VOLUME_SNAPSHOT_REMOVE && i < s->n) {
+	} else if (command->type == VOLUME_SNAPSHOT_REMOVE && i < s->n) {
 		s->n--;
 		memmove(&s->all[i], &s->all[i + 1], (size_t)(s->n - i) * sizeof s->all[i]);
 	}
 }
 
-static void take_done(struct volumes *v, struct volume_done *done)
+static void handle_command_result(struct volumes *v, struct volume_done *done)
 {
 	done->problem[sizeof done->problem - 1] = '\0';
-	for (size_t i = 0; i < ORDERS_MAX; i++) {
-		struct open_order order = v->orders[i];
-		int volume = order.number ? find_volume(v, order.what.id) : -1;
+	for (size_t i = 0; i < PENDING_COMMANDS_MAX; i++) {
+		struct pending_volume_command command = v->commands[i];
+		int volume = command.number ? find_local_volume_index(v, command.command.id) : -1;
 
-		if (!done->number || order.number != done->number)
+		if (!done->number || command.number != done->number)
 			continue;
-		v->orders[i] = (struct open_order){0};
-		if (done->good && volume >= 0)
-			snapshots_ordered(&find_copy(v, order.what.id)->snapshots, &order.what,
-					  v->host->config->volumes[volume].bytes);
-		order.done(order.userdata, done->good, done->problem);
+		v->commands[i] = (struct pending_volume_command){0};
+		if (done->ok && volume >= 0)
+			update_snapshot_list(&find_replica_or_free_slot(v, command.command.id)->snapshots, &command.command,
+					  v->ctx->config->volumes[volume].bytes);
+		command.done(command.userdata, done->ok, done->problem);
 		return;
 	}
 }
 
-static bool on_message(void *userdata)
+static bool on_helper_message(void *userdata)
 {
 	struct volumes *v = userdata;
 	union message message = {0};
@@ -498,110 +498,110 @@ static bool on_message(void *userdata)
 	if (n <= 0)
 		return n < 0 && (errno == EAGAIN || errno == EINTR);
 	if (message.kind == VOLUME_MESSAGE_REPORT && n == sizeof message.report)
-		take_report(v, &message.report);
+		handle_replica_report(v, &message.report);
 	else if (message.kind == VOLUME_MESSAGE_SNAPSHOT && n == sizeof message.snapshot)
-		take_snapshot(v, &message.snapshot);
+		handle_snapshot_report(v, &message.snapshot);
 	else if (message.kind == VOLUME_MESSAGE_PAIR_REPORT && n == sizeof message.pair)
-		take_pair_report(v, &message.pair);
+		handle_pair_report(v, &message.pair);
 	else if (message.kind == VOLUME_MESSAGE_DONE && n == sizeof message.done)
-		take_done(v, &message.done);
-	v->host->turn(v->host);
+		handle_command_result(v, &message.done);
+	v->ctx->run_iteration(v->ctx);
 	return true;
 }
 
 /* ---- the process ---- */
 
-static int on_opened(void *userdata)
+static int on_helper_starting(void *userdata)
 {
 	struct volumes *v = userdata;
 
 	v->problem[0] = '\0';
-	restart_ends(v);
-	return tell_settings(v);
+	reset_endpoints(v);
+	return send_all_replica_settings(v);
 }
 
-static void on_ended(void *userdata, uint64_t pause_us, const char *why)
+static void on_helper_exited(void *userdata, uint64_t pause_us, const char *errmsg)
 {
 	struct volumes *v = userdata;
 
-	for (size_t i = 0; i < ORDERS_MAX; i++) {
-		struct open_order order = v->orders[i];
+	for (size_t i = 0; i < PENDING_COMMANDS_MAX; i++) {
+		struct pending_volume_command command = v->commands[i];
 
-		v->orders[i] = (struct open_order){0};
-		if (order.number)
-			order.done(order.userdata, false, "its process has ended");
+		v->commands[i] = (struct pending_volume_command){0};
+		if (command.number)
+			command.done(command.userdata, false, "its process has ended");
 	}
 	(void)snprintf(v->problem, sizeof v->problem,
 		       "the process that looks after volumes has "
 		       "ended: %.80s",
-		       why);
-	host_say(v->host, EVENT_VOLUMES_ENDED, pause_us, 0, why);
+		       errmsg);
+	context_log_event(v->ctx, EVENT_VOLUMES_ENDED, pause_us, 0, errmsg);
 }
 
 /* The program is not started before there is anything for it to do. */
-static void look_for_program(struct volumes *v)
+static void locate_helper_if_needed(struct volumes *v)
 {
-	if (v->program[0] || count_copies(v->host) == 0)
+	if (v->program[0] || count_local_replicas(v->ctx) == 0)
 		return;
-	if (program_find(VOLUME_PROGRAM, v->program) < 0) {
+	if (program_find_executable(VOLUME_PROGRAM, v->program) < 0) {
 		v->program[0] = '\0';
 		(void)snprintf(v->problem, sizeof v->problem, VOLUME_PROGRAM " is not installed");
 		log_err("cannot find " VOLUME_PROGRAM ": volumes cannot be used on this node");
 	}
 }
 
-void volumes_keys(struct volumes *v, const struct hb_keys *keys)
+void volumes_set_keys(struct volumes *v, const struct hb_keys *keys)
 {
 	char purpose[NAME_SIZE + 16];
 
-	(void)snprintf(purpose, sizeof purpose, "volumes of %s", v->host->config->cluster_name);
-	channel_secret_derive(keys->key[0], keys->id[0], purpose, &v->secret);
-	if (v->process.fd >= 0 && tell_settings(v) < 0)
-		companion_close(&v->process);
+	(void)snprintf(purpose, sizeof purpose, "volumes of %s", v->ctx->config->cluster_name);
+	proxy_derive_secret(keys->key[0], keys->id[0], purpose, &v->secret);
+	if (v->process.fd >= 0 && send_all_replica_settings(v) < 0)
+		supervise_close_socket(&v->process);
 }
 
-int volumes_new(struct host *host, const struct hb_keys *keys, struct volumes **ret)
+int volumes_new(struct daemon_context *ctx, const struct hb_keys *keys, struct volumes **ret)
 {
 	struct volumes *v = calloc(1, sizeof *v);
 
 	if (!v)
 		return -ENOMEM;
 	*ret = v;
-	v->host = host;
-	(void)snprintf(v->folder, sizeof v->folder, "folder=%s/" VOLUME_FOLDER,
-		       host->config->run_directory);
+	v->ctx = ctx;
+	(void)snprintf(v->directory_arg, sizeof v->directory_arg, "folder=%s/" VOLUME_RUN_SUBDIR,
+		       ctx->config->run_directory);
 	v->argv[0] = v->program;
 	v->argv[1] = (char *)"watch";
-	v->argv[2] = v->folder;
-	v->process = (struct companion){.host = host,
+	v->argv[2] = v->directory_arg;
+	v->process = (struct supervised_helper){.ctx = ctx,
 					.name = "volumes",
 					.argv = v->argv,
 					.pause_first_us = PAUSE_FIRST_US,
 					.pause_max_us = PAUSE_MAX_US,
 					.userdata = v,
-					.opened = on_opened,
-					.spoke = on_message,
-					.ended = on_ended,
+					.on_starting = on_helper_starting,
+					.on_message = on_helper_message,
+					.on_exited = on_helper_exited,
 					.fd = -1};
-	look_for_program(v);
-	volumes_keys(v, keys);
+	locate_helper_if_needed(v);
+	volumes_set_keys(v, keys);
 	return 0;
 }
 
 /* Waits until the program has said goodbye to the other copies, whose writes need not wait then. */
-static void say_goodbye(const struct volumes *v)
+static void disconnect_replicas_gracefully(const struct volumes *v)
 {
-	ha_time end = ha_time_add(clock_boot(), GOODBYE_MS * USEC_PER_MSEC);
+	ha_time deadline = ha_time_add(clock_boottime(), DISCONNECT_TIMEOUT_MS * USEC_PER_MSEC);
 	union message message = {.kind = VOLUME_MESSAGE_REPORT};
 
-	if (v->process.fd < 0 || tell_none(v) < 0)
+	if (v->process.fd < 0 || send_empty_settings(v) < 0)
 		return;
 	while (!(message.kind == VOLUME_MESSAGE_DONE && message.done.number == 0)) {
-		ha_time now = clock_boot();
+		ha_time now = clock_boottime();
 		struct pollfd p = {.fd = v->process.fd, .events = POLLIN};
-		int left_ms = (int)(ha_time_since(end, now) / USEC_PER_MSEC);
+		int left_ms = (int)(ha_time_since(deadline, now) / USEC_PER_MSEC);
 
-		if (!ha_time_before(now, end) || poll(&p, 1, left_ms) <= 0 ||
+		if (!ha_time_before(now, deadline) || poll(&p, 1, left_ms) <= 0 ||
 		    recv(v->process.fd, &message, sizeof message, MSG_DONTWAIT) <= 0)
 			return;
 	}
@@ -612,232 +612,232 @@ struct volumes *volumes_free(struct volumes *v, bool left)
 	if (!v)
 		return NULL;
 	if (left)
-		say_goodbye(v);
-	companion_close(&v->process);
+		disconnect_replicas_gracefully(v);
+	supervise_close_socket(&v->process);
 	explicit_bzero(v, sizeof *v);
 	free(v);
 	return NULL;
 }
 
 /* What is known already of a copy whose part in the volume may be another one now. */
-static void take_new_part(struct volumes *v, uint8_t index, struct volume_report *r)
+static void refresh_replica_after_reload(struct volumes *v, uint8_t index, struct volume_report *r)
 {
-	const struct volume_config *volume = &v->host->config->volumes[index];
+	const struct volume_config *volume = &v->ctx->config->volumes[index];
 
-	if (config_copy_of(v->host->config, volume, v->host->self) == CONFIG_COPY_GOES)
-		r->copy = COPY_UNKNOWN; /* only news tell that it is removed */
-	else if (r->copy != COPY_UNKNOWN && (volume->purged_s || volume->to))
-		tell_core(v, index, r); /* to the core, a new name or copy is a new volume */
+	if (config_get_replica_role(v->ctx->config, volume, v->ctx->self) == CONFIG_REPLICA_OUTGOING)
+		r->replica_state = REPLICA_UNKNOWN; /* only news tell that it is removed */
+	else if (r->replica_state != REPLICA_UNKNOWN && (volume->purged_s || volume->to))
+		post_replica_state(v, index, r); /* to the core, a new name or copy is a new volume */
 }
 
 void volumes_reload(struct volumes *v)
 {
 	for (size_t i = 0; i < VOLUMES_MAX; i++) {
-		const struct volume_report *r = &v->copies[i].report;
-		int index = r->id ? find_volume(v, r->id) : -1;
+		const struct volume_report *r = &v->replicas[i].report;
+		int index = r->id ? find_local_volume_index(v, r->id) : -1;
 
 		if (r->id && index < 0)
-			v->copies[i] = (struct copy){0};
+			v->replicas[i] = (struct volume_replica){0};
 		else if (r->id)
-			take_new_part(v, (uint8_t)index, &v->copies[i].report);
+			refresh_replica_after_reload(v, (uint8_t)index, &v->replicas[i].report);
 	}
-	forget_ends(v);
-	look_for_program(v);
-	if (v->process.fd >= 0 && tell_settings(v) < 0)
-		companion_close(&v->process); /* it does not read: the end of its input ends it */
+	drop_obsolete_endpoints(v);
+	locate_helper_if_needed(v);
+	if (v->process.fd >= 0 && send_all_replica_settings(v) < 0)
+		supervise_close_socket(&v->process); /* it does not read: the end of its input ends it */
 	/* for the first copy here the program is started now, and told by on_opened() */
-	companion_dispatch(&v->process, clock_boot());
+	supervise_start_if_due(&v->process, clock_boottime());
 }
 
 /* ---- time ---- */
 
 ha_time volumes_deadline(const struct volumes *v)
 {
-	bool looks = ha_time_before(v->links.looked_at, v->look_until);
-	ha_time due = looks ? ha_time_add(v->links.looked_at, LINKS_US) : HA_TIME_NEVER;
+	bool checking = ha_time_before(v->links.checked_at, v->check_links_until);
+	ha_time due = checking ? ha_time_add(v->links.checked_at, LINK_CHECK_INTERVAL_US) : HA_TIME_NEVER;
 
 	for (size_t i = 0; i < VOLUMES_MAX; i++)
-		if (v->copies[i].report.id)
-			due = ha_time_min(due, trouble_due(&v->copies[i]));
-	return ha_time_min(due, companion_deadline(&v->process));
+		if (v->replicas[i].report.id)
+			due = ha_time_min(due, problem_event_due_at(&v->replicas[i]));
+	return ha_time_min(due, supervise_next_start_time(&v->process));
 }
 
 void volumes_links_changed(struct volumes *v, ha_time now)
 {
 	if (v->process.fd >= 0)
-		v->look_until = ha_time_add(now, 10 * LINKS_US);
+		v->check_links_until = ha_time_add(now, 10 * LINK_CHECK_INTERVAL_US);
 }
 
-static void on_let_go(void *, bool good, const char *problem)
+static void on_writes_released(void *, bool ok, const char *problem)
 {
-	if (!good)
+	if (!ok)
 		log_warning("writes to a volume still wait: %s", problem);
 }
 
 /* The group of the volume is to stop here, and no clearance to continue will come. */
-static bool is_given_up(const struct volumes *v, const struct copy *copy, ha_time now)
+static bool must_release_suspended_writes(const struct volumes *v, const struct volume_replica *replica, ha_time now)
 {
-	int volume = find_volume(v, copy->report.id);
+	int volume = find_local_volume_index(v, replica->report.id);
 	uint16_t resource =
-		volume < 0 ? UINT16_MAX : config_volume_resource(v->host->config, (uint8_t)volume);
+		volume < 0 ? UINT16_MAX : config_get_volume_resource(v->ctx->config, (uint8_t)volume);
 	struct core_group_info group;
 	struct core_self_info self;
 
-	if (resource == UINT16_MAX || !v->host->core)
+	if (resource == UINT16_MAX || !v->ctx->core)
 		return false;
-	core_self_info(v->host->core, now, &self);
-	core_group_info(v->host->core, v->host->config->resources[resource].group, now, &group);
+	core_get_self_info(v->ctx->core, now, &self);
+	core_get_group_info(v->ctx->core, v->ctx->config->resources[resource].group, now, &group);
 	if (!self.lease_valid)
 		return true;
-	return (group.intent.owner != v->host->self || group.intent.wanted != WANTED_ONLINE) &&
-	       ha_time_since(now, copy->frozen_at) >= LET_GO_US;
+	return (group.desired.owner != v->ctx->self || group.desired.target_state != TARGET_ONLINE) &&
+	       ha_time_since(now, replica->frozen_at) >= RELEASE_GRACE_US;
 }
 
 /* Rule U7: while writes wait, nothing that uses the volume can be stopped. */
-static void let_go(struct volumes *v, struct copy *copy, ha_time now)
+static void release_suspended_writes(struct volumes *v, struct volume_replica *replica, ha_time now)
 {
-	const struct volume_order order = {.what = VOLUME_LET_GO, .id = copy->report.id};
+	const struct volume_command command = {.type = VOLUME_ABORT_IO, .id = replica->report.id};
 
-	if (copy->frozen_at.us == 0 || copy->frozen_at.us == UINT64_MAX ||
-	    !is_given_up(v, copy, now))
+	if (replica->frozen_at.us == 0 || replica->frozen_at.us == UINT64_MAX ||
+	    !must_release_suspended_writes(v, replica, now))
 		return;
-	if (volumes_order(v, &order, on_let_go, v) >= 0)
-		copy->frozen_at = HA_TIME_NEVER; /* once */
+	if (volumes_send_command(v, &command, on_writes_released, v) >= 0)
+		replica->frozen_at = HA_TIME_NEVER; /* once */
 }
 
 /* The link between copies has failed, or a better one works again (rule U9b). */
-static void look_at_links(struct volumes *v, ha_time now)
+static void reselect_replica_links(struct volumes *v, ha_time now)
 {
-	const struct config *config = v->host->config;
+	const struct config *config = v->ctx->config;
 	bool changed = false;
 
-	if (ha_time_since(now, v->links.looked_at) < LINKS_US)
+	if (ha_time_since(now, v->links.checked_at) < LINK_CHECK_INTERVAL_US)
 		return;
-	v->links.looked_at = now;
+	v->links.checked_at = now;
 	for (uint8_t i = 0; i < config->n_volumes; i++) {
 		uint32_t id = config->volumes[i].id;
-		int own = own_place(v->host, &config->volumes[i]);
+		int position = local_replica_position(v->ctx, &config->volumes[i]);
 
-		if (own < 0 || !copy_links_choose(&v->links, v->host, i, volumes_report(v, id)))
+		if (position < 0 || !replica_links_select(&v->links, v->ctx, i, volumes_get_report(v, id)))
 			continue;
 		changed = true;
-		if (own == 0) /* both nodes choose, the first one says it */
-			host_say(v->host, EVENT_VOLUME_LINK, i,
-				 copy_links_get(&v->links, v->host, id) + 1U, "");
+		if (position == 0) /* both nodes choose, the first one says it */
+			context_log_event(v->ctx, EVENT_VOLUME_LINK, i,
+				 replica_links_get(&v->links, v->ctx, id) + 1U, "");
 	}
-	if (changed && v->process.fd >= 0 && tell_settings(v) < 0)
-		companion_close(&v->process);
+	if (changed && v->process.fd >= 0 && send_all_replica_settings(v) < 0)
+		supervise_close_socket(&v->process);
 }
 
-void volumes_dispatch(struct volumes *v, ha_time now)
+void volumes_run_timers(struct volumes *v, ha_time now)
 {
-	companion_dispatch(&v->process, now);
-	look_at_links(v, now);
+	supervise_start_if_due(&v->process, now);
+	reselect_replica_links(v, now);
 	for (size_t i = 0; i < VOLUMES_MAX; i++) {
-		if (!v->copies[i].report.id)
+		if (!v->replicas[i].report.id)
 			continue;
-		let_go(v, &v->copies[i], now);
-		say_trouble(v, &v->copies[i], now);
+		release_suspended_writes(v, &v->replicas[i], now);
+		log_replica_problem(v, &v->replicas[i], now);
 	}
 }
 
 /* ---- clearances, pairs and orders for the program ---- */
 
-void volumes_allow(struct volumes *v, const struct core_action *action)
+void volumes_apply_directive(struct volumes *v, const struct core_action *action)
 {
-	const struct volume_config *volume = &v->host->config->volumes[action->volume.volume];
-	const struct volume_clearance clearance = {
-		.kind = VOLUME_MESSAGE_CLEARANCE,
+	const struct volume_config *volume = &v->ctx->config->volumes[action->volume.volume];
+	const struct volume_directive directive = {
+		.kind = VOLUME_MESSAGE_DIRECTIVE,
 		.id = volume->id,
 		.number = action->volume.number,
-		.change = action->volume.change,
-		.go_on = action->volume.go_on,
-		.link = action->volume.link != 0,
-		.leaves = action->volume.leaves,
-		.fresh = action->volume.fresh,
+		.change = action->volume.report_seq,
+		.allow_standalone = action->volume.resume_io,
+		.link = action->volume.may_connect != 0,
+		.leaving = action->volume.leaving,
+		.never_used = action->volume.never_used,
 	};
 
-	copy_links_allow(&v->links, v->host, volume->id, clearance.link);
-	if (v->process.fd >= 0 && tell(v, &clearance, sizeof clearance) < 0)
-		companion_close(&v->process); /* the next one begins with the whole state */
+	replica_links_allow_connect(&v->links, v->ctx, volume->id, directive.link);
+	if (v->process.fd >= 0 && send_to_helper(v, &directive, sizeof directive) < 0)
+		supervise_close_socket(&v->process); /* the next one begins with the whole state */
 }
 
-void volumes_pair(struct volumes *v, const struct volume_pair *pair, bool wanted)
+void volumes_set_pair_state(struct volumes *v, const struct volume_pair *pair, bool wanted)
 {
-	struct end *end = find_end(v, pair->id, true);
+	struct pair_endpoint *endpoint = find_pair_endpoint(v, pair->id, true);
 
-	if (!end)
+	if (!endpoint)
 		return;
-	if (!is_told(end, pair)) {
-		end->pair = *pair;
-		end->pair.kind = VOLUME_MESSAGE_PAIR;
-		end->told = v->process.fd >= 0 && tell(v, &end->pair, sizeof end->pair) >= 0;
+	if (!is_pair_already_sent(endpoint, pair)) {
+		endpoint->pair = *pair;
+		endpoint->pair.kind = VOLUME_MESSAGE_PAIR;
+		endpoint->sent = v->process.fd >= 0 && send_to_helper(v, &endpoint->pair, sizeof endpoint->pair) >= 0;
 	}
-	end->wanted = wanted;
-	tell_core_again(v, end);
+	endpoint->wanted = wanted;
+	repost_if_serving_changed(v, endpoint);
 }
 
-int volumes_order(struct volumes *v, const struct volume_order *order, volumes_done_fn *done,
+int volumes_send_command(struct volumes *v, const struct volume_command *command, volumes_done_fn *done,
 		  void *userdata)
 {
-	struct volume_order message = *order;
+	struct volume_command message = *command;
 	int r;
 
 	if (v->process.fd < 0)
 		return -ENOTCONN;
-	for (size_t i = 0; i < ORDERS_MAX; i++) {
-		if (v->orders[i].number)
+	for (size_t i = 0; i < PENDING_COMMANDS_MAX; i++) {
+		if (v->commands[i].number)
 			continue;
-		message.kind = VOLUME_MESSAGE_ORDER;
-		message.number = ++v->last_order;
-		r = tell(v, &message, sizeof message);
+		message.kind = VOLUME_MESSAGE_COMMAND;
+		message.number = ++v->last_command;
+		r = send_to_helper(v, &message, sizeof message);
 		if (r >= 0)
-			v->orders[i] = (struct open_order){message.number, *order, done, userdata};
+			v->commands[i] = (struct pending_volume_command){message.number, *command, done, userdata};
 		return r;
 	}
 	return -EBUSY;
 }
 
-void volumes_forget(struct volumes *v, const void *userdata)
+void volumes_cancel_callbacks(struct volumes *v, const void *userdata)
 {
-	for (size_t i = 0; i < ORDERS_MAX; i++)
-		if (v->orders[i].userdata == userdata)
-			v->orders[i] = (struct open_order){0};
+	for (size_t i = 0; i < PENDING_COMMANDS_MAX; i++)
+		if (v->commands[i].userdata == userdata)
+			v->commands[i] = (struct pending_volume_command){0};
 }
 
 /* ---- for the status ---- */
 
-const struct volume_report *volumes_report(const struct volumes *v, uint32_t id)
+const struct volume_report *volumes_get_report(const struct volumes *v, uint32_t id)
 {
 	for (size_t i = 0; i < VOLUMES_MAX; i++)
-		if (v->copies[i].report.id == id)
-			return &v->copies[i].report;
+		if (v->replicas[i].report.id == id)
+			return &v->replicas[i].report;
 	return NULL;
 }
 
-const struct volume_pair_report *volumes_pair_report(struct volumes *v, uint32_t id)
+const struct volume_pair_report *volumes_get_pair_report(struct volumes *v, uint32_t id)
 {
-	const struct end *end = find_end(v, id, false);
+	const struct pair_endpoint *endpoint = find_pair_endpoint(v, id, false);
 
-	return end && end->report.id && end->report.up ? &end->report : NULL;
+	return endpoint && endpoint->report.id && endpoint->report.up ? &endpoint->report : NULL;
 }
 
-bool volumes_is_back(struct volumes *v, uint32_t id)
+bool volumes_is_snapshot_restored(struct volumes *v, uint32_t id)
 {
-	const struct end *end = find_end(v, id, false);
+	const struct pair_endpoint *endpoint = find_pair_endpoint(v, id, false);
 
-	return end && end->report.back;
+	return endpoint && endpoint->report.rolled_back;
 }
 
-const struct volume_snapshot *volumes_snapshot(const struct volumes *v, uint32_t id, size_t i)
+const struct volume_snapshot *volumes_get_snapshot(const struct volumes *v, uint32_t id, size_t i)
 {
 	for (size_t k = 0; k < VOLUMES_MAX; k++)
-		if (v->copies[k].report.id == id && i < v->copies[k].snapshots.n)
-			return &v->copies[k].snapshots.all[i];
+		if (v->replicas[k].report.id == id && i < v->replicas[k].snapshots.n)
+			return &v->replicas[k].snapshots.all[i];
 	return NULL;
 }
 
-const char *volumes_problem(const struct volumes *v)
+const char *volumes_helper_error(const struct volumes *v)
 {
 	return v->process.fd < 0 ? v->problem : "";
 }

@@ -9,7 +9,7 @@
 #include "util/codec.h"
 
 #define TRACE_MAGIC	 "HFtraceL"
-#define TRACE_HEAD_BYTES 5	      /* kind, length of the body */
+#define TRACE_HEADER_BYTES 5	      /* kind, length of the body */
 #define TRACE_ENTRY_MAX	 (160 * 1024) /* the largest configuration needs 110 KiB */
 
 enum trace_kind { TRACE_KIND_CONFIG = 1, TRACE_KIND_DURABLE, TRACE_KIND_EVENT, TRACE_KIND_SENT };
@@ -17,18 +17,18 @@ enum trace_kind { TRACE_KIND_CONFIG = 1, TRACE_KIND_DURABLE, TRACE_KIND_EVENT, T
 /* What an event needs to be understood, and where a reader puts what it points to. */
 struct trace_scratch {
 	struct hb_limits limits; /* of the newest configuration */
-	struct vector_rows rows;
-	struct vector vector;
+	struct heartbeat_records rows;
+	struct heartbeat vector;
 	char text[UINT8_MAX + 1];
-	struct disk_beat beats[NODES_MAX];
+	struct qdisk_heartbeat beats[NODES_MAX];
 	struct durable_state durable; /* of another node, on the quorum disk */
 };
 
 /* With the leftovers, one a resource. Sets the limits. */
-void trace_code_config(struct codec *c, struct core_config *config, bool *leftovers,
+void trace_serialize_config(struct codec *c, struct core_config *config, bool *orphans,
 		       struct hb_limits *ret_limits);
-void trace_code_durable(struct codec *c, struct durable_state *durable);
+void trace_serialize_durable_state(struct codec *c, struct durable_state *durable);
 /* The type of an event, and all that belongs to it. */
-void trace_code_event(struct codec *c, struct trace_scratch *scratch, struct core_event *event);
+void trace_serialize_event(struct codec *c, struct trace_scratch *scratch, struct core_event *event);
 
 #endif

@@ -17,7 +17,7 @@ struct trace {
 };
 
 /* An entry that begins with a time; write_entry() ends it. */
-static struct codec begin_entry(struct trace *trace, ha_time now)
+static struct codec begin_trace_entry(struct trace *trace, ha_time now)
 {
 	struct codec w = codec_writer(trace->entry, sizeof trace->entry);
 
@@ -25,43 +25,43 @@ static struct codec begin_entry(struct trace *trace, ha_time now)
 	return w;
 }
 
-static void write_entry(struct trace *trace, enum trace_kind kind, const struct codec *body)
+static void write_trace_entry(struct trace *trace, enum trace_kind kind, const struct codec *body)
 {
-	uint8_t head[TRACE_HEAD_BYTES] = {0};
-	struct codec w = codec_writer(head, sizeof head);
+	uint8_t header[TRACE_HEADER_BYTES] = {0};
+	struct codec w = codec_writer(header, sizeof header);
 	size_t n = (size_t)(body->at - trace->entry);
 
 	if (trace->failed)
 		return;
 	codec_put_u8(&w, (uint8_t)kind);
 	codec_put_u32(&w, (uint32_t)n);
-	if (!body->bad && fwrite(head, 1, sizeof head, trace->file) == sizeof head &&
+	if (!body->failed && fwrite(header, 1, sizeof header, trace->file) == sizeof header &&
 	    fwrite(trace->entry, 1, n, trace->file) == n)
 		return;
 	trace->failed = true;
-	log_err("cannot continue the trace: %s", body->bad ? "entry too long" : strerror(errno));
+	log_err("cannot continue the trace: %s", body->failed ? "entry too long" : strerror(errno));
 }
 
-static void write_config(struct trace *trace, ha_time now, const struct core_config *config,
-			 const bool *leftovers)
+static void write_config_entry(struct trace *trace, ha_time now, const struct core_config *config,
+			 const bool *orphans)
 {
-	struct codec w = begin_entry(trace, now);
+	struct codec w = begin_trace_entry(trace, now);
 
-	trace_code_config(&w, codec_source(config), codec_source(leftovers),
+	trace_serialize_config(&w, codec_unconst(config), codec_unconst(orphans),
 			  &trace->scratch.limits);
-	write_entry(trace, TRACE_KIND_CONFIG, &w);
+	write_trace_entry(trace, TRACE_KIND_CONFIG, &w);
 }
 
-static void write_start(struct trace *trace, const struct trace_start *start)
+static void write_initial_state(struct trace *trace, const struct trace_start *start)
 {
 	struct codec w;
 
-	write_config(trace, start->now, &start->config, start->leftovers);
+	write_config_entry(trace, start->now, &start->config, start->orphans);
 	if (!start->has_durable)
 		return;
 	w = codec_writer(trace->entry, sizeof trace->entry);
-	trace_code_durable(&w, codec_source(&start->durable));
-	write_entry(trace, TRACE_KIND_DURABLE, &w);
+	trace_serialize_durable_state(&w, codec_unconst(&start->durable));
+	write_trace_entry(trace, TRACE_KIND_DURABLE, &w);
 }
 
 int trace_new(const char *path, const struct trace_start *start, struct trace **ret)
@@ -78,31 +78,31 @@ int trace_new(const char *path, const struct trace_start *start, struct trace **
 		return r;
 	}
 	trace->failed = fputs(TRACE_MAGIC, trace->file) < 0;
-	write_start(trace, start);
+	write_initial_state(trace, start);
 	*ret = trace;
 	return 0;
 }
 
-void trace_event(struct trace *trace, ha_time now, const struct core_event *event)
+void trace_record_event(struct trace *trace, ha_time now, const struct core_event *event)
 {
-	struct codec w = begin_entry(trace, now);
+	struct codec w = begin_trace_entry(trace, now);
 
-	trace_code_event(&w, &trace->scratch, codec_source(event));
-	write_entry(trace, TRACE_KIND_EVENT, &w);
+	trace_serialize_event(&w, &trace->scratch, codec_unconst(event));
+	write_trace_entry(trace, TRACE_KIND_EVENT, &w);
 }
 
-void trace_sent(struct trace *trace, ha_time now)
+void trace_record_heartbeat_sent(struct trace *trace, ha_time now)
 {
-	const struct codec w = begin_entry(trace, now);
+	const struct codec w = begin_trace_entry(trace, now);
 
-	write_entry(trace, TRACE_KIND_SENT, &w);
+	write_trace_entry(trace, TRACE_KIND_SENT, &w);
 }
 
-void trace_reconfigure(struct trace *trace, ha_time now, const struct core_config *config)
+void trace_record_reconfigure(struct trace *trace, ha_time now, const struct core_config *config)
 {
 	static const bool none[RESOURCES_MAX];
 
-	write_config(trace, now, config, none);
+	write_config_entry(trace, now, config, none);
 }
 
 struct trace *trace_free(struct trace *trace)

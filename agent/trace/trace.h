@@ -18,21 +18,21 @@ struct trace_start {
 	struct core_config config;
 	bool has_durable;
 	struct durable_state durable;
-	bool leftovers[RESOURCES_MAX];
+	bool orphans[RESOURCES_MAX];
 	ha_time now;
 };
 
 /* Creates the file, replacing an older one. -errno. */
 _must_check_ int trace_new(const char *path, const struct trace_start *start, struct trace **ret);
 /* After the first write error nothing more is written: that is logged once. */
-void trace_event(struct trace *trace, ha_time now, const struct core_event *event);
+void trace_record_event(struct trace *trace, ha_time now, const struct core_event *event);
 /* core_vector() is called, with that time. */
-void trace_sent(struct trace *trace, ha_time now);
+void trace_record_heartbeat_sent(struct trace *trace, ha_time now);
 /* From here on core_reconfigure() with this configuration. */
-void trace_reconfigure(struct trace *trace, ha_time now, const struct core_config *config);
+void trace_record_reconfigure(struct trace *trace, ha_time now, const struct core_config *config);
 struct trace *trace_free(struct trace *trace);
 
 /* Where an event points to its text; NULL: events of this type have none. */
-const char **trace_event_text(struct core_event *event);
+const char **trace_event_text_field(struct core_event *event);
 
 #endif

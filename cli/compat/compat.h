@@ -8,14 +8,14 @@
 
 /* The options of the old commands, by letter: NULL: not given; "": without an argument. Long ones
  * have capitals. */
-struct given {
+struct compat_options {
 	const char *value[128];
 	const char *name; /* the first word that is no option; NULL: there is none */
 };
 
 struct compat {
 	const char *command; /* "clpgrp" */
-	struct given given;
+	struct compat_options options;
 	struct cli cli;	      /* for questions */
 	const json_t *status; /* once the node was asked for its name */
 };
@@ -34,19 +34,19 @@ struct compat_command {
 };
 extern const struct compat_command compat_commands[]; /* ended by a NULL name */
 
-static inline bool has(const struct compat *c, char letter)
+static inline bool compat_has_option(const struct compat *c, char letter)
 {
-	return c->given.value[(unsigned char)letter];
+	return c->options.value[(unsigned char)letter];
 }
 /* Runs a command of holdfast(8), up to the first NULL, by the node of -h if that was given. Only
  * errors are shown. Its exit status. */
-int compat_run_words(struct compat *c, const char *const *words);
-#define compat_run(c, ...) compat_run_words((c), (const char *const[]){__VA_ARGS__, NULL})
+int compat_run_holdfast(struct compat *c, const char *const *args);
+#define compat_run(c, ...) compat_run_holdfast((c), (const char *const[]){__VA_ARGS__, NULL})
 /* The end of most commands. */
-int compat_done(int code);
+int compat_report_success(int code);
 /* A wrong command line. */
-_Noreturn void compat_usage(const struct compat *c);
+_Noreturn void compat_usage_error(const struct compat *c);
 
-int compat_stat(struct compat *c);
+int compat_run_clpstat(struct compat *c);
 
 #endif

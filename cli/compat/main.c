@@ -8,30 +8,30 @@
 
 #define WORDS_MAX 16
 
-int compat_run_words(struct compat *c, const char *const *words)
+int compat_run_holdfast(struct compat *c, const char *const *args)
 {
 	const char *argv[WORDS_MAX + 1] = {"holdfast", "--host", c->cli.host};
-	FILE *nothing = fopen("/dev/null", "r+e");
+	FILE *devnull = fopen("/dev/null", "r+e");
 	int n = c->cli.host ? 3 : 1, code;
 
-	if (!nothing)
+	if (!devnull)
 		return CLI_FAILED;
-	while (*words && n < WORDS_MAX)
-		argv[n++] = *words++;
+	while (*args && n < WORDS_MAX)
+		argv[n++] = *args++;
 	argv[n] = NULL;
-	code = (int)cli_run_apart((char **)argv, nothing, nothing, stderr);
-	(void)fclose(nothing);
+	code = (int)cli_run_in_child((char **)argv, devnull, devnull, stderr);
+	(void)fclose(devnull);
 	return code;
 }
 
-int compat_done(int code)
+int compat_report_success(int code)
 {
 	if (code == CLI_OK)
 		(void)puts("Command succeeded.");
 	return code;
 }
 
-void compat_usage(const struct compat *c)
+void compat_usage_error(const struct compat *c)
 {
 	const struct compat_command *command = compat_commands;
 
@@ -42,8 +42,8 @@ void compat_usage(const struct compat *c)
 }
 
 /* Names may stand before and behind options, as "-s failover1 -h server1". */
-static bool read_options(const struct compat_command *command, int argc, char **argv,
-			 struct given *ret)
+static bool parse_compat_options(const struct compat_command *command, int argc, char **argv,
+			 struct compat_options *ret)
 {
 	struct option longer[24] = {{0}};
 	int letter;
@@ -69,10 +69,10 @@ int main(int argc, char **argv)
 			   .cli = {.in = stdin,
 				   .out = stdout,
 				   .err = stderr,
-				   .socket = socket && *socket ? socket : CTL_SOCKET_PATH}};
+				   .socket = socket && *socket ? socket : VARLINK_SOCKET_PATH}};
 	const struct compat_command *command = compat_commands;
 
-	if (file_open_standard() < 0)
+	if (file_ensure_stdio_open() < 0)
 		return CLI_FAILED;
 	while (command->name && strcmp(command->name, c.command) != 0)
 		command++;
@@ -83,8 +83,8 @@ int main(int argc, char **argv)
 		return CLI_USAGE;
 	}
 	c.cli.command = command->name;
-	if (!read_options(command, argc, argv, &c.given))
-		compat_usage(&c);
-	c.cli.host = c.given.value['h'];
-	cli_end(&c.cli, (enum cli_exit)command->run(&c));
+	if (!parse_compat_options(command, argc, argv, &c.options))
+		compat_usage_error(&c);
+	c.cli.host = c.options.value['h'];
+	cli_flush_and_exit(&c.cli, (enum cli_exit)command->run(&c));
 }

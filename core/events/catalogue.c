@@ -7,7 +7,7 @@
 #include "include/event.h"
 
 /* clang-format off */
-static const struct event_info rows[] = {
+static const struct event_info catalogue[] = {
 	/* ---- the agent, nodes, views and leases ---- */
 	{EVENT_AGENT_STARTED, EVENT_NOTICE, "agent-started",
 	 {"incarnation", "pid; 0 if only the cluster service was started"},
@@ -741,24 +741,24 @@ static const struct event_info rows[] = {
 };
 /* clang-format on */
 
-#define ROWS (sizeof rows / sizeof rows[0])
+#define CATALOGUE_SIZE (sizeof catalogue / sizeof catalogue[0])
 
-const struct event_info *event_info_at(size_t i)
+const struct event_info *event_info_by_index(size_t i)
 {
-	return i < ROWS ? &rows[i] : NULL;
+	return i < CATALOGUE_SIZE ? &catalogue[i] : NULL;
 }
 
-const struct event_info *event_info(uint16_t id)
+const struct event_info *event_lookup_info(uint16_t id)
 {
-	size_t low = 0, high = ROWS;
+	size_t low = 0, high = CATALOGUE_SIZE;
 
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;
 
-		if (rows[middle].id < id)
+		if (catalogue[middle].id < id)
 			low = middle + 1;
 		else
 			high = middle;
 	}
-	return low < ROWS && rows[low].id == id ? &rows[low] : NULL;
+	return low < CATALOGUE_SIZE && catalogue[low].id == id ? &catalogue[low] : NULL;
 }

@@ -8,7 +8,7 @@
 #define NAME_OF(table, value) NAME_OR(table, value, "?")
 
 /* A function that gives the words of an enum in its order, and `other` for all beyond. */
-#define WORDS(function, type, value, count, other, ...)                \
+#define DEFINE_ENUM_TO_STRING(function, type, value, count, other, ...)                \
 	const char *function(enum type value)                          \
 	{                                                              \
 		static const char *const words[count] = {__VA_ARGS__}; \
@@ -16,30 +16,30 @@
 		return NAME_OR(words, value, other);                   \
 	}
 
-WORDS(event_severity_to_string, event_severity, severity, EVENT_SEVERITY_COUNT_, "unknown", "info",
+DEFINE_ENUM_TO_STRING(event_severity_to_string, event_severity, severity, EVENT_SEVERITY_COUNT_, "unknown", "info",
       "notice", "warning", "error")
 
-WORDS(proof_to_string, proof, proof, PROOF_COUNT_, "unknown", "not-confirmed", "lease", "fenced",
+DEFINE_ENUM_TO_STRING(down_confirmation_to_string, down_confirmation, proof, DOWN_COUNT_, "unknown", "not-confirmed", "lease", "fenced",
       "left", "released", "never-held", "silent", "cut-off", "dark")
 
-WORDS(intent_cause_to_string, intent_cause, cause, CAUSE_COUNT_, "unknown", "none", "start",
+DEFINE_ENUM_TO_STRING(placement_cause_to_string, placement_cause, cause, CAUSE_COUNT_, "unknown", "none", "start",
       "admin", "failover", "failure", "leave", "conflict", "monitor", "failback", "restart", "gate",
       "together", "link", "site", "change")
 
-WORDS(peer_state_to_string, peer_state, state, PEER_STATE_COUNT_, "?", "unknown", "heard", "member",
+DEFINE_ENUM_TO_STRING(peer_state_to_string, peer_state, state, PEER_STATE_COUNT_, "?", "unknown", "heard", "member",
       "stalled", "silent", "left", "isolated", "quarantined", "mismatch")
 
-WORDS(node_mode_to_string, node_mode, mode, NODE_MODE_COUNT_, "?", "unknown", "starting", "online",
+DEFINE_ENUM_TO_STRING(node_mode_to_string, node_mode, mode, NODE_MODE_COUNT_, "?", "unknown", "starting", "online",
       "stopping", "stopped")
 
-WORDS(group_state_to_string, group_state, state, GROUP_STATE_COUNT_, "?", "unknown", "offline",
+DEFINE_ENUM_TO_STRING(group_state_to_string, group_state, state, GROUP_STATE_COUNT_, "?", "unknown", "offline",
       "starting", "online", "stopping", "stop-failed")
 
-WORDS(group_block_to_string, group_block, block, GROUP_BLOCK_COUNT_, "?", "none", "suspended",
+DEFINE_ENUM_TO_STRING(group_block_to_string, group_block, block, GROUP_BLOCK_COUNT_, "?", "none", "suspended",
       "manual", "limit", "excluded", "unfit", "wait", "wait-failed", "stalled", "missing",
       "answered", "unchecked", "halted", "data", "site", "in-use", "change")
 
-const char *group_block_reason(enum group_block block)
+const char *group_block_description(enum group_block block)
 {
 	static const char *const reasons[GROUP_BLOCK_COUNT_] = {
 		[GROUP_BLOCK_NONE] = "",
@@ -47,19 +47,19 @@ const char *group_block_reason(enum group_block block)
 		[GROUP_BLOCK_MANUAL] = "its failover is manual",
 		[GROUP_BLOCK_LIMIT] = "it has failed over too often (failover_limit)",
 		[GROUP_BLOCK_EXCLUDED] = "an exclusion rule forbids it on every available node",
-		[GROUP_BLOCK_UNFIT] = "a monitor reports an error on every available node",
+		[GROUP_BLOCK_MONITOR_ERROR] = "a monitor reports an error on every available node",
 		[GROUP_BLOCK_WAIT] = "it waits for another group",
 		[GROUP_BLOCK_WAIT_FAILED] = "a group that must be online first was not in time",
-		[GROUP_BLOCK_STALLED] = "holdfastd on another node is not responding",
+		[GROUP_BLOCK_UNRESPONSIVE] = "holdfastd on another node is not responding",
 		[GROUP_BLOCK_MISSING] =
 			"something that it needs is missing on every available node",
-		[GROUP_BLOCK_ANSWERED] = "another machine answers for its floating IP",
+		[GROUP_BLOCK_ADDRESS_IN_USE] = "another machine answers for its floating IP",
 		[GROUP_BLOCK_UNCHECKED] = "an available node has not been checked yet",
 		[GROUP_BLOCK_HALTED] = "its final action stopped it after a failure",
 		[GROUP_BLOCK_DATA] = "no available node is known to have its newest data",
 		[GROUP_BLOCK_SITE] = "this site is not the active one",
 		[GROUP_BLOCK_IN_USE] = "somebody has its disk mounted on another node",
-		[GROUP_BLOCK_CHANGE] = "its configuration is being changed",
+		[GROUP_BLOCK_CONFIG_CHANGE] = "its configuration is being changed",
 	};
 	return NAME_OR(reasons, block, "");
 }
@@ -75,28 +75,28 @@ bool group_block_is_error(enum group_block block)
 	return block != GROUP_BLOCK_MANUAL && group_block_needs_start(block);
 }
 
-WORDS(group_obstacle_to_string, group_obstacle, obstacle, OBSTACLE_COUNT_, "?", "none", "lease",
+DEFINE_ENUM_TO_STRING(unmet_prereq_to_string, unmet_prereq, obstacle, PREREQ_COUNT_, "?", "none", "lease",
       "route", "full", "conflict", "link", "missing", "in-use")
 
-const char *group_obstacle_reason(enum group_obstacle obstacle)
+const char *unmet_prereq_description(enum unmet_prereq obstacle)
 {
-	static const char *const reasons[OBSTACLE_COUNT_] = {
-		[OBSTACLE_NONE] = "can run",
-		[OBSTACLE_LEASE] = "is not protected if holdfastd hangs",
-		[OBSTACLE_ROUTE] = "lacks a route to some clients",
-		[OBSTACLE_FULL] = "has a full disk",
-		[OBSTACLE_CONFLICT] = "has an address conflict",
-		[OBSTACLE_LINK] = "cannot be reached",
-		[OBSTACLE_MISSING] = "cannot run",
-		[OBSTACLE_IN_USE] = "has its disk in use",
+	static const char *const reasons[PREREQ_COUNT_] = {
+		[PREREQ_OK] = "can run",
+		[PREREQ_LEASE_UNENFORCED] = "is not protected if holdfastd hangs",
+		[PREREQ_NO_ROUTE] = "lacks a route to some clients",
+		[PREREQ_DISK_FULL] = "has a full disk",
+		[PREREQ_ADDRESS_CONFLICT] = "has an address conflict",
+		[PREREQ_NO_LINK] = "cannot be reached",
+		[PREREQ_MISSING] = "cannot run",
+		[PREREQ_DISK_IN_USE] = "has its disk in use",
 	};
 	return NAME_OR(reasons, obstacle, "cannot run");
 }
 
-WORDS(resource_state_to_string, resource_state, state, RESOURCE_STATE_COUNT_, "?", "unknown",
+DEFINE_ENUM_TO_STRING(resource_state_to_string, resource_state, state, RESOURCE_STATE_COUNT_, "?", "unknown",
       "offline", "starting", "online", "stopping", "start-failed", "stop-failed", "standby")
 
-WORDS(monitor_status_to_string, monitor_status, status, MONITOR_STATUS_COUNT_, "?", "offline",
+DEFINE_ENUM_TO_STRING(monitor_status_to_string, monitor_status, status, MONITOR_STATUS_COUNT_, "?", "offline",
       "normal", "caution", "error", "suspended", "unused")
 
 /* The words of the configuration. */
@@ -122,7 +122,7 @@ const char *final_action_to_string(enum final_action action)
 	return NAME_OF(names, action);
 }
 
-const char *event_command(uint64_t kind)
+const char *event_request_command_name(uint64_t kind)
 {
 	static const char *const words[REQUEST_KIND_COUNT_] = {
 		[REQUEST_GROUP_START] = "group start",
@@ -157,19 +157,19 @@ const char *event_command(uint64_t kind)
 	return kind < REQUEST_KIND_COUNT_ && words[kind] ? words[kind] : "unknown";
 }
 
-WORDS(answer_code_to_string, answer_code, code, ANSWER_CODE_COUNT_, "?", "none", "accepted",
+DEFINE_ENUM_TO_STRING(reply_code_to_string, reply_code, code, REPLY_CODE_COUNT_, "?", "none", "accepted",
       "nothing-to-do", "no-quorum", "busy", "bad-target", "target-down", "no-target", "offline",
       "store-failed", "timeout", "suspended", "excluded", "unfit", "bad-value", "not-ready",
       "target-up", "unproven", "obstacle", "together", "elsewhere", "needed", "old-copy")
 
-WORDS(site_role_to_string, site_role, role, SITE_ROLE_COUNT_, "?", "passive", "taking", "active",
+DEFINE_ENUM_TO_STRING(site_role_to_string, site_role, role, SITE_ROLE_COUNT_, "?", "passive", "taking", "active",
       "leaving")
 
-WORDS(copy_state_to_string, copy_state, state, COPY_STATE_COUNT_, "?", "unknown", "none", "whole",
+DEFINE_ENUM_TO_STRING(replica_state_to_string, replica_state, state, REPLICA_STATE_COUNT_, "?", "unknown", "none", "whole",
       "old", "partial", "failed", "split")
 
-WORDS(fence_state_to_string, fence_state, state, FENCE_STATE_COUNT_, "?", "idle", "delayed",
+DEFINE_ENUM_TO_STRING(fence_state_to_string, fence_state, state, FENCE_STATE_COUNT_, "?", "idle", "delayed",
       "running", "failed", "confirmed")
 
-WORDS(fence_check_to_string, fence_check, check, FENCE_CHECK_COUNT_, "?", "none", "unknown",
+DEFINE_ENUM_TO_STRING(fence_check_to_string, fence_check, check, FENCE_CHECK_COUNT_, "?", "none", "unknown",
       "normal", "degraded", "error")

@@ -10,21 +10,21 @@
 #include <errno.h>
 #include <string.h>
 
-struct channel {
-	struct carrier carrier; /* its ports: those of the links, then the local socket */
-	struct channel_settings settings, news;
-	struct ctl_groups groups;
-	struct ctl_listener clients;
+struct node_proxy {
+	struct proxy proxy; /* its ports: those of the links, then the local socket */
+	struct proxy_settings settings, new_settings;
+	struct varlink_groups groups;
+	struct varlink_listener clients;
 };
-_Static_assert(LINKS_MAX < CARRIER_PORTS, "a port for each link, and one more");
+_Static_assert(LINKS_MAX < PROXY_PORTS, "a port for each link, and one more");
 
-static const char *channel_name(const struct channel *channel, uint8_t node)
+static const char *get_node_name(const struct node_proxy *channel, uint8_t node)
 {
 	return node < channel->settings.n_nodes ? channel->settings.node[node].name : "?";
 }
 
 /* The node that has this name or address, or -ENOENT. */
-static int find_node(const struct channel_settings *s, const char *target)
+static int find_target_node(const struct proxy_settings *s, const char *target)
 {
 	struct sockaddr_storage address = {0};
 
@@ -43,154 +43,154 @@ static int find_node(const struct channel_settings *s, const char *target)
 /* ---- from a local client to the node that he names ---- */
 
 /* -EACCES: the node does not take this key. */
-static int try_link(struct relay *relay, uint8_t link, const struct channel_secret *secret)
+static int connect_via_link(struct relay *relay, uint8_t link, const struct proxy_secret *secret)
 {
-	const struct channel_settings *s = &relay->channel->settings;
-	const struct channel_node *server = &s->node[relay->place->node];
+	const struct proxy_settings *s = &relay->channel->settings;
+	const struct proxy_node *server = &s->node[relay->slot->node];
 	/* From our address of the same link: it is how the peer knows us. */
 	struct sockaddr_storage from = s->node[s->self].link[link], to = server->link[link];
 	struct tls_key key = {.unknown = "it does not accept our key: are the key file and the "
 					 "names of the nodes the same on both?"};
-	char address[CHANNEL_ADDRESS_SIZE], what[2 * CHANNEL_ADDRESS_SIZE];
+	char address[PROXY_ADDRESS_SIZE], target[2 * PROXY_ADDRESS_SIZE];
 	int r;
 
 	address_set_port(&to, s->port);
 	address_set_port(&from, 0);
-	r = relay_connect(relay, &from, &to);
+	r = relay_connect_tcp(relay, &from, &to);
 	if (r >= 0) {
-		channel_identity(secret, relay->carrier->name, server->name, key.identity);
-		channel_key_derive(secret, relay->carrier->name, server->name, key.bytes);
+		proxy_format_psk_identity(secret, relay->proxy->name, server->name, key.identity);
+		proxy_derive_psk(secret, relay->proxy->name, server->name, key.bytes);
 		r = tls_connect(relay, &key);
 		explicit_bzero(key.bytes, sizeof key.bytes);
 		if (r >= 0)
 			return 0;
 		r = r == -ETIMEDOUT ? r : -EACCES;
 	}
-	channel_address_text(&to, address);
-	(void)snprintf(what, sizeof what, "link %u (%s)", link + 1U, address);
-	relay_give_up(relay, what);
+	proxy_format_address(&to, address);
+	(void)snprintf(target, sizeof target, "link %u (%s)", link + 1U, address);
+	relay_record_failed_attempt(relay, target);
 	return r;
 }
 
 /* One address after the other, with each of our keys: while a key is rotated the other side may
  * have only the former one. */
-static bool reach_node(struct relay *relay, const char *name)
+static bool connect_to_node(struct relay *relay, const char *name)
 {
-	const struct channel_settings *s = &relay->channel->settings;
+	const struct proxy_settings *s = &relay->channel->settings;
 
 	for (uint8_t link = 0; link < s->n_links; link++) {
 		int r = -EACCES;
 
 		for (uint8_t i = 0; i < s->n_secrets && r == -EACCES; i++)
-			r = try_link(relay, link, &s->secret[i]);
+			r = connect_via_link(relay, link, &s->secret[i]);
 		if (r >= 0)
 			return true;
 	}
-	channel_say(&relay->carrier->shared->locals, LOG_LEVEL_NOTICE,
-		    "channel: cannot reach holdfastd on %s: %s", name, relay->tried);
-	relay_refuse(relay, "unreachable", "cannot reach holdfastd on %s: %s", name, relay->tried);
+	proxy_log_ratelimited(&relay->proxy->shared->locals, LOG_LEVEL_NOTICE,
+		    "channel: cannot reach holdfastd on %s: %s", name, relay->attempts);
+	relay_send_error(relay, "unreachable", "cannot reach holdfastd on %s: %s", name, relay->attempts);
 	return false;
 }
 
 /* The other side lets in only so many of this node. */
-static bool readers_have_all(const struct relay *relay)
+static bool is_reader_limit_reached(const struct relay *relay)
 {
 	unsigned int n = 0;
 
-	for (size_t i = 0; i < CHANNEL_PLACES; i++) {
-		const struct place *p = &relay->carrier->shared->place[i];
+	for (size_t i = 0; i < PROXY_SLOTS; i++) {
+		const struct conn_slot *p = &relay->proxy->shared->slot[i];
 
-		n += p != relay->place && p->state == PLACE_BEGINS && p->kind == RELAY_DIAL &&
-		     p->node == relay->place->node && p->peer.access == CTL_ACCESS_VIEW;
+		n += p != relay->slot && p->state == SLOT_STARTED && p->kind == RELAY_DIAL &&
+		     p->node == relay->slot->node && p->peer.access == VARLINK_ACCESS_VIEW;
 	}
-	return relay->open.access == CTL_ACCESS_VIEW && n >= CHANNEL_READERS_NODE_MAX;
+	return relay->open.access == VARLINK_ACCESS_VIEW && n >= PROXY_READERS_NODE_MAX;
 }
 
 /* The name that the client says; false: it was refused, or has gone. */
-static bool read_name(struct relay *relay, char name[CHANNEL_TARGET_SIZE])
+static bool read_target_name(struct relay *relay, char name[PROXY_TARGET_SIZE])
 {
 	char *line = NULL;
-	ssize_t n = relay_line(relay, &relay->near, '\n', &line);
+	ssize_t n = relay_read_line(relay, &relay->local, '\n', &line);
 
 	if (n == -ETIMEDOUT)
-		relay_refuse(relay, "protocol", "no line came in time");
+		relay_send_error(relay, "protocol", "no line came in time");
 	else if (n == -EMSGSIZE)
-		relay_refuse(relay, "protocol", "the line is too long");
+		relay_send_error(relay, "protocol", "the line is too long");
 	else if (n >= 0 && line_parse_target(line, (size_t)n, name) < 0)
-		relay_refuse(relay, "protocol", "this is no name or address of a node");
-	else if (n >= 0 && queue_count(&relay->near.in) > 0)
-		relay_refuse(relay, "protocol", "more was sent before the answer");
+		relay_send_error(relay, "protocol", "this is no name or address of a node");
+	else if (n >= 0 && relay_queue_length(&relay->local.in) > 0)
+		relay_send_error(relay, "protocol", "more was sent before the answer");
 	else
 		return n >= 0;
 	return false;
 }
 
 /* Tells the other node for whom the connection is. Its refusal is passed on as it is. */
-static void open_far(struct relay *relay, const char *name)
+static void open_remote_session(struct relay *relay, const char *name)
 {
-	char line[CHANNEL_LINE_MAX], *answer = NULL;
+	char line[PROXY_LINE_MAX], *reply = NULL;
 	ssize_t n;
 	int r;
 
-	(void)line_write_open(&relay->open, line);
-	n = relay_ask(relay, line, &answer);
-	r = n < 0 ? (int)n : line_parse_answer(answer, (size_t)n);
+	(void)line_format_open_request(&relay->open, line);
+	n = relay_exchange_line(relay, line, &reply);
+	r = n < 0 ? (int)n : line_parse_reply(reply, (size_t)n);
 	if (r == -ETIMEDOUT) {
-		relay_refuse(relay, "timeout", "holdfastd on %s does not answer", name);
+		relay_send_error(relay, "timeout", "holdfastd on %s does not answer", name);
 	} else if (n < 0) {
-		relay_refuse(relay, "unreachable", "%s closed the connection", name);
+		relay_send_error(relay, "unreachable", "%s closed the connection", name);
 	} else if (r == -EINVAL) {
-		relay_refuse(relay, "protocol", "%s does not answer as it should", name);
+		relay_send_error(relay, "protocol", "%s does not answer as it should", name);
 	} else if (r < 0) {
-		answer[n] = '\n';
-		(void)relay_send(relay, &relay->near, answer, (size_t)n + 1);
+		reply[n] = '\n';
+		(void)relay_send_all(relay, &relay->local, reply, (size_t)n + 1);
 	} else {
-		relay_carry(relay);
+		relay_forward_until_closed(relay);
 	}
 }
 
-static void relay_dial(struct relay *relay)
+static void run_outbound_relay(struct relay *relay)
 {
-	const struct channel *channel = relay->channel;
-	const struct ctl_peer *peer = &relay->place->peer;
-	char name[CHANNEL_TARGET_SIZE];
+	const struct node_proxy *channel = relay->channel;
+	const struct varlink_peer *peer = &relay->slot->peer;
+	char name[PROXY_TARGET_SIZE];
 	int node;
 
-	relay->open = (struct channel_open){.access = peer->access, .uid = peer->uid};
-	relay->origin = relay->carrier->name;
-	relay_limit(relay, CHANNEL_LINE_US);
-	if (!read_name(relay, name))
+	relay->open = (struct proxy_open_request){.access = peer->access, .uid = peer->uid};
+	relay->origin = relay->proxy->name;
+	relay_set_timeout(relay, PROXY_LINE_US);
+	if (!read_target_name(relay, name))
 		return;
-	node = find_node(&channel->settings, name);
+	node = find_target_node(&channel->settings, name);
 	if (node < 0) {
-		relay_refuse(relay, "no-such-node",
+		relay_send_error(relay, "no-such-node",
 			     "there is no node with the name or address '%s'", name);
 		return;
 	}
-	relay->place->node = (uint8_t)node;
+	relay->slot->node = (uint8_t)node;
 	if (node == channel->settings.self) {
-		if (relay_agent(relay, &relay->far))
-			relay_carry(relay);
-	} else if (readers_have_all(relay)) {
-		relay_refuse(relay, "busy", "too many connections to %s by users who may only read",
+		if (relay_connect_agent(relay, &relay->remote))
+			relay_forward_until_closed(relay);
+	} else if (is_reader_limit_reached(relay)) {
+		relay_send_error(relay, "busy", "too many connections to %s by users who may only read",
 			     name);
-	} else if (reach_node(relay, channel_name(channel, relay->place->node))) {
-		open_far(relay, channel_name(channel, relay->place->node));
+	} else if (connect_to_node(relay, get_node_name(channel, relay->slot->node))) {
+		open_remote_session(relay, get_node_name(channel, relay->slot->node));
 	}
 }
 
 /* ---- from another node to our agent, which hears nothing before the cluster key is proven ---- */
 
-static void complain(const struct relay *relay, const char *what)
+static void log_rejected_connection(const struct relay *relay, const char *reason)
 {
-	channel_say(&relay->carrier->shared->members, LOG_LEVEL_WARNING,
+	proxy_log_ratelimited(&relay->proxy->shared->members, LOG_LEVEL_WARNING,
 		    "channel: connection of %s (%s) refused: %s",
-		    channel_name(relay->channel, relay->place->node), relay->place->address, what);
+		    get_node_name(relay->channel, relay->slot->node), relay->slot->address, reason);
 }
 
 /* Why an identity is none of ours, in words. It is a stranger's text: nothing of it is shown but
  * the number of a key. */
-static void explain_identity(struct relay *relay, const char *identity, size_t size)
+static void describe_unknown_identity(struct relay *relay, const char *identity, size_t size)
 {
 	static const char prefix[] = "hf1:";
 	const size_t n = sizeof prefix - 1;
@@ -202,232 +202,232 @@ static void explain_identity(struct relay *relay, const char *identity, size_t s
 		id = strtoul(number, &end, 16);
 	}
 	if (end != number + 8)
-		(void)snprintf(relay->why, sizeof relay->why,
+		(void)snprintf(relay->errmsg, sizeof relay->errmsg,
 			       "it is not holdfastd, or of another version");
 	else if (id == relay->channel->settings.secret[0].id)
-		(void)snprintf(relay->why, sizeof relay->why,
+		(void)snprintf(relay->errmsg, sizeof relay->errmsg,
 			       "it has our key %08lx, but takes itself or us for another node, or "
 			       "is of another cluster",
 			       id);
 	else
-		(void)snprintf(relay->why, sizeof relay->why,
+		(void)snprintf(relay->errmsg, sizeof relay->errmsg,
 			       "it uses the key %08lx, which is not in our key file", id);
 }
 
-static int find_key(struct relay *relay, const char *identity, size_t n,
-		    uint8_t ret[CHANNEL_SECRET_BYTES])
+static int find_node_psk(struct relay *relay, const char *identity, size_t n,
+		    uint8_t ret[PROXY_SECRET_BYTES])
 {
-	const struct channel *channel = relay->channel;
-	const char *client = channel_name(channel, relay->place->node);
-	char ours[CHANNEL_IDENTITY_SIZE];
+	const struct node_proxy *channel = relay->channel;
+	const char *client = get_node_name(channel, relay->slot->node);
+	char ours[PROXY_IDENTITY_SIZE];
 
 	for (uint8_t i = 0; i < channel->settings.n_secrets; i++) {
-		const struct channel_secret *secret = &channel->settings.secret[i];
+		const struct proxy_secret *secret = &channel->settings.secret[i];
 
-		channel_identity(secret, client, channel->carrier.name, ours);
+		proxy_format_psk_identity(secret, client, channel->proxy.name, ours);
 		if (n != strlen(ours) || memcmp(identity, ours, n) != 0)
 			continue;
-		channel_key_derive(secret, client, channel->carrier.name, ret);
+		proxy_derive_psk(secret, client, channel->proxy.name, ret);
 		return 0;
 	}
-	explain_identity(relay, identity, n);
+	describe_unknown_identity(relay, identity, n);
 	return -ENOENT;
 }
 
 /* A node that has less than its kept share always gets one more; beyond it only what the kept
  * shares of all others leave. */
-bool slots_inbound(const uint8_t open[NODES_MAX], uint8_t n_nodes, uint8_t self, uint8_t node)
+bool proxy_admits_node(const uint8_t open[NODES_MAX], uint8_t n_nodes, uint8_t self, uint8_t node)
 {
 	unsigned int taken = 0;
 
-	if (open[node] >= CHANNEL_INBOUND_NODE_MAX)
+	if (open[node] >= PROXY_INBOUND_NODE_MAX)
 		return false;
-	if (open[node] < CHANNEL_INBOUND_NODE_KEPT)
+	if (open[node] < PROXY_INBOUND_NODE_RESERVED)
 		return true;
 	for (uint8_t n = 0; n < n_nodes; n++) {
 		bool other = n != node && n != self;
 
-		taken += other && open[n] < CHANNEL_INBOUND_NODE_KEPT ? CHANNEL_INBOUND_NODE_KEPT
+		taken += other && open[n] < PROXY_INBOUND_NODE_RESERVED ? PROXY_INBOUND_NODE_RESERVED
 								      : open[n];
 	}
-	return taken < CHANNEL_INBOUND_MAX;
+	return taken < PROXY_INBOUND_MAX;
 }
 
 /* The slot is marked first and counted then: of two that take the last at once neither has it. */
-static bool take_slot(const struct relay *relay)
+static bool claim_inbound_slot(const struct relay *relay)
 {
-	const struct channel_settings *s = &relay->channel->settings;
+	const struct proxy_settings *s = &relay->channel->settings;
 	uint8_t open[NODES_MAX] = {0};
 
-	relay->place->state = PLACE_KNOWN;
-	for (size_t i = 0; i < CHANNEL_PLACES; i++) {
-		const struct place *p = &relay->carrier->shared->place[i];
+	relay->slot->state = SLOT_AUTHENTICATED;
+	for (size_t i = 0; i < PROXY_SLOTS; i++) {
+		const struct conn_slot *p = &relay->proxy->shared->slot[i];
 
-		if (p != relay->place && p->kind == RELAY_ACCEPT && p->state == PLACE_KNOWN)
+		if (p != relay->slot && p->kind == RELAY_ACCEPT && p->state == SLOT_AUTHENTICATED)
 			open[p->node]++;
 	}
-	return slots_inbound(open, s->n_nodes, s->self, relay->place->node);
+	return proxy_admits_node(open, s->n_nodes, s->self, relay->slot->node);
 }
 
 /* The line that says for whom the connection is; false: it was refused, or nobody is there. */
-static bool read_open(struct relay *relay)
+static bool read_open_request(struct relay *relay)
 {
 	char *line = NULL;
-	ssize_t n = relay_line(relay, &relay->far, '\n', &line);
-	int r = n < 0 ? (int)n : line_parse_open(line, (size_t)n, &relay->open);
-	const char *wrong = r == -EMSGSIZE	    ? "its line is too long"
+	ssize_t n = relay_read_line(relay, &relay->remote, '\n', &line);
+	int r = n < 0 ? (int)n : line_parse_open_request(line, (size_t)n, &relay->open);
+	const char *errmsg = r == -EMSGSIZE	    ? "its line is too long"
 			    : r == -EPROTONOSUPPORT ? "it speaks another version"
 			    : n >= 0 && r < 0	    ? "its line is not understood"
 						    : NULL;
 
-	if (wrong) {
-		complain(relay, wrong);
-		relay_refuse(relay, "protocol", "%s", wrong);
+	if (errmsg) {
+		log_rejected_connection(relay, errmsg);
+		relay_send_error(relay, "protocol", "%s", errmsg);
 	} else if (n == -ETIMEDOUT) {
-		complain(relay, "no line came in time");
-	} else if (n >= 0 && queue_count(&relay->far.in) > 0) {
-		relay_refuse(relay, "protocol", "more was sent before the answer");
+		log_rejected_connection(relay, "no line came in time");
+	} else if (n >= 0 && relay_queue_length(&relay->remote.in) > 0) {
+		relay_send_error(relay, "protocol", "more was sent before the answer");
 	} else {
 		return n >= 0;
 	}
 	return false;
 }
 
-static void relay_accept(struct relay *relay)
+static void run_inbound_relay(struct relay *relay)
 {
-	relay->origin = channel_name(relay->channel, relay->place->node);
-	if (tcp_keep_alive(relay->far.fd) < 0)
+	relay->origin = get_node_name(relay->channel, relay->slot->node);
+	if (tcp_enable_keepalive(relay->remote.fd) < 0)
 		return; /* it has gone */
-	if (tls_accept(relay, find_key) < 0) {
-		complain(relay, relay->why);
-	} else if (!take_slot(relay)) {
-		relay_refuse(relay, "busy", "%s has too many connections of %s",
-			     relay->carrier->name, relay->origin);
+	if (tls_accept(relay, find_node_psk) < 0) {
+		log_rejected_connection(relay, relay->errmsg);
+	} else if (!claim_inbound_slot(relay)) {
+		relay_send_error(relay, "busy", "%s has too many connections of %s",
+			     relay->proxy->name, relay->origin);
 	} else {
-		relay_limit(relay, CHANNEL_LINE_US);
-		if (read_open(relay) && relay_agent(relay, &relay->near))
-			relay_carry(relay);
+		relay_set_timeout(relay, PROXY_LINE_US);
+		if (read_open_request(relay) && relay_connect_agent(relay, &relay->local))
+			relay_forward_until_closed(relay);
 	}
 }
 
 /* ---- who may come in: who is not entitled is sent away before it costs anything ---- */
 
 /* A node is known by its address on this link. */
-static int accept_node(struct carrier *carrier, size_t link, int fd,
+static int accept_node_connection(struct proxy *proxy, size_t link, int fd,
 		       const struct sockaddr_storage *from)
 {
-	const struct channel_settings *s = &((struct channel *)carrier)->settings;
-	struct place about = {.kind = RELAY_ACCEPT};
+	const struct proxy_settings *s = &((struct node_proxy *)proxy)->settings;
+	struct conn_slot info = {.kind = RELAY_ACCEPT};
 
-	channel_address_text(from, about.address);
-	for (about.node = 0; about.node < s->n_nodes; about.node++)
-		if (about.node != s->self && address_equal(from, &s->node[about.node].link[link])) {
-			relay_limit_begun(carrier, &about);
-			return relay_start(carrier, fd, &about, relay_accept);
+	proxy_format_address(from, info.address);
+	for (info.node = 0; info.node < s->n_nodes; info.node++)
+		if (info.node != s->self && address_equal(from, &s->node[info.node].link[link])) {
+			proxy_limit_handshakes(proxy, &info);
+			return relay_spawn(proxy, fd, &info, run_inbound_relay);
 		}
 	(void)close(fd);
-	channel_say(&carrier->shared->strangers, LOG_LEVEL_WARNING,
+	proxy_log_ratelimited(&proxy->shared->unknown_peers, LOG_LEVEL_WARNING,
 		    "channel: connection of %s refused: it is no other node's address on link %zu",
-		    about.address, link + 1);
+		    info.address, link + 1);
 	return 0;
 }
 
-bool slots_client(const struct client_counts *counts, const struct ctl_peer *peer)
+bool proxy_admits_client(const struct client_counts *counts, const struct varlink_peer *peer)
 {
 	if (peer->uid == 0)
-		return counts->all < CHANNEL_CLIENTS_MAX;
-	if (peer->access == CTL_ACCESS_VIEW && counts->readers >= CHANNEL_READERS_MAX)
+		return counts->all < PROXY_CLIENTS_MAX;
+	if (peer->access == VARLINK_ACCESS_VIEW && counts->readers >= PROXY_READERS_MAX)
 		return false;
 	/* who applies a configuration has one to each node */
-	return (counts->same < CHANNEL_CLIENTS_UID_MAX || peer->access == CTL_ACCESS_ADMIN) &&
-	       counts->others < CHANNEL_CLIENTS_MAX - CHANNEL_CLIENTS_ROOT;
+	return (counts->same < PROXY_CLIENTS_UID_MAX || peer->access == VARLINK_ACCESS_ADMIN) &&
+	       counts->others < PROXY_CLIENTS_MAX - PROXY_CLIENTS_ROOT;
 }
 
-static bool client_has_slot(const struct channel *channel, const struct ctl_peer *peer)
+static bool client_has_slot(const struct node_proxy *channel, const struct varlink_peer *peer)
 {
 	struct client_counts counts = {0};
 
-	for (size_t i = 0; i < CHANNEL_PLACES; i++) {
-		const struct place *p = &channel->carrier.shared->place[i];
+	for (size_t i = 0; i < PROXY_SLOTS; i++) {
+		const struct conn_slot *p = &channel->proxy.shared->slot[i];
 
-		if (p->kind != RELAY_DIAL || p->state == PLACE_FREE)
+		if (p->kind != RELAY_DIAL || p->state == SLOT_FREE)
 			continue;
 		counts.all++;
 		counts.others += p->peer.uid != 0;
 		counts.same += p->peer.uid == peer->uid;
-		counts.readers += p->peer.access == CTL_ACCESS_VIEW;
+		counts.readers += p->peer.access == VARLINK_ACCESS_VIEW;
 	}
-	return slots_client(&counts, peer);
+	return proxy_admits_client(&counts, peer);
 }
 
-static void send_away(int fd, const char *word, const char *sentence)
+static void reject_client(int fd, const char *error_id, const char *message)
 {
-	char line[CHANNEL_LINE_MAX];
-	size_t n = line_write_error(word, sentence, line);
+	char line[PROXY_LINE_MAX];
+	size_t n = line_format_error(error_id, message, line);
 
 	(void)send(fd, line, n, MSG_DONTWAIT | MSG_NOSIGNAL); /* best effort */
 	(void)close(fd);
 }
 
-static int accept_client(struct carrier *carrier, size_t, int fd, const struct sockaddr_storage *)
+static int accept_local_client(struct proxy *proxy, size_t, int fd, const struct sockaddr_storage *)
 {
-	struct channel *channel = (struct channel *)carrier;
-	struct place about = {.kind = RELAY_DIAL, .node = NODE_NONE};
-	int r = ctl_peer_read(fd, &channel->groups, &about.peer);
-	_ctl_hurry_ struct ctl_hurry hurry = ctl_hurry_begin(r < 0 || about.peer.uid != 0);
+	struct node_proxy *channel = (struct node_proxy *)proxy;
+	struct conn_slot info = {.kind = RELAY_DIAL, .node = NODE_NONE};
+	int r = varlink_read_peer_creds(fd, &channel->groups, &info.peer);
+	_varlink_close_timer_ struct varlink_close_timer timer = varlink_close_timer_start(r < 0 || info.peer.uid != 0);
 
 	if (r < 0)
 		(void)close(fd);
-	else if (about.peer.access == CTL_ACCESS_NONE)
-		send_away(fd, "denied", "no right to view");
-	else if (!client_has_slot(channel, &about.peer))
-		send_away(fd, "busy", "too many connections of this user to other nodes");
+	else if (info.peer.access == VARLINK_ACCESS_NONE)
+		reject_client(fd, "denied", "no right to view");
+	else if (!client_has_slot(channel, &info.peer))
+		reject_client(fd, "busy", "too many connections of this user to other nodes");
 	else
-		r = relay_start(carrier, fd, &about, relay_dial);
+		r = relay_spawn(proxy, fd, &info, run_outbound_relay);
 	return r;
 }
 
 /* On the socket file for local clients, and by TCP on each of our link addresses. */
-static int listen_all(struct channel *channel)
+static int open_listeners(struct node_proxy *channel)
 {
-	const struct channel_settings *s = &channel->settings;
+	const struct proxy_settings *s = &channel->settings;
 	struct sockaddr_un path;
-	int r = ctl_peer_path(s->agent_socket, &path);
+	int r = varlink_proxy_address(s->agent_socket, &path);
 
 	if (r >= 0)
-		r = ctl_listener_open(&channel->clients, path.sun_path);
+		r = varlink_listener_open(&channel->clients, path.sun_path);
 	if (r < 0) {
-		log_err("channel: cannot listen on " CTL_PEER_SOCKET " beside %s: %s",
+		log_err("channel: cannot listen on " VARLINK_PEER_SOCKET " beside %s: %s",
 			s->agent_socket, strerror(-r));
 		return -EIO;
 	}
-	channel->carrier.port[LINKS_MAX] = (struct port){
-		.accepted = accept_client, .address.ss_family = AF_UNIX, .fd = channel->clients.fd};
+	channel->proxy.port[LINKS_MAX] = (struct proxy_port){
+		.accepted = accept_local_client, .address.ss_family = AF_UNIX, .fd = channel->clients.fd};
 	for (uint8_t i = 0; i < s->n_links; i++) {
-		struct port port = {.accepted = accept_node, .address = s->node[s->self].link[i]};
+		struct proxy_port port = {.accepted = accept_node_connection, .address = s->node[s->self].link[i]};
 
 		address_set_port(&port.address, s->port);
-		(void)snprintf(port.place, sizeof port.place, " (link %u)", i + 1U);
-		(void)snprintf(port.harm, sizeof port.harm,
+		(void)snprintf(port.log_suffix, sizeof port.log_suffix, " (link %u)", i + 1U);
+		(void)snprintf(port.impact, sizeof port.impact,
 			       "other nodes cannot send commands by link %u", i + 1U);
-		carrier_listen(&channel->carrier, i, &port);
+		proxy_set_port(&channel->proxy, i, &port);
 	}
 	return 0;
 }
 
 /* ---- the settings, which the agent sends ---- */
 
-static bool settings_valid(const struct channel_settings *s)
+static bool are_settings_valid(const struct proxy_settings *s)
 {
 	bool ok = s->n_nodes > 0 && s->n_nodes <= NODES_MAX && s->self < s->n_nodes &&
 		  s->n_links <= LINKS_MAX && s->n_secrets > 0 &&
-		  s->n_secrets <= CHANNEL_SECRETS_MAX && is_text(s->cluster, NAME_SIZE) &&
-		  is_text(s->agent_socket, CHANNEL_PATH_SIZE);
+		  s->n_secrets <= PROXY_SECRETS_MAX && proxy_is_nul_terminated(s->cluster, NAME_SIZE) &&
+		  proxy_is_nul_terminated(s->agent_socket, PROXY_PATH_SIZE);
 
-	for (size_t i = 0; ok && i < CTL_ACCESS_COUNT_; i++)
-		ok = is_text(s->group[i], CHANNEL_GROUP_SIZE);
+	for (size_t i = 0; ok && i < VARLINK_ACCESS_COUNT_; i++)
+		ok = proxy_is_nul_terminated(s->group[i], PROXY_GROUP_SIZE);
 	for (uint8_t n = 0; ok && n < s->n_nodes; n++) {
-		ok = is_text(s->node[n].name, NAME_SIZE);
+		ok = proxy_is_nul_terminated(s->node[n].name, NAME_SIZE);
 		for (uint8_t i = 0; ok && i < s->n_links; i++)
 			ok = s->node[n].link[i].ss_family == AF_INET ||
 			     s->node[n].link[i].ss_family == AF_INET6 ||
@@ -437,7 +437,7 @@ static bool settings_valid(const struct channel_settings *s)
 }
 
 /* What listening sockets and open connections are made from. */
-static bool same_places(const struct channel_settings *a, const struct channel_settings *b)
+static bool has_same_endpoints(const struct proxy_settings *a, const struct proxy_settings *b)
 {
 	return a->self == b->self && a->n_nodes == b->n_nodes && a->n_links == b->n_links &&
 	       a->port == b->port && strcmp(a->cluster, b->cluster) == 0 &&
@@ -445,35 +445,35 @@ static bool same_places(const struct channel_settings *a, const struct channel_s
 	       memcmp(a->node, b->node, sizeof a->node) == 0;
 }
 
-static int take_settings(struct carrier *carrier)
+static int apply_settings(struct proxy *proxy)
 {
-	struct channel *channel = (struct channel *)carrier;
+	struct node_proxy *channel = (struct node_proxy *)proxy;
 	bool first = channel->clients.fd < 0;
-	const char *names[CTL_ACCESS_COUNT_];
+	const char *names[VARLINK_ACCESS_COUNT_];
 
-	if (!settings_valid(&channel->news))
+	if (!are_settings_valid(&channel->new_settings))
 		return -EBADMSG;
-	if (!first && !same_places(&channel->settings, &channel->news))
+	if (!first && !has_same_endpoints(&channel->settings, &channel->new_settings))
 		return -ESTALE;
-	channel->settings = channel->news;
-	carrier->name = channel_name(channel, channel->settings.self);
-	for (size_t i = 0; i < CTL_ACCESS_COUNT_; i++)
+	channel->settings = channel->new_settings;
+	proxy->name = get_node_name(channel, channel->settings.self);
+	for (size_t i = 0; i < VARLINK_ACCESS_COUNT_; i++)
 		names[i] = channel->settings.group[i];
-	ctl_groups_load(&channel->groups, names);
-	return first ? listen_all(channel) : 0;
+	varlink_groups_load(&channel->groups, names);
+	return first ? open_listeners(channel) : 0;
 }
 
-int channel_run(int settings_fd)
+int node_proxy_run(int settings_fd)
 {
-	struct channel channel = {.carrier = {.label = "channel",
+	struct node_proxy channel = {.proxy = {.label = "channel",
 					      .agent_socket = channel.settings.agent_socket,
-					      .take_news = take_settings,
-					      .news = &channel.news,
-					      .news_size = sizeof channel.news},
+					      .apply_settings = apply_settings,
+					      .new_settings = &channel.new_settings,
+					      .settings_size = sizeof channel.new_settings},
 				  .clients.fd = -1};
-	int code = carrier_run(&channel.carrier, settings_fd);
+	int code = proxy_run_listener(&channel.proxy, settings_fd);
 
-	ctl_listener_close(&channel.clients);
+	varlink_listener_close(&channel.clients);
 	explicit_bzero(&channel.settings, sizeof channel.settings);
 	return code;
 }

@@ -15,29 +15,29 @@
 #define LABEL_SECRET "secret"
 #define LABEL_PAIR   "pair"
 
-void channel_secret_derive(const uint8_t key[CHANNEL_SECRET_BYTES], uint32_t id,
-			   const char *cluster, struct channel_secret *ret)
+void proxy_derive_secret(const uint8_t key[PROXY_SECRET_BYTES], uint32_t id,
+			   const char *cluster, struct proxy_secret *ret)
 {
-	const char *const words[] = {LABEL_SECRET, cluster, NULL};
-	uint8_t prk[CHANNEL_SECRET_BYTES];
+	const char *const labels[] = {LABEL_SECRET, cluster, NULL};
+	uint8_t prk[PROXY_SECRET_BYTES];
 
-	digest_hmac(SALT, strlen(SALT), key, CHANNEL_SECRET_BYTES, prk);
+	digest_hmac(SALT, strlen(SALT), key, PROXY_SECRET_BYTES, prk);
 	ret->id = id;
-	digest_expand(prk, words, ret->bytes);
+	digest_derive_key(prk, labels, ret->bytes);
 	explicit_bzero(prk, sizeof prk);
 }
 
-void channel_key_derive(const struct channel_secret *secret, const char *client, const char *server,
-			uint8_t ret[CHANNEL_SECRET_BYTES])
+void proxy_derive_psk(const struct proxy_secret *secret, const char *client, const char *server,
+			uint8_t ret[PROXY_SECRET_BYTES])
 {
-	const char *const words[] = {LABEL_PAIR, client, server, NULL};
+	const char *const labels[] = {LABEL_PAIR, client, server, NULL};
 
-	digest_expand(secret->bytes, words, ret);
+	digest_derive_key(secret->bytes, labels, ret);
 }
 
-void channel_identity(const struct channel_secret *secret, const char *client, const char *server,
-		      char ret[CHANNEL_IDENTITY_SIZE])
+void proxy_format_psk_identity(const struct proxy_secret *secret, const char *client, const char *server,
+		      char ret[PROXY_IDENTITY_SIZE])
 {
-	(void)snprintf(ret, CHANNEL_IDENTITY_SIZE, "hf1:%08" PRIx32 ":%s:%s", secret->id, client,
+	(void)snprintf(ret, PROXY_IDENTITY_SIZE, "hf1:%08" PRIx32 ":%s:%s", secret->id, client,
 		       server);
 }

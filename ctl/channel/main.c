@@ -3,5 +3,5 @@
 
 int main(int argc, char **)
 {
-	return carrier_main(argc, CHANNEL_PROGRAM, 0, channel_run);
+	return proxy_helper_main(argc, PROXY_PROGRAM, 0, node_proxy_run);
 }

@@ -19,39 +19,39 @@
 
 /* ---- queues ---- */
 
-char *queue_room(struct queue *q, size_t *ret_room)
+char *relay_queue_reserve(struct relay_queue *q, size_t *ret_space)
 {
-	if (q->end == CHANNEL_QUEUE_BYTES && q->at > 0) {
-		memmove(q->data, q->data + q->at, queue_count(q));
-		q->end -= q->at;
-		q->at = 0;
+	if (q->end == PROXY_QUEUE_BYTES && q->start > 0) {
+		memmove(q->data, q->data + q->start, relay_queue_length(q));
+		q->end -= q->start;
+		q->start = 0;
 	}
-	*ret_room = CHANNEL_QUEUE_BYTES - q->end;
+	*ret_space = PROXY_QUEUE_BYTES - q->end;
 	return q->data + q->end;
 }
 
-void queue_added(struct queue *q, size_t n)
+void relay_queue_commit(struct relay_queue *q, size_t n)
 {
-	assert(n <= CHANNEL_QUEUE_BYTES - q->end);
+	assert(n <= PROXY_QUEUE_BYTES - q->end);
 	q->end += n;
 }
 
-void queue_put(struct queue *q, const char *text, size_t n)
+void relay_queue_append(struct relay_queue *q, const char *text, size_t n)
 {
-	size_t room;
-	char *to = queue_room(q, &room);
+	size_t space;
+	char *to = relay_queue_reserve(q, &space);
 
-	assert(n <= room);
+	assert(n <= space);
 	memcpy(to, text, n);
-	queue_added(q, n);
+	relay_queue_commit(q, n);
 }
 
-void queue_drop(struct queue *q, size_t n)
+void relay_queue_consume(struct relay_queue *q, size_t n)
 {
-	assert(n <= queue_count(q));
-	q->at += n;
-	if (q->at == q->end)
-		q->at = q->end = 0;
+	assert(n <= relay_queue_length(q));
+	q->start += n;
+	if (q->start == q->end)
+		q->start = q->end = 0;
 }
 
 /* ---- sockets ---- */
@@ -63,7 +63,7 @@ void queue_drop(struct queue *q, size_t n)
  */
 #define SEGMENT 1220
 
-void tcp_keep_small(int fd)
+void tcp_limit_segment_size(int fd)
 {
 	const int segment = SEGMENT;
 
@@ -71,7 +71,7 @@ void tcp_keep_small(int fd)
 }
 
 /* A node that was cut off sends nothing, not even an end: its connections must go by themselves. */
-int tcp_keep_alive(int fd)
+int tcp_enable_keepalive(int fd)
 {
 	const int on = 1, idle_s = 10, interval_s = 5, count = 3;
 	const unsigned int unacknowledged_ms = 20000;
@@ -87,17 +87,17 @@ int tcp_keep_alive(int fd)
 	return 0;
 }
 
-void channel_address_text(const struct sockaddr_storage *address, char ret[CHANNEL_ADDRESS_SIZE])
+void proxy_format_address(const struct sockaddr_storage *address, char ret[PROXY_ADDRESS_SIZE])
 {
 	char text[INET6_ADDRSTRLEN];
 
-	(void)snprintf(ret, CHANNEL_ADDRESS_SIZE,
+	(void)snprintf(ret, PROXY_ADDRESS_SIZE,
 		       address->ss_family == AF_INET6 ? "[%s]:%u" : "%s:%u",
-		       address_text(address, text),
+		       address_format(address, text),
 		       ntohs(((const struct sockaddr_in *)address)->sin_port));
 }
 
-int end_connect(const void *from, const void *to, socklen_t size)
+int endpoint_start_connect(const void *from, const void *to, socklen_t size)
 {
 	int family = ((const struct sockaddr *)to)->sa_family;
 	_cleanup_close_ int fd = socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -105,7 +105,7 @@ int end_connect(const void *from, const void *to, socklen_t size)
 	if (fd < 0)
 		return -errno;
 	if (family != AF_UNIX)
-		tcp_keep_small(fd);
+		tcp_limit_segment_size(fd);
 	if (from && bind(fd, (const struct sockaddr *)from, size) < 0)
 		return -errno;
 	if (connect(fd, (const struct sockaddr *)to, size) < 0 && errno != EINPROGRESS)
@@ -116,7 +116,7 @@ int end_connect(const void *from, const void *to, socklen_t size)
 /* ---- ends, which never wait ---- */
 
 /* Why a TLS stream broke, as an errno that says about the same. */
-static int from_gnutls(int code)
+static int gnutls_error_to_errno(int code)
 {
 	switch (code) {
 	case GNUTLS_E_AGAIN:
@@ -134,13 +134,13 @@ static int from_gnutls(int code)
 	}
 }
 
-ssize_t end_read(struct end *end, char *buf, size_t n)
+ssize_t endpoint_read(struct endpoint *end, char *buf, size_t n)
 {
 	ssize_t r;
 
 	if (end->tls) {
 		r = gnutls_record_recv(end->tls, buf, n);
-		return r < 0 ? from_gnutls((int)r) : r;
+		return r < 0 ? gnutls_error_to_errno((int)r) : r;
 	}
 	r = recv(end->fd, buf, n, MSG_DONTWAIT);
 	if (r < 0)
@@ -148,7 +148,7 @@ ssize_t end_read(struct end *end, char *buf, size_t n)
 	return r;
 }
 
-static ssize_t end_write(struct end *end, const char *buf, size_t n)
+static ssize_t endpoint_write(struct endpoint *end, const char *buf, size_t n)
 {
 	ssize_t r;
 
@@ -161,34 +161,34 @@ static ssize_t end_write(struct end *end, const char *buf, size_t n)
 			: gnutls_record_send(end->tls, buf, n);
 	if (r >= 0 || r == GNUTLS_E_AGAIN || r == GNUTLS_E_INTERRUPTED)
 		end->unsent = r < 0;
-	return r < 0 ? from_gnutls((int)r) : r;
+	return r < 0 ? gnutls_error_to_errno((int)r) : r;
 }
 
-int end_fill(struct end *end)
+int endpoint_fill_queue(struct endpoint *end)
 {
-	size_t room;
-	char *to = queue_room(&end->in, &room);
-	ssize_t n = end->eof || room == 0 ? -EAGAIN : end_read(end, to, room);
+	size_t space;
+	char *to = relay_queue_reserve(&end->in, &space);
+	ssize_t n = end->eof || space == 0 ? -EAGAIN : endpoint_read(end, to, space);
 
 	if (n < 0)
 		return n == -EAGAIN ? 0 : (int)n;
 	end->eof = n == 0;
-	queue_added(&end->in, (size_t)n);
+	relay_queue_commit(&end->in, (size_t)n);
 	return 1;
 }
 
-int end_flush(struct end *end, struct queue *queue)
+int endpoint_flush_queue(struct endpoint *end, struct relay_queue *queue)
 {
-	size_t count = queue_count(queue);
-	ssize_t n = count ? end_write(end, queue->data + queue->at, count) : 0;
+	size_t count = relay_queue_length(queue);
+	ssize_t n = count ? endpoint_write(end, queue->data + queue->start, count) : 0;
 
 	if (n < 0)
 		return n == -EAGAIN ? 0 : (int)n;
-	queue_drop(queue, (size_t)n);
+	relay_queue_consume(queue, (size_t)n);
 	return n > 0;
 }
 
-void end_close(struct end *end)
+void endpoint_close(struct endpoint *end)
 {
 	if (end->tls) {
 		if (!end->unsent)
@@ -196,69 +196,69 @@ void end_close(struct end *end)
 		gnutls_deinit(end->tls);
 	}
 	cleanup_closep(&end->fd);
-	memset(end, 0, offsetof(struct end, in.data));
+	memset(end, 0, offsetof(struct endpoint, in.data));
 	end->fd = -1;
 }
 
 /* ---- what is said first, one thing after the other ---- */
 
-void relay_limit(struct relay *relay, uint64_t us)
+void relay_set_timeout(struct relay *relay, uint64_t us)
 {
-	relay->until = ha_time_add(clock_boot(), us);
+	relay->deadline = ha_time_add(clock_boottime(), us);
 }
 
-static int left_ms(const struct relay *relay)
+static int ms_until_deadline(const struct relay *relay)
 {
-	return (int)((ha_time_since(relay->until, clock_boot()) + USEC_PER_MSEC - 1) /
+	return (int)((ha_time_since(relay->deadline, clock_boottime()) + USEC_PER_MSEC - 1) /
 		     USEC_PER_MSEC);
 }
 
-int relay_wait(const struct relay *relay, const struct end *end, short events)
+int relay_wait_ready(const struct relay *relay, const struct endpoint *end, short events)
 {
 	struct pollfd p = {.fd = end->fd, .events = events};
-	int n = poll(&p, 1, left_ms(relay));
+	int n = poll(&p, 1, ms_until_deadline(relay));
 
 	if (n == 0)
 		return -ETIMEDOUT;
 	return n < 0 && errno != EINTR ? -errno : 0;
 }
 
-int relay_connect(struct relay *relay, const struct sockaddr_storage *from,
+int relay_connect_tcp(struct relay *relay, const struct sockaddr_storage *from,
 		  const struct sockaddr_storage *to)
 {
 	socklen_t n = sizeof(int);
 	int error = 0, r;
 
-	relay_limit(relay, CHANNEL_CONNECT_US);
-	r = relay->far.fd = end_connect(from, to, address_size(to));
+	relay_set_timeout(relay, PROXY_CONNECT_US);
+	r = relay->remote.fd = endpoint_start_connect(from, to, address_size(to));
 	if (r >= 0)
-		r = relay_wait(relay, &relay->far, POLLOUT);
-	if (r >= 0 && getsockopt(relay->far.fd, SOL_SOCKET, SO_ERROR, &error, &n) < 0)
+		r = relay_wait_ready(relay, &relay->remote, POLLOUT);
+	if (r >= 0 && getsockopt(relay->remote.fd, SOL_SOCKET, SO_ERROR, &error, &n) < 0)
 		error = errno;
 	if (r >= 0)
-		r = error ? -error : tcp_keep_alive(relay->far.fd);
+		r = error ? -error : tcp_enable_keepalive(relay->remote.fd);
 	if (r < 0)
-		(void)snprintf(relay->why, sizeof relay->why, "%s",
+		(void)snprintf(relay->errmsg, sizeof relay->errmsg, "%s",
 			       r == -ETIMEDOUT ? "no answer" : strerror(-r));
 	return r;
 }
 
-void relay_give_up(struct relay *relay, const char *what)
+void relay_record_failed_attempt(struct relay *relay, const char *target)
 {
-	size_t n = strlen(relay->tried);
+	size_t n = strlen(relay->attempts);
 
-	(void)snprintf(relay->tried + n, sizeof relay->tried - n, "%s%s: %s", n ? "; " : "", what,
-		       relay->why);
-	end_close(&relay->far);
+	(void)snprintf(relay->attempts + n, sizeof relay->attempts - n, "%s%s: %s", n ? "; " : "", target,
+		       relay->errmsg);
+	endpoint_close(&relay->remote);
 }
 
-int relay_send(struct relay *relay, struct end *end, const char *data, size_t n)
+int relay_send_all(struct relay *relay, struct endpoint *end, const char *data, size_t n)
 {
 	for (size_t done = 0; done < n;) {
-		ssize_t sent = end_write(end, data + done, n - done);
+		ssize_t sent = endpoint_write(end, data + done, n - done);
 
 		if (sent == -EAGAIN)
-			sent = relay_wait(relay, end, POLLOUT);
+			sent = relay_wait_ready(relay, end, POLLOUT);
 		if (sent < 0)
 			return (int)sent;
 		done += (size_t)sent;
@@ -266,57 +266,57 @@ int relay_send(struct relay *relay, struct end *end, const char *data, size_t n)
 	return 0;
 }
 
-ssize_t relay_line(struct relay *relay, struct end *end, char mark, char **ret)
+ssize_t relay_read_line(struct relay *relay, struct endpoint *end, char delimiter, char **ret)
 {
-	size_t max = mark == '\n' ? CHANNEL_LINE_MAX : CHANNEL_QUEUE_BYTES;
+	size_t max = delimiter == '\n' ? PROXY_LINE_MAX : PROXY_QUEUE_BYTES;
 	int r = 1;
 
 	while (r >= 0) {
-		char *start = end->in.data + end->in.at;
-		char *found = memchr(start, mark, queue_count(&end->in));
-		size_t n = found ? (size_t)(found - start) : queue_count(&end->in);
+		char *start = end->in.data + end->in.start;
+		char *found = memchr(start, delimiter, relay_queue_length(&end->in));
+		size_t n = found ? (size_t)(found - start) : relay_queue_length(&end->in);
 
 		if (n >= max)
 			return -EMSGSIZE;
 		if (found) {
 			*found = '\0';
 			*ret = start;
-			queue_drop(&end->in, n + 1);
+			relay_queue_consume(&end->in, n + 1);
 			return (ssize_t)n;
 		}
 		if (end->eof)
 			return -ECONNRESET;
 		if (r == 0)
-			r = relay_wait(relay, end, POLLIN);
+			r = relay_wait_ready(relay, end, POLLIN);
 		if (r >= 0)
-			r = end_fill(end);
+			r = endpoint_fill_queue(end);
 	}
 	return r;
 }
 
-ssize_t relay_ask(struct relay *relay, const char *line, char **ret)
+ssize_t relay_exchange_line(struct relay *relay, const char *line, char **ret)
 {
 	int r;
 
-	relay_limit(relay, CHANNEL_LINE_US + CHANNEL_LINE_US);
-	r = relay_send(relay, &relay->far, line, strlen(line));
-	return r < 0 ? r : relay_line(relay, &relay->far, '\n', ret);
+	relay_set_timeout(relay, PROXY_LINE_US + PROXY_LINE_US);
+	r = relay_send_all(relay, &relay->remote, line, strlen(line));
+	return r < 0 ? r : relay_read_line(relay, &relay->remote, '\n', ret);
 }
 
-int relay_write(struct relay *relay, struct end *end, json_t *message)
+int relay_send_json(struct relay *relay, struct endpoint *end, json_t *message)
 {
 	_cleanup_free_ char *text = message ? json_dumps(message, JSON_COMPACT) : NULL;
 
 	json_decref(message);
-	if (!text || strlen(text) >= CHANNEL_QUEUE_BYTES)
+	if (!text || strlen(text) >= PROXY_QUEUE_BYTES)
 		return text ? -EMSGSIZE : -ENOMEM;
-	return relay_send(relay, end, text, strlen(text) + 1);
+	return relay_send_all(relay, end, text, strlen(text) + 1);
 }
 
-int relay_read(struct relay *relay, struct end *end, json_t **ret)
+int relay_receive_json(struct relay *relay, struct endpoint *end, json_t **ret)
 {
 	char *text = NULL;
-	ssize_t n = relay_line(relay, end, '\0', &text);
+	ssize_t n = relay_read_line(relay, end, '\0', &text);
 
 	if (n < 0)
 		return (int)n;
@@ -324,78 +324,78 @@ int relay_read(struct relay *relay, struct end *end, json_t **ret)
 	return 0;
 }
 
-static struct end *asker(struct relay *relay)
+static struct endpoint *get_initiator_endpoint(struct relay *relay)
 {
-	return relay->place->kind == RELAY_DIAL ? &relay->near : &relay->far;
+	return relay->slot->kind == RELAY_DIAL ? &relay->local : &relay->remote;
 }
 
-void relay_refuse(struct relay *relay, const char *word, const char *format, ...)
+void relay_send_error(struct relay *relay, const char *error_id, const char *format, ...)
 {
-	char sentence[CHANNEL_LINE_MAX], line[CHANNEL_LINE_MAX];
+	char message[PROXY_LINE_MAX], line[PROXY_LINE_MAX];
 	va_list ap;
 
 	va_start(ap, format);
-	(void)vsnprintf(sentence, sizeof sentence, format, ap);
+	(void)vsnprintf(message, sizeof message, format, ap);
 	va_end(ap);
-	relay->place->state = PLACE_ENDS;
-	relay_limit(relay, CHANNEL_LINE_US);
-	(void)relay_send(relay, asker(relay), line, line_write_error(word, sentence, line));
+	relay->slot->state = SLOT_CLOSING;
+	relay_set_timeout(relay, PROXY_LINE_US);
+	(void)relay_send_all(relay, get_initiator_endpoint(relay), line, line_format_error(error_id, message, line));
 }
 
 /* ---- carrying ---- */
 
 /* Moves bytes one way. What an end does not take any more is dropped, but what it said before is
  * still read. 1: some, 0: none now, -errno: broken. */
-static int move(struct end *from, struct end *to)
+static int forward_bytes(struct endpoint *from, struct endpoint *to)
 {
-	int in = to->eof || to->deaf ? 0 : end_fill(from), out;
+	int in = to->eof || to->write_closed ? 0 : endpoint_fill_queue(from), out;
 
 	if (in < 0)
 		return in;
-	out = end_flush(to, &from->in);
+	out = endpoint_flush_queue(to, &from->in);
 	if (out < 0 && to->tls)
 		return out;
 	if (out < 0) {
-		to->deaf = true;
-		queue_drop(&from->in, queue_count(&from->in));
+		to->write_closed = true;
+		relay_queue_consume(&from->in, relay_queue_length(&from->in));
 	}
 	return in || out;
 }
 
 /* Polls `end` only for what is needed: what is ready and not used would wake us for ever. */
-static struct pollfd wanted(const struct end *end, const struct end *other)
+static struct pollfd make_endpoint_pollfd(const struct endpoint *end, const struct endpoint *other)
 {
-	bool reads = !end->eof && !other->eof && !other->deaf;
+	bool reads = !end->eof && !other->eof && !other->write_closed;
 	struct pollfd p = {.fd = end->fd};
 
-	if (queue_count(&other->in) > 0)
+	if (relay_queue_length(&other->in) > 0)
 		p.events |= POLLOUT;
-	if (reads && queue_count(&end->in) < CHANNEL_QUEUE_BYTES)
+	if (reads && relay_queue_length(&end->in) < PROXY_QUEUE_BYTES)
 		p.events |= POLLIN;
 	if (!p.events)
 		p.fd = -1; /* one that hung up is always ready */
 	return p;
 }
 
-void relay_carry(struct relay *relay)
+void relay_forward_until_closed(struct relay *relay)
 {
-	struct end *near = &relay->near, *far = &relay->far;
+	struct endpoint *local = &relay->local, *remote = &relay->remote;
 
-	relay_limit(relay, CHANNEL_STALL_US);
-	if (relay_send(relay, asker(relay), "ok\n", 3) < 0)
+	relay_set_timeout(relay, PROXY_STALL_US);
+	if (relay_send_all(relay, get_initiator_endpoint(relay), "ok\n", 3) < 0)
 		return;
-	relay_limit(relay, CHANNEL_IDLE_US);
+	relay_set_timeout(relay, PROXY_IDLE_US);
 	for (;;) {
-		int a = move(near, far), b = a < 0 ? a : move(far, near);
-		struct pollfd p[] = {wanted(near, far), wanted(far, near)};
-		size_t there = queue_count(&near->in), back = queue_count(&far->in);
+		int a = forward_bytes(local, remote), b = a < 0 ? a : forward_bytes(remote, local);
+		struct pollfd p[] = {make_endpoint_pollfd(local, remote), make_endpoint_pollfd(remote, local)};
+		size_t outbound = relay_queue_length(&local->in), inbound = relay_queue_length(&remote->in);
 
-		if (a < 0 || b < 0 || (near->eof && !there) || (far->eof && !back) ||
-		    (near->deaf && far->deaf))
+		if (a < 0 || b < 0 || (local->eof && !outbound) || (remote->eof && !inbound) ||
+		    (local->write_closed && remote->write_closed))
 			return;
 		if (a || b)
-			relay_limit(relay, there || back ? CHANNEL_STALL_US : CHANNEL_IDLE_US);
-		else if (poll(p, 2, left_ms(relay)) <= 0 && errno != EINTR)
+			relay_set_timeout(relay, outbound || inbound ? PROXY_STALL_US : PROXY_IDLE_US);
+		else if (poll(p, 2, ms_until_deadline(relay)) <= 0 && errno != EINTR)
 			return;
 	}
 }

@@ -16,9 +16,9 @@
 
 #define NICENESS 5
 
-static int harden(uint64_t kept)
+static int drop_privileges(uint64_t kept)
 {
-	const struct rlimit no_core = {0}, files = {CHANNEL_FILES_MAX, CHANNEL_FILES_MAX};
+	const struct rlimit no_core = {0}, files = {PROXY_FILES_MAX, PROXY_FILES_MAX};
 	int r;
 
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || prctl(PR_SET_DUMPABLE, 0) < 0 ||
@@ -26,11 +26,11 @@ static int harden(uint64_t kept)
 		return -errno;
 	(void)setpriority(PRIO_PROCESS, 0, NICENESS); /* never before a heartbeat */
 	kept |= CAPABILITY(CAP_NET_BIND_SERVICE);     /* which port it is, is not known yet */
-	r = capability_bound(kept);
-	return r < 0 ? r : capability_drop(kept);
+	r = capability_limit_bounding_set(kept);
+	return r < 0 ? r : capability_drop_except(kept);
 }
 
-int carrier_main(int argc, const char *name, uint64_t kept, int (*run)(int settings_fd))
+int proxy_helper_main(int argc, const char *name, uint64_t kept, int (*run)(int settings_fd))
 {
 	int type = 0, r;
 	socklen_t n = sizeof type;
@@ -44,7 +44,7 @@ int carrier_main(int argc, const char *name, uint64_t kept, int (*run)(int setti
 		return 64;
 	}
 	(void)signal(SIGPIPE, SIG_IGN);
-	r = harden(kept);
+	r = drop_privileges(kept);
 	if (r < 0) {
 		log_err("%s: cannot give up privileges: %s", name, strerror(-r));
 		return 1;

@@ -19,17 +19,17 @@
 
 /* ---- keys ---- */
 
-static int choose_key(gnutls_session_t session, const gnutls_datum_t *name, gnutls_datum_t *key)
+static int on_psk_lookup(gnutls_session_t session, const gnutls_datum_t *name, gnutls_datum_t *key)
 {
 	struct relay *relay = gnutls_session_get_ptr(session);
 
-	key->data = gnutls_malloc(CHANNEL_SECRET_BYTES);
+	key->data = gnutls_malloc(PROXY_SECRET_BYTES);
 	if (!key->data)
 		return -1;
-	key->size = CHANNEL_SECRET_BYTES;
+	key->size = PROXY_SECRET_BYTES;
 	if (relay->find_key(relay, (const char *)name->data, name->size, key->data) < 0)
 		return -1;
-	(void)snprintf(relay->why, sizeof relay->why, "its key of this id is another one");
+	(void)snprintf(relay->errmsg, sizeof relay->errmsg, "its key of this id is another one");
 	return 0;
 }
 
@@ -40,7 +40,7 @@ static int set_server_key(gnutls_session_t session)
 
 	if (gnutls_psk_allocate_server_credentials(&credentials) < 0)
 		return -ENOMEM;
-	gnutls_psk_set_server_credentials_function2(credentials, choose_key);
+	gnutls_psk_set_server_credentials_function2(credentials, on_psk_lookup);
 	return gnutls_credentials_set(session, GNUTLS_CRD_PSK, credentials);
 }
 
@@ -59,7 +59,7 @@ static int set_client_key(gnutls_session_t session, const struct tls_key *key)
 /* ---- sessions ---- */
 
 /* `key` NULL: the other side chooses one. */
-static int start(struct relay *relay, const struct tls_key *key)
+static int init_tls_session(struct relay *relay, const struct tls_key *key)
 {
 	const unsigned int side = key ? GNUTLS_CLIENT : GNUTLS_SERVER;
 	const unsigned int flags = side | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL | GNUTLS_NO_TICKETS;
@@ -67,9 +67,9 @@ static int start(struct relay *relay, const struct tls_key *key)
 
 	if (gnutls_init(&session, flags) < 0)
 		return -ENOMEM;
-	relay->far.tls = session;
+	relay->remote.tls = session;
 	gnutls_session_set_ptr(session, relay);
-	gnutls_transport_set_int(session, relay->far.fd);
+	gnutls_transport_set_int(session, relay->remote.fd);
 	gnutls_handshake_set_timeout(session, 0); /* the relay has its own */
 	if (gnutls_priority_set_direct(session, PRIORITY, NULL) < 0)
 		return -ENOTSUP;
@@ -80,25 +80,25 @@ static int start(struct relay *relay, const struct tls_key *key)
 
 /* A TLS record of a handshake begins with 22, 3: what does not is another protocol, which gnutls
  * would only call an unexpected packet. */
-static int look_at_protocol(struct relay *relay)
+static int check_peer_speaks_tls(struct relay *relay)
 {
-	uint8_t head[2];
-	int r = relay_wait(relay, &relay->far, POLLIN);
-	ssize_t n = r < 0 ? 0 : recv(relay->far.fd, head, sizeof head, MSG_PEEK | MSG_DONTWAIT);
+	uint8_t header[2];
+	int r = relay_wait_ready(relay, &relay->remote, POLLIN);
+	ssize_t n = r < 0 ? 0 : recv(relay->remote.fd, header, sizeof header, MSG_PEEK | MSG_DONTWAIT);
 
 	if (n < 0)
-		(void)snprintf(relay->why, sizeof relay->why, "%s", strerror(errno));
+		(void)snprintf(relay->errmsg, sizeof relay->errmsg, "%s", strerror(errno));
 	if (r < 0 || n < 0)
 		return r < 0 ? r : -EPROTO;
-	if (n == 0 || head[0] == 21) /* the end, or an alert: gnutls reports both */
+	if (n == 0 || header[0] == 21) /* the end, or an alert: gnutls reports both */
 		return 0;
-	if (head[0] == 22 && (n < 2 || head[1] == 3))
+	if (header[0] == 22 && (n < 2 || header[1] == 3))
 		return 0;
-	(void)snprintf(relay->why, sizeof relay->why, "it does not speak TLS");
+	(void)snprintf(relay->errmsg, sizeof relay->errmsg, "it does not speak TLS");
 	return -EPROTO;
 }
 
-static const char *alert_words(gnutls_session_t session, const struct tls_key *key)
+static const char *describe_tls_alert(gnutls_session_t session, const struct tls_key *key)
 {
 	switch ((int)gnutls_alert_get(session)) {
 	case GNUTLS_A_UNKNOWN_PSK_IDENTITY:
@@ -115,39 +115,39 @@ static const char *alert_words(gnutls_session_t session, const struct tls_key *k
 	}
 }
 
-static void explain(struct relay *relay, const struct tls_key *key, int code)
+static void describe_handshake_error(struct relay *relay, const struct tls_key *key, int code)
 {
-	const char *words = NULL;
+	const char *message = NULL;
 
-	if (relay->why[0] && code != GNUTLS_E_PREMATURE_TERMINATION)
+	if (relay->errmsg[0] && code != GNUTLS_E_PREMATURE_TERMINATION)
 		return; /* known better already: the choice of the key failed */
 	if (code == GNUTLS_E_FATAL_ALERT_RECEIVED)
-		words = alert_words(relay->far.tls, key);
+		message = describe_tls_alert(relay->remote.tls, key);
 	else if (code == GNUTLS_E_UNSUPPORTED_VERSION_PACKET)
-		words = "it does not speak TLS 1.3";
+		message = "it does not speak TLS 1.3";
 	else if (code == GNUTLS_E_NO_CIPHER_SUITES || code == GNUTLS_E_NO_COMMON_KEY_SHARE ||
 		 code == GNUTLS_E_INSUFFICIENT_CREDENTIALS || code == GNUTLS_E_MISSING_EXTENSION)
-		words = "it does not offer TLS 1.3 with a pre-shared key";
+		message = "it does not offer TLS 1.3 with a pre-shared key";
 	else if (code == GNUTLS_E_PREMATURE_TERMINATION || code == GNUTLS_E_PULL_ERROR)
-		words = "it closed the connection within the handshake";
-	(void)snprintf(relay->why, sizeof relay->why, "%s", words ? words : gnutls_strerror(code));
+		message = "it closed the connection within the handshake";
+	(void)snprintf(relay->errmsg, sizeof relay->errmsg, "%s", message ? message : gnutls_strerror(code));
 }
 
-static int shake_hands(struct relay *relay, const struct tls_key *key)
+static int run_tls_handshake(struct relay *relay, const struct tls_key *key)
 {
-	gnutls_session_t session = relay->far.tls;
+	gnutls_session_t session = relay->remote.tls;
 	int code, r = 0;
 
 	do {
 		code = gnutls_handshake(session);
 		if (code == GNUTLS_E_AGAIN)
-			r = relay_wait(relay, &relay->far,
+			r = relay_wait_ready(relay, &relay->remote,
 				       gnutls_record_get_direction(session) ? POLLOUT : POLLIN);
 	} while (r >= 0 && code < 0 && !gnutls_error_is_fatal(code));
 	if (r < 0)
 		return r;
 	if (code < 0) {
-		explain(relay, key, code);
+		describe_handshake_error(relay, key, code);
 		(void)gnutls_alert_send_appropriate(session, code); /* best effort */
 	}
 	return code < 0 ? -EPROTO : 0;
@@ -158,22 +158,22 @@ int tls_connect(struct relay *relay, const struct tls_key *key)
 {
 	int r;
 
-	relay_limit(relay, CHANNEL_HANDSHAKE_US);
-	relay->why[0] = '\0';
+	relay_set_timeout(relay, PROXY_HANDSHAKE_US);
+	relay->errmsg[0] = '\0';
 	/* Who listens is spoken to first. */
-	r = key ? 0 : look_at_protocol(relay);
+	r = key ? 0 : check_peer_speaks_tls(relay);
 	if (r >= 0)
-		r = start(relay, key);
+		r = init_tls_session(relay, key);
 	if (r >= 0)
-		r = shake_hands(relay, key);
+		r = run_tls_handshake(relay, key);
 	if (r == -ETIMEDOUT)
-		(void)snprintf(relay->why, sizeof relay->why, "no TLS handshake in time");
-	else if (r < 0 && !relay->why[0])
-		(void)snprintf(relay->why, sizeof relay->why, "%s", strerror(-r));
-	return r < 0 && key && strcmp(relay->why, key->unknown) == 0 ? -EKEYREJECTED : r;
+		(void)snprintf(relay->errmsg, sizeof relay->errmsg, "no TLS handshake in time");
+	else if (r < 0 && !relay->errmsg[0])
+		(void)snprintf(relay->errmsg, sizeof relay->errmsg, "%s", strerror(-r));
+	return r < 0 && key && strcmp(relay->errmsg, key->unknown) == 0 ? -EKEYREJECTED : r;
 }
 
-int tls_accept(struct relay *relay, tls_find *find)
+int tls_accept(struct relay *relay, tls_find_key_fn *find)
 {
 	relay->find_key = find;
 	return tls_connect(relay, NULL);

@@ -28,8 +28,8 @@
 
 #define LOOKUP_SIZE 192
 
-struct lookup {
-	struct name {
+struct resolver {
+	struct resolved_host {
 		char host[ETCD_URL_SIZE];    /* "": it is named by its address */
 		char addresses[LOOKUP_SIZE]; /* the last good ones; "": none yet */
 	} name[ETCD_MEMBERS_MAX];
@@ -38,19 +38,19 @@ struct lookup {
 	ha_time until, next;
 };
 
-#define EVERY_US  (60 * USEC_PER_SEC)
-#define AGAIN_US  (5 * USEC_PER_SEC) /* a member does not answer, or was not found */
-#define LIMIT_US  (30 * USEC_PER_SEC)
-#define FOUND_MAX 4 /* addresses of a name that has several */
+#define RESOLVE_INTERVAL_US  (60 * USEC_PER_SEC)
+#define RESOLVE_RETRY_US  (5 * USEC_PER_SEC) /* a member does not answer, or was not found */
+#define RESOLVE_TIMEOUT_US  (30 * USEC_PER_SEC)
+#define ADDRESSES_MAX 4 /* addresses of a name that has several */
 
 /* ---- the child ---- */
 
-struct looked_up {
+struct resolver_result {
 	uint32_t member;
 	char addresses[LOOKUP_SIZE];
 };
 
-static void look_up(const char *host, char ret[static LOOKUP_SIZE])
+static void resolve_host(const char *host, char ret[static LOOKUP_SIZE])
 {
 	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
 	struct addrinfo *all = NULL;
@@ -60,7 +60,7 @@ static void look_up(const char *host, char ret[static LOOKUP_SIZE])
 
 	if (getaddrinfo(host, NULL, &hints, &all) != 0)
 		return;
-	for (const struct addrinfo *a = all; a && i < FOUND_MAX; a = a->ai_next, i++) {
+	for (const struct addrinfo *a = all; a && i < ADDRESSES_MAX; a = a->ai_next, i++) {
 		if (getnameinfo(a->ai_addr, a->ai_addrlen, text, sizeof text, NULL, 0,
 				NI_NUMERICHOST) != 0)
 			continue;
@@ -69,15 +69,15 @@ static void look_up(const char *host, char ret[static LOOKUP_SIZE])
 	freeaddrinfo(all);
 }
 
-static _Noreturn void run(const struct lookup *names, int out)
+static _Noreturn void run_resolver_child(const struct resolver *resolver, int out)
 {
 	for (uint32_t i = 0; i < ETCD_MEMBERS_MAX; i++) {
-		struct looked_up answer = {.member = i};
+		struct resolver_result reply = {.member = i};
 
-		if (!*names->name[i].host)
+		if (!*resolver->name[i].host)
 			continue;
-		look_up(names->name[i].host, answer.addresses);
-		if (write(out, &answer, sizeof answer) < 0) /* whole: it is short */
+		resolve_host(resolver->name[i].host, reply.addresses);
+		if (write(out, &reply, sizeof reply) < 0) /* whole: it is short */
 			break;
 	}
 	_exit(0);
@@ -85,114 +85,114 @@ static _Noreturn void run(const struct lookup *names, int out)
 
 /* ---- the parent ---- */
 
-static void lookup_end(struct lookup *names)
+static void resolver_stop(struct resolver *resolver)
 {
-	if (names->pid <= 0)
+	if (resolver->pid <= 0)
 		return;
-	(void)kill(names->pid, SIGKILL);
-	while (waitpid(names->pid, NULL, 0) < 0 && errno == EINTR)
+	(void)kill(resolver->pid, SIGKILL);
+	while (waitpid(resolver->pid, NULL, 0) < 0 && errno == EINTR)
 		;
-	(void)close(names->fd);
-	names->pid = 0;
+	(void)close(resolver->fd);
+	resolver->pid = 0;
 }
 
-static void begin(struct lookup *names, ha_time now)
+static void resolver_start(struct resolver *resolver, ha_time now)
 {
 	int ends[2];
 
 	if (pipe2(ends, O_CLOEXEC) < 0)
 		return;
-	names->pid = fork();
-	if (names->pid == 0)
-		run(names, ends[1]);
+	resolver->pid = fork();
+	if (resolver->pid == 0)
+		run_resolver_child(resolver, ends[1]);
 	(void)close(ends[1]);
-	names->fd = ends[0];
-	names->until = ha_time_add(now, LIMIT_US);
-	names->next = ha_time_add(now, EVERY_US);
-	if (names->pid < 0)
+	resolver->fd = ends[0];
+	resolver->until = ha_time_add(now, RESOLVE_TIMEOUT_US);
+	resolver->next = ha_time_add(now, RESOLVE_INTERVAL_US);
+	if (resolver->pid < 0)
 		(void)close(ends[0]);
 }
 
 /* False: there is nothing more to read now. */
-static bool take_answer(struct lookup *names, int wait_ms)
+static bool resolver_read_result(struct resolver *resolver, int wait_ms)
 {
-	struct pollfd ready = {.fd = names->fd, .events = POLLIN};
-	struct looked_up answer;
+	struct pollfd ready = {.fd = resolver->fd, .events = POLLIN};
+	struct resolver_result reply;
 	ssize_t n;
 
 	if (poll(&ready, 1, wait_ms) <= 0)
 		return false;
-	n = read(names->fd, &answer, sizeof answer);
-	if (n != (ssize_t)sizeof answer) {
-		lookup_end(names); /* that was all */
+	n = read(resolver->fd, &reply, sizeof reply);
+	if (n != (ssize_t)sizeof reply) {
+		resolver_stop(resolver); /* that was all */
 		return false;
 	}
-	answer.addresses[sizeof answer.addresses - 1] = '\0';
-	if (answer.member < ETCD_MEMBERS_MAX && *answer.addresses)
-		memcpy(names->name[answer.member].addresses, answer.addresses,
-		       sizeof answer.addresses);
+	reply.addresses[sizeof reply.addresses - 1] = '\0';
+	if (reply.member < ETCD_MEMBERS_MAX && *reply.addresses)
+		memcpy(resolver->name[reply.member].addresses, reply.addresses,
+		       sizeof reply.addresses);
 	else
-		names->next = ha_time_min(names->next, ha_time_add(clock_boot(), AGAIN_US));
+		resolver->next = ha_time_min(resolver->next, ha_time_add(clock_boottime(), RESOLVE_RETRY_US));
 	return true;
 }
 
 /* The addresses of a member, with commas; "": never found. Waits only while there are none yet,
  * `wait_us` at most. */
-static const char *lookup_find(struct lookup *names, size_t member, uint64_t wait_us)
+static const char *resolver_get_addresses(struct resolver *resolver, size_t member, uint64_t wait_us)
 {
-	const struct name *name = &names->name[member];
-	ha_time now = clock_boot(), until = ha_time_add(now, wait_us);
+	const struct resolved_host *name = &resolver->name[member];
+	ha_time now = clock_boottime(), until = ha_time_add(now, wait_us);
 
-	if (names->pid <= 0 && ha_time_reached(names->next, now))
-		begin(names, now);
-	else if (names->pid > 0 && ha_time_reached(names->until, now))
-		lookup_end(names);
-	while (names->pid > 0 && take_answer(names, 0))
+	if (resolver->pid <= 0 && ha_time_reached(resolver->next, now))
+		resolver_start(resolver, now);
+	else if (resolver->pid > 0 && ha_time_reached(resolver->until, now))
+		resolver_stop(resolver);
+	while (resolver->pid > 0 && resolver_read_result(resolver, 0))
 		;
-	while (names->pid > 0 && !*name->addresses && !ha_time_reached(until, now) &&
-	       take_answer(names, ha_time_poll_ms(until, now)))
-		now = clock_boot();
+	while (resolver->pid > 0 && !*name->addresses && !ha_time_reached(until, now) &&
+	       resolver_read_result(resolver, ha_time_poll_timeout_ms(until, now)))
+		now = clock_boottime();
 	return name->addresses;
 }
 
 /* Somebody did not answer: perhaps he has another address now. */
-static void lookup_doubt(struct lookup *names)
+static void resolver_refresh_soon(struct resolver *resolver)
 {
-	names->next = ha_time_min(names->next, ha_time_add(clock_boot(), AGAIN_US));
+	resolver->next = ha_time_min(resolver->next, ha_time_add(clock_boottime(), RESOLVE_RETRY_US));
 }
 
 /* Takes over the addresses that `former` knows of the same hosts. */
-static void lookup_keep(struct lookup *names, const struct lookup *former)
+static void resolver_inherit_cache(struct resolver *resolver, const struct resolver *old)
 {
 	for (size_t i = 0; i < ETCD_MEMBERS_MAX; i++)
-		for (size_t k = 0; *names->name[i].host && k < ETCD_MEMBERS_MAX; k++)
-			if (strcmp(names->name[i].host, former->name[k].host) == 0)
-				names->name[i] = former->name[k];
+		for (size_t k = 0; *resolver->name[i].host && k < ETCD_MEMBERS_MAX; k++)
+			if (strcmp(resolver->name[i].host, old->name[k].host) == 0)
+				resolver->name[i] = old->name[k];
 }
 
-#define ANSWER_MAX     (64 * 1024)
+#define REPLY_MAX     (64 * 1024)
 #define PASSWORDS_SIZE (2 * ETCD_PATH_SIZE)
 #define NOT_ENABLED    "authentication is not enabled"
 
 struct etcd_client {
 	struct etcd_settings settings;
 	CURL *curl;
-	size_t n, best; /* members; the one that answered last */
+	size_t n, current; /* members; the one that answered last */
 	char *token;	/* of the user; NULL: none, or it is over */
-	bool open;	/* etcd wants no login, although we have a user */
-	struct lookup names;
+	bool auth_disabled;	/* etcd wants no login, although we have a user */
+	struct resolver resolver;
 	char port[ETCD_MEMBERS_MAX][8];
 };
 
-struct body {
+struct http_body {
 	char *text;
 	size_t n;
 };
 
-static size_t take(char *data, size_t size, size_t n, void *userdata)
+static size_t on_curl_data(char *data, size_t size, size_t n, void *userdata)
 {
-	struct body *a = userdata;
-	char *more = a->n + size * n < ANSWER_MAX ? realloc(a->text, a->n + size * n + 1) : NULL;
+	struct http_body *a = userdata;
+	char *more = a->n + size * n < REPLY_MAX ? realloc(a->text, a->n + size * n + 1) : NULL;
 
 	if (!more)
 		return 0; /* libcurl gives up then */
@@ -205,13 +205,13 @@ static size_t take(char *data, size_t size, size_t n, void *userdata)
 
 /* ---- one call ---- */
 
-static void set_option(CURL *curl, CURLoption option, const char *text)
+static void set_curl_option_if_set(CURL *curl, CURLoption option, const char *text)
 {
 	if (*text)
 		(void)curl_easy_setopt(curl, option, text);
 }
 
-static void prepare(const struct etcd_client *c, uint64_t limit_us)
+static void reset_curl_options(const struct etcd_client *c, uint64_t limit_us)
 {
 	const struct etcd_settings *s = &c->settings;
 	long ms = (long)(limit_us / USEC_PER_MSEC);
@@ -222,17 +222,17 @@ static void prepare(const struct etcd_client *c, uint64_t limit_us)
 	(void)curl_easy_setopt(c->curl, CURLOPT_NOPROXY, "*");
 	(void)curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, ms);
 	(void)curl_easy_setopt(c->curl, CURLOPT_CONNECTTIMEOUT_MS, ms);
-	(void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, take);
-	set_option(c->curl, CURLOPT_CAINFO, s->ca);
+	(void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_curl_data);
+	set_curl_option_if_set(c->curl, CURLOPT_CAINFO, s->ca);
 	/* else each connection reads all authorities of the system, and trusts them, too */
 	(void)curl_easy_setopt(c->curl, CURLOPT_CAPATH, NULL);
-	set_option(c->curl, CURLOPT_SSLCERT, s->certificate);
-	set_option(c->curl, CURLOPT_SSLKEY, s->key);
+	set_curl_option_if_set(c->curl, CURLOPT_SSLCERT, s->certificate);
+	set_curl_option_if_set(c->curl, CURLOPT_SSLKEY, s->key);
 }
 
 /* Errors of etcd that need other words, or another login; some of these have status 400. */
 static const struct {
-	const char *error, *why;
+	const char *error, *message;
 	bool login;
 } errors[] = {
 	{"space exceeded", "it is full. Run there: etcdctl defrag; etcdctl alarm disarm", false},
@@ -245,7 +245,7 @@ static const struct {
 };
 
 /* What etcd says of an error: {"error": "...", "message": "..."}. True: another login may help. */
-static bool explain(const struct body *a, long status, char why[static ETCD_TEXT_SIZE])
+static bool describe_http_error(const struct http_body *a, long status, char errmsg[static ETCD_TEXT_SIZE])
 {
 	bool login = status == 401;
 	json_t *json = a->text ? json_loads(a->text, 0, NULL) : NULL;
@@ -253,12 +253,12 @@ static bool explain(const struct body *a, long status, char why[static ETCD_TEXT
 
 	if (!text)
 		text = json_string_value(json_object_get(json, "message"));
-	(void)snprintf(why, ETCD_TEXT_SIZE, "HTTP status %ld%s%.70s", status, text ? ": " : "",
+	(void)snprintf(errmsg, ETCD_TEXT_SIZE, "HTTP status %ld%s%.70s", status, text ? ": " : "",
 		       text ? text : "");
 	for (size_t i = 0; text && i < sizeof errors / sizeof *errors; i++) {
 		if (!strstr(text, errors[i].error))
 			continue;
-		(void)snprintf(why, ETCD_TEXT_SIZE, "%s", errors[i].why);
+		(void)snprintf(errmsg, ETCD_TEXT_SIZE, "%s", errors[i].message);
 		login |= errors[i].login;
 	}
 	json_decref(json);
@@ -266,17 +266,17 @@ static bool explain(const struct body *a, long status, char why[static ETCD_TEXT
 }
 
 /* What is posted, to which member, and for how long at most. */
-struct question {
+struct http_request {
 	size_t member;
 	const char *path, *text;
 	uint64_t limit_us;
 };
 
 /* Addresses, so that libcurl looks nobody up. NULL: there is no need to. */
-static struct curl_slist *addresses_of(struct etcd_client *c, const struct question *q)
+static struct curl_slist *build_curl_resolve_list(struct etcd_client *c, const struct http_request *q)
 {
-	const char *host = c->names.name[q->member].host, *port = c->port[q->member];
-	const char *found = *host ? lookup_find(&c->names, q->member, q->limit_us / 2) : "";
+	const char *host = c->resolver.name[q->member].host, *port = c->port[q->member];
+	const char *found = *host ? resolver_get_addresses(&c->resolver, q->member, q->limit_us / 2) : "";
 	char line[ETCD_URL_SIZE + LOOKUP_SIZE + 16];
 	struct curl_slist *list;
 
@@ -288,21 +288,21 @@ static struct curl_slist *addresses_of(struct etcd_client *c, const struct quest
 	return curl_slist_append(list, line);
 }
 
-static int post(struct etcd_client *c, const struct question *q, struct body *ret,
-		char why[static ETCD_TEXT_SIZE])
+static int post_request(struct etcd_client *c, const struct http_request *q, struct http_body *ret,
+		char errmsg[static ETCD_TEXT_SIZE])
 {
 	char url[ETCD_URL_SIZE + 32], line[512], error[CURL_ERROR_SIZE] = "";
-	struct curl_slist *headers, *addresses = addresses_of(c, q);
+	struct curl_slist *headers, *addresses = build_curl_resolve_list(c, q);
 	long status = 0;
 	CURLcode code;
 
-	if (!addresses && *c->names.name[q->member].host) {
-		(void)snprintf(why, ETCD_TEXT_SIZE, "no address is known of %.60s",
-			       c->names.name[q->member].host);
+	if (!addresses && *c->resolver.name[q->member].host) {
+		(void)snprintf(errmsg, ETCD_TEXT_SIZE, "no address is known of %.60s",
+			       c->resolver.name[q->member].host);
 		return -EHOSTUNREACH;
 	}
 	headers = curl_slist_append(NULL, "Content-Type: application/json");
-	prepare(c, q->limit_us);
+	reset_curl_options(c, q->limit_us);
 	(void)curl_easy_setopt(c->curl, CURLOPT_RESOLVE, addresses);
 	(void)snprintf(url, sizeof url, "%s/v3/%s", c->settings.url[q->member], q->path);
 	if (c->token) {
@@ -322,15 +322,15 @@ static int post(struct etcd_client *c, const struct question *q, struct body *re
 	if (code == CURLE_OK && status == 200)
 		return 0;
 	if (code == CURLE_OK)
-		return explain(ret, status, why) ? -EACCES : -EIO;
-	lookup_doubt(&c->names);
-	(void)snprintf(why, ETCD_TEXT_SIZE, "%.95s", *error ? error : curl_easy_strerror(code));
+		return describe_http_error(ret, status, errmsg) ? -EACCES : -EIO;
+	resolver_refresh_soon(&c->resolver);
+	(void)snprintf(errmsg, ETCD_TEXT_SIZE, "%.95s", *error ? error : curl_easy_strerror(code));
 	return code == CURLE_OPERATION_TIMEDOUT ? -ETIMEDOUT : -EIO;
 }
 
 /* ---- users of etcd ---- */
 
-static int read_passwords(const char *path, char ret[static PASSWORDS_SIZE])
+static int read_password_file(const char *path, char ret[static PASSWORDS_SIZE])
 {
 	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
 	ssize_t n = fd < 0 ? -errno : file_read(fd, ret, PASSWORDS_SIZE - 1);
@@ -341,24 +341,24 @@ static int read_passwords(const char *path, char ret[static PASSWORDS_SIZE])
 	return 0;
 }
 
-static int log_in_with(struct etcd_client *c, size_t member, uint64_t limit_us,
-		       const char *password, char why[static ETCD_TEXT_SIZE])
+static int log_in_with_password(struct etcd_client *c, size_t member, uint64_t limit_us,
+		       const char *password, char errmsg[static ETCD_TEXT_SIZE])
 {
 	_cleanup_free_ char *body = NULL;
-	struct body answer = {NULL, 0};
+	struct http_body reply = {NULL, 0};
 	json_t *json = json_pack("{s:s, s:s}", "name", c->settings.user, "password", password);
 	int r;
 
 	body = json ? json_dumps(json, JSON_COMPACT) : NULL;
 	json_decref(json);
-	r = body ? post(c, &(struct question){member, "auth/authenticate", body, limit_us}, &answer,
-			why)
+	r = body ? post_request(c, &(struct http_request){member, "auth/authenticate", body, limit_us}, &reply,
+			errmsg)
 		 : -ENOMEM;
-	json = r >= 0 ? json_loads(answer.text ? answer.text : "", 0, NULL) : NULL;
+	json = r >= 0 ? json_loads(reply.text ? reply.text : "", 0, NULL) : NULL;
 	if (json_is_string(json_object_get(json, "token")))
 		c->token = strdup(json_string_value(json_object_get(json, "token")));
 	json_decref(json);
-	free(answer.text);
+	free(reply.text);
 	if (body)
 		explicit_bzero(body, strlen(body));
 	return r < 0 ? r : c->token ? 0 : -EACCES;
@@ -368,23 +368,23 @@ static int log_in_with(struct etcd_client *c, size_t member, uint64_t limit_us,
  * The file has the password in its first line, and may have another one in the second: whoever
  * changes it writes the new one above the old one first, and nothing stops.
  */
-static int log_in(struct etcd_client *c, size_t member, uint64_t limit_us,
-		  char why[static ETCD_TEXT_SIZE])
+static int log_in_from_file(struct etcd_client *c, size_t member, uint64_t limit_us,
+		  char errmsg[static ETCD_TEXT_SIZE])
 {
 	char text[PASSWORDS_SIZE], *rest = text, *password;
 	const char *path = c->settings.password_file;
-	int r = read_passwords(path, text), result = -EACCES;
+	int r = read_password_file(path, text), result = -EACCES;
 
 	if (r < 0) {
-		(void)snprintf(why, ETCD_TEXT_SIZE, "%.60s: %s", path, strerror(-r));
+		(void)snprintf(errmsg, ETCD_TEXT_SIZE, "%.60s: %s", path, strerror(-r));
 		return r;
 	}
 	for (int i = 0; i < 2 && result == -EACCES && (password = strsep(&rest, "\n")); i++) {
 		password[strcspn(password, "\r")] = '\0';
 		if (i == 0 || *password)
-			result = log_in_with(c, member, limit_us, password, why);
-		c->open = result < 0 && strcmp(why, NOT_ENABLED) == 0;
-		if (c->open)
+			result = log_in_with_password(c, member, limit_us, password, errmsg);
+		c->auth_disabled = result < 0 && strcmp(errmsg, NOT_ENABLED) == 0;
+		if (c->auth_disabled)
 			result = 0; /* logins are not switched on yet, or not any more */
 	}
 	explicit_bzero(text, sizeof text);
@@ -393,82 +393,82 @@ static int log_in(struct etcd_client *c, size_t member, uint64_t limit_us,
 
 /* ---- any member ---- */
 
-static int ask_member(struct etcd_client *c, const struct question *q, struct body *ret,
-		      char why[static ETCD_TEXT_SIZE])
+static int post_authenticated(struct etcd_client *c, const struct http_request *q, struct http_body *ret,
+		      char errmsg[static ETCD_TEXT_SIZE])
 {
 	int r = -EACCES;
 
 	/* the second time if the login was over, or somebody has switched logins on or off */
 	for (int i = 0; i < 2 && r == -EACCES; i++) {
 		free(ret->text);
-		*ret = (struct body){NULL, 0};
-		r = *c->settings.user && !c->token && !c->open
-			    ? log_in(c, q->member, q->limit_us, why)
+		*ret = (struct http_body){NULL, 0};
+		r = *c->settings.user && !c->token && !c->auth_disabled
+			    ? log_in_from_file(c, q->member, q->limit_us, errmsg)
 			    : 0;
 		if (r >= 0)
-			r = post(c, q, ret, why);
+			r = post_request(c, q, ret, errmsg);
 		if (r != -EACCES)
 			break;
 		free(c->token);
 		c->token = NULL;
-		c->open = false;
+		c->auth_disabled = false;
 	}
 	return r;
 }
 
-void client_compact(struct etcd_client *c, uint64_t revision)
+void etcd_client_compact(struct etcd_client *c, uint64_t revision)
 {
-	char body[64], why[ETCD_TEXT_SIZE];
-	struct body answer = {NULL, 0};
-	const struct question q = {c->best, "kv/compaction", body, c->settings.timeout_us / 2};
+	char body[64], errmsg[ETCD_TEXT_SIZE];
+	struct http_body reply = {NULL, 0};
+	const struct http_request q = {c->current, "kv/compaction", body, c->settings.timeout_us / 2};
 
 	(void)snprintf(body, sizeof body, "{\"revision\":\"%" PRIu64 "\"}", revision);
-	(void)!ask_member(c, &q, &answer, why); /* somebody else may have done it */
-	free(answer.text);
+	(void)!post_authenticated(c, &q, &reply, errmsg); /* somebody else may have done it */
+	free(reply.text);
 }
 
-int client_ask(struct etcd_client *c, const char *body, char **ret, char why[static ETCD_TEXT_SIZE])
+int etcd_client_post_txn(struct etcd_client *c, const char *body, char **ret, char errmsg[static ETCD_TEXT_SIZE])
 {
 	size_t tries = c->n < 2 ? 1 : 2;
 	int r = -EINVAL;
 
-	(void)snprintf(why, ETCD_TEXT_SIZE, "no member is configured");
+	(void)snprintf(errmsg, ETCD_TEXT_SIZE, "no member is configured");
 	for (size_t i = 0; c->n > 0 && i < tries; i++) {
-		struct body answer = {NULL, 0};
-		const struct question q = {c->best, "kv/txn", body, c->settings.timeout_us / tries};
+		struct http_body reply = {NULL, 0};
+		const struct http_request q = {c->current, "kv/txn", body, c->settings.timeout_us / tries};
 
-		r = ask_member(c, &q, &answer, why);
-		if (r >= 0 && answer.text) {
-			*ret = answer.text;
+		r = post_authenticated(c, &q, &reply, errmsg);
+		if (r >= 0 && reply.text) {
+			*ret = reply.text;
 			return 0;
 		}
-		free(answer.text);
-		c->best = (c->best + 1) % c->n;
+		free(reply.text);
+		c->current = (c->current + 1) % c->n;
 	}
 	return r < 0 ? r : -EBADMSG;
 }
 
-int client_status(struct etcd_client *c, char **ret)
+int etcd_client_get_status(struct etcd_client *c, char **ret)
 {
-	const struct question q = {c->best, "maintenance/status", "{}", c->settings.timeout_us / 2};
-	struct body answer = {NULL, 0};
-	char why[ETCD_TEXT_SIZE];
-	int r = ask_member(c, &q, &answer, why);
+	const struct http_request q = {c->current, "maintenance/status", "{}", c->settings.timeout_us / 2};
+	struct http_body reply = {NULL, 0};
+	char errmsg[ETCD_TEXT_SIZE];
+	int r = post_authenticated(c, &q, &reply, errmsg);
 
-	if (r >= 0 && answer.text) {
-		*ret = answer.text;
+	if (r >= 0 && reply.text) {
+		*ret = reply.text;
 		return 0;
 	}
-	free(answer.text);
+	free(reply.text);
 	return r < 0 ? r : -EBADMSG;
 }
 
 /* ---- life cycle ---- */
 
 /* Which names are to be looked up. */
-static void read_place(struct etcd_client *c, size_t member)
+static void parse_member_url(struct etcd_client *c, size_t member)
 {
-	char *host = NULL, *port = NULL, *name = c->names.name[member].host;
+	char *host = NULL, *port = NULL, *name = c->resolver.name[member].host;
 	struct in6_addr address;
 	CURLU *url = curl_url();
 
@@ -484,7 +484,7 @@ static void read_place(struct etcd_client *c, size_t member)
 	curl_url_cleanup(url);
 }
 
-int client_new(const struct etcd_settings *settings, const struct etcd_client *former,
+int etcd_client_new(const struct etcd_settings *settings, const struct etcd_client *old,
 	       struct etcd_client **ret)
 {
 	struct etcd_client *c = calloc(1, sizeof *c);
@@ -498,18 +498,18 @@ int client_new(const struct etcd_settings *settings, const struct etcd_client *f
 		return -ENOMEM;
 	}
 	while (c->n < ETCD_MEMBERS_MAX && *settings->url[c->n])
-		read_place(c, c->n++);
-	if (former)
-		lookup_keep(&c->names, &former->names);
+		parse_member_url(c, c->n++);
+	if (old)
+		resolver_inherit_cache(&c->resolver, &old->resolver);
 	*ret = c;
 	return 0;
 }
 
-struct etcd_client *client_free(struct etcd_client *c)
+struct etcd_client *etcd_client_free(struct etcd_client *c)
 {
 	if (!c)
 		return NULL;
-	lookup_end(&c->names);
+	resolver_stop(&c->resolver);
 	curl_easy_cleanup(c->curl);
 	free(c->token);
 	free(c);

@@ -18,18 +18,18 @@ union message {
 	struct etcd_round round;
 };
 
-#define LOOK_US (600 * USEC_PER_SEC)
+#define SIZE_CHECK_US (600 * USEC_PER_SEC)
 
-struct etcd {
+struct etcd_helper {
 	struct etcd_settings settings;
 	struct etcd_client *client;
 	struct etcd_state known;
 	struct etcd_history history;
-	ha_time look_at;	      /* when to look next at how full etcd is */
+	ha_time size_check_at;	      /* when to look next at how full etcd is */
 	char warning[ETCD_TEXT_SIZE]; /* that etcd is nearly full; "": none */
 };
 
-static bool settings_valid(const struct etcd_settings *s)
+static bool are_settings_valid(const struct etcd_settings *s)
 {
 	const char *texts[] = {s->ca,	s->certificate, s->key,	    s->user,
 			       s->pair, s->site[0],	s->site[1], s->password_file};
@@ -45,23 +45,23 @@ static bool settings_valid(const struct etcd_settings *s)
 	return ok;
 }
 
-static int take_settings(struct etcd *etcd, const struct etcd_settings *s)
+static int apply_settings(struct etcd_helper *etcd, const struct etcd_settings *s)
 {
 	struct etcd_client *client;
 	int r;
 
-	if (!settings_valid(s))
+	if (!are_settings_valid(s))
 		return -EBADMSG;
 	if (strcmp(s->pair, etcd->settings.pair) != 0)
-		etcd->known = (struct etcd_state){.why = ""};
+		etcd->known = (struct etcd_state){.errmsg = ""};
 	etcd->settings = *s;
-	r = client_new(s, etcd->client, &client);
-	(void)client_free(etcd->client);
+	r = etcd_client_new(s, etcd->client, &client);
+	(void)etcd_client_free(etcd->client);
 	etcd->client = r < 0 ? NULL : client;
 	return r;
 }
 
-static bool has_secret(const struct etcd_settings *s)
+static bool has_pairing_secret(const struct etcd_settings *s)
 {
 	uint8_t any = 0;
 
@@ -71,19 +71,19 @@ static bool has_secret(const struct etcd_settings *s)
 }
 
 /* As etcd_parse_reply(). */
-static int ask(struct etcd *etcd, const struct etcd_round *round, uint64_t now_s,
-	       struct etcd_state *ret, char why[static ETCD_TEXT_SIZE])
+static int execute_txn(struct etcd_helper *etcd, const struct etcd_round *round, uint64_t now_s,
+	       struct etcd_state *ret, char errmsg[static ETCD_TEXT_SIZE])
 {
-	_cleanup_free_ char *body = etcd_print_round(&etcd->settings, round, &etcd->known, now_s);
+	_cleanup_free_ char *body = etcd_format_txn(&etcd->settings, round, &etcd->known, now_s);
 	_cleanup_free_ char *text = NULL;
-	int r = body && etcd->client ? client_ask(etcd->client, body, &text, why) : -ENOMEM;
+	int r = body && etcd->client ? etcd_client_post_txn(etcd->client, body, &text, errmsg) : -ENOMEM;
 
-	return r < 0 ? r : etcd_parse_reply(&etcd->settings, text, ret);
+	return r < 0 ? r : etcd_parse_txn_reply(&etcd->settings, text, ret);
 }
 
 /* Whoever was active may go on for as long as the last true record says, whatever somebody else
  * has put in its place. */
-static void remember(struct etcd *etcd, const struct etcd_state *state)
+static void update_cached_state(struct etcd_helper *etcd, const struct etcd_state *state)
 {
 	const struct etcd_state before = etcd->known;
 
@@ -95,24 +95,24 @@ static void remember(struct etcd *etcd, const struct etcd_state *state)
 	etcd->known.automatic = before.automatic;
 }
 
-static void do_round(struct etcd *etcd, const struct etcd_round *wanted, struct etcd_reply *reply)
+static void handle_round_request(struct etcd_helper *etcd, const struct etcd_round *request, struct etcd_reply *reply)
 {
 	uint64_t now_s = clock_wall_us() / USEC_PER_SEC;
-	struct etcd_round round = *wanted;
-	struct etcd_state state = {.why = ""};
+	struct etcd_round round = *request;
+	struct etcd_state state = {.errmsg = ""};
 	int r = -EKEYREJECTED;
 
 	/* What stands there has to be known before it is written over: not so after a start. */
-	if (round.record.revision != etcd->known.stand.revision)
+	if (round.record.revision != etcd->known.version.revision)
 		round.write = false;
-	if (has_secret(&etcd->settings))
-		r = ask(etcd, &round, now_s, &state, reply->text);
+	if (has_pairing_secret(&etcd->settings))
+		r = execute_txn(etcd, &round, now_s, &state, reply->text);
 	else
 		(void)snprintf(reply->text, sizeof reply->text,
 			       "the secret of the pairing cannot be read: pair the sites again");
 	for (int i = 0; round.kind == ETCD_FAILOVER && r == 0 && i < TRIES; i++) {
-		remember(etcd, &state); /* the key was not as we knew it: try again */
-		r = ask(etcd, &round, now_s, &state, reply->text);
+		update_cached_state(etcd, &state); /* the key was not as we knew it: try again */
+		r = execute_txn(etcd, &round, now_s, &state, reply->text);
 	}
 	if (r < 0) {
 		if (!reply->text[0] || r == -EBADMSG)
@@ -121,35 +121,35 @@ static void do_round(struct etcd *etcd, const struct etcd_round *wanted, struct 
 		reply->result = r;
 		return;
 	}
-	remember(etcd, &state);
+	update_cached_state(etcd, &state);
 	reply->written = r > 0 && round.kind == ETCD_ROUND;
 	reply->record = etcd->known.record;
 	reply->since_s = etcd->known.since_s;
 	reply->off = state.off;
 	reply->fails_over = etcd_may_fail_over(&etcd->settings, &etcd->known, now_s);
-	memcpy(reply->text, *state.why ? state.why : etcd->warning, sizeof reply->text);
+	memcpy(reply->text, *state.errmsg ? state.errmsg : etcd->warning, sizeof reply->text);
 }
 
 /* After the reply, when nobody waits: compacts etcd's history and looks how full it is. */
-static void care(struct etcd *etcd, const struct etcd_reply *reply)
+static void run_etcd_maintenance(struct etcd_helper *etcd, const struct etcd_reply *reply)
 {
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 	uint64_t old =
-		reply->written ? etcd_old_revision(&etcd->history, reply->record.revision, now) : 0;
+		reply->written ? etcd_next_compact_revision(&etcd->history, reply->record.revision, now) : 0;
 	_cleanup_free_ char *status = NULL;
 
 	if (old)
-		client_compact(etcd->client, old);
-	if (reply->result < 0 || !ha_time_reached(etcd->look_at, now))
+		etcd_client_compact(etcd->client, old);
+	if (reply->result < 0 || !ha_time_reached(etcd->size_check_at, now))
 		return;
-	etcd->look_at = ha_time_add(now, LOOK_US);
-	if (client_status(etcd->client, &status) >= 0)
-		etcd_print_size(status, etcd->warning);
+	etcd->size_check_at = ha_time_add(now, SIZE_CHECK_US);
+	if (etcd_client_get_status(etcd->client, &status) >= 0)
+		etcd_format_quota_warning(status, etcd->warning);
 }
 
-int etcd_run(int fd)
+int etcd_helper_run(int fd)
 {
-	struct etcd etcd = {.client = NULL};
+	struct etcd_helper etcd = {.client = NULL};
 	union message m;
 	int r = 0;
 
@@ -161,19 +161,19 @@ int etcd_run(int fd)
 		if (n <= 0)
 			break; /* the agent has ended */
 		if (n == (ssize_t)sizeof m.settings && m.kind == ETCD_SETTINGS) {
-			r = take_settings(&etcd, &m.settings);
+			r = apply_settings(&etcd, &m.settings);
 		} else if (n == (ssize_t)sizeof m.round && m.kind != ETCD_SETTINGS) {
 			struct etcd_reply reply = {.kind = m.kind, .round = m.round.round};
 
-			do_round(&etcd, &m.round, &reply);
+			handle_round_request(&etcd, &m.round, &reply);
 			r = send(fd, &reply, sizeof reply, MSG_NOSIGNAL) < 0 ? -errno : 0;
-			care(&etcd, &reply);
+			run_etcd_maintenance(&etcd, &reply);
 		} else {
 			r = -EBADMSG;
 		}
 	}
 	if (r == -EBADMSG)
 		log_err("etcd: holdfastd has another version, or sent something invalid");
-	(void)client_free(etcd.client);
+	(void)etcd_client_free(etcd.client);
 	return r < 0 ? 1 : 0;
 }

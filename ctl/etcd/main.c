@@ -4,5 +4,5 @@
 
 int main(int argc, char **)
 {
-	return carrier_main(argc, ETCD_PROGRAM, 0, etcd_run);
+	return proxy_helper_main(argc, ETCD_PROGRAM, 0, etcd_helper_run);
 }

@@ -19,237 +19,237 @@
 #include <sys/mman.h>
 
 #define FRAME_MAX  16384 /* bytes of data; with its head about a record of TLS */
-#define HEAD	   4
+#define FRAME_HEADER_SIZE	   4
 #define FRAMES_MAX 3 /* in a queue, with what else there is */
-#define NEWS_US	   USEC_PER_SEC
+#define PROGRESS_US	   USEC_PER_SEC
 #define READS_MAX  16	     /* before something is sent */
-#define KEPT_MAX   (1 << 20) /* bytes of memory that stay ours though nothing waits */
+#define RETAINED_MAX   (1 << 20) /* bytes of memory that stay ours though nothing waits */
 
-enum frame_kind { FRAME_DATA, FRAME_MARK, FRAME_NEWS, FRAME_KIND_COUNT_ };
+enum frame_kind { FRAME_DATA, FRAME_MARK, FRAME_PROGRESS, FRAME_KIND_COUNT_ };
 
-struct carry {
+struct drbd_stream {
 	struct relay *relay;
 	/* to the other site: bytes out..in of what DRBD has written here wait in the buffer */
 	char *buffer;
 	size_t size;
 	uint64_t in, out;
-	size_t used; /* the most that has waited since its memory was given back */
+	size_t peak; /* the most that has waited since its memory was given back */
 	struct {
 		uint64_t at, wall_us;
-		bool waits;
+		bool pending;
 	} mark;
-	ha_time news_at;
-	struct queue to_far;
+	ha_time progress_at;
+	struct relay_queue to_remote;
 	/* from there: frames wait in relay->far.in */
-	struct queue to_near;
+	struct relay_queue to_local;
 	uint8_t kind;
 	size_t left;		 /* of the data of a frame that has begun */
-	uint64_t taken, written; /* bytes for DRBD here: read from the link, and there in all */
+	uint64_t received, written; /* bytes for DRBD here: read from the link, and there in all */
 };
 
 /* ---- out ---- */
 
 /* Takes what DRBD has. -ENOBUFS: there is no room for more. */
-static int take(struct carry *c)
+static int read_from_drbd(struct drbd_stream *c)
 {
 	ssize_t n = 1;
 
 	for (unsigned int i = 0; i < READS_MAX && n > 0 && c->in - c->out < c->size; i++) {
-		size_t at = c->in % c->size, room = c->size - (size_t)(c->in - c->out);
+		size_t at = c->in % c->size, space = c->size - (size_t)(c->in - c->out);
 
-		n = end_read(&c->relay->near, c->buffer + at,
-			     room < c->size - at ? room : c->size - at);
+		n = endpoint_read(&c->relay->local, c->buffer + at,
+			     space < c->size - at ? space : c->size - at);
 		if (n > 0)
 			c->in += (uint64_t)n;
 	}
 	if (n == 0)
 		return -ECONNRESET;
-	if (n == -EAGAIN && c->in != c->mark.at && !c->mark.waits) {
+	if (n == -EAGAIN && c->in != c->mark.at && !c->mark.pending) {
 		c->mark.at = c->in;
 		c->mark.wall_us = clock_wall_us();
-		c->mark.waits = true;
+		c->mark.pending = true;
 	}
-	if (c->in - c->out > c->used)
-		c->used = (size_t)(c->in - c->out);
+	if (c->in - c->out > c->peak)
+		c->peak = (size_t)(c->in - c->out);
 	return c->in - c->out == c->size ? -ENOBUFS : n > 0 ? 1 : n == -EAGAIN ? 0 : (int)n;
 }
 
-static void put_head(struct queue *out, enum frame_kind kind, size_t n)
+static void queue_frame_header(struct relay_queue *out, enum frame_kind kind, size_t n)
 {
-	const char head[HEAD] = {(char)kind, (char)(n >> 16), (char)(n >> 8), (char)n};
+	const char header[FRAME_HEADER_SIZE] = {(char)kind, (char)(n >> 16), (char)(n >> 8), (char)n};
 
-	queue_put(out, head, sizeof head);
+	relay_queue_append(out, header, sizeof header);
 }
 
-static void put_numbers(struct queue *out, enum frame_kind kind, uint64_t a, uint64_t b)
+static void queue_control_frame(struct relay_queue *out, enum frame_kind kind, uint64_t a, uint64_t b)
 {
 	uint8_t data[16];
 	struct codec codec = codec_writer(data, sizeof data);
 
 	codec_u64(&codec, &a);
 	codec_u64(&codec, &b);
-	put_head(out, kind, sizeof data);
-	queue_put(out, (const char *)data, sizeof data);
+	queue_frame_header(out, kind, sizeof data);
+	relay_queue_append(out, (const char *)data, sizeof data);
 }
 
-static void put_mark(struct carry *c)
+static void queue_mark_frame(struct drbd_stream *c)
 {
-	put_numbers(&c->to_far, FRAME_MARK, c->mark.at, c->mark.wall_us);
-	c->mark.waits = false;
+	queue_control_frame(&c->to_remote, FRAME_MARK, c->mark.at, c->mark.wall_us);
+	c->mark.pending = false;
 }
 
 /* Tells the other side how far behind it is; if nothing waits, by a mark: not at all. */
-static void put_news(struct carry *c, ha_time now)
+static void queue_progress_frame(struct drbd_stream *c, ha_time now)
 {
-	c->news_at = ha_time_add(now, NEWS_US);
+	c->progress_at = ha_time_add(now, PROGRESS_US);
 	if (c->in > c->out) {
-		put_numbers(&c->to_far, FRAME_NEWS, c->in, 0);
+		queue_control_frame(&c->to_remote, FRAME_PROGRESS, c->in, 0);
 		return;
 	}
 	c->mark.at = c->in;
 	c->mark.wall_us = clock_wall_us();
-	put_mark(c);
+	queue_mark_frame(c);
 }
 
 /* Only into an empty queue, so that nothing waits long behind what is in it. */
-static void put_frames(struct carry *c, ha_time now)
+static void queue_outgoing_frames(struct drbd_stream *c, ha_time now)
 {
-	struct queue *out = &c->to_far;
+	struct relay_queue *out = &c->to_remote;
 
-	if (queue_count(out) > 0)
+	if (relay_queue_length(out) > 0)
 		return;
-	if (ha_time_reached(c->news_at, now))
-		put_news(c, now);
-	if (c->mark.waits && c->mark.at == c->out) /* all data before it have gone already */
-		put_mark(c);
+	if (ha_time_reached(c->progress_at, now))
+		queue_progress_frame(c, now);
+	if (c->mark.pending && c->mark.at == c->out) /* all data before it have gone already */
+		queue_mark_frame(c);
 	for (unsigned int i = 0; i < FRAMES_MAX && c->in > c->out; i++) {
 		size_t at = c->out % c->size, n = (size_t)(c->in - c->out);
 
 		n = n < c->size - at ? n : c->size - at;
 		n = n < FRAME_MAX ? n : FRAME_MAX;
-		if (c->mark.waits && c->mark.at - c->out < n)
+		if (c->mark.pending && c->mark.at - c->out < n)
 			n = (size_t)(c->mark.at - c->out);
-		put_head(out, FRAME_DATA, n);
-		queue_put(out, c->buffer + at, n);
+		queue_frame_header(out, FRAME_DATA, n);
+		relay_queue_append(out, c->buffer + at, n);
 		c->out += n;
-		if (c->mark.waits && c->mark.at == c->out)
-			put_mark(c);
+		if (c->mark.pending && c->mark.at == c->out)
+			queue_mark_frame(c);
 	}
-	if (c->in == c->out && c->used > KEPT_MAX) {
+	if (c->in == c->out && c->peak > RETAINED_MAX) {
 		(void)madvise(c->buffer, c->size, MADV_DONTNEED);
-		c->used = 0;
+		c->peak = 0;
 	}
 }
 
 /* ---- in ---- */
 
-static int read_numbers(struct carry *c, const char *data)
+static int handle_control_frame(struct drbd_stream *c, const char *data)
 {
-	struct place *place = c->relay->place;
+	struct conn_slot *slot = c->relay->slot;
 	struct codec codec = codec_reader(data, 16);
 	uint64_t a = 0, b = 0;
 
 	codec_u64(&codec, &a);
 	codec_u64(&codec, &b);
-	if (a < c->taken)
+	if (a < c->received)
 		return -EPROTO;
 	if (c->kind == FRAME_MARK)
-		place->carried.complete_us = b;
+		slot->stats.complete_us = b;
 	c->written = a > c->written ? a : c->written;
-	place->carried.behind = c->written - c->taken;
+	slot->stats.behind = c->written - c->received;
 	return 0;
 }
 
 /* From frames to what DRBD gets. 1: some; 0: none now; -EPROTO. */
-static int unpack(struct carry *c)
+static int parse_incoming_frame(struct drbd_stream *c)
 {
-	struct queue *in = &c->relay->far.in, *out = &c->to_near;
-	const uint8_t *head = (const uint8_t *)in->data + in->at;
-	size_t room, n = queue_count(in);
+	struct relay_queue *in = &c->relay->remote.in, *out = &c->to_local;
+	const uint8_t *header = (const uint8_t *)in->data + in->start;
+	size_t space, n = relay_queue_length(in);
 	int r;
 
 	if (c->left == 0) {
-		if (n < HEAD)
+		if (n < FRAME_HEADER_SIZE)
 			return 0;
-		c->kind = head[0];
-		c->left = (size_t)head[1] << 16 | (size_t)head[2] << 8 | head[3];
+		c->kind = header[0];
+		c->left = (size_t)header[1] << 16 | (size_t)header[2] << 8 | header[3];
 		if (c->kind >= FRAME_KIND_COUNT_ || c->left == 0 || c->left > FRAME_MAX ||
 		    (c->kind != FRAME_DATA && c->left != 16))
 			return -EPROTO;
-		queue_drop(in, HEAD);
+		relay_queue_consume(in, FRAME_HEADER_SIZE);
 		return 1;
 	}
 	if (c->kind != FRAME_DATA) {
-		if (n < c->left || queue_count(out) > 0) /* DRBD gets all earlier data first */
+		if (n < c->left || relay_queue_length(out) > 0) /* DRBD gets all earlier data first */
 			return 0;
-		r = read_numbers(c, in->data + in->at);
-		queue_drop(in, c->left);
+		r = handle_control_frame(c, in->data + in->start);
+		relay_queue_consume(in, c->left);
 		c->left = 0;
 		return r < 0 ? r : 1;
 	}
-	(void)queue_room(out, &room);
+	(void)relay_queue_reserve(out, &space);
 	n = n < c->left ? n : c->left;
-	n = n < room ? n : room;
+	n = n < space ? n : space;
 	if (n == 0)
 		return 0;
-	queue_put(out, in->data + in->at, n);
-	queue_drop(in, n);
+	relay_queue_append(out, in->data + in->start, n);
+	relay_queue_consume(in, n);
 	c->left -= n;
-	c->taken += n;
+	c->received += n;
 	return 1;
 }
 
 /* ---- both ---- */
 
 /* 1: something has moved; 0: nothing can now; -errno: it is over. */
-static int move(struct carry *c)
+static int transfer_data(struct drbd_stream *c)
 {
 	struct relay *relay = c->relay;
-	struct place *place = relay->place;
-	int taken = take(c), sent, got, given, r = 1;
+	struct conn_slot *slot = relay->slot;
+	int buffered = read_from_drbd(c), sent, got, delivered, r = 1;
 
-	place->carried.written = c->in;
-	place->carried.waiting = c->in - c->out;
-	place->carried.full = taken == -ENOBUFS;
-	if (taken < 0)
-		return taken;
-	put_frames(c, clock_boot());
-	sent = end_flush(&relay->far, &c->to_far);
-	got = end_fill(&relay->far);
+	slot->stats.written = c->in;
+	slot->stats.queued = c->in - c->out;
+	slot->stats.full = buffered == -ENOBUFS;
+	if (buffered < 0)
+		return buffered;
+	queue_outgoing_frames(c, clock_boottime());
+	sent = endpoint_flush_queue(&relay->remote, &c->to_remote);
+	got = endpoint_fill_queue(&relay->remote);
 	while (r > 0)
-		r = unpack(c);
-	given = end_flush(&relay->near, &c->to_near);
-	if (r < 0 || sent < 0 || got < 0 || given < 0 || relay->far.eof)
+		r = parse_incoming_frame(c);
+	delivered = endpoint_flush_queue(&relay->local, &c->to_local);
+	if (r < 0 || sent < 0 || got < 0 || delivered < 0 || relay->remote.eof)
 		return -ECONNRESET;
-	return taken || sent || got || given;
+	return buffered || sent || got || delivered;
 }
 
-static void wait_for_more(const struct carry *c)
+static void wait_for_io(const struct drbd_stream *c)
 {
 	struct relay *relay = c->relay;
-	size_t room;
-	struct pollfd p[] = {{.fd = relay->near.fd, .events = POLLIN}, {.fd = relay->far.fd}};
+	size_t space;
+	struct pollfd p[] = {{.fd = relay->local.fd, .events = POLLIN}, {.fd = relay->remote.fd}};
 
-	(void)queue_room(&relay->far.in, &room);
-	if (queue_count(&c->to_near) > 0)
+	(void)relay_queue_reserve(&relay->remote.in, &space);
+	if (relay_queue_length(&c->to_local) > 0)
 		p[0].events |= POLLOUT;
-	if (room > 0)
+	if (space > 0)
 		p[1].events |= POLLIN;
-	if (queue_count(&c->to_far) > 0)
+	if (relay_queue_length(&c->to_remote) > 0)
 		p[1].events |= POLLOUT;
-	(void)poll(p, 2, ha_time_poll_ms(c->news_at, clock_boot()));
+	(void)poll(p, 2, ha_time_poll_timeout_ms(c->progress_at, clock_boottime()));
 }
 
-void carry(struct relay *relay)
+void site_forward_drbd(struct relay *relay)
 {
-	struct carry c = {.relay = relay, .size = (size_t)relay->sites->settings.buffer_mib << 20};
+	struct drbd_stream c = {.relay = relay, .size = (size_t)relay->sites->settings.buffer_mib << 20};
 
-	relay->place->carries = true;
+	relay->slot->is_drbd = true;
 	c.buffer = mmap(NULL, c.size, PROT_READ | PROT_WRITE,
 			MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
 	for (int r = 0; c.buffer != MAP_FAILED && r >= 0;) {
-		r = move(&c);
+		r = transfer_data(&c);
 		if (r == 0)
-			wait_for_more(&c);
+			wait_for_io(&c);
 	}
 }

@@ -12,18 +12,18 @@
 #include "include/site.h"
 
 #define SITE_INBOUND_MAX 12 /* connections of one site */
-#define SITE_LOOK_US	 (500 * USEC_PER_MSEC)
-#define SITE_AGAIN_US	 (2 * USEC_PER_SEC)  /* from one try to reach a site to the next */
+#define SITE_TIMER_US	 (500 * USEC_PER_MSEC)
+#define SITE_RETRY_US	 (2 * USEC_PER_SEC)  /* from one try to reach a site to the next */
 #define SLOW_FIRST_US	 (10 * USEC_PER_SEC) /* after a link was cut since it is too slow */
 #define SLOW_MAX_US	 (600 * USEC_PER_SEC)
 
 /* ---- site.c ---- */
 
-struct sites {
-	struct carrier carrier; /* its ports: by volume where DRBD connects to, then SITES_PORT */
-	struct site_settings settings, news;
+struct site_proxy {
+	struct proxy proxy; /* its ports: by volume where DRBD connects to, then SITES_PORT */
+	struct site_settings settings, new_settings;
 	int settings_fd;		   /* the way back, too */
-	ha_time talk_at[SITES_MAX + 1];	   /* the next try, by site */
+	ha_time sync_at[SITES_MAX + 1];	   /* the next try, by site */
 	ha_time pair_at[SITE_VOLUMES_MAX]; /* likewise, by volume */
 	struct {
 		ha_time until; /* it is not connected before */
@@ -34,18 +34,18 @@ struct sites {
 /* ---- link.c: the keys of connections between two sites; pure ---- */
 
 /* What we say to a site that we connect to. */
-void link_offer(const struct site_link *site, struct tls_key *ret);
+void site_make_client_psk(const struct site_link *site, struct tls_key *ret);
 /* Whose key an identity is: the index of the site, or -ENOENT. *ret_first: it is the one that was
  * printed, with which nothing can be done but to get another one. */
-_must_check_ int link_find(const struct site_settings *settings, const char *identity, size_t n,
+_must_check_ int site_find_by_psk_identity(const struct site_settings *settings, const char *identity, size_t n,
 			   uint8_t ret_key[SITE_SECRET_BYTES], bool *ret_first);
 
 /* ---- connection.c, carry.c: the process of a connection ---- */
 
 /* Another site has come; we tell one what our agent says; DRBD has connected to us. */
-relay_run site_accept, site_talk, site_carry;
-struct sockaddr_in site_loopback(const struct site_volume *volume, uint16_t port);
+relay_fn site_run_inbound_relay, site_run_sync_relay, site_run_drbd_relay;
+struct sockaddr_in site_loopback_address(const struct site_volume *volume, uint16_t port);
 /* Both ends are there: carries the data of DRBD until one of them ends, or the buffer is full. */
-void carry(struct relay *relay);
+void site_forward_drbd(struct relay *relay);
 
 #endif

@@ -18,14 +18,14 @@
 /* ---- JSON as digits ---- */
 
 /* Takes over `json`. */
-static char *print(json_t *json)
+static char *encode_hex_json(json_t *json)
 {
 	char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
 	size_t n = text ? strlen(text) : 0;
 	char *ret = text ? malloc(2 * n + 1) : NULL;
 
 	if (ret)
-		hex_write(text, n, ret);
+		hex_encode(text, n, ret);
 	if (text)
 		explicit_bzero(text, n);
 	free(text);
@@ -34,7 +34,7 @@ static char *print(json_t *json)
 }
 
 /* The object that a key holds, NULL: it is none. */
-static json_t *decode(const char *text)
+static json_t *decode_hex_json(const char *text)
 {
 	size_t n = strlen(text) / 2;
 	json_t *json = NULL;
@@ -43,7 +43,7 @@ static json_t *decode(const char *text)
 	if (n == 0 || n > KEY_MAX)
 		return NULL;
 	bytes = malloc(n);
-	if (bytes && hex_read(text, n, bytes) >= 0)
+	if (bytes && hex_decode(text, n, bytes) >= 0)
 		json = json_loadb(bytes, n, JSON_REJECT_DUPLICATES, NULL);
 	if (bytes)
 		explicit_bzero(bytes, n);
@@ -55,7 +55,7 @@ static json_t *decode(const char *text)
 }
 
 /* False: there is no such text, or it has no room. */
-static bool take(const json_t *json, const char *name, char *ret, size_t size)
+static bool copy_string_field(const json_t *json, const char *name, char *ret, size_t size)
 {
 	const json_t *member = json_object_get(json, name);
 	const char *text = json_string_value(member);
@@ -66,7 +66,7 @@ static bool take(const json_t *json, const char *name, char *ret, size_t size)
 	return true;
 }
 
-static bool take_id(const json_t *json, const char *name, uint32_t *ret)
+static bool parse_id_field(const json_t *json, const char *name, uint32_t *ret)
 {
 	const json_t *member = json_object_get(json, name);
 	json_int_t id = json_integer_value(member);
@@ -78,17 +78,17 @@ static bool take_id(const json_t *json, const char *name, uint32_t *ret)
 }
 
 /* Whether `again` is the text that was read, to the letter. Takes over `again`. */
-static bool is_same(char *again, const char *text)
+static bool matches_canonical_text(char *canonical, const char *text)
 {
-	bool same = again && strcmp(again, text) == 0;
+	bool same = canonical && strcmp(canonical, text) == 0;
 
-	free(again);
+	free(canonical);
 	return same;
 }
 
 /* ---- the key of a pair of sites ---- */
 
-static json_t *key_json(const struct site_key *key)
+static json_t *site_key_to_json(const struct site_key *key)
 {
 	return json_pack("{s:I, s:s, s:s, s:s, s:s, s:s, s:i, s:s}", "clusterPairID",
 			 (json_int_t)key->id, "clusterPairUUID", key->uuid, "clusterUniqueID",
@@ -96,36 +96,36 @@ static json_t *key_json(const struct site_key *key)
 			 key->password, "rpcConnectionID", 1, "username", key->username);
 }
 
-char *site_key_print(const struct site_key *key)
+char *site_key_format(const struct site_key *key)
 {
-	return print(key_json(key));
+	return encode_hex_json(site_key_to_json(key));
 }
 
 int site_key_parse(const char *text, struct site_key *ret)
 {
-	json_t *json = decode(text);
+	json_t *json = decode_hex_json(text);
 	struct site_key key = {0};
 	char username[sizeof key.username];
-	struct sockaddr_storage place;
+	struct sockaddr_storage address;
 	int r = -EINVAL;
 
-	if (take_id(json, "clusterPairID", &key.id) &&
-	    take(json, "clusterPairUUID", key.uuid, sizeof key.uuid) &&
-	    take(json, "clusterUniqueID", key.cluster, sizeof key.cluster) &&
-	    take(json, "mvip", key.address, sizeof key.address) &&
-	    take(json, "name", key.name, sizeof key.name) &&
-	    take(json, "password", key.password, sizeof key.password) &&
-	    take(json, "username", key.username, sizeof key.username))
+	if (parse_id_field(json, "clusterPairID", &key.id) &&
+	    copy_string_field(json, "clusterPairUUID", key.uuid, sizeof key.uuid) &&
+	    copy_string_field(json, "clusterUniqueID", key.cluster, sizeof key.cluster) &&
+	    copy_string_field(json, "mvip", key.address, sizeof key.address) &&
+	    copy_string_field(json, "name", key.name, sizeof key.name) &&
+	    copy_string_field(json, "password", key.password, sizeof key.password) &&
+	    copy_string_field(json, "username", key.username, sizeof key.username))
 		r = 0;
 	else if (json_object_get(json, "volumePairUUID"))
 		r = -EBADMSG;
 	json_decref(json);
 	if (r < 0)
 		return r;
-	site_key_username(&key, username);
-	if (strcmp(username, key.username) != 0 || !site_uuid_valid(key.uuid) ||
-	    !site_uuid_valid(key.cluster) || parse_name(key.name) < 0 ||
-	    site_place_parse(key.address, &place) < 0 || !is_same(site_key_print(&key), text))
+	site_key_derive_username(&key, username);
+	if (strcmp(username, key.username) != 0 || !site_is_valid_uuid(key.uuid) ||
+	    !site_is_valid_uuid(key.cluster) || parse_object_name(key.name) < 0 ||
+	    site_parse_endpoint(key.address, &address) < 0 || !matches_canonical_text(site_key_format(&key), text))
 		return -EINVAL;
 	*ret = key;
 	explicit_bzero(&key, sizeof key);
@@ -134,28 +134,28 @@ int site_key_parse(const char *text, struct site_key *ret)
 
 /* ---- the key of a pair of volumes ---- */
 
-char *pair_key_print(const struct pair_key *key)
+char *pair_key_format(const struct pair_key *key)
 {
-	return print(json_pack("{s:s, s:I, s:s, s:s}", "mvip", key->address, "volumeID",
+	return encode_hex_json(json_pack("{s:s, s:I, s:s, s:s}", "mvip", key->address, "volumeID",
 			       (json_int_t)key->volume, "volumeName", key->name, "volumePairUUID",
 			       key->uuid));
 }
 
 int pair_key_parse(const char *text, struct pair_key *ret)
 {
-	json_t *json = decode(text);
+	json_t *json = decode_hex_json(text);
 	struct pair_key key = {0};
-	bool ok = take(json, "mvip", key.address, sizeof key.address) &&
-		  take_id(json, "volumeID", &key.volume) &&
-		  take(json, "volumeName", key.name, sizeof key.name) &&
-		  take(json, "volumePairUUID", key.uuid, sizeof key.uuid);
+	bool ok = copy_string_field(json, "mvip", key.address, sizeof key.address) &&
+		  parse_id_field(json, "volumeID", &key.volume) &&
+		  copy_string_field(json, "volumeName", key.name, sizeof key.name) &&
+		  copy_string_field(json, "volumePairUUID", key.uuid, sizeof key.uuid);
 	bool other = json_object_get(json, "clusterPairUUID");
 
 	json_decref(json);
 	if (!ok)
 		return other ? -EBADMSG : -EINVAL;
-	if (!site_uuid_valid(key.uuid) || parse_name(key.name) < 0 ||
-	    !is_same(pair_key_print(&key), text))
+	if (!site_is_valid_uuid(key.uuid) || parse_object_name(key.name) < 0 ||
+	    !matches_canonical_text(pair_key_format(&key), text))
 		return -EINVAL;
 	*ret = key;
 	return 0;

@@ -16,34 +16,34 @@
 
 #define FIRST "first"
 
-static const char *role(bool made_here)
+static const char *get_role_name(bool made_here)
 {
 	return made_here ? "maker" : "guest";
 }
 
-static void derive(const uint8_t secret[SITE_SECRET_BYTES], const char *opens,
+static void derive_link_psk(const uint8_t secret[SITE_SECRET_BYTES], const char *initiator,
 		   uint8_t ret[SITE_SECRET_BYTES])
 {
-	const char *const words[] = {"link", opens, NULL};
+	const char *const labels[] = {"link", initiator, NULL};
 
-	digest_expand(secret, words, ret);
+	digest_derive_key(secret, labels, ret);
 }
 
-static void identify(const struct site_link *site, const char *tag, const char *opens,
-		     char ret[CHANNEL_IDENTITY_SIZE])
+static void format_psk_identity(const struct site_link *site, const char *tag, const char *initiator,
+		     char ret[PROXY_IDENTITY_SIZE])
 {
-	(void)snprintf(ret, CHANNEL_IDENTITY_SIZE, "hfs1:%s:%s:%s", site->uuid, tag, opens);
+	(void)snprintf(ret, PROXY_IDENTITY_SIZE, "hfs1:%s:%s:%s", site->uuid, tag, initiator);
 }
 
-void link_offer(const struct site_link *site, struct tls_key *ret)
+void site_make_client_psk(const struct site_link *site, struct tls_key *ret)
 {
 	bool first = site->state == SITE_USING;
 	char tag[2 * SITE_TAG_BYTES + 1] = FIRST;
 
 	if (!first)
-		hex_write(site->secret, SITE_TAG_BYTES, tag);
-	identify(site, tag, role(site->made_here), ret->identity);
-	derive(first ? site->first : site->secret, role(site->made_here), ret->bytes);
+		hex_encode(site->secret, SITE_TAG_BYTES, tag);
+	format_psk_identity(site, tag, get_role_name(site->made_here), ret->identity);
+	derive_link_psk(first ? site->bootstrap_secret : site->secret, get_role_name(site->made_here), ret->bytes);
 	ret->unknown =
 		first ? "it does not know this key: it was used, is too old, or its site was "
 			"removed there"
@@ -51,58 +51,58 @@ void link_offer(const struct site_link *site, struct tls_key *ret)
 }
 
 /* Who first uses our key has got a secret that begins with a tag of his own. */
-static bool match_guest(const struct site_link *site, const char *identity,
+static bool match_newly_paired_site(const struct site_link *site, const char *identity,
 			uint8_t ret_key[SITE_SECRET_BYTES])
 {
 	size_t at = strlen("hfs1:") + strlen(site->uuid) + 1;
-	char tag[2 * SITE_TAG_BYTES + 1] = "", same[CHANNEL_IDENTITY_SIZE];
+	char tag[2 * SITE_TAG_BYTES + 1] = "", expected[PROXY_IDENTITY_SIZE];
 	uint8_t bytes[SITE_TAG_BYTES], secret[SITE_SECRET_BYTES];
 
 	if (strlen(identity) > at)
 		(void)snprintf(tag, sizeof tag, "%s", identity + at);
-	identify(site, tag, role(false), same);
-	if (hex_read(tag, sizeof bytes, bytes) < 0 || strcmp(identity, same) != 0)
+	format_psk_identity(site, tag, get_role_name(false), expected);
+	if (hex_decode(tag, sizeof bytes, bytes) < 0 || strcmp(identity, expected) != 0)
 		return false;
-	site_secret(site->secret, bytes, secret);
-	derive(secret, role(false), ret_key);
+	site_derive_secret(site->secret, bytes, secret);
+	derive_link_psk(secret, get_role_name(false), ret_key);
 	explicit_bzero(secret, sizeof secret);
 	return true;
 }
 
-static bool match(const struct site_link *site, const char *identity,
+static bool match_site_identity(const struct site_link *site, const char *identity,
 		  uint8_t ret_key[SITE_SECRET_BYTES], bool *ret_first)
 {
-	const char *opens = role(!site->made_here);
-	char tag[2 * SITE_TAG_BYTES + 1], same[CHANNEL_IDENTITY_SIZE];
+	const char *initiator = get_role_name(!site->made_here);
+	char tag[2 * SITE_TAG_BYTES + 1], expected[PROXY_IDENTITY_SIZE];
 
 	*ret_first = false;
 	if (site->state == SITE_PAIRED) {
-		hex_write(site->secret, SITE_TAG_BYTES, tag);
-		identify(site, tag, opens, same);
-		derive(site->secret, opens, ret_key);
-		return strcmp(identity, same) == 0;
+		hex_encode(site->secret, SITE_TAG_BYTES, tag);
+		format_psk_identity(site, tag, initiator, expected);
+		derive_link_psk(site->secret, initiator, ret_key);
+		return strcmp(identity, expected) == 0;
 	}
 	if (site->state == SITE_USING)
 		return false;
-	identify(site, FIRST, opens, same);
-	if (strcmp(identity, same) != 0)
-		return match_guest(site, identity, ret_key);
-	derive(site->first, opens, ret_key);
+	format_psk_identity(site, FIRST, initiator, expected);
+	if (strcmp(identity, expected) != 0)
+		return match_newly_paired_site(site, identity, ret_key);
+	derive_link_psk(site->bootstrap_secret, initiator, ret_key);
 	*ret_first = true;
 	return true;
 }
 
-int link_find(const struct site_settings *settings, const char *identity, size_t n,
+int site_find_by_psk_identity(const struct site_settings *settings, const char *identity, size_t n,
 	      uint8_t ret_key[SITE_SECRET_BYTES], bool *ret_first)
 {
-	char text[CHANNEL_IDENTITY_SIZE];
+	char text[PROXY_IDENTITY_SIZE];
 
 	if (n >= sizeof text || memchr(identity, '\0', n))
 		return -ENOENT;
 	memcpy(text, identity, n);
 	text[n] = '\0';
 	for (uint8_t i = 0; i < settings->n; i++)
-		if (match(&settings->site[i], text, ret_key, ret_first))
+		if (match_site_identity(&settings->site[i], text, ret_key, ret_first))
 			return i;
 	return -ENOENT;
 }

@@ -7,10 +7,10 @@
 
 /* The children of this process become another user, and it ends them. DRBD finds it at ports that
  * only root has. */
-#define USER CAPABILITY(CAP_SETUID) | CAPABILITY(CAP_SETGID)
-#define KEPT USER | CAPABILITY(CAP_KILL) | CAPABILITY(CAP_NET_BIND_SERVICE)
+#define CAPS_SWITCH_USER CAPABILITY(CAP_SETUID) | CAPABILITY(CAP_SETGID)
+#define CAPS_KEPT CAPS_SWITCH_USER | CAPABILITY(CAP_KILL) | CAPABILITY(CAP_NET_BIND_SERVICE)
 
 int main(int argc, char **)
 {
-	return carrier_main(argc, SITE_PROGRAM, KEPT, site_run);
+	return proxy_helper_main(argc, SITE_PROGRAM, CAPS_KEPT, site_proxy_run);
 }

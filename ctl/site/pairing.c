@@ -18,7 +18,7 @@
 
 /* ---- small parts ---- */
 
-void site_uuid(const uint8_t random[16], char ret[SITE_UUID_SIZE])
+void site_format_uuid(const uint8_t random[16], char ret[SITE_UUID_SIZE])
 {
 	char hex[33];
 	uint8_t b[16];
@@ -26,12 +26,12 @@ void site_uuid(const uint8_t random[16], char ret[SITE_UUID_SIZE])
 	memcpy(b, random, sizeof b);
 	b[6] = (uint8_t)((b[6] & 0x0f) | 0x40); /* version 4 */
 	b[8] = (uint8_t)((b[8] & 0x3f) | 0x80);
-	hex_write(b, sizeof b, hex);
+	hex_encode(b, sizeof b, hex);
 	(void)snprintf(ret, SITE_UUID_SIZE, "%.8s-%.4s-%.4s-%.4s-%.12s", hex, hex + 8, hex + 12,
 		       hex + 16, hex + 20);
 }
 
-bool site_uuid_valid(const char *text)
+bool site_is_valid_uuid(const char *text)
 {
 	if (strlen(text) != SITE_UUID_SIZE - 1)
 		return false;
@@ -42,41 +42,41 @@ bool site_uuid_valid(const char *text)
 	return true;
 }
 
-int site_place_parse(const char *text, struct sockaddr_storage *ret)
+int site_parse_endpoint(const char *text, struct sockaddr_storage *ret)
 {
-	struct sockaddr_storage place = {0};
+	struct sockaddr_storage endpoint = {0};
 	char address[INET6_ADDRSTRLEN] = "", port[6] = "";
 	const char *colon = strrchr(text, ':');
 	bool v6 = text[0] == '[' || (colon && strchr(text, ':') != colon);
 	uint64_t number = SITE_PORT;
-	char again[SITE_PLACE_SIZE];
+	char canonical[SITE_ENDPOINT_SIZE];
 
 	if (sscanf(text, v6 ? text[0] == '[' ? "[%45[^]]]:%5s" : "%45s" : "%45[^:]:%5s", address,
 		   port) < 1 ||
 	    (port[0] && parse_u64(port, 1, UINT16_MAX, &number) < 0))
 		return -EINVAL;
-	if (address_parse(address, &place) < 0 || (place.ss_family == AF_INET6) != v6)
+	if (address_parse(address, &endpoint) < 0 || (endpoint.ss_family == AF_INET6) != v6)
 		return -EINVAL;
-	site_place_print(address, (uint16_t)number, again);
-	if (strcmp(again, text) != 0)
+	site_format_endpoint(address, (uint16_t)number, canonical);
+	if (strcmp(canonical, text) != 0)
 		return -EINVAL;
-	address_set_port(&place, (uint16_t)number);
-	*ret = place;
+	address_set_port(&endpoint, (uint16_t)number);
+	*ret = endpoint;
 	return 0;
 }
 
-void site_place_print(const char *address, uint16_t port, char ret[SITE_PLACE_SIZE])
+void site_format_endpoint(const char *address, uint16_t port, char ret[SITE_ENDPOINT_SIZE])
 {
 	bool v6 = strchr(address, ':');
 
 	if (port == SITE_PORT)
-		(void)snprintf(ret, SITE_PLACE_SIZE, "%s", address);
+		(void)snprintf(ret, SITE_ENDPOINT_SIZE, "%s", address);
 	else
-		(void)snprintf(ret, SITE_PLACE_SIZE, v6 ? "[%s]:%u" : "%s:%u", address, port);
+		(void)snprintf(ret, SITE_ENDPOINT_SIZE, v6 ? "[%s]:%u" : "%s:%u", address, port);
 }
 
 /* 16 letters of 6 bits. */
-static void letters(const uint8_t from[DIGEST_BYTES], char ret[17])
+static void encode_base64url_prefix(const uint8_t from[DIGEST_BYTES], char ret[17])
 {
 	static const char alphabet[] =
 		"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
@@ -89,60 +89,60 @@ static void letters(const uint8_t from[DIGEST_BYTES], char ret[17])
 	ret[16] = '\0';
 }
 
-static void extract(const void *key, size_t n, uint8_t ret[DIGEST_BYTES])
+static void hkdf_extract(const void *key, size_t n, uint8_t ret[DIGEST_BYTES])
 {
 	digest_hmac(SALT, strlen(SALT), key, n, ret);
 }
 
 /* ---- the key of a pair of sites ---- */
 
-void site_key_username(const struct site_key *key, char ret[sizeof key->username])
+void site_key_derive_username(const struct site_key *key, char ret[sizeof key->username])
 {
 	char id[16], text[17];
-	const char *const words[] = {"username", id,	       key->uuid, key->cluster,
+	const char *const labels[] = {"username", id,	       key->uuid, key->cluster,
 				     key->name,	 key->address, NULL};
 	uint8_t prk[DIGEST_BYTES], digest[DIGEST_BYTES];
 
 	(void)snprintf(id, sizeof id, "%" PRIu32, key->id);
-	extract(key->password, strlen(key->password), prk);
-	digest_expand(prk, words, digest);
-	letters(digest, text);
+	hkdf_extract(key->password, strlen(key->password), prk);
+	digest_derive_key(prk, labels, digest);
+	encode_base64url_prefix(digest, text);
 	(void)snprintf(ret, sizeof key->username, USER_PREFIX "%s", text);
 	explicit_bzero(prk, sizeof prk);
 }
 
-void site_key_fill(struct site_key *key, const uint8_t seed[SITE_SECRET_BYTES])
+void site_key_derive_credentials(struct site_key *key, const uint8_t seed[SITE_SECRET_BYTES])
 {
-	const char *const words[] = {"password", key->uuid, NULL};
+	const char *const labels[] = {"password", key->uuid, NULL};
 	uint8_t digest[DIGEST_BYTES];
 
-	digest_expand(seed, words, digest);
-	letters(digest, key->password);
+	digest_derive_key(seed, labels, digest);
+	encode_base64url_prefix(digest, key->password);
 	explicit_bzero(digest, sizeof digest);
-	site_key_username(key, key->username);
+	site_key_derive_username(key, key->username);
 }
 
 /* ---- secrets ---- */
 
-void site_first_secret(const struct site_key *key, uint8_t ret[SITE_SECRET_BYTES])
+void site_derive_bootstrap_secret(const struct site_key *key, uint8_t ret[SITE_SECRET_BYTES])
 {
-	const char *const words[] = {"first", key->uuid, key->username, NULL};
+	const char *const labels[] = {"first", key->uuid, key->username, NULL};
 	uint8_t prk[DIGEST_BYTES];
 
-	extract(key->password, strlen(key->password), prk);
-	digest_expand(prk, words, ret);
+	hkdf_extract(key->password, strlen(key->password), prk);
+	digest_derive_key(prk, labels, ret);
 	explicit_bzero(prk, sizeof prk);
 }
 
-void site_secret(const uint8_t seed[SITE_SECRET_BYTES], const uint8_t tag[SITE_TAG_BYTES],
+void site_derive_secret(const uint8_t seed[SITE_SECRET_BYTES], const uint8_t tag[SITE_TAG_BYTES],
 		 uint8_t ret[SITE_SECRET_BYTES])
 {
 	char hex[2 * SITE_TAG_BYTES + 1];
-	const char *const words[] = {"secret", hex, NULL};
+	const char *const labels[] = {"secret", hex, NULL};
 	uint8_t digest[DIGEST_BYTES];
 
-	hex_write(tag, SITE_TAG_BYTES, hex);
-	digest_expand(seed, words, digest);
+	hex_encode(tag, SITE_TAG_BYTES, hex);
+	digest_derive_key(seed, labels, digest);
 	memcpy(ret, tag, SITE_TAG_BYTES);
 	memcpy(ret + SITE_TAG_BYTES, digest, SITE_SECRET_BYTES - SITE_TAG_BYTES);
 	explicit_bzero(digest, sizeof digest);
@@ -150,62 +150,62 @@ void site_secret(const uint8_t seed[SITE_SECRET_BYTES], const uint8_t tag[SITE_T
 
 /* ---- sealing: the secret is added to a pad that is used once, then all is signed ---- */
 
-struct sealed {
-	uint8_t random[16], secret[SITE_SECRET_BYTES], mark[16];
+struct encrypted_secret {
+	uint8_t random[16], secret[SITE_SECRET_BYTES], mac[16];
 };
-_Static_assert(SITE_SEALED_SIZE == 9 + 2 * sizeof(struct sealed) + 1, "id, colon, digits, NUL");
+_Static_assert(SITE_ENCRYPTED_SIZE == 9 + 2 * sizeof(struct encrypted_secret) + 1, "id, colon, digits, NUL");
 
 /* Adds the pad, or takes it away. */
-static void pad(const uint8_t prk[DIGEST_BYTES], struct sealed *s)
+static void xor_keystream(const uint8_t prk[DIGEST_BYTES], struct encrypted_secret *s)
 {
 	char hex[2 * sizeof s->random + 1];
-	const char *const words[] = {"pad", hex, NULL};
+	const char *const labels[] = {"pad", hex, NULL};
 	uint8_t digest[DIGEST_BYTES];
 
-	hex_write(s->random, sizeof s->random, hex);
-	digest_expand(prk, words, digest);
+	hex_encode(s->random, sizeof s->random, hex);
+	digest_derive_key(prk, labels, digest);
 	for (size_t i = 0; i < sizeof s->secret; i++)
 		s->secret[i] ^= digest[i];
 	explicit_bzero(digest, sizeof digest);
 }
 
-static void mark(const uint8_t prk[DIGEST_BYTES], const struct sealed *s, uint8_t ret[16])
+static void compute_secret_mac(const uint8_t prk[DIGEST_BYTES], const struct encrypted_secret *s, uint8_t ret[16])
 {
-	char hex[2 * offsetof(struct sealed, mark) + 1];
-	const char *const words[] = {"mark", hex, NULL};
+	char hex[2 * offsetof(struct encrypted_secret, mac) + 1];
+	const char *const labels[] = {"mark", hex, NULL};
 	uint8_t digest[DIGEST_BYTES];
 
-	hex_write(s, offsetof(struct sealed, mark), hex);
-	digest_expand(prk, words, digest);
+	hex_encode(s, offsetof(struct encrypted_secret, mac), hex);
+	digest_derive_key(prk, labels, digest);
 	memcpy(ret, digest, 16);
 }
 
-void site_seal(const struct hb_keys *keys, const uint8_t random[16],
-	       const uint8_t secret[SITE_SECRET_BYTES], char ret[SITE_SEALED_SIZE])
+void site_encrypt_secret(const struct hb_keys *keys, const uint8_t random[16],
+	       const uint8_t secret[SITE_SECRET_BYTES], char ret[SITE_ENCRYPTED_SIZE])
 {
-	struct sealed s;
+	struct encrypted_secret s;
 	uint8_t prk[DIGEST_BYTES];
 
 	memcpy(s.random, random, sizeof s.random);
 	memcpy(s.secret, secret, sizeof s.secret);
-	extract(keys->key[0], HB_KEY_BYTES, prk);
-	pad(prk, &s);
-	mark(prk, &s, s.mark);
+	hkdf_extract(keys->key[0], HB_KEY_BYTES, prk);
+	xor_keystream(prk, &s);
+	compute_secret_mac(prk, &s, s.mac);
 	explicit_bzero(prk, sizeof prk);
-	(void)snprintf(ret, SITE_SEALED_SIZE, "%08" PRIx32 ":", keys->id[0]);
-	hex_write(&s, sizeof s, ret + 9);
+	(void)snprintf(ret, SITE_ENCRYPTED_SIZE, "%08" PRIx32 ":", keys->id[0]);
+	hex_encode(&s, sizeof s, ret + 9);
 }
 
-static int unseal(const uint8_t key[HB_KEY_BYTES], struct sealed s, uint8_t ret[SITE_SECRET_BYTES])
+static int decrypt_with_key(const uint8_t key[HB_KEY_BYTES], struct encrypted_secret s, uint8_t ret[SITE_SECRET_BYTES])
 {
-	uint8_t prk[DIGEST_BYTES], is[sizeof s.mark];
+	uint8_t prk[DIGEST_BYTES], expected[sizeof s.mac];
 	bool same;
 
-	extract(key, HB_KEY_BYTES, prk);
-	mark(prk, &s, is);
-	same = digest_equal(is, s.mark, sizeof is);
+	hkdf_extract(key, HB_KEY_BYTES, prk);
+	compute_secret_mac(prk, &s, expected);
+	same = digest_equal(expected, s.mac, sizeof expected);
 	if (same) {
-		pad(prk, &s);
+		xor_keystream(prk, &s);
 		memcpy(ret, s.secret, sizeof s.secret);
 	}
 	explicit_bzero(prk, sizeof prk);
@@ -213,16 +213,16 @@ static int unseal(const uint8_t key[HB_KEY_BYTES], struct sealed s, uint8_t ret[
 	return same ? 0 : -EINVAL;
 }
 
-int site_unseal(const struct hb_keys *keys, const char *text, uint8_t ret[SITE_SECRET_BYTES])
+int site_decrypt_secret(const struct hb_keys *keys, const char *text, uint8_t ret[SITE_SECRET_BYTES])
 {
-	struct sealed s;
+	struct encrypted_secret s;
 	char id[10];
 
-	if (strlen(text) != SITE_SEALED_SIZE - 1 || hex_read(text + 9, sizeof s, &s) < 0)
+	if (strlen(text) != SITE_ENCRYPTED_SIZE - 1 || hex_decode(text + 9, sizeof s, &s) < 0)
 		return -EINVAL;
 	for (uint8_t i = 0; i < keys->n; i++) {
 		(void)snprintf(id, sizeof id, "%08" PRIx32 ":", keys->id[i]);
-		if (memcmp(text, id, 9) == 0 && unseal(keys->key[i], s, ret) >= 0)
+		if (memcmp(text, id, 9) == 0 && decrypt_with_key(keys->key[i], s, ret) >= 0)
 			return i > 0;
 	}
 	return -EINVAL;

@@ -14,76 +14,76 @@
 
 /* A site that is not the source has writes that the other one lacks; or two persons made each of
  * them the source. */
-static bool is_split(const struct pair_own *own, const struct pair_word *theirs)
+static bool is_split_brain(const struct pair_local_state *local, const struct pair_remote_state *remote)
 {
-	const struct pair_term *ours = &own->term, *other = &theirs->term;
+	const struct pair_term *ours = &local->term, *other = &remote->term;
 
 	if (other->number == ours->number)
 		return other->source == ours->source ||
-		       ((ours->source ? theirs->alone : own->alone) && !ours->over && !other->over);
+		       ((ours->source ? remote->diverged : local->diverged) && !ours->overrides && !other->overrides);
 	if (other->number > ours->number)
-		return other->source && own->alone && !other->over;
-	return ours->source && theirs->alone && !ours->over;
+		return other->source && local->diverged && !other->overrides;
+	return ours->source && remote->diverged && !ours->overrides;
 }
 
-enum pair_step pair_next(const struct pair_own *own, const struct pair_word *theirs)
+enum pair_step pair_next_step(const struct pair_local_state *local, const struct pair_remote_state *remote)
 {
-	const struct pair_term *ours = &own->term, *other = &theirs->term;
+	const struct pair_term *ours = &local->term, *other = &remote->term;
 
-	if (is_split(own, theirs))
-		return theirs->resigns ? PAIR_KEEP : own->leaving ? PAIR_STAY : PAIR_SPLIT;
+	if (is_split_brain(local, remote))
+		return remote->resigns ? PAIR_RESOLVE_SPLIT : local->leaving ? PAIR_CANCEL_LEAVE : PAIR_SPLIT;
 	if (other->number > ours->number)
-		return other->source ? PAIR_YIELD : PAIR_TAKE;
+		return other->source ? PAIR_YIELD : PAIR_PROMOTE;
 	if (other->number < ours->number)
-		return PAIR_REST;
-	if (!ours->source || !theirs->able)
-		return PAIR_REST;
-	if (own->leaving)
-		return own->stopped ? PAIR_GIVE : PAIR_REST;
-	return theirs->wants ? PAIR_LEAVE : PAIR_REST;
+		return PAIR_IDLE;
+	if (!ours->source || !remote->eligible)
+		return PAIR_IDLE;
+	if (local->leaving)
+		return local->stopped ? PAIR_HAND_OVER : PAIR_IDLE;
+	return remote->wants_source ? PAIR_LEAVE : PAIR_IDLE;
 }
 
-void pair_write(struct pair_own *own, const struct pair_word *theirs, enum pair_step step)
+void pair_apply_step(struct pair_local_state *local, const struct pair_remote_state *remote, enum pair_step step)
 {
 	switch (step) {
-	case PAIR_TAKE:
+	case PAIR_PROMOTE:
 	case PAIR_YIELD:
-		own->term = theirs->term;
-		own->term.source = step == PAIR_TAKE;
-		own->leaving = false;
+		local->term = remote->term;
+		local->term.source = step == PAIR_PROMOTE;
+		local->leaving = false;
 		break;
 	case PAIR_LEAVE:
-	case PAIR_STAY:
-		own->leaving = step == PAIR_LEAVE;
+	case PAIR_CANCEL_LEAVE:
+		local->leaving = step == PAIR_LEAVE;
 		break;
-	case PAIR_GIVE:
-		own->term = (struct pair_term){.number = own->term.number + 1};
-		own->leaving = false;
+	case PAIR_HAND_OVER:
+		local->term = (struct pair_term){.number = local->term.number + 1};
+		local->leaving = false;
 		break;
-	case PAIR_KEEP:
-		pair_decide(own, theirs, true);
+	case PAIR_RESOLVE_SPLIT:
+		pair_force_source(local, remote, true);
 		break;
-	case PAIR_REST:
+	case PAIR_IDLE:
 	case PAIR_SPLIT:
 	case PAIR_STEP_COUNT_:
 		break;
 	}
 }
 
-void pair_decide(struct pair_own *own, const struct pair_word *theirs, bool over)
+void pair_force_source(struct pair_local_state *local, const struct pair_remote_state *remote, bool overrides)
 {
-	uint64_t newest = own->term.number;
+	uint64_t newest = local->term.number;
 
-	if (theirs && theirs->term.number > newest)
-		newest = theirs->term.number;
-	own->term = (struct pair_term){.number = newest + 1, .source = true, .over = over};
-	own->leaving = false;
+	if (remote && remote->term.number > newest)
+		newest = remote->term.number;
+	local->term = (struct pair_term){.number = newest + 1, .source = true, .overrides = overrides};
+	local->leaving = false;
 }
 
-bool pair_agrees(const struct pair_own *own, const struct pair_word *theirs)
+bool pair_may_resync(const struct pair_local_state *local, const struct pair_remote_state *remote)
 {
 	/* on its way from one to the other nobody has it in use, and both have the same */
-	bool moves = !own->term.source && !theirs->term.source && !own->alone && !theirs->alone;
+	bool moves = !local->term.source && !remote->term.source && !local->diverged && !remote->diverged;
 
-	return (moves || own->term.number == theirs->term.number) && !is_split(own, theirs);
+	return (moves || local->term.number == remote->term.number) && !is_split_brain(local, remote);
 }

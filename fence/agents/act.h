@@ -12,12 +12,12 @@ struct fence_timing {
 	uint64_t poll_us;	   /* between readings that do not show the state */
 	uint64_t fail_us;	   /* after an order or a reading that failed */
 	uint64_t confirm_us;	   /* between the two readings that confirm it */
-	uint64_t again_us;	   /* an "on" without effect is repeated after this */
+	uint64_t repeat_on_us;	   /* an "on" without effect is repeated after this */
 	unsigned int retry_on;	   /* further attempts to power on */
 	bool always_confirm_wait;  /* even if the driver's saw_transition() is true */
 };
 
-struct fence_act {
+struct fence_sequence {
 	const struct fence_driver *driver;
 	void *device;
 	struct fence_timing timing;
@@ -33,14 +33,14 @@ struct fence_act {
  * of their own, say off. For CYCLE, off and then on will do: power was lost. Everything else,
  * whatever it is, is FENCE_NOT_CONFIRMED, with the reason.
  */
-_must_check_ enum fence_proof fence_act_off(struct fence_act *act, enum fence_order how,
+_must_check_ enum fence_confirmation fence_sequence_power_off(struct fence_sequence *seq, enum fence_power_command how,
 					    struct fence_error *error);
 /* Orders on and reads until it is on. */
-_must_check_ int fence_act_on(struct fence_act *act, struct fence_error *error);
+_must_check_ int fence_sequence_power_on(struct fence_sequence *seq, struct fence_error *error);
 /* RESET, DIAG: the order was accepted and the device still answers. No proof of anything. */
-_must_check_ int fence_act_order(struct fence_act *act, enum fence_order order,
+_must_check_ int fence_sequence_send_unconfirmed(struct fence_sequence *seq, enum fence_power_command command,
 				 struct fence_error *error);
-_must_check_ int fence_act_read(struct fence_act *act, enum fence_power *ret_power,
+_must_check_ int fence_sequence_read_power(struct fence_sequence *seq, enum fence_power *ret_power,
 				struct fence_error *error);
 
 #endif

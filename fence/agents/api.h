@@ -30,7 +30,7 @@ enum fence_power {
 };
 
 /* The zero value is "not confirmed", whatever happened. */
-enum fence_proof {
+enum fence_confirmation {
 	FENCE_NOT_CONFIRMED = 0,
 	FENCE_CONFIRMED_OFF = 1,
 };
@@ -60,13 +60,13 @@ enum fence_action {
 	 FENCE_ACTION_BIT(FENCE_ACTION_MONITOR))
 
 /* One order to a device. */
-enum fence_order {
-	FENCE_ORDER_OFF,
-	FENCE_ORDER_ON,
-	FENCE_ORDER_RESET,
-	FENCE_ORDER_CYCLE,
-	FENCE_ORDER_DIAG,
-	FENCE_ORDER_SOFT,
+enum fence_power_command {
+	FENCE_CMD_OFF,
+	FENCE_CMD_ON,
+	FENCE_CMD_RESET,
+	FENCE_CMD_CYCLE,
+	FENCE_CMD_DIAG,
+	FENCE_CMD_SOFT,
 };
 
 #define FENCE_ERROR_SIZE 384
@@ -75,7 +75,7 @@ struct fence_error {
 	bool final;		     /* trying again cannot help: wrong password, ... */
 };
 /* Writes the sentence and returns -EIO; `final` as given. */
-int fence_fail(struct fence_error *error, bool final, const char *format, ...)
+int fence_set_error(struct fence_error *error, bool final, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
 enum fence_kind {
@@ -92,7 +92,7 @@ struct fence_param {
 	char letter;	      /* short option; 0: none */
 	enum fence_kind kind;
 	bool secret;	      /* never on the command line; has NAME_file and is wiped */
-	const char *fallback; /* NULL: none */
+	const char *default_value; /* NULL: none */
 	const char *options;  /* of FENCE_KIND_SELECT: "a|b|c" */
 	uint64_t min, max;    /* of FENCE_KIND_INTEGER */
 	const char *text;
@@ -101,13 +101,13 @@ struct fence_param {
 struct fence_args;
 
 /* Values: those given, else the fallback. The name must be in the driver's table. */
-const char *fence_string(const struct fence_args *args, const char *name); /* NULL: not given */
-bool fence_is_given(const struct fence_args *args, const char *name);	   /* not its fallback */
-bool fence_flag(const struct fence_args *args, const char *name);
-uint64_t fence_integer(const struct fence_args *args, const char *name);
-unsigned int fence_choice(const struct fence_args *args, const char *name); /* of its options */
-uint64_t fence_seconds_us(const struct fence_args *args, const char *name);
-enum fence_action fence_args_action(const struct fence_args *args);
+const char *fence_args_get_string(const struct fence_args *args, const char *name); /* NULL: not given */
+bool fence_args_is_set(const struct fence_args *args, const char *name);	   /* not its fallback */
+bool fence_args_get_bool(const struct fence_args *args, const char *name);
+uint64_t fence_args_get_integer(const struct fence_args *args, const char *name);
+unsigned int fence_args_get_choice(const struct fence_args *args, const char *name); /* of its options */
+uint64_t fence_args_get_duration_us(const struct fence_args *args, const char *name);
+enum fence_action fence_args_get_action(const struct fence_args *args);
 
 /* An action that prints lines to `out`. It gives up at `until`. */
 typedef int fence_query_fn(void *device, ha_time until, FILE *out, struct fence_error *error);
@@ -130,7 +130,7 @@ struct fence_driver {
 	int (*read)(void *device, ha_time until, enum fence_power *ret_power,
 		    struct fence_error *error);
 	/* 1: to switch it on is needless, whatever a reading says. */
-	int (*order)(void *device, enum fence_order order, ha_time until,
+	int (*send_command)(void *device, enum fence_power_command order, ha_time until,
 		     struct fence_error *error);
 	/* The driver cuts a node off from storage, and that node gives itself `on` when it is
 	 * back. */
@@ -147,7 +147,7 @@ struct fence_driver {
 	/* May be NULL: `monitor` reads the power state then. */
 	int (*monitor)(void *device, ha_time until, struct fence_error *error);
 	/* May be NULL. In place of orders and readings, for devices whose word is all there is. */
-	enum fence_proof (*off)(void *device, ha_time until, struct fence_error *error);
+	enum fence_confirmation (*off)(void *device, ha_time until, struct fence_error *error);
 	/*
 	 * May be NULL. True if the device reported "powering off" before its present "off". Such a
 	 * device does not announce off early, so the second reading needs no pause by default.
@@ -162,7 +162,7 @@ extern const struct fence_driver fence_ipmi_driver, fence_modbus_driver, fence_r
 	fence_scsi_driver, fence_script_driver;
 
 /* The whole program. Returns its exit code. */
-int fence_main(const struct fence_driver *driver, int argc, char **argv);
+int fence_agent_main(const struct fence_driver *driver, int argc, char **argv);
 
 #define FENCE_LENGTH(table) (sizeof(table) / sizeof((table)[0]))
 

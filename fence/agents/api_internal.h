@@ -25,17 +25,17 @@ _must_check_ int fence_args_init(struct fence_args *args, const struct fence_dri
 /* -ENOENT: no parameter of that name. */
 _must_check_ int fence_args_set(struct fence_args *args, const char *name, const char *value);
 /* Kinds, ranges and the action. */
-_must_check_ int fence_args_check(struct fence_args *args, struct fence_error *error);
-const struct fence_param *fence_args_find(const struct fence_args *args, const char *name);
+_must_check_ int fence_args_validate(struct fence_args *args, struct fence_error *error);
+const struct fence_param *fence_args_find_param(const struct fence_args *args, const char *name);
 const char *fence_action_name(enum fence_action action);
 /* Every action that the driver has. */
-unsigned int fence_actions(const struct fence_driver *driver);
+unsigned int fence_supported_actions(const struct fence_driver *driver);
 
 /* From standard input: `text` of n bytes, with room for a NUL behind them, is cut into values. */
-_must_check_ int fence_input_parse(struct fence_args *args, char *text, size_t n,
+_must_check_ int fence_args_parse_stdin(struct fence_args *args, char *text, size_t n,
 				   struct fence_error *error);
 /* From the command line. *ret_stop: --help or --version was printed. */
-_must_check_ int fence_options_parse(struct fence_args *args, int argc, char **argv, bool *ret_stop,
+_must_check_ int fence_args_parse_argv(struct fence_args *args, int argc, char **argv, bool *ret_stop,
 				     struct fence_error *error);
 
 /* Fills in secrets from NAME_file and NAME_script. */
@@ -43,10 +43,10 @@ _must_check_ int fence_secrets_load(struct fence_args *args, struct secret_arena
 				    struct fence_error *error);
 /* secret_path_check() */
 #define FENCE_PATH_SIZE PATH_MAX
-_must_check_ int fence_path_check(const char *path, bool secret, char ret_path[FENCE_PATH_SIZE],
+_must_check_ int fence_check_path_permissions(const char *path, bool secret, char ret_path[FENCE_PATH_SIZE],
 				  struct fence_error *error);
 
-void fence_metadata_print(const struct fence_args *args, FILE *out);
-void fence_help_print(const struct fence_args *args, FILE *out);
+void fence_print_metadata_xml(const struct fence_args *args, FILE *out);
+void fence_print_help(const struct fence_args *args, FILE *out);
 
 #endif

@@ -13,23 +13,23 @@
 
 /* Parameters of every driver. Names, letters and defaults are those of fence agents. */
 /* clang-format off */
-static const struct fence_param common[] = {
+static const struct fence_param common_params[] = {
 	{.name = "action", .old_name = "option", .letter = 'o', .text = "What to do"},
-	{.name = "delay", .kind = FENCE_KIND_SECOND, .fallback = "0",
+	{.name = "delay", .kind = FENCE_KIND_SECOND, .default_value = "0",
 	 .text = "Wait X seconds before an action that switches power"},
-	{.name = "power_timeout", .kind = FENCE_KIND_SECOND, .fallback = "20",
+	{.name = "power_timeout", .kind = FENCE_KIND_SECOND, .default_value = "20",
 	 .text = "Test X seconds for the state after an order"},
-	{.name = "power_wait", .kind = FENCE_KIND_SECOND, .fallback = "0",
+	{.name = "power_wait", .kind = FENCE_KIND_SECOND, .default_value = "0",
 	 .text = "Wait X seconds after an order before the state is read"},
-	{.name = "login_timeout", .kind = FENCE_KIND_SECOND, .fallback = "5",
+	{.name = "login_timeout", .kind = FENCE_KIND_SECOND, .default_value = "5",
 	 .text = "Wait X seconds for a session with the device"},
-	{.name = "shell_timeout", .kind = FENCE_KIND_SECOND, .fallback = "3",
+	{.name = "shell_timeout", .kind = FENCE_KIND_SECOND, .default_value = "3",
 	 .text = "Wait X seconds for the answer to a command"},
-	{.name = "stonith_status_sleep", .kind = FENCE_KIND_SECOND, .fallback = "0.25",
+	{.name = "stonith_status_sleep", .kind = FENCE_KIND_SECOND, .default_value = "0.25",
 	 .text = "Sleep X seconds between readings of the state"},
-	{.name = "confirm_wait", .kind = FENCE_KIND_SECOND, .fallback = "0.5",
+	{.name = "confirm_wait", .kind = FENCE_KIND_SECOND, .default_value = "0.5",
 	 .text = "Sleep X seconds between the two readings that confirm off"},
-	{.name = "retry_on", .kind = FENCE_KIND_INTEGER, .fallback = "1", .max = 100,
+	{.name = "retry_on", .kind = FENCE_KIND_INTEGER, .default_value = "1", .max = 100,
 	 .text = "Further attempts to power on"},
 	{.name = "deadline", .kind = FENCE_KIND_SECOND,
 	 .text = "End of the whole program after X seconds (default: what the other timeouts add "
@@ -61,12 +61,12 @@ const char *fence_action_name(enum fence_action action)
 	return action_names[action];
 }
 
-unsigned int fence_actions(const struct fence_driver *driver)
+unsigned int fence_supported_actions(const struct fence_driver *driver)
 {
 	return driver->actions | FENCE_ACTIONS_ALWAYS;
 }
 
-int fence_fail(struct fence_error *error, bool final, const char *format, ...)
+int fence_set_error(struct fence_error *error, bool final, const char *format, ...)
 {
 	va_list ap;
 
@@ -78,7 +78,7 @@ int fence_fail(struct fence_error *error, bool final, const char *format, ...)
 }
 
 /* Index of a parameter by its name or old name, or args->n. */
-static size_t find(const struct fence_args *args, const char *name)
+static size_t find_param_index(const struct fence_args *args, const char *name)
 {
 	size_t i = 0;
 
@@ -95,12 +95,12 @@ int fence_args_init(struct fence_args *args, const struct fence_driver *driver,
 		    struct fence_error *error)
 {
 	*args = (struct fence_args){.driver = driver};
-	if (FENCE_LENGTH(common) + driver->n_params > FENCE_PARAMS_MAX)
-		return fence_fail(error, true, "too many parameters in the driver's table");
-	for (size_t i = 0; i < FENCE_LENGTH(common); i++)
-		args->params[args->n++] = &common[i];
+	if (FENCE_LENGTH(common_params) + driver->n_params > FENCE_PARAMS_MAX)
+		return fence_set_error(error, true, "too many parameters in the driver's table");
+	for (size_t i = 0; i < FENCE_LENGTH(common_params); i++)
+		args->params[args->n++] = &common_params[i];
 	for (size_t i = 0; i < driver->n_params; i++) {
-		size_t at = find(args, driver->params[i].name);
+		size_t at = find_param_index(args, driver->params[i].name);
 
 		args->params[at] = &driver->params[i];
 		if (at == args->n)
@@ -109,16 +109,16 @@ int fence_args_init(struct fence_args *args, const struct fence_driver *driver,
 	return 0;
 }
 
-const struct fence_param *fence_args_find(const struct fence_args *args, const char *name)
+const struct fence_param *fence_args_find_param(const struct fence_args *args, const char *name)
 {
-	size_t i = find(args, name);
+	size_t i = find_param_index(args, name);
 
 	return i < args->n ? args->params[i] : NULL;
 }
 
 int fence_args_set(struct fence_args *args, const char *name, const char *value)
 {
-	size_t i = find(args, name);
+	size_t i = find_param_index(args, name);
 
 	if (i == args->n)
 		return -ENOENT;
@@ -127,24 +127,24 @@ int fence_args_set(struct fence_args *args, const char *name, const char *value)
 	return 0;
 }
 
-const char *fence_string(const struct fence_args *args, const char *name)
+const char *fence_args_get_string(const struct fence_args *args, const char *name)
 {
-	size_t i = find(args, name);
+	size_t i = find_param_index(args, name);
 
 	assert(i < args->n);
-	return args->values[i] ? args->values[i] : args->params[i]->fallback;
+	return args->values[i] ? args->values[i] : args->params[i]->default_value;
 }
 
-bool fence_is_given(const struct fence_args *args, const char *name)
+bool fence_args_is_set(const struct fence_args *args, const char *name)
 {
-	size_t i = find(args, name);
+	size_t i = find_param_index(args, name);
 
 	assert(i < args->n);
 	return args->values[i] != NULL;
 }
 
 /* As fence agents write them. -EINVAL: neither. */
-static int parse_flag(const char *s, bool *ret_flag)
+static int parse_boolean(const char *s, bool *ret_flag)
 {
 	static const char *const yes[] = {"1", "yes", "on", "true"};
 	static const char *const no[] = {"0", "no", "off", "false"};
@@ -171,37 +171,37 @@ static int fence_parse_seconds(const char *s, uint64_t *ret_us)
 	return parse_duration_us(text, ret_us);
 }
 
-bool fence_flag(const struct fence_args *args, const char *name)
+bool fence_args_get_bool(const struct fence_args *args, const char *name)
 {
-	const char *s = fence_string(args, name);
+	const char *s = fence_args_get_string(args, name);
 	bool flag = false;
 
-	return s && parse_flag(s, &flag) == 0 && flag;
+	return s && parse_boolean(s, &flag) == 0 && flag;
 }
 
-uint64_t fence_integer(const struct fence_args *args, const char *name)
+uint64_t fence_args_get_integer(const struct fence_args *args, const char *name)
 {
-	const char *s = fence_string(args, name);
+	const char *s = fence_args_get_string(args, name);
 	uint64_t v = 0;
 
 	return s && parse_u64(s, 0, UINT64_MAX, &v) == 0 ? v : 0;
 }
 
-uint64_t fence_seconds_us(const struct fence_args *args, const char *name)
+uint64_t fence_args_get_duration_us(const struct fence_args *args, const char *name)
 {
-	const char *s = fence_string(args, name);
+	const char *s = fence_args_get_string(args, name);
 	uint64_t us = 0;
 
 	return s && fence_parse_seconds(s, &us) == 0 ? us : 0;
 }
 
-enum fence_action fence_args_action(const struct fence_args *args)
+enum fence_action fence_args_get_action(const struct fence_args *args)
 {
 	return args->action;
 }
 
 /* Which one of "a|b|c" it is; -1: none. */
-static int option_index(const char *options, const char *value)
+static int find_choice_index(const char *options, const char *value)
 {
 	size_t n = strlen(value);
 	int i = 0;
@@ -214,14 +214,14 @@ static int option_index(const char *options, const char *value)
 	return -1;
 }
 
-unsigned int fence_choice(const struct fence_args *args, const char *name)
+unsigned int fence_args_get_choice(const struct fence_args *args, const char *name)
 {
-	return (unsigned int)option_index(fence_args_find(args, name)->options,
-					  fence_string(args, name));
+	return (unsigned int)find_choice_index(fence_args_find_param(args, name)->options,
+					  fence_args_get_string(args, name));
 }
 
 /* Names the parameter; a secret's value is never in a message. */
-static int check_value(const struct fence_param *p, const char *value, struct fence_error *error)
+static int check_param_value(const struct fence_param *p, const char *value, struct fence_error *error)
 {
 	uint64_t v;
 	bool flag;
@@ -229,40 +229,40 @@ static int check_value(const struct fence_param *p, const char *value, struct fe
 	switch (p->kind) {
 	case FENCE_KIND_STRING:
 		if (p->secret && strlen(value) > FENCE_SECRET_MAX)
-			return fence_fail(error, true, "%s is longer than %d bytes", p->name,
+			return fence_set_error(error, true, "%s is longer than %d bytes", p->name,
 					  FENCE_SECRET_MAX);
 		return 0;
 	case FENCE_KIND_BOOLEAN:
-		if (parse_flag(value, &flag) < 0)
-			return fence_fail(error, true, "%s=%.64s is neither yes nor no", p->name,
+		if (parse_boolean(value, &flag) < 0)
+			return fence_set_error(error, true, "%s=%.64s is neither yes nor no", p->name,
 					  value);
 		return 0;
 	case FENCE_KIND_INTEGER:
 		if (parse_u64(value, p->min, p->max, &v) < 0)
-			return fence_fail(error, true, "%s=%.64s is not a number from %llu to %llu",
+			return fence_set_error(error, true, "%s=%.64s is not a number from %llu to %llu",
 					  p->name, value, (unsigned long long)p->min,
 					  (unsigned long long)p->max);
 		return 0;
 	case FENCE_KIND_SECOND:
 		if (fence_parse_seconds(value, &v) < 0 || v > 86400 * USEC_PER_SEC)
-			return fence_fail(error, true,
+			return fence_set_error(error, true,
 					  "%s=%.64s is not a number of seconds up to a day",
 					  p->name, value);
 		return 0;
 	case FENCE_KIND_SELECT:
-		if (option_index(p->options, value) < 0)
-			return fence_fail(error, true, "%s=%.64s is none of %s", p->name, value,
+		if (find_choice_index(p->options, value) < 0)
+			return fence_set_error(error, true, "%s=%.64s is none of %s", p->name, value,
 					  p->options);
 		return 0;
 	}
-	return fence_fail(error, true, "%s has no kind", p->name);
+	return fence_set_error(error, true, "%s has no kind", p->name);
 }
 
 /* Every value; whatever it is about, the first complaint is returned. */
-static int check_values(const struct fence_args *args, struct fence_error *error)
+static int check_all_param_values(const struct fence_args *args, struct fence_error *error)
 {
 	for (size_t i = 0; i < args->n; i++) {
-		int r = args->values[i] ? check_value(args->params[i], args->values[i], error) : 0;
+		int r = args->values[i] ? check_param_value(args->params[i], args->values[i], error) : 0;
 
 		if (r < 0)
 			return r;
@@ -270,26 +270,26 @@ static int check_values(const struct fence_args *args, struct fence_error *error
 	return 0;
 }
 
-int fence_args_check(struct fence_args *args, struct fence_error *error)
+int fence_args_validate(struct fence_args *args, struct fence_error *error)
 {
-	const char *text = fence_string(args, "action");
+	const char *text = fence_args_get_string(args, "action");
 	unsigned int a = FENCE_ACTION_NONE + 1;
 
 	if (!text) /* fence agents reboot then; a forgotten word must not switch anything off */
-		return fence_fail(error, true, "action is missing (off, on, reboot, status, ...)");
+		return fence_set_error(error, true, "action is missing (off, on, reboot, status, ...)");
 	while (a < FENCE_ACTION_COUNT && strcasecmp(text, action_names[a]) != 0)
 		a++;
-	if (a == FENCE_ACTION_COUNT || !(fence_actions(args->driver) & FENCE_ACTION_BIT(a)))
-		return fence_fail(error, true, "action=%.64s is not known to %s", text,
+	if (a == FENCE_ACTION_COUNT || !(fence_supported_actions(args->driver) & FENCE_ACTION_BIT(a)))
+		return fence_set_error(error, true, "action=%.64s is not known to %s", text,
 				  args->driver->name);
 	args->action = (enum fence_action)a;
-	return args->action == FENCE_ACTION_METADATA ? 0 : check_values(args, error);
+	return args->action == FENCE_ACTION_METADATA ? 0 : check_all_param_values(args, error);
 }
 
 /* ---- on standard input: NAME=VALUE lines; messages never show the text of one ---- */
 
 /* What cluster software sends along and no agent uses. */
-static bool is_callers_own(const char *name)
+static bool is_cluster_manager_param(const char *name)
 {
 	static const char *const known[] = {"agent",  "name",	      "nodename",
 					    "nodeid", "server_local", "disable_timeout"};
@@ -302,7 +302,7 @@ static bool is_callers_own(const char *name)
 	       strcmp(name, "crm_feature_set") == 0;
 }
 
-static bool is_name(const char *s)
+static bool is_valid_param_name(const char *s)
 {
 	for (size_t i = 0; s[i]; i++) {
 		if (!isalnum((unsigned char)s[i]) && !strchr("_-.", s[i]))
@@ -311,7 +311,7 @@ static bool is_name(const char *s)
 	return s[0] != '\0';
 }
 
-static int parse_line(struct fence_args *args, char *line, unsigned int number,
+static int parse_input_line(struct fence_args *args, char *line, unsigned int number,
 		      struct fence_error *error)
 {
 	char *value;
@@ -321,30 +321,30 @@ static int parse_line(struct fence_args *args, char *line, unsigned int number,
 		return 0;
 	value = strchr(line, '=');
 	if (!value)
-		return fence_fail(error, true, "line %u of the standard input has no '='", number);
+		return fence_set_error(error, true, "line %u of the standard input has no '='", number);
 	*value++ = '\0';
-	if (!is_name(line))
-		return fence_fail(error, true,
+	if (!is_valid_param_name(line))
+		return fence_set_error(error, true,
 				  "line %u of the standard input has no name before the '='",
 				  number);
 	for (const char *at = value; *at; at++) {
 		if (iscntrl((unsigned char)*at) && *at != '\t')
-			return fence_fail(error, true, "%.64s has a control character in its value",
+			return fence_set_error(error, true, "%.64s has a control character in its value",
 					  line);
 	}
 	/* The interface says: names that are not recognised are ignored. */
-	if (fence_args_set(args, line, value) == -ENOENT && !is_callers_own(line))
+	if (fence_args_set(args, line, value) == -ENOENT && !is_cluster_manager_param(line))
 		args->unknown = line;
 	return 0;
 }
 
-int fence_input_parse(struct fence_args *args, char *text, size_t n, struct fence_error *error)
+int fence_args_parse_stdin(struct fence_args *args, char *text, size_t n, struct fence_error *error)
 {
 	char *at = text;
 	unsigned int number = 0;
 
 	if (memchr(text, '\0', n))
-		return fence_fail(error, true, "the standard input has a NUL byte");
+		return fence_set_error(error, true, "the standard input has a NUL byte");
 	text[n] = '\0';
 	while (at) {
 		char *end = strchr(at, '\n');
@@ -352,7 +352,7 @@ int fence_input_parse(struct fence_args *args, char *text, size_t n, struct fenc
 
 		if (end)
 			*end++ = '\0';
-		r = parse_line(args, at, ++number, error);
+		r = parse_input_line(args, at, ++number, error);
 		if (r < 0)
 			return r;
 		at = end;
@@ -363,7 +363,7 @@ int fence_input_parse(struct fence_args *args, char *text, size_t n, struct fenc
 /* ---- as options of the command line; secrets are refused there, since everybody sees them ---- */
 
 /* "power-timeout=5" is about power_timeout. */
-static bool is_about(const char *option, const char *name)
+static bool option_matches_name(const char *option, const char *name)
 {
 	size_t n = name ? strlen(name) : 0;
 
@@ -374,38 +374,38 @@ static bool is_about(const char *option, const char *name)
 }
 
 /* The parameter of "--name" or "-n"; NULL. */
-static const struct fence_param *find_option(const struct fence_args *args, const char *word)
+static const struct fence_param *find_param_by_option(const struct fence_args *args, const char *arg)
 {
-	bool is_long = strncmp(word, "--", 2) == 0;
+	bool is_long = strncmp(arg, "--", 2) == 0;
 
-	for (size_t i = 0; i < args->n && word[0] == '-' && word[1]; i++) {
+	for (size_t i = 0; i < args->n && arg[0] == '-' && arg[1]; i++) {
 		const struct fence_param *p = args->params[i];
 
-		if (is_long ? is_about(word + 2, p->name) || is_about(word + 2, p->old_name)
-			    : p->letter == word[1])
+		if (is_long ? option_matches_name(arg + 2, p->name) || option_matches_name(arg + 2, p->old_name)
+			    : p->letter == arg[1])
 			return p;
 	}
 	return NULL;
 }
 
-static int set_option(struct fence_args *args, const struct fence_param *p, char *value,
+static int set_param_from_option(struct fence_args *args, const struct fence_param *p, char *value,
 		      struct fence_error *error)
 {
 	if (!p->secret)
 		return fence_args_set(args, p->name, value);
 	explicit_bzero(value, strlen(value));
-	return fence_fail(error, true,
+	return fence_set_error(error, true,
 			  "%s on the command line is visible to everybody: pass it on the "
 			  "standard input or by %s_file",
 			  p->name, p->name);
 }
 
 /* --help and --version. */
-static bool answer(const struct fence_args *args, const char *word)
+static bool print_help_or_version(const struct fence_args *args, const char *arg)
 {
-	if (strcmp(word, "-h") == 0 || strcmp(word, "--help") == 0)
-		fence_help_print(args, stdout);
-	else if (strcmp(word, "-V") == 0 || strcmp(word, "--version") == 0)
+	if (strcmp(arg, "-h") == 0 || strcmp(arg, "--help") == 0)
+		fence_print_help(args, stdout);
+	else if (strcmp(arg, "-V") == 0 || strcmp(arg, "--version") == 0)
 		(void)printf("%s %s\n", args->driver->name, HOLDFAST_VERSION);
 	else
 		return false;
@@ -413,16 +413,16 @@ static bool answer(const struct fence_args *args, const char *word)
 }
 
 /* What stands in the same word, be it nothing; NULL: the next word is the value. */
-static char *value_in(char *word)
+static char *get_inline_option_value(char *arg)
 {
-	char *equals = strchr(word, '=');
+	char *equals = strchr(arg, '=');
 
-	if (word[1] == '-')
+	if (arg[1] == '-')
 		return equals ? equals + 1 : NULL;
-	return word[2] ? word + 2 : NULL;
+	return arg[2] ? arg + 2 : NULL;
 }
 
-int fence_options_parse(struct fence_args *args, int argc, char **argv, bool *ret_stop,
+int fence_args_parse_argv(struct fence_args *args, int argc, char **argv, bool *ret_stop,
 			struct fence_error *error)
 {
 	static char yes[] = "1";
@@ -430,19 +430,19 @@ int fence_options_parse(struct fence_args *args, int argc, char **argv, bool *re
 
 	*ret_stop = false;
 	for (int i = 1; i < argc && r >= 0 && !*ret_stop; i++) {
-		const struct fence_param *p = find_option(args, argv[i]);
+		const struct fence_param *p = find_param_by_option(args, argv[i]);
 		char *value;
 
-		*ret_stop = answer(args, argv[i]);
+		*ret_stop = print_help_or_version(args, argv[i]);
 		if (*ret_stop)
 			break;
 		if (!p) /* not its text: it may be a password given wrongly */
-			return fence_fail(error, true, "argument %d is no option, see --help", i);
+			return fence_set_error(error, true, "argument %d is no option, see --help", i);
 		/* the only one without a value; -vv is -v */
-		value = strcmp(p->name, "verbose") == 0 ? yes : value_in(argv[i]);
+		value = strcmp(p->name, "verbose") == 0 ? yes : get_inline_option_value(argv[i]);
 		if (!value && i + 1 == argc)
-			return fence_fail(error, true, "option %.64s needs a value", argv[i]);
-		r = set_option(args, p, value ? value : argv[++i], error);
+			return fence_set_error(error, true, "option %.64s needs a value", argv[i]);
+		r = set_param_from_option(args, p, value ? value : argv[++i], error);
 	}
 	return r;
 }

@@ -10,23 +10,23 @@
 #include <string.h>
 
 struct ipmi {
-	struct fence_ipmi_settings set;
+	struct fence_ipmi_settings settings;
 	int cipher; /* the suite that worked in this run; -1: none yet */
 };
 
 #define STACK_WIPED   (64U * 1024)
 #define RESEND_MAX_US USEC_PER_SEC
 
-static int ipmi_check(const struct fence_args *args, void *device, struct fence_error *error)
+static int ipmi_init_settings(const struct fence_args *args, void *device, struct fence_error *error)
 {
 	struct ipmi *ipmi = device;
 
 	ipmi->cipher = -1;
-	return fence_ipmi_settings(args, &ipmi->set, error);
+	return fence_ipmi_parse_settings(args, &ipmi->settings, error);
 }
 
 /* No retry cures it. */
-static bool is_final(int number)
+static bool is_permanent_error(int number)
 {
 	switch (number) {
 	case IPMI_ERR_PERMISSION:
@@ -48,29 +48,29 @@ static bool is_final(int number)
 	}
 }
 
-static int fail_open(const struct ipmi *ipmi, ipmi_ctx_t ctx, int cipher, struct fence_error *error)
+static int fail_session_open(const struct ipmi *ipmi, ipmi_ctx_t ctx, int cipher, struct fence_error *error)
 {
 	int number = ipmi_ctx_errnum(ctx);
 	char suite[32] = "";
 
-	if (ipmi->set.way == FENCE_IPMI_LAN_2_0)
+	if (ipmi->settings.interface == FENCE_IPMI_LAN_2_0)
 		(void)snprintf(suite, sizeof suite, ", cipher suite %d", cipher);
-	return fence_fail(error, is_final(number), "no session with BMC %.100s%s: %.150s%s",
-			  ipmi->set.host, suite, ipmi_ctx_errormsg(ctx),
+	return fence_set_error(error, is_permanent_error(number), "no session with BMC %.100s%s: %.150s%s",
+			  ipmi->settings.host, suite, ipmi_ctx_errormsg(ctx),
 			  number == IPMI_ERR_IPMI_ERROR ? " (it may not know the cipher suite)"
 							: "");
 }
 
 /* One attempt. The library's own number on failure, 0 if it is open. */
-static int try_open(const struct ipmi *ipmi, ipmi_ctx_t ctx, int cipher, unsigned int ms)
+static int try_open_session(const struct ipmi *ipmi, ipmi_ctx_t ctx, int cipher, unsigned int ms)
 {
-	const struct fence_ipmi_settings *s = &ipmi->set;
+	const struct fence_ipmi_settings *s = &ipmi->settings;
 	unsigned int resend = ms / 4 < RESEND_MAX_US / USEC_PER_MSEC
 				      ? ms / 4
 				      : (unsigned int)(RESEND_MAX_US / USEC_PER_MSEC);
 	int r = -1;
 
-	switch (s->way) {
+	switch (s->interface) {
 	case FENCE_IPMI_LAN_2_0:
 		r = ipmi_ctx_open_outofband_2_0(ctx, s->host, s->username, s->password,
 						s->kg_bytes ? s->kg : NULL, s->kg_bytes,
@@ -98,7 +98,7 @@ static __attribute__((noinline)) void wipe_stack(void)
 	explicit_bzero(dead, sizeof dead);
 }
 
-static void drop(ipmi_ctx_t *ctx)
+static void close_session(ipmi_ctx_t *ctx)
 {
 	if (!*ctx)
 		return;
@@ -109,7 +109,7 @@ static void drop(ipmi_ctx_t *ctx)
 }
 
 /* BMCs say many things to a cipher suite that they do not know, or nothing. */
-static bool may_be_the_suite(int number)
+static bool may_be_cipher_suite_error(int number)
 {
 	switch (number) {
 	case IPMI_ERR_USERNAME_INVALID:
@@ -129,15 +129,15 @@ static bool may_be_the_suite(int number)
  * A fresh session. Automatic choice: suite 17, and 3 if the BMC refuses 17, or says nothing to
  * it, as some do. What worked is remembered for the sessions that follow.
  */
-static int session_open(struct ipmi *ipmi, ha_time until, ipmi_ctx_t *ret,
+static int open_session(struct ipmi *ipmi, ha_time until, ipmi_ctx_t *ret,
 			struct fence_error *error)
 {
 	int suites[2] = {FENCE_IPMI_AUTO_1, FENCE_IPMI_AUTO_2};
 	size_t n = 2;
 	int r = 0;
 
-	if (ipmi->set.way != FENCE_IPMI_LAN_2_0 || ipmi->set.cipher >= 0 || ipmi->cipher >= 0) {
-		suites[0] = ipmi->set.cipher >= 0 ? ipmi->set.cipher : ipmi->cipher;
+	if (ipmi->settings.interface != FENCE_IPMI_LAN_2_0 || ipmi->settings.cipher >= 0 || ipmi->cipher >= 0) {
+		suites[0] = ipmi->settings.cipher >= 0 ? ipmi->settings.cipher : ipmi->cipher;
 		n = 1;
 	}
 	for (size_t i = 0; i < n; i++) {
@@ -145,92 +145,92 @@ static int session_open(struct ipmi *ipmi, ha_time until, ipmi_ctx_t *ret,
 		int number;
 
 		if (!ctx)
-			return fence_fail(error, true, "out of memory");
+			return fence_set_error(error, true, "out of memory");
 		number =
-			try_open(ipmi, ctx, suites[i],
-				 (unsigned int)(fence_left_us(until, ipmi->set.login_us / (n - i)) /
+			try_open_session(ipmi, ctx, suites[i],
+				 (unsigned int)(fence_remaining_us(until, ipmi->settings.login_us / (n - i)) /
 						USEC_PER_MSEC));
 		if (number == 0) {
 			ipmi->cipher = suites[i];
 			*ret = ctx;
 			return 0;
 		}
-		r = fail_open(ipmi, ctx, suites[i], error);
-		drop(&ctx);
-		if (!may_be_the_suite(number))
+		r = fail_session_open(ipmi, ctx, suites[i], error);
+		close_session(&ctx);
+		if (!may_be_cipher_suite_error(number))
 			break;
 	}
 	return r;
 }
 
-static int fail_command(const struct ipmi *ipmi, ipmi_ctx_t ctx, fiid_obj_t answer,
+static int fail_command(const struct ipmi *ipmi, ipmi_ctx_t ctx, fiid_obj_t reply,
 			const char *what, struct fence_error *error)
 {
 	int number = ipmi_ctx_errnum(ctx);
 	uint64_t code = 0;
 
-	if (number == IPMI_ERR_BAD_COMPLETION_CODE && fiid_obj_get(answer, "comp_code", &code) == 1)
-		return fence_fail(error, false, "BMC %.100s refused to %s: completion code %02Xh%s",
-				  ipmi->set.host, what, (unsigned int)code,
+	if (number == IPMI_ERR_BAD_COMPLETION_CODE && fiid_obj_get(reply, "comp_code", &code) == 1)
+		return fence_set_error(error, false, "BMC %.100s refused to %s: completion code %02Xh%s",
+				  ipmi->settings.host, what, (unsigned int)code,
 				  code == 0xd5 ? " (not in its present state)" : "");
-	return fence_fail(error, is_final(number), "BMC %.100s did not %s: %.150s", ipmi->set.host,
+	return fence_set_error(error, is_permanent_error(number), "BMC %.100s did not %s: %.150s", ipmi->settings.host,
 			  what, ipmi_ctx_errormsg(ctx));
 }
 
-static int ipmi_read(void *device, ha_time until, enum fence_power *ret_power,
+static int ipmi_read_power_state(void *device, ha_time until, enum fence_power *ret_power,
 		     struct fence_error *error)
 {
 	struct ipmi *ipmi = device;
-	_cleanup_(drop) ipmi_ctx_t ctx = NULL;
-	fiid_obj_t answer;
+	_cleanup_(close_session) ipmi_ctx_t ctx = NULL;
+	fiid_obj_t reply;
 	uint64_t on = 0;
-	int r = session_open(ipmi, until, &ctx, error);
+	int r = open_session(ipmi, until, &ctx, error);
 
 	if (r < 0)
 		return r;
-	answer = fiid_obj_create(tmpl_cmd_get_chassis_status_rs);
-	if (!answer)
-		return fence_fail(error, true, "out of memory");
-	if (ipmi_cmd_get_chassis_status(ctx, answer) < 0)
-		r = fail_command(ipmi, ctx, answer, "tell its power state", error);
-	else if (fiid_obj_get(answer, "current_power_state.power_is_on", &on) != 1)
-		r = fence_fail(error, false, "BMC %.100s: the answer has no power state",
-			       ipmi->set.host);
+	reply = fiid_obj_create(tmpl_cmd_get_chassis_status_rs);
+	if (!reply)
+		return fence_set_error(error, true, "out of memory");
+	if (ipmi_cmd_get_chassis_status(ctx, reply) < 0)
+		r = fail_command(ipmi, ctx, reply, "tell its power state", error);
+	else if (fiid_obj_get(reply, "current_power_state.power_is_on", &on) != 1)
+		r = fence_set_error(error, false, "BMC %.100s: the answer has no power state",
+			       ipmi->settings.host);
 	else
 		*ret_power = on ? FENCE_POWER_ON : FENCE_POWER_OFF;
-	fiid_obj_destroy(answer);
+	fiid_obj_destroy(reply);
 	return r;
 }
 
-static int ipmi_order(void *device, enum fence_order order, ha_time until,
+static int ipmi_send_chassis_control(void *device, enum fence_power_command command, ha_time until,
 		      struct fence_error *error)
 {
 	static const struct {
 		uint8_t control;
 		const char *what;
-	} orders[] = {
-		[FENCE_ORDER_OFF] = {IPMI_CHASSIS_CONTROL_POWER_DOWN, "power off"},
-		[FENCE_ORDER_ON] = {IPMI_CHASSIS_CONTROL_POWER_UP, "power on"},
-		[FENCE_ORDER_RESET] = {IPMI_CHASSIS_CONTROL_HARD_RESET, "reset"},
-		[FENCE_ORDER_CYCLE] = {IPMI_CHASSIS_CONTROL_POWER_CYCLE, "power cycle"},
-		[FENCE_ORDER_DIAG] = {IPMI_CHASSIS_CONTROL_PULSE_DIAGNOSTIC_INTERRUPT,
+	} commands[] = {
+		[FENCE_CMD_OFF] = {IPMI_CHASSIS_CONTROL_POWER_DOWN, "power off"},
+		[FENCE_CMD_ON] = {IPMI_CHASSIS_CONTROL_POWER_UP, "power on"},
+		[FENCE_CMD_RESET] = {IPMI_CHASSIS_CONTROL_HARD_RESET, "reset"},
+		[FENCE_CMD_CYCLE] = {IPMI_CHASSIS_CONTROL_POWER_CYCLE, "power cycle"},
+		[FENCE_CMD_DIAG] = {IPMI_CHASSIS_CONTROL_PULSE_DIAGNOSTIC_INTERRUPT,
 				      "pulse the diagnostic interrupt"},
-		[FENCE_ORDER_SOFT] = {IPMI_CHASSIS_CONTROL_INITIATE_SOFT_SHUTDOWN,
+		[FENCE_CMD_SOFT] = {IPMI_CHASSIS_CONTROL_INITIATE_SOFT_SHUTDOWN,
 				      "shut down softly"},
 	};
 	struct ipmi *ipmi = device;
-	_cleanup_(drop) ipmi_ctx_t ctx = NULL;
-	fiid_obj_t answer;
-	int r = session_open(ipmi, until, &ctx, error);
+	_cleanup_(close_session) ipmi_ctx_t ctx = NULL;
+	fiid_obj_t reply;
+	int r = open_session(ipmi, until, &ctx, error);
 
 	if (r < 0)
 		return r;
-	answer = fiid_obj_create(tmpl_cmd_chassis_control_rs);
-	if (!answer)
-		return fence_fail(error, true, "out of memory");
-	if (ipmi_cmd_chassis_control(ctx, orders[order].control, answer) < 0)
-		r = fail_command(ipmi, ctx, answer, orders[order].what, error);
-	fiid_obj_destroy(answer);
+	reply = fiid_obj_create(tmpl_cmd_chassis_control_rs);
+	if (!reply)
+		return fence_set_error(error, true, "out of memory");
+	if (ipmi_cmd_chassis_control(ctx, commands[command].control, reply) < 0)
+		r = fail_command(ipmi, ctx, reply, commands[command].what, error);
+	fiid_obj_destroy(reply);
 	return r;
 }
 
@@ -238,11 +238,11 @@ static int ipmi_order(void *device, enum fence_order order, ha_time until,
  * The command is optional, and BMCs refuse it with various codes. A BMC that is busy or starting,
  * or that does not respond, is an error nevertheless.
  */
-static bool has_no_guid(fiid_obj_t answer)
+static bool is_guid_unsupported(fiid_obj_t reply)
 {
 	uint64_t code = 0;
 
-	return fiid_obj_get(answer, "comp_code", &code) == 1 &&
+	return fiid_obj_get(reply, "comp_code", &code) == 1 &&
 	       code != IPMI_COMP_CODE_COMMAND_SUCCESS && code != IPMI_COMP_CODE_NODE_BUSY &&
 	       code != IPMI_COMP_CODE_COMMAND_TIMEOUT &&
 	       code != IPMI_COMP_CODE_BMC_INITIALIZATION_IN_PROGRESS &&
@@ -250,28 +250,28 @@ static bool has_no_guid(fiid_obj_t answer)
 }
 
 /* Prints the GUID in wire order, because vendors disagree about the order of its bytes. */
-static int ipmi_identify(void *device, ha_time until, FILE *out, struct fence_error *error)
+static int ipmi_print_system_guid(void *device, ha_time until, FILE *out, struct fence_error *error)
 {
 	struct ipmi *ipmi = device;
-	_cleanup_(drop) ipmi_ctx_t ctx = NULL;
+	_cleanup_(close_session) ipmi_ctx_t ctx = NULL;
 	uint8_t guid[IPMI_SYSTEM_GUID_LENGTH];
 	char text[2 * sizeof guid + 1];
-	fiid_obj_t answer;
-	int r = session_open(ipmi, until, &ctx, error);
+	fiid_obj_t reply;
+	int r = open_session(ipmi, until, &ctx, error);
 
 	if (r < 0)
 		return r;
-	answer = fiid_obj_create(tmpl_cmd_get_system_guid_rs);
-	if (!answer)
-		return fence_fail(error, true, "out of memory");
-	if (ipmi_cmd_get_system_guid(ctx, answer) < 0) {
-		if (!has_no_guid(answer))
-			r = fail_command(ipmi, ctx, answer, "report its system GUID", error);
-	} else if (fiid_obj_get_data(answer, "guid", guid, sizeof guid) == (int)sizeof guid) {
-		hex_write(guid, sizeof guid, text);
+	reply = fiid_obj_create(tmpl_cmd_get_system_guid_rs);
+	if (!reply)
+		return fence_set_error(error, true, "out of memory");
+	if (ipmi_cmd_get_system_guid(ctx, reply) < 0) {
+		if (!is_guid_unsupported(reply))
+			r = fail_command(ipmi, ctx, reply, "report its system GUID", error);
+	} else if (fiid_obj_get_data(reply, "guid", guid, sizeof guid) == (int)sizeof guid) {
+		hex_encode(guid, sizeof guid, text);
 		(void)fprintf(out, "uuid=%s\n", text);
 	}
-	fiid_obj_destroy(answer);
+	fiid_obj_destroy(reply);
 	return r;
 }
 
@@ -291,8 +291,8 @@ const struct fence_driver fence_ipmi_driver = {
 		   FENCE_ACTION_BIT(FENCE_ACTION_CYCLE) | FENCE_ACTION_BIT(FENCE_ACTION_DIAG) |
 		   FENCE_ACTION_BIT(FENCE_ACTION_SOFT) | FENCE_ACTION_BIT(FENCE_ACTION_IDENTIFY),
 	.device_size = sizeof(struct ipmi),
-	.check = ipmi_check,
-	.read = ipmi_read,
-	.order = ipmi_order,
-	.identify = ipmi_identify,
+	.check = ipmi_init_settings,
+	.read = ipmi_read_power_state,
+	.send_command = ipmi_send_chassis_control,
+	.identify = ipmi_print_system_guid,
 };

@@ -10,10 +10,10 @@
 #define FENCE_IPMI_AUTO_1 17
 #define FENCE_IPMI_AUTO_2 3
 
-enum fence_ipmi_way { FENCE_IPMI_LAN_2_0, FENCE_IPMI_LAN_1_5, FENCE_IPMI_IN_BAND };
+enum fence_ipmi_interface { FENCE_IPMI_LAN_2_0, FENCE_IPMI_LAN_1_5, FENCE_IPMI_IN_BAND };
 
 struct fence_ipmi_settings {
-	enum fence_ipmi_way way;
+	enum fence_ipmi_interface interface;
 	char host[FENCE_IPMI_HOST_SIZE]; /* HOST:PORT as libfreeipmi takes it, or the device */
 	const char *username;		 /* NULL: the null user */
 	const char *password;		 /* NULL: none */
@@ -27,7 +27,7 @@ struct fence_ipmi_settings {
 };
 
 /* ipmi_settings.c, pure. `ret` keeps pointers into the arguments. */
-_must_check_ int fence_ipmi_settings(const struct fence_args *args, struct fence_ipmi_settings *ret,
+_must_check_ int fence_ipmi_parse_settings(const struct fence_args *args, struct fence_ipmi_settings *ret,
 				     struct fence_error *error);
 #define FENCE_IPMI_PARAMS 16
 extern const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS];

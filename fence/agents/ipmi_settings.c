@@ -13,7 +13,7 @@
 const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS] = {
 	{.name = "ip", .old_name = "ipaddr", .letter = 'a',
 	 .text = "IP address (4 or 6) or hostname of the BMC"},
-	{.name = "ipport", .letter = 'u', .kind = FENCE_KIND_INTEGER, .fallback = "623", .min = 1,
+	{.name = "ipport", .letter = 'u', .kind = FENCE_KIND_INTEGER, .default_value = "623", .min = 1,
 	 .max = 65535, .text = "UDP port of the BMC"},
 	{.name = "username", .old_name = "login", .letter = 'l', .text = "Login name"},
 	{.name = "password", .old_name = "passwd", .letter = 'p', .secret = true,
@@ -21,13 +21,13 @@ const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS] = {
 	{.name = "password_file", .text = "File, readable by root only, that holds the password"},
 	{.name = "password_script", .old_name = "passwd_script", .letter = 'S',
 	 .text = "Program, writable by root only, that prints the password"},
-	{.name = "lanplus", .letter = 'P', .kind = FENCE_KIND_BOOLEAN, .fallback = "1",
+	{.name = "lanplus", .letter = 'P', .kind = FENCE_KIND_BOOLEAN, .default_value = "1",
 	 .text = "IPMI 2.0 (RMCP+); no: IPMI 1.5, whose sessions are not encrypted"},
-	{.name = "cipher", .letter = 'C', .fallback = "auto",
+	{.name = "cipher", .letter = 'C', .default_value = "auto",
 	 .text = "Cipher suite of IPMI 2.0: a number, or auto (17, then 3)"},
-	{.name = "auth", .letter = 'A', .kind = FENCE_KIND_SELECT, .fallback = "md5",
+	{.name = "auth", .letter = 'A', .kind = FENCE_KIND_SELECT, .default_value = "md5",
 	 .options = "md5|md2|password|none", .text = "Authentication of IPMI 1.5"},
-	{.name = "privlvl", .letter = 'L', .kind = FENCE_KIND_SELECT, .fallback = "administrator",
+	{.name = "privlvl", .letter = 'L', .kind = FENCE_KIND_SELECT, .default_value = "administrator",
 	 .options = "user|operator|administrator",
 	 .text = "Privilege level; switching power needs operator"},
 	{.name = "hexadecimal_kg", .secret = true, .text = "K_g key in hexadecimal digits"},
@@ -36,21 +36,21 @@ const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS] = {
 	{.name = "workaround_flags", .letter = 'W',
 	 .text = "Workarounds for this BMC, as freeipmi names them, with commas (opensesspriv, "
 		 "supermicro20, intel20, sun20, authcap, ...)"},
-	{.name = "inband", .kind = FENCE_KIND_BOOLEAN, .fallback = "0",
+	{.name = "inband", .kind = FENCE_KIND_BOOLEAN, .default_value = "0",
 	 .text = "Use the BMC of the node on which this runs, through its kernel driver"},
-	{.name = "device", .fallback = "/dev/ipmi0", .text = "Device file for inband"},
-	{.name = "method", .letter = 'm', .kind = FENCE_KIND_SELECT, .fallback = "onoff",
+	{.name = "device", .default_value = "/dev/ipmi0", .text = "Device file for inband"},
+	{.name = "method", .letter = 'm', .kind = FENCE_KIND_SELECT, .default_value = "onoff",
 	 .options = "onoff|cycle",
 	 .text = "How to reboot: off and on, or a power cycle"},
 };
 /* clang-format on */
 
-struct flag {
+struct workaround_flag {
 	const char *name;
 	unsigned int lan_1_5, lan_2_0, in_band; /* 0: not of this way */
 };
 
-static const struct flag flags[] = {
+static const struct workaround_flag flags[] = {
 	{"authcap", IPMI_WORKAROUND_FLAGS_OUTOFBAND_AUTHENTICATION_CAPABILITIES,
 	 IPMI_WORKAROUND_FLAGS_OUTOFBAND_2_0_AUTHENTICATION_CAPABILITIES, 0},
 	{"nochecksumcheck", IPMI_WORKAROUND_FLAGS_OUTOFBAND_NO_CHECKSUM_CHECK,
@@ -70,9 +70,9 @@ static const struct flag flags[] = {
 	{"spinpoll", 0, 0, IPMI_WORKAROUND_FLAGS_INBAND_SPIN_POLL},
 };
 
-static unsigned int flag_bit(const struct flag *f, enum fence_ipmi_way way)
+static unsigned int get_workaround_bit(const struct workaround_flag *f, enum fence_ipmi_interface interface)
 {
-	switch (way) {
+	switch (interface) {
 	case FENCE_IPMI_LAN_2_0:
 		return f->lan_2_0;
 	case FENCE_IPMI_LAN_1_5:
@@ -83,7 +83,7 @@ static unsigned int flag_bit(const struct flag *f, enum fence_ipmi_way way)
 	return 0;
 }
 
-static int parse_flags(const char *text, struct fence_ipmi_settings *s, struct fence_error *error)
+static int parse_workaround_flags(const char *text, struct fence_ipmi_settings *s, struct fence_error *error)
 {
 	while (*text) {
 		size_t n = strcspn(text, ","), i = 0;
@@ -94,26 +94,26 @@ static int parse_flags(const char *text, struct fence_ipmi_settings *s, struct f
 		if (n == 4 && strncmp(text, "none", n) == 0)
 			i = FENCE_LENGTH(flags) + 1;
 		if (i == FENCE_LENGTH(flags))
-			return fence_fail(error, true, "workaround_flags: %.*s is not known",
+			return fence_set_error(error, true, "workaround_flags: %.*s is not known",
 					  (int)(n > 64 ? 64 : n), text);
-		if (i < FENCE_LENGTH(flags) && flag_bit(&flags[i], s->way) == 0)
-			return fence_fail(error, true,
+		if (i < FENCE_LENGTH(flags) && get_workaround_bit(&flags[i], s->interface) == 0)
+			return fence_set_error(error, true,
 					  "workaround_flags: %s does not belong to this kind of "
 					  "connection",
 					  flags[i].name);
 		if (i < FENCE_LENGTH(flags))
-			s->workarounds |= flag_bit(&flags[i], s->way);
+			s->workarounds |= get_workaround_bit(&flags[i], s->interface);
 		text += n + (text[n] == ',');
 	}
 	return 0;
 }
 
-static int hex_digit(char c)
+static int hex_digit_value(char c)
 {
 	return isdigit((unsigned char)c) ? c - '0' : tolower((unsigned char)c) - 'a' + 10;
 }
 
-static int parse_kg(const char *text, struct fence_ipmi_settings *s, struct fence_error *error)
+static int parse_kg_key(const char *text, struct fence_ipmi_settings *s, struct fence_error *error)
 {
 	size_t n;
 
@@ -121,19 +121,19 @@ static int parse_kg(const char *text, struct fence_ipmi_settings *s, struct fenc
 		text += 2;
 	n = strlen(text);
 	if (n == 0 || n % 2 || n > (size_t)2 * FENCE_IPMI_KG_MAX)
-		return fence_fail(error, true, "hexadecimal_kg is not 2 to %d hexadecimal digits",
+		return fence_set_error(error, true, "hexadecimal_kg is not 2 to %d hexadecimal digits",
 				  2 * FENCE_IPMI_KG_MAX);
 	for (size_t i = 0; i < n; i += 2) {
 		if (!isxdigit((unsigned char)text[i]) || !isxdigit((unsigned char)text[i + 1]))
-			return fence_fail(error, true, "hexadecimal_kg has a wrong digit");
-		s->kg[i / 2] = (unsigned char)(hex_digit(text[i]) * 16 + hex_digit(text[i + 1]));
+			return fence_set_error(error, true, "hexadecimal_kg has a wrong digit");
+		s->kg[i / 2] = (unsigned char)(hex_digit_value(text[i]) * 16 + hex_digit_value(text[i + 1]));
 	}
 	s->kg_bytes = (unsigned int)n / 2;
 	return 0;
 }
 
 /* The cipher suites that libfreeipmi knows. 0 would be a session without a password. */
-static int parse_cipher(const char *text, struct fence_ipmi_settings *s, struct fence_error *error)
+static int parse_cipher_suite(const char *text, struct fence_ipmi_settings *s, struct fence_error *error)
 {
 	static const int known[] = {1, 2, 3, 6, 7, 8, 11, 12, 15, 16, 17};
 	uint64_t number;
@@ -142,12 +142,12 @@ static int parse_cipher(const char *text, struct fence_ipmi_settings *s, struct 
 	if (strcmp(text, "auto") == 0)
 		return 0;
 	if (strcmp(text, "0") == 0)
-		return fence_fail(error, true, "cipher=0 is refused: it authenticates nobody");
+		return fence_set_error(error, true, "cipher=0 is refused: it authenticates nobody");
 	for (size_t i = 0; i < FENCE_LENGTH(known); i++)
 		if (parse_u64(text, (uint64_t)known[i], (uint64_t)known[i], &number) == 0)
 			s->cipher = known[i];
 	if (s->cipher < 0)
-		return fence_fail(
+		return fence_set_error(
 			error, true,
 			"cipher=%.64s is neither auto nor a cipher suite (17, 3, 1, 2, 6, 7, "
 			"8, 11, 12, 15, 16)",
@@ -158,37 +158,37 @@ static int parse_cipher(const char *text, struct fence_ipmi_settings *s, struct 
 static int parse_host(const struct fence_args *args, struct fence_ipmi_settings *s,
 		      struct fence_error *error)
 {
-	const char *ip = fence_string(args, "ip");
-	unsigned int port = (unsigned int)fence_integer(args, "ipport");
+	const char *ip = fence_args_get_string(args, "ip");
+	unsigned int port = (unsigned int)fence_args_get_integer(args, "ipport");
 	size_t n;
 	bool brackets;
 
-	if (s->way == FENCE_IPMI_IN_BAND) {
+	if (s->interface == FENCE_IPMI_IN_BAND) {
 		if (ip)
-			return fence_fail(error, true, "ip and inband exclude each other");
-		ip = fence_string(args, "device");
+			return fence_set_error(error, true, "ip and inband exclude each other");
+		ip = fence_args_get_string(args, "device");
 		if (ip[0] != '/' || strlen(ip) >= sizeof s->host)
-			return fence_fail(error, true, "device=%.64s is no absolute path", ip);
+			return fence_set_error(error, true, "device=%.64s is no absolute path", ip);
 		(void)snprintf(s->host, sizeof s->host, "%s", ip);
 		return 0;
 	}
 	if (!ip)
-		return fence_fail(error, true, "ip is missing: the address of the BMC");
+		return fence_set_error(error, true, "ip is missing: the address of the BMC");
 	n = strlen(ip);
 	brackets = ip[0] == '[' && n > 2 && ip[n - 1] == ']';
 	for (size_t i = 0; i < n; i++) {
 		if (!isalnum((unsigned char)ip[i]) && !strchr(".-_:%[]", ip[i]))
-			return fence_fail(error, true, "ip=%.64s is no address or hostname", ip);
+			return fence_set_error(error, true, "ip=%.64s is no address or hostname", ip);
 	}
 	if (n > 255)
-		return fence_fail(error, true, "ip is longer than 255 characters");
+		return fence_set_error(error, true, "ip is longer than 255 characters");
 	(void)snprintf(s->host, sizeof s->host, strchr(ip, ':') && !brackets ? "[%s]:%u" : "%s:%u",
 		       ip, port);
 	return 0;
 }
 
 /* In the order of the options. */
-static void parse_levels(const struct fence_args *args, struct fence_ipmi_settings *s)
+static void parse_privilege_and_auth(const struct fence_args *args, struct fence_ipmi_settings *s)
 {
 	static const uint8_t levels[] = {IPMI_PRIVILEGE_LEVEL_USER, IPMI_PRIVILEGE_LEVEL_OPERATOR,
 					 IPMI_PRIVILEGE_LEVEL_ADMIN};
@@ -196,62 +196,62 @@ static void parse_levels(const struct fence_args *args, struct fence_ipmi_settin
 		IPMI_AUTHENTICATION_TYPE_MD5, IPMI_AUTHENTICATION_TYPE_MD2,
 		IPMI_AUTHENTICATION_TYPE_STRAIGHT_PASSWORD_KEY, IPMI_AUTHENTICATION_TYPE_NONE};
 
-	s->privilege = levels[fence_choice(args, "privlvl")];
-	s->authentication = authentications[fence_choice(args, "auth")];
+	s->privilege = levels[fence_args_get_choice(args, "privlvl")];
+	s->authentication = authentications[fence_args_get_choice(args, "auth")];
 }
 
 /* What fits together, whatever the single values are. */
-static int cross_check(const struct fence_args *args, const struct fence_ipmi_settings *s,
+static int check_settings_consistent(const struct fence_args *args, const struct fence_ipmi_settings *s,
 		       struct fence_error *error)
 {
-	enum fence_action action = fence_args_action(args);
+	enum fence_action action = fence_args_get_action(args);
 	bool reads = action == FENCE_ACTION_STATUS || action == FENCE_ACTION_MONITOR ||
 		     action == FENCE_ACTION_LIST || action == FENCE_ACTION_VALIDATE ||
 		     action == FENCE_ACTION_IDENTIFY;
-	size_t max = s->way == FENCE_IPMI_LAN_1_5 ? 16 : 20;
+	size_t max = s->interface == FENCE_IPMI_LAN_1_5 ? 16 : 20;
 
 	if (!reads && s->privilege < IPMI_PRIVILEGE_LEVEL_OPERATOR)
-		return fence_fail(error, true, "privlvl=user may not switch power");
-	if (s->way == FENCE_IPMI_IN_BAND && action == FENCE_ACTION_REBOOT &&
-	    strcmp(fence_string(args, "method"), "cycle") != 0)
-		return fence_fail(error, true,
+		return fence_set_error(error, true, "privlvl=user may not switch power");
+	if (s->interface == FENCE_IPMI_IN_BAND && action == FENCE_ACTION_REBOOT &&
+	    strcmp(fence_args_get_string(args, "method"), "cycle") != 0)
+		return fence_set_error(error, true,
 				  "a server cannot switch itself on again: use method=cycle or the "
 				  "action reset");
 	if (s->username && strlen(s->username) > 16)
-		return fence_fail(error, true, "username is longer than 16 bytes");
+		return fence_set_error(error, true, "username is longer than 16 bytes");
 	if (s->password && strlen(s->password) > max)
-		return fence_fail(error, true, "password is longer than %zu bytes", max);
-	if (s->way != FENCE_IPMI_LAN_2_0 && s->kg_bytes > 0)
-		return fence_fail(error, true, "hexadecimal_kg is of IPMI 2.0 only");
+		return fence_set_error(error, true, "password is longer than %zu bytes", max);
+	if (s->interface != FENCE_IPMI_LAN_2_0 && s->kg_bytes > 0)
+		return fence_set_error(error, true, "hexadecimal_kg is of IPMI 2.0 only");
 	return 0;
 }
 
-int fence_ipmi_settings(const struct fence_args *args, struct fence_ipmi_settings *ret,
+int fence_ipmi_parse_settings(const struct fence_args *args, struct fence_ipmi_settings *ret,
 			struct fence_error *error)
 {
-	struct fence_ipmi_settings s = {.way = FENCE_IPMI_LAN_2_0};
+	struct fence_ipmi_settings s = {.interface = FENCE_IPMI_LAN_2_0};
 	const char *text;
 	int r;
 
-	if (fence_flag(args, "inband"))
-		s.way = FENCE_IPMI_IN_BAND;
-	else if (!fence_flag(args, "lanplus"))
-		s.way = FENCE_IPMI_LAN_1_5;
-	s.username = fence_string(args, "username");
-	s.password = fence_string(args, "password");
-	s.login_us = fence_seconds_us(args, "login_timeout");
-	parse_levels(args, &s);
+	if (fence_args_get_bool(args, "inband"))
+		s.interface = FENCE_IPMI_IN_BAND;
+	else if (!fence_args_get_bool(args, "lanplus"))
+		s.interface = FENCE_IPMI_LAN_1_5;
+	s.username = fence_args_get_string(args, "username");
+	s.password = fence_args_get_string(args, "password");
+	s.login_us = fence_args_get_duration_us(args, "login_timeout");
+	parse_privilege_and_auth(args, &s);
 	r = parse_host(args, &s, error);
 	if (r >= 0)
-		r = parse_cipher(fence_string(args, "cipher"), &s, error);
-	text = fence_string(args, "workaround_flags");
+		r = parse_cipher_suite(fence_args_get_string(args, "cipher"), &s, error);
+	text = fence_args_get_string(args, "workaround_flags");
 	if (r >= 0 && text)
-		r = parse_flags(text, &s, error);
-	text = fence_string(args, "hexadecimal_kg");
+		r = parse_workaround_flags(text, &s, error);
+	text = fence_args_get_string(args, "hexadecimal_kg");
 	if (r >= 0 && text && text[0])
-		r = parse_kg(text, &s, error);
+		r = parse_kg_key(text, &s, error);
 	if (r >= 0)
-		r = cross_check(args, &s, error);
+		r = check_settings_consistent(args, &s, error);
 	if (r >= 0)
 		*ret = s;
 	explicit_bzero(s.kg, sizeof s.kg);

@@ -3,5 +3,5 @@
 
 int main(int argc, char **argv)
 {
-	return fence_main(&fence_ipmi_driver, argc, argv);
+	return fence_agent_main(&fence_ipmi_driver, argc, argv);
 }

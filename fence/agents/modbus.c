@@ -10,21 +10,21 @@
 #include <string.h>
 
 struct modbus {
-	struct fence_modbus_settings set;
-	bool late; /* an answer that was waited for in vain may still come */
+	struct fence_modbus_settings settings;
+	bool reply_pending; /* an answer that was waited for in vain may still come */
 };
 
-static int modbus_check(const struct fence_args *args, void *device, struct fence_error *error)
+static int modbus_init_settings(const struct fence_args *args, void *device, struct fence_error *error)
 {
-	return fence_modbus_settings(args, &((struct modbus *)device)->set, error);
+	return fence_modbus_parse_settings(args, &((struct modbus *)device)->settings, error);
 }
 
-static const char *where(const struct modbus *m)
+static const char *get_device_address(const struct modbus *m)
 {
-	return m->set.ip ? m->set.ip : m->set.serial;
+	return m->settings.ip ? m->settings.ip : m->settings.serial;
 }
 
-static void drop(modbus_t **ctx)
+static void close_session(modbus_t **ctx)
 {
 	if (!*ctx)
 		return;
@@ -34,53 +34,53 @@ static void drop(modbus_t **ctx)
 }
 
 /* At most `us`, and not beyond `until`. */
-static void limit_wait(modbus_t *ctx, ha_time until, uint64_t us)
+static void set_response_timeout(modbus_t *ctx, ha_time until, uint64_t us)
 {
-	uint64_t left = fence_left_us(until, us);
+	uint64_t left = fence_remaining_us(until, us);
 
 	(void)modbus_set_response_timeout(ctx, (uint32_t)(left / USEC_PER_SEC),
 					  (uint32_t)(left % USEC_PER_SEC));
 }
 
 /* A fresh session. */
-static int session_open(struct modbus *m, ha_time until, modbus_t **ret, struct fence_error *error)
+static int open_session(struct modbus *m, ha_time until, modbus_t **ret, struct fence_error *error)
 {
-	const struct fence_modbus_settings *s = &m->set;
-	_cleanup_(drop) modbus_t *ctx = NULL;
+	const struct fence_modbus_settings *s = &m->settings;
+	_cleanup_(close_session) modbus_t *ctx = NULL;
 
 	if (s->ip)
 		ctx = modbus_new_tcp_pi(s->ip, s->port);
 	else
 		ctx = modbus_new_rtu(s->serial, s->baud, s->parity, s->data_bits, s->stop_bits);
 	if (!ctx)
-		return fence_fail(error, true, "%.100s: %s", where(m), modbus_strerror(errno));
+		return fence_set_error(error, true, "%.100s: %s", get_device_address(m), modbus_strerror(errno));
 	if (modbus_set_slave(ctx, s->unit) < 0)
-		return fence_fail(error, true, "unit=%d: %s", s->unit, modbus_strerror(errno));
-	limit_wait(ctx, until, s->login_us);
+		return fence_set_error(error, true, "unit=%d: %s", s->unit, modbus_strerror(errno));
+	set_response_timeout(ctx, until, s->login_us);
 	if (modbus_connect(ctx) < 0)
-		return fence_fail(error, false, "no connection with %.100s%s%s: %s", where(m),
+		return fence_set_error(error, false, "no connection with %.100s%s%s: %s", get_device_address(m),
 				  s->ip ? " port " : "", s->ip ? s->port : "",
 				  modbus_strerror(errno));
 	/* On a serial line answers have no number: one that comes late would be taken for the
 	 * answer to the next question, about another outlet. So after silence the line is left
 	 * alone, and emptied. */
-	if (!s->ip && m->late)
-		fence_sleep(m->set.shell_us);
+	if (!s->ip && m->reply_pending)
+		fence_sleep_us(m->settings.shell_us);
 	(void)modbus_flush(ctx);
-	m->late = false;
+	m->reply_pending = false;
 	*ret = TAKE_PTR(ctx);
 	return 0;
 }
 
 /* What the device says of itself does not change by asking again. */
-static int fail_outlet(struct modbus *m, const char *what, unsigned int address,
+static int fail_outlet_access(struct modbus *m, const char *what, unsigned int address,
 		       struct fence_error *error)
 {
 	int e = errno;
 
-	m->late = true;
-	return fence_fail(error, e == EMBXILFUN || e == EMBXILADD || e == EMBXILVAL,
-			  "%.100s, unit %d: cannot %s address %u: %s", where(m), m->set.unit, what,
+	m->reply_pending = true;
+	return fence_set_error(error, e == EMBXILFUN || e == EMBXILADD || e == EMBXILVAL,
+			  "%.100s, unit %d: cannot %s address %u: %s", get_device_address(m), m->settings.unit, what,
 			  address, modbus_strerror(e));
 }
 
@@ -91,7 +91,7 @@ static int read_outlet(struct modbus *m, modbus_t *ctx, unsigned int address, ui
 	uint16_t word = 0;
 	int n = -1;
 
-	switch (m->set.read_table) {
+	switch (m->settings.read_table) {
 	case FENCE_MODBUS_COIL:
 		n = modbus_read_bits(ctx, (int)address, 1, &bit);
 		break;
@@ -106,38 +106,38 @@ static int read_outlet(struct modbus *m, modbus_t *ctx, unsigned int address, ui
 		break;
 	}
 	if (n != 1)
-		return fail_outlet(m, "read", address, error);
+		return fail_outlet_access(m, "read", address, error);
 	*ret_value = bit ? bit : word;
 	return 0;
 }
 
 /* Off only if each outlet reads off; a value that is neither makes the whole unknown. */
-static int modbus_read(void *device, ha_time until, enum fence_power *ret_power,
+static int modbus_read_power_state(void *device, ha_time until, enum fence_power *ret_power,
 		       struct fence_error *error)
 {
 	struct modbus *m = device;
-	_cleanup_(drop) modbus_t *ctx = NULL;
+	_cleanup_(close_session) modbus_t *ctx = NULL;
 	enum fence_power all = FENCE_POWER_UNKNOWN;
-	int r = session_open(m, until, &ctx, error);
+	int r = open_session(m, until, &ctx, error);
 
 	if (r < 0)
 		return r;
-	for (size_t i = 0; i < m->set.n; i++) {
-		unsigned int address = m->set.outlets[i].read;
+	for (size_t i = 0; i < m->settings.n; i++) {
+		unsigned int address = m->settings.outlets[i].read;
 		enum fence_power power;
-		uint16_t value = m->set.read_on; /* never off without an answer */
+		uint16_t value = m->settings.read_on; /* never off without an answer */
 
-		limit_wait(ctx, until, m->set.shell_us);
+		set_response_timeout(ctx, until, m->settings.shell_us);
 		r = read_outlet(m, ctx, address, &value, error);
 		if (r < 0)
 			return r;
-		power = fence_modbus_power(&m->set, value);
+		power = fence_modbus_value_to_power(&m->settings, value);
 		if (power == FENCE_POWER_UNKNOWN)
-			return fence_fail(error, false,
+			return fence_set_error(error, false,
 					  "%.100s: address %u reads %u, neither on (%u) nor off "
 					  "(%u)",
-					  where(m), address, value, m->set.read_on,
-					  m->set.read_off);
+					  get_device_address(m), address, value, m->settings.read_on,
+					  m->settings.read_off);
 		if (all != FENCE_POWER_ON)
 			all = power;
 	}
@@ -146,70 +146,70 @@ static int modbus_read(void *device, ha_time until, enum fence_power *ret_power,
 }
 
 /* Every outlet is written, also after a failure with one; the first failure is told. */
-static int modbus_order(void *device, enum fence_order order, ha_time until,
+static int modbus_switch_outlets(void *device, enum fence_power_command command, ha_time until,
 			struct fence_error *error)
 {
 	struct modbus *m = device;
-	_cleanup_(drop) modbus_t *ctx = NULL;
-	uint16_t value = order == FENCE_ORDER_ON ? m->set.write_on : m->set.write_off;
-	int first = session_open(m, until, &ctx, error);
+	_cleanup_(close_session) modbus_t *ctx = NULL;
+	uint16_t value = command == FENCE_CMD_ON ? m->settings.write_on : m->settings.write_off;
+	int first = open_session(m, until, &ctx, error);
 
 	if (first < 0)
 		return first;
-	if (order != FENCE_ORDER_ON && order != FENCE_ORDER_OFF)
-		return fence_fail(error, true, "an outlet knows on and off only");
-	for (size_t i = 0; i < m->set.n; i++) {
-		int address = m->set.outlets[i].write, n;
+	if (command != FENCE_CMD_ON && command != FENCE_CMD_OFF)
+		return fence_set_error(error, true, "an outlet knows on and off only");
+	for (size_t i = 0; i < m->settings.n; i++) {
+		int address = m->settings.outlets[i].write, n;
 		struct fence_error failure = {0};
 		int r;
 
-		limit_wait(ctx, until, m->set.shell_us);
-		n = m->set.write_table == FENCE_MODBUS_COIL
+		set_response_timeout(ctx, until, m->settings.shell_us);
+		n = m->settings.write_table == FENCE_MODBUS_COIL
 			    ? modbus_write_bit(ctx, address, value)
 			    : modbus_write_register(ctx, address, value);
 		if (n == 1)
 			continue;
-		r = fail_outlet(m, "write", (unsigned int)address, &failure);
+		r = fail_outlet_access(m, "write", (unsigned int)address, &failure);
 		if (first >= 0) {
 			first = r;
 			*error = failure;
 		}
-		drop(&ctx); /* its state is not known: another session for the rest */
-		r = session_open(m, until, &ctx, &failure);
+		close_session(&ctx); /* its state is not known: another session for the rest */
+		r = open_session(m, until, &ctx, &failure);
 		if (r < 0)
 			break;
 	}
 	return first;
 }
 
-static int modbus_list(void *device, ha_time, FILE *out, struct fence_error *)
+static int modbus_list_outlets(void *device, ha_time, FILE *out, struct fence_error *)
 {
 	const struct modbus *m = device;
-	const char *names = m->set.names;
+	const char *names = m->settings.names;
 	char line[256];
 
-	while (fence_modbus_next_name(&names, line, sizeof line))
+	while (fence_modbus_next_outlet_name(&names, line, sizeof line))
 		(void)fprintf(out, "%s\n", line);
-	for (size_t i = 0; i < m->set.n && !m->set.names; i++)
-		(void)fprintf(out, "%u,%u\n", m->set.outlets[i].write, m->set.outlets[i].write);
+	for (size_t i = 0; i < m->settings.n && !m->settings.names; i++)
+		(void)fprintf(out, "%u,%u\n", m->settings.outlets[i].write, m->settings.outlets[i].write);
 	return 0;
 }
 
 /* Reads the outlets asked for; without any, checks that a Modbus device answers at all. */
-static int modbus_monitor(void *device, ha_time until, struct fence_error *error)
+static int modbus_check_reachable(void *device, ha_time until, struct fence_error *error)
 {
 	struct modbus *m = device;
-	_cleanup_(drop) modbus_t *ctx = NULL;
+	_cleanup_(close_session) modbus_t *ctx = NULL;
 	enum fence_power power;
 	uint16_t value;
 	int r;
 
-	if (m->set.n > 0)
-		return modbus_read(device, until, &power, error);
-	r = session_open(m, until, &ctx, error);
+	if (m->settings.n > 0)
+		return modbus_read_power_state(device, until, &power, error);
+	r = open_session(m, until, &ctx, error);
 	if (r < 0)
 		return r;
-	limit_wait(ctx, until, m->set.shell_us);
+	set_response_timeout(ctx, until, m->settings.shell_us);
 	r = read_outlet(m, ctx, 0, &value, error);
 	return r < 0 && error->final ? 0 : r; /* it said that it has no such address */
 }
@@ -227,9 +227,9 @@ const struct fence_driver fence_modbus_driver = {
 		   FENCE_ACTION_BIT(FENCE_ACTION_OFF) | FENCE_ACTION_BIT(FENCE_ACTION_ON) |
 		   FENCE_ACTION_BIT(FENCE_ACTION_REBOOT),
 	.device_size = sizeof(struct modbus),
-	.check = modbus_check,
-	.read = modbus_read,
-	.order = modbus_order,
-	.list = modbus_list,
-	.monitor = modbus_monitor,
+	.check = modbus_init_settings,
+	.read = modbus_read_power_state,
+	.send_command = modbus_switch_outlets,
+	.list = modbus_list_outlets,
+	.monitor = modbus_check_reachable,
 };

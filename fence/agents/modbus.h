@@ -37,12 +37,12 @@ struct fence_modbus_settings {
 extern const struct fence_param fence_modbus_params[FENCE_MODBUS_PARAMS];
 
 /* modbus_settings.c, pure. `ret` keeps pointers into the arguments. */
-_must_check_ int fence_modbus_settings(const struct fence_args *args,
+_must_check_ int fence_modbus_parse_settings(const struct fence_args *args,
 				       struct fence_modbus_settings *ret,
 				       struct fence_error *error);
 /* NAME,ADDRESSES of the next name in `names`, which it moves on. False: no more. */
-bool fence_modbus_next_name(const char **names, char *line, size_t size);
+bool fence_modbus_next_outlet_name(const char **names, char *line, size_t size);
 /* What one reading says of one outlet. */
-enum fence_power fence_modbus_power(const struct fence_modbus_settings *s, uint16_t value);
+enum fence_power fence_modbus_value_to_power(const struct fence_modbus_settings *s, uint16_t value);
 
 #endif

@@ -13,18 +13,18 @@
 #include <string.h>
 
 #define TASK_POLL_US USEC_PER_SEC
-#define DOUBTFUL_MAX 2	/* copies of a command that the BMC may have executed despite an error */
+#define MAYBE_DELIVERED_MAX 2	/* copies of a command that the BMC may have executed despite an error */
 #define PAGES_MAX    64 /* of a collection */
 
 /* The last command. */
 struct command {
-	enum fence_order order;
+	enum fence_power_command type;
 	enum redfish_reset reset;
 	bool accepted;
 	bool unavailable;	      /* the BMC has answered it with 503 */
 	bool done;		      /* the power state has shown its effect */
-	unsigned int doubtful;	      /* attempts that failed but may have reached the system */
-	struct fence_error doubt;     /* the error of the last attempt */
+	unsigned int maybe_delivered;	      /* attempts that failed but may have reached the system */
+	struct fence_error last_error;     /* the error of the last attempt */
 	char task[REDFISH_PATH_SIZE]; /* its task monitor; "": none */
 	ha_time task_due;
 };
@@ -39,11 +39,11 @@ struct redfish {
 	bool saw_powering_off; /* every reading since one of PoweringOff was that or Off */
 };
 
-static int redfish_check(const struct fence_args *args, void *device, struct fence_error *error)
+static int redfish_init_settings(const struct fence_args *args, void *device, struct fence_error *error)
 {
 	struct redfish *rf = device;
 	struct redfish_settings *s = &rf->client.settings;
-	int r = redfish_settings(args, s, error);
+	int r = redfish_parse_settings(args, s, error);
 
 	if (r < 0)
 		return r;
@@ -51,12 +51,12 @@ static int redfish_check(const struct fence_args *args, void *device, struct fen
 	if (!s->ca_file)
 		return 0;
 	/* A user who could replace this file could impersonate the BMC. */
-	r = fence_path_check(s->ca_file, false, rf->ca_file, error);
+	r = fence_check_path_permissions(s->ca_file, false, rf->ca_file, error);
 	s->ca_file = rf->ca_file;
 	if (r < 0) {
 		const struct fence_error cause = *error;
 
-		return fence_fail(error, true, "ssl_ca_file of BMC %.80s: %.270s", s->host,
+		return fence_set_error(error, true, "ssl_ca_file of BMC %.80s: %.270s", s->host,
 				  cause.text);
 	}
 	return 0;
@@ -70,27 +70,27 @@ static void redfish_close(void *device)
 /* ---- reading ---- */
 
 /* A query ends before the deadline of the program does, so that its error can name the BMC. */
-static ha_time query_end(const struct redfish *rf, ha_time until)
+static ha_time query_deadline(const struct redfish *rf, ha_time until)
 {
 	const struct redfish_settings *s = &rf->client.settings;
 
-	return ha_time_min(until, ha_time_add(clock_boot(), s->connect_us + s->reply_us));
+	return ha_time_min(until, ha_time_add(clock_boottime(), s->connect_us + s->reply_us));
 }
 
-static int get(struct redfish *rf, const char *path, ha_time until, struct redfish_reply *reply,
+static int get_json_resource(struct redfish *rf, const char *path, ha_time until, struct redfish_reply *reply,
 	       struct fence_error *error)
 {
 	const struct redfish_request request = {
 		.path = path, .system = path == rf->path ? path : NULL, .until = until};
-	int r = redfish_send(&rf->client, &request, reply, error);
+	int r = redfish_send_request(&rf->client, &request, reply, error);
 
 	if (r >= 0 && (reply->status != 200 || !reply->json))
-		return redfish_fail(&rf->client, path, reply, error);
+		return redfish_fail_with_reply(&rf->client, path, reply, error);
 	return r;
 }
 
 /* The standard path of the collection saves a request. Otherwise the service root names it. */
-static int get_systems(struct redfish *rf, ha_time until, struct redfish_reply *reply,
+static int get_systems_collection(struct redfish *rf, ha_time until, struct redfish_reply *reply,
 		       struct fence_error *error)
 {
 	const struct redfish_settings *s = &rf->client.settings;
@@ -99,32 +99,32 @@ static int get_systems(struct redfish *rf, ha_time until, struct redfish_reply *
 	int r;
 
 	(void)snprintf(path, sizeof path, "%s/Systems", s->root);
-	r = get(rf, path, until, reply, error);
+	r = get_json_resource(rf, path, until, reply, error);
 	if (r >= 0 || reply->status != 404)
 		return r;
-	r = get(rf, s->root, until, reply, error);
+	r = get_json_resource(rf, s->root, until, reply, error);
 	if (r < 0)
 		return r;
-	link = redfish_string(json_object_get(reply->json, "Systems"), "@odata.id");
-	if (redfish_link(s->host, link, path) < 0)
-		return fence_fail(error, true, "BMC %.80s: %.100s has no link to computer systems",
+	link = redfish_get_string(json_object_get(reply->json, "Systems"), "@odata.id");
+	if (redfish_link_to_path(s->host, link, path) < 0)
+		return fence_set_error(error, true, "BMC %.80s: %.100s has no link to computer systems",
 				  s->host, s->root);
-	return get(rf, path, until, reply, error);
+	return get_json_resource(rf, path, until, reply, error);
 }
 
-static int read_system(struct redfish *rf, ha_time until, struct fence_error *error)
+static int read_computer_system(struct redfish *rf, ha_time until, struct fence_error *error)
 {
 	_cleanup_(redfish_reply_clear) struct redfish_reply reply = {0};
 	const char *host = rf->client.settings.host;
 	int r = 0;
 
 	if (!rf->path[0]) {
-		r = get_systems(rf, until, &reply, error);
+		r = get_systems_collection(rf, until, &reply, error);
 		if (r >= 0)
-			r = redfish_only_member(reply.json, host, rf->path, error);
+			r = redfish_get_only_system(reply.json, host, rf->path, error);
 	}
 	if (r >= 0)
-		r = get(rf, rf->path, until, &reply, error);
+		r = get_json_resource(rf, rf->path, until, &reply, error);
 	if (r >= 0)
 		r = redfish_system_parse(reply.json, host, rf->path, &rf->system, error);
 	rf->has_system = r >= 0;
@@ -134,23 +134,23 @@ static int read_system(struct redfish *rf, ha_time until, struct fence_error *er
 	return r;
 }
 
-static int fail_task(struct redfish *rf, const struct redfish_reply *reply,
+static int report_failed_task(struct redfish *rf, const struct redfish_reply *reply,
 		     struct fence_error *error)
 {
 	const struct command command = rf->command;
 	char message[REDFISH_TEXT_SIZE];
 
-	rf->command = (struct command){.order = command.order};
+	rf->command = (struct command){.type = command.type};
 	redfish_reply_message(&rf->client, reply, message);
 	/* The next fencing level should not wait for a command that has failed. */
-	return fence_fail(error, command.order != FENCE_ORDER_ON,
+	return fence_set_error(error, command.type != FENCE_CMD_ON,
 			  "BMC %.80s accepted %s for %.100s, but its task failed: %s",
 			  rf->client.settings.host, redfish_reset_name(command.reset), rf->path,
 			  message[0] ? message : "no reason given");
 }
 
 /* A task monitor that cannot be read is dropped: the power state decides. */
-static int check_task(struct redfish *rf, ha_time until, struct fence_error *error)
+static int poll_task_monitor(struct redfish *rf, ha_time until, struct fence_error *error)
 {
 	struct command *command = &rf->command;
 	const struct redfish_request request = {.path = command->task, .until = until};
@@ -158,43 +158,43 @@ static int check_task(struct redfish *rf, ha_time until, struct fence_error *err
 	struct fence_error ignored;
 	int r;
 
-	if (!command->task[0] || command->done || !ha_time_reached(command->task_due, clock_boot()))
+	if (!command->task[0] || command->done || !ha_time_reached(command->task_due, clock_boottime()))
 		return 0;
-	r = redfish_send(&rf->client, &request, &reply, &ignored);
+	r = redfish_send_request(&rf->client, &request, &reply, &ignored);
 	if (r >= 0 && redfish_task_failed(reply.status, reply.json))
-		return fail_task(rf, &reply, error);
+		return report_failed_task(rf, &reply, error);
 	if (r < 0 || (reply.status != 200 && reply.status != 202))
 		command->task[0] = '\0';
-	command->task_due = ha_time_add(clock_boot(), TASK_POLL_US);
+	command->task_due = ha_time_add(clock_boottime(), TASK_POLL_US);
 	return 0;
 }
 
-static int redfish_read(void *device, ha_time until, enum fence_power *ret_power,
+static int redfish_read_power_state(void *device, ha_time until, enum fence_power *ret_power,
 			struct fence_error *error)
 {
 	struct redfish *rf = device;
 	struct command *command = &rf->command;
-	bool wants_on = command->order == FENCE_ORDER_ON;
+	bool wants_on = command->type == FENCE_CMD_ON;
 	enum redfish_state state;
-	int r = read_system(rf, query_end(rf, until), error);
+	int r = read_computer_system(rf, query_deadline(rf, until), error);
 
 	if (r < 0)
 		return r;
 	state = rf->system.state;
 	/* A BMC that is still starting can report a default instead of the real state. */
 	if (state == REDFISH_STATE_OFF && command->unavailable)
-		return fence_fail(error, false, "%s", command->doubt.text);
+		return fence_set_error(error, false, "%s", command->last_error.text);
 	if (state == (wants_on ? REDFISH_STATE_ON : REDFISH_STATE_OFF))
-		command->done = command->accepted || command->doubtful > 0;
+		command->done = command->accepted || command->maybe_delivered > 0;
 	else if (command->done && state != REDFISH_STATE_UNKNOWN) /* a new command is needed */
-		*command = (struct command){.order = command->order};
-	r = check_task(rf, query_end(rf, until), error);
+		*command = (struct command){.type = command->type};
+	r = poll_task_monitor(rf, query_deadline(rf, until), error);
 	if (r < 0)
 		return r;
 	/* A system in transition has power, but a command to power it on is not complete yet. */
 	if (state == REDFISH_STATE_UNKNOWN ||
 	    (wants_on && state != REDFISH_STATE_ON && state != REDFISH_STATE_OFF))
-		return fence_fail(error, false,
+		return fence_set_error(error, false,
 				  "BMC %.80s reports neither on nor off for %.100s (PowerState: "
 				  "%.60s)",
 				  rf->client.settings.host, rf->path,
@@ -210,54 +210,54 @@ static bool redfish_saw_transition(const void *device)
 
 /* ---- commands ---- */
 
-static bool offers(const struct redfish *rf, enum redfish_reset reset)
+static bool offers_reset_type(const struct redfish *rf, enum redfish_reset reset)
 {
 	return rf->system.resets & (1U << reset);
 }
 
-static int check_offered(const struct redfish *rf, enum redfish_reset reset,
+static int check_reset_type_offered(const struct redfish *rf, enum redfish_reset reset,
 			 struct fence_error *error)
 {
 	const char *host = rf->client.settings.host;
 
 	if (!rf->system.reset[0])
-		return fence_fail(error, true,
+		return fence_set_error(error, true,
 				  "BMC %.80s offers no reset action that belongs to %.100s", host,
 				  rf->path);
-	if (!offers(rf, reset))
-		return fence_fail(error, true,
+	if (!offers_reset_type(rf, reset))
+		return fence_set_error(error, true,
 				  "BMC %.80s does not offer the reset type %s for %.100s", host,
 				  redfish_reset_name(reset), rf->path);
 	return 0;
 }
 
 /* Nothing replaces ForceOff: the power button toggles, and a hung node ignores a shutdown. */
-static enum redfish_reset reset_for(const struct redfish *rf, enum fence_order order)
+static enum redfish_reset choose_reset_type(const struct redfish *rf, enum fence_power_command type)
 {
 	static const enum redfish_reset resets[] = {
-		[FENCE_ORDER_OFF] = REDFISH_RESET_FORCE_OFF,
-		[FENCE_ORDER_ON] = REDFISH_RESET_ON,
-		[FENCE_ORDER_RESET] = REDFISH_RESET_FORCE_RESTART,
-		[FENCE_ORDER_CYCLE] = REDFISH_RESET_POWER_CYCLE,
-		[FENCE_ORDER_DIAG] = REDFISH_RESET_NMI,
-		[FENCE_ORDER_SOFT] = REDFISH_RESET_GRACEFUL_SHUTDOWN,
+		[FENCE_CMD_OFF] = REDFISH_RESET_FORCE_OFF,
+		[FENCE_CMD_ON] = REDFISH_RESET_ON,
+		[FENCE_CMD_RESET] = REDFISH_RESET_FORCE_RESTART,
+		[FENCE_CMD_CYCLE] = REDFISH_RESET_POWER_CYCLE,
+		[FENCE_CMD_DIAG] = REDFISH_RESET_NMI,
+		[FENCE_CMD_SOFT] = REDFISH_RESET_GRACEFUL_SHUTDOWN,
 	};
 
-	if (order == FENCE_ORDER_ON && !offers(rf, REDFISH_RESET_ON) &&
-	    offers(rf, REDFISH_RESET_FORCE_ON))
+	if (type == FENCE_CMD_ON && !offers_reset_type(rf, REDFISH_RESET_ON) &&
+	    offers_reset_type(rf, REDFISH_RESET_FORCE_ON))
 		return REDFISH_RESET_FORCE_ON;
-	return resets[order];
+	return resets[type];
 }
 
-static bool is_needless(const struct redfish *rf, enum fence_order order)
+static bool is_already_in_target_state(const struct redfish *rf, enum fence_power_command type)
 {
-	if (order == FENCE_ORDER_ON)
+	if (type == FENCE_CMD_ON)
 		return rf->system.state == REDFISH_STATE_ON;
-	return (order == FENCE_ORDER_OFF || order == FENCE_ORDER_SOFT) &&
+	return (type == FENCE_CMD_OFF || type == FENCE_CMD_SOFT) &&
 	       rf->system.state == REDFISH_STATE_OFF;
 }
 
-static int send_command(struct redfish *rf, ha_time until, struct fence_error *error)
+static int post_reset_action(struct redfish *rf, ha_time until, struct fence_error *error)
 {
 	struct command *command = &rf->command;
 	const char *name = redfish_reset_name(command->reset);
@@ -268,27 +268,27 @@ static int send_command(struct redfish *rf, ha_time until, struct fence_error *e
 	int r;
 
 	(void)snprintf(body, sizeof body, "{\"ResetType\":\"%s\"}", name);
-	r = redfish_send(&rf->client, &request, &reply, error);
+	r = redfish_send_request(&rf->client, &request, &reply, error);
 	command->unavailable = reply.status == 503;
 	if (r >= 0 && (reply.status / 100 == 2 || reply.status == 303)) {
 		command->accepted = true;
 		if (reply.status == 202)
 			memcpy(command->task, reply.location, sizeof command->task);
-		command->task_due = ha_time_add(clock_boot(), TASK_POLL_US);
+		command->task_due = ha_time_add(clock_boottime(), TASK_POLL_US);
 		return 0;
 	}
 	/* iDRAC answers 409 and iLO 400 if the system is in that state already. */
 	if (r >= 0 && (reply.status == 400 || reply.status == 409) &&
-	    is_needless(rf, command->order))
+	    is_already_in_target_state(rf, command->type))
 		return 0;
 	if (r >= 0)
-		r = redfish_fail(&rf->client, name, &reply, error);
+		r = redfish_fail_with_reply(&rf->client, name, &reply, error);
 	if (reply.delivery == REDFISH_SENT)
-		command->doubtful = DOUBTFUL_MAX;
+		command->maybe_delivered = MAYBE_DELIVERED_MAX;
 	else if (reply.delivery == REDFISH_MAYBE_LOST || reply.status == 302 ||
 		 (reply.status >= 500 && reply.status != 503))
-		command->doubtful++;
-	command->doubt = *error;
+		command->maybe_delivered++;
+	command->last_error = *error;
 	return r;
 }
 
@@ -296,7 +296,7 @@ static int send_command(struct redfish *rf, ha_time until, struct fence_error *e
  * A slow BMC queues commands, and a leftover ForceOff would cut the power of the node while it
  * boots. So a command that the BMC has is not sent again until its effect has been read.
  */
-static int redfish_order(void *device, enum fence_order order, ha_time until,
+static int redfish_send_power_command(void *device, enum fence_power_command type, ha_time until,
 			 struct fence_error *error)
 {
 	struct redfish *rf = device;
@@ -304,45 +304,45 @@ static int redfish_order(void *device, enum fence_order order, ha_time until,
 	int r;
 
 	/* A repeated On does no harm, and some BMCs ignore it just after ForceOff. */
-	if (command->order != order || order == FENCE_ORDER_ON)
-		*command = (struct command){.order = order};
+	if (command->type != type || type == FENCE_CMD_ON)
+		*command = (struct command){.type = type};
 	if (command->accepted || command->done)
 		return 0;
-	if (command->doubtful >= DOUBTFUL_MAX ||
-	    (command->doubtful > 0 && rf->system.state == REDFISH_STATE_POWERING_OFF))
-		return fence_fail(error, false, "%.280s; %s may be pending and is not repeated",
-				  command->doubt.text, redfish_reset_name(command->reset));
-	r = rf->has_system ? 0 : read_system(rf, until, error);
+	if (command->maybe_delivered >= MAYBE_DELIVERED_MAX ||
+	    (command->maybe_delivered > 0 && rf->system.state == REDFISH_STATE_POWERING_OFF))
+		return fence_set_error(error, false, "%.280s; %s may be pending and is not repeated",
+				  command->last_error.text, redfish_reset_name(command->reset));
+	r = rf->has_system ? 0 : read_computer_system(rf, until, error);
 	if (r < 0)
 		return r;
-	command->reset = reset_for(rf, order);
+	command->reset = choose_reset_type(rf, type);
 	/* Some BMCs list only the reset types that apply in the present state. */
-	if (!offers(rf, command->reset) && is_needless(rf, order))
+	if (!offers_reset_type(rf, command->reset) && is_already_in_target_state(rf, type))
 		return 0;
-	r = check_offered(rf, command->reset, error);
+	r = check_reset_type_offered(rf, command->reset, error);
 	/* ForceOff is sent even if the system reads off, in case that reading is stale. */
-	return r < 0 ? r : send_command(rf, until, error);
+	return r < 0 ? r : post_reset_action(rf, until, error);
 }
 
 /* ---- queries ---- */
 
 /* Also reports a BMC that could not power the system off, before a failover depends on it. */
-static int redfish_monitor(void *device, ha_time until, struct fence_error *error)
+static int redfish_check_can_power_off(void *device, ha_time until, struct fence_error *error)
 {
 	struct redfish *rf = device;
 	enum fence_power power;
-	int r = redfish_read(device, until, &power, error);
+	int r = redfish_read_power_state(device, until, &power, error);
 
 	if (r < 0 || rf->system.state != REDFISH_STATE_ON)
 		return r;
-	return check_offered(rf, REDFISH_RESET_FORCE_OFF, error);
+	return check_reset_type_offered(rf, REDFISH_RESET_FORCE_OFF, error);
 }
 
-static int redfish_identify(void *device, ha_time until, FILE *out, struct fence_error *error)
+static int redfish_print_identity(void *device, ha_time until, FILE *out, struct fence_error *error)
 {
 	struct redfish *rf = device;
 	const struct redfish_system *system = &rf->system;
-	int r = read_system(rf, query_end(rf, until), error);
+	int r = read_computer_system(rf, query_deadline(rf, until), error);
 
 	if (r < 0)
 		return r;
@@ -355,7 +355,7 @@ static int redfish_identify(void *device, ha_time until, FILE *out, struct fence
 	return 0;
 }
 
-static int redfish_list(void *device, ha_time until, FILE *out, struct fence_error *error)
+static int redfish_list_systems(void *device, ha_time until, FILE *out, struct fence_error *error)
 {
 	struct redfish *rf = device;
 	const char *host = rf->client.settings.host;
@@ -363,32 +363,32 @@ static int redfish_list(void *device, ha_time until, FILE *out, struct fence_err
 	char path[REDFISH_PATH_SIZE];
 	int r;
 
-	until = query_end(rf, until);
-	r = get_systems(rf, until, &reply, error);
+	until = query_deadline(rf, until);
+	r = get_systems_collection(rf, until, &reply, error);
 	for (unsigned int page = 0; r >= 0 && page < PAGES_MAX; page++) {
 		const json_t *members = json_object_get(reply.json, "Members");
 
 		for (size_t i = 0; i < json_array_size(members); i++) {
-			const char *link = redfish_string(json_array_get(members, i), "@odata.id");
+			const char *link = redfish_get_string(json_array_get(members, i), "@odata.id");
 
-			if (redfish_link(host, link, path) >= 0)
+			if (redfish_link_to_path(host, link, path) >= 0)
 				(void)fprintf(out, "%s,\n", path);
 		}
-		if (redfish_link(host, redfish_string(reply.json, "Members@odata.nextLink"), path) <
+		if (redfish_link_to_path(host, redfish_get_string(reply.json, "Members@odata.nextLink"), path) <
 		    0)
 			return 0;
-		r = get(rf, path, until, &reply, error);
+		r = get_json_resource(rf, path, until, &reply, error);
 	}
 	return r < 0 ? r
-		     : fence_fail(error, true, "BMC %.80s lists more than %d pages of systems",
+		     : fence_set_error(error, true, "BMC %.80s lists more than %d pages of systems",
 				  host, PAGES_MAX);
 }
 
-static int redfish_certificate(void *device, ha_time until, FILE *out, struct fence_error *error)
+static int redfish_show_certificate(void *device, ha_time until, FILE *out, struct fence_error *error)
 {
 	struct redfish *rf = device;
 
-	return redfish_print_certificate(&rf->client, query_end(rf, until), out, error);
+	return redfish_print_certificate(&rf->client, query_deadline(rf, until), out, error);
 }
 
 const struct fence_driver fence_redfish_driver = {
@@ -407,13 +407,13 @@ const struct fence_driver fence_redfish_driver = {
 		   FENCE_ACTION_BIT(FENCE_ACTION_SOFT) | FENCE_ACTION_BIT(FENCE_ACTION_IDENTIFY) |
 		   FENCE_ACTION_BIT(FENCE_ACTION_CERTIFICATE),
 	.device_size = sizeof(struct redfish),
-	.check = redfish_check,
-	.read = redfish_read,
-	.order = redfish_order,
+	.check = redfish_init_settings,
+	.read = redfish_read_power_state,
+	.send_command = redfish_send_power_command,
 	.saw_transition = redfish_saw_transition,
-	.list = redfish_list,
-	.identify = redfish_identify,
-	.certificate = redfish_certificate,
-	.monitor = redfish_monitor,
+	.list = redfish_list_systems,
+	.identify = redfish_print_identity,
+	.certificate = redfish_show_certificate,
+	.monitor = redfish_check_can_power_off,
 	.close = redfish_close,
 };

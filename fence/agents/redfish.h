@@ -37,7 +37,7 @@ struct redfish_settings {
 extern const struct fence_param fence_redfish_params[FENCE_REDFISH_PARAMS];
 
 /* `ret` keeps pointers into `args`, and is written on success only. Every error is final. */
-_must_check_ int redfish_settings(const struct fence_args *args, struct redfish_settings *ret,
+_must_check_ int redfish_parse_settings(const struct fence_args *args, struct redfish_settings *ret,
 				  struct fence_error *error);
 
 /* ---- redfish_reply.c ---- */
@@ -46,7 +46,7 @@ _must_check_ int redfish_settings(const struct fence_args *args, struct redfish_
  * The path that a link or a Location header names on `host`. -EXDEV: it names another host or
  * scheme, which must never get the credentials. -EINVAL: it is NULL, malformed or too long.
  */
-_must_check_ int redfish_link(const char *host, const char *link, char ret[REDFISH_PATH_SIZE]);
+_must_check_ int redfish_link_to_path(const char *host, const char *link, char ret[REDFISH_PATH_SIZE]);
 /* Whether `path` belongs to another member of the collection that contains `system`. */
 bool redfish_is_other_system(const char *system, const char *path);
 
@@ -54,9 +54,9 @@ bool redfish_is_other_system(const char *system, const char *path);
  * Parses `n` bytes, which it may modify. Returns a JSON object that the caller owns, or NULL if the
  * body is not one or has an ambiguous power state. The functions below accept NULL.
  */
-json_t *redfish_parse(char *body, size_t n);
+json_t *redfish_parse_body(char *body, size_t n);
 /* The string `key` of `object`, owned by `object`; NULL if there is none or it contains a NUL. */
-const char *redfish_string(const json_t *object, const char *key);
+const char *redfish_get_string(const json_t *object, const char *key);
 
 enum redfish_state {
 	REDFISH_STATE_UNKNOWN, /* missing, null, unrecognized or not trustworthy */
@@ -96,11 +96,11 @@ struct redfish_system {
 _must_check_ int redfish_system_parse(const json_t *json, const char *host, const char *path,
 				      struct redfish_system *ret, struct fence_error *error);
 /* The path of the only member of a collection of systems. Fails unless there is exactly one. */
-_must_check_ int redfish_only_member(const json_t *json, const char *host,
+_must_check_ int redfish_get_only_system(const json_t *json, const char *host,
 				     char ret[REDFISH_PATH_SIZE], struct fence_error *error);
 
 /* The most specific message of an error reply or a task, printable; "" if there is none. */
-void redfish_message(const json_t *json, char ret[REDFISH_TEXT_SIZE]);
+void redfish_extract_message(const json_t *json, char ret[REDFISH_TEXT_SIZE]);
 /* Whether an error reply says that the BMC has no free session. */
 bool redfish_is_session_limit(const json_t *json);
 /* Whether the reply of a task monitor, with this HTTP status, says that the operation failed. */

@@ -29,7 +29,7 @@ struct transfer {
 	char error[CURL_ERROR_SIZE];
 };
 
-static size_t on_data(char *data, size_t size, size_t count, void *userdata)
+static size_t on_body_data(char *data, size_t size, size_t count, void *userdata)
 {
 	struct transfer *transfer = userdata;
 	size_t n = size * count;
@@ -47,7 +47,7 @@ static size_t on_data(char *data, size_t size, size_t count, void *userdata)
 
 /* libcurl silently repeats a request when a reused connection closes. A command may have been
  * executed by then, so the caller must decide that. */
-static int on_connected(void *userdata, char *, char *, int, int)
+static int on_before_request(void *userdata, char *, char *, int, int)
 {
 	struct transfer *transfer = userdata;
 
@@ -55,7 +55,7 @@ static int on_connected(void *userdata, char *, char *, int, int)
 								: CURL_PREREQFUNC_OK;
 }
 
-static bool set_trust(CURL *curl, const struct redfish_settings *s)
+static bool configure_tls_trust(CURL *curl, const struct redfish_settings *s)
 {
 	if (s->pin && curl_easy_setopt(curl, CURLOPT_PINNEDPUBLICKEY, s->pin) != CURLE_OK)
 		return false;
@@ -72,14 +72,14 @@ static bool set_trust(CURL *curl, const struct redfish_settings *s)
 	return true;
 }
 
-static int open_handle(struct redfish_client *client, struct fence_error *error)
+static int open_curl_handle(struct redfish_client *client, struct fence_error *error)
 {
 	CURL *curl = curl_easy_init();
 
-	if (!curl || !set_trust(curl, &client->settings) ||
-	    curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, on_connected) != CURLE_OK) {
+	if (!curl || !configure_tls_trust(curl, &client->settings) ||
+	    curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, on_before_request) != CURLE_OK) {
 		curl_easy_cleanup(curl);
-		return fence_fail(error, true, "libcurl cannot be set up for BMC %.80s",
+		return fence_set_error(error, true, "libcurl cannot be set up for BMC %.80s",
 				  client->settings.host);
 	}
 	(void)curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https");
@@ -88,13 +88,13 @@ static int open_handle(struct redfish_client *client, struct fence_error *error)
 	(void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
 	(void)curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
 	(void)curl_easy_setopt(curl, CURLOPT_USERAGENT, "fence_holdfast_redfish/" HOLDFAST_VERSION);
-	(void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
+	(void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body_data);
 	client->curl = curl;
 	return 0;
 }
 
 /* The value of a header of the last reply, valid until the next call; NULL if there is none. */
-static const char *header(const struct redfish_client *client, const char *name)
+static const char *get_reply_header(const struct redfish_client *client, const char *name)
 {
 	struct curl_header *found;
 
@@ -104,7 +104,7 @@ static const char *header(const struct redfish_client *client, const char *name)
 }
 
 /* NULL: out of memory. */
-static struct curl_slist *make_headers(const char *token, bool has_body)
+static struct curl_slist *build_request_headers(const char *token, bool has_body)
 {
 	char line[REDFISH_TOKEN_SIZE + 16];
 	const char *const lines[] = {
@@ -135,37 +135,37 @@ static int fail_transfer(const struct redfish_client *client, CURLcode code,
 	const char *cause = transfer->error[0] ? transfer->error : curl_easy_strerror(code);
 	char text[160];
 
-	(void)utf8_clean(text, sizeof text, cause, strcspn(cause, "\n"));
+	(void)utf8_sanitize(text, sizeof text, cause, strcspn(cause, "\n"));
 	if (code == CURLE_SSL_PINNEDPUBKEYNOTMATCH)
-		return fence_fail(error, true,
+		return fence_set_error(error, true,
 				  "the certificate of BMC %.80s does not match ssl_pin: it was "
 				  "replaced, or another device has this address; the action "
 				  "certificate shows it",
 				  s->host);
 	if (code == CURLE_PEER_FAILED_VERIFICATION)
-		return fence_fail(error, true,
+		return fence_set_error(error, true,
 				  "the certificate of BMC %.80s is not trusted (%s); %s", s->host,
 				  text,
 				  s->ca_file ? "check ssl_ca_file, and the name in ip"
 					     : "set ssl_pin or ssl_ca_file");
 	if (code == CURLE_SSL_CACERT_BADFILE)
-		return fence_fail(error, true, "cannot load the CA certificates for BMC %.80s: %s",
+		return fence_set_error(error, true, "cannot load the CA certificates for BMC %.80s: %s",
 				  s->host, text);
 	if (transfer->too_long)
-		return fence_fail(error, false, "BMC %.80s sent a reply of more than %u bytes",
+		return fence_set_error(error, false, "BMC %.80s sent a reply of more than %u bytes",
 				  s->host, REDFISH_BODY_MAX);
 	if (transfer->attempts == 0)
-		return fence_fail(error, false, "cannot connect to BMC %.80s: %s", s->host, text);
-	return fence_fail(error, false, "BMC %.80s did not reply: %s", s->host,
+		return fence_set_error(error, false, "cannot connect to BMC %.80s: %s", s->host, text);
+	return fence_set_error(error, false, "BMC %.80s did not reply: %s", s->host,
 			  code == CURLE_ABORTED_BY_CALLBACK ? "it closed the connection" : text);
 }
 
-static void set_request(struct redfish_client *client, const struct redfish_request *request,
+static void set_request_options(struct redfish_client *client, const struct redfish_request *request,
 			enum credentials credentials)
 {
 	const struct redfish_settings *s = &client->settings;
-	uint64_t connect_us = fence_left_us(request->until, s->connect_us);
-	uint64_t total_us = fence_left_us(request->until, s->connect_us + s->reply_us);
+	uint64_t connect_us = fence_remaining_us(request->until, s->connect_us);
+	uint64_t total_us = fence_remaining_us(request->until, s->connect_us + s->reply_us);
 	bool basic = credentials == CREDENTIALS_BASIC;
 	CURL *curl = client->curl;
 
@@ -181,10 +181,10 @@ static void set_request(struct redfish_client *client, const struct redfish_requ
 		(void)curl_easy_setopt(curl, CURLOPT_HTTPGET, 1L);
 }
 
-static CURLcode perform(struct redfish_client *client, const char *path, const char *token,
+static CURLcode perform_transfer(struct redfish_client *client, const char *path, const char *token,
 			struct transfer *transfer)
 {
-	struct curl_slist *headers = make_headers(token, transfer->is_command);
+	struct curl_slist *headers = build_request_headers(token, transfer->is_command);
 	char url[sizeof "https://" + REDFISH_HOST_SIZE + REDFISH_PATH_SIZE];
 	CURL *curl = client->curl;
 	CURLcode code;
@@ -209,24 +209,24 @@ void redfish_reply_clear(struct redfish_reply *reply)
 	*reply = (struct redfish_reply){0};
 }
 
-static int exchange(struct redfish_client *client, const struct redfish_request *request,
+static int send_single_request(struct redfish_client *client, const struct redfish_request *request,
 		    enum credentials credentials, struct redfish_reply *reply,
 		    struct fence_error *error)
 {
 	struct transfer transfer = {.is_command = request->body != NULL};
 	CURLcode code;
-	int r = client->curl ? 0 : open_handle(client, error);
+	int r = client->curl ? 0 : open_curl_handle(client, error);
 
 	redfish_reply_clear(reply);
 	if (r < 0)
 		return r;
-	set_request(client, request, credentials);
-	code = perform(client, request->path,
+	set_request_options(client, request, credentials);
+	code = perform_transfer(client, request->path,
 		       credentials == CREDENTIALS_TOKEN ? client->token : NULL, &transfer);
 	if (code == CURLE_OK) {
 		(void)curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &reply->status);
-		reply->json = redfish_parse(transfer.body, transfer.n);
-		if (redfish_link(client->settings.host, header(client, "Location"),
+		reply->json = redfish_parse_body(transfer.body, transfer.n);
+		if (redfish_link_to_path(client->settings.host, get_reply_header(client, "Location"),
 				 reply->location) < 0)
 			reply->location[0] = '\0';
 	} else {
@@ -249,7 +249,7 @@ static bool is_redirect(long status, bool post)
 	       (!post && (status == 302 || status == 303));
 }
 
-static int follow(struct redfish_client *client, const struct redfish_request *request,
+static int send_following_redirects(struct redfish_client *client, const struct redfish_request *request,
 		  enum credentials credentials, struct redfish_reply *reply,
 		  struct fence_error *error)
 {
@@ -258,7 +258,7 @@ static int follow(struct redfish_client *client, const struct redfish_request *r
 
 	for (unsigned int i = 0; i <= REDIRECTS_MAX; i++) {
 		const char *location;
-		int r = exchange(client, &next, credentials, reply, error);
+		int r = send_single_request(client, &next, credentials, reply, error);
 
 		if (r < 0 || !is_redirect(reply->status, request->body != NULL))
 			return r;
@@ -269,15 +269,15 @@ static int follow(struct redfish_client *client, const struct redfish_request *r
 			next.path = path;
 			continue;
 		}
-		location = header(client, "Location");
-		(void)utf8_clean(text, sizeof text, location ? location : "",
+		location = get_reply_header(client, "Location");
+		(void)utf8_sanitize(text, sizeof text, location ? location : "",
 				 location ? strlen(location) : 0);
-		return fence_fail(error, true,
+		return fence_set_error(error, true,
 				  "BMC %.80s redirects %.80s to \"%.100s\", which is not the "
 				  "configured device; check ip and systems_uri",
 				  client->settings.host, request->path, text);
 	}
-	return fence_fail(error, true, "BMC %.80s redirects %.100s more than %d times",
+	return fence_set_error(error, true, "BMC %.80s redirects %.100s more than %d times",
 			  client->settings.host, request->path, REDIRECTS_MAX);
 }
 
@@ -287,15 +287,15 @@ void redfish_reply_message(const struct redfish_client *client, const struct red
 			   char ret[REDFISH_TEXT_SIZE])
 {
 	const char *password = client->settings.password;
-	_cleanup_free_ char *whole = reply->json ? json_dumps(reply->json, JSON_COMPACT) : NULL;
+	_cleanup_free_ char *full_text = reply->json ? json_dumps(reply->json, JSON_COMPACT) : NULL;
 
 	/* The whole reply is searched, because the message may be cut within the password. */
-	redfish_message(reply->json, ret);
-	if (password && password[0] && (!whole || strstr(whole, password) || strstr(ret, password)))
+	redfish_extract_message(reply->json, ret);
+	if (password && password[0] && (!full_text || strstr(full_text, password) || strstr(ret, password)))
 		ret[0] = '\0';
 }
 
-int redfish_fail(const struct redfish_client *client, const char *what,
+int redfish_fail_with_reply(const struct redfish_client *client, const char *what,
 		 const struct redfish_reply *reply, struct fence_error *error)
 {
 	const struct redfish_settings *s = &client->settings;
@@ -304,101 +304,101 @@ int redfish_fail(const struct redfish_client *client, const char *what,
 	const char *advice = "";
 
 	if (redfish_is_session_limit(reply->json))
-		return fence_fail(error, false,
+		return fence_set_error(error, false,
 				  "BMC %.80s has reached its session limit (HTTP %ld); close idle "
 				  "sessions on the BMC",
 				  s->host, status);
 	if (status == 401)
-		return fence_fail(
+		return fence_set_error(
 			error, true,
 			"BMC %.80s rejected the credentials of user \"%.64s\" (HTTP 401); "
 			"check username and password",
 			s->host, s->username ? s->username : "");
 	if (status == 200)
-		return fence_fail(error, false, "BMC %.80s: the reply to %.100s is not valid JSON",
+		return fence_set_error(error, false, "BMC %.80s: the reply to %.100s is not valid JSON",
 				  s->host, what);
 	if (status == 403)
 		advice = "; check the privileges of the user";
 	else if (status == 404)
 		advice = s->system[0] ? "; check systems_uri" : "; check that Redfish is enabled";
 	redfish_reply_message(client, reply, message);
-	return fence_fail(error, status == 403 || status == 404 || status == 405 || status == 501,
+	return fence_set_error(error, status == 403 || status == 404 || status == 405 || status == 501,
 			  "BMC %.80s answered %.100s with HTTP %ld%s%s%s%s", s->host, what, status,
 			  message[0] ? " (" : "", message, message[0] ? ")" : "", advice);
 }
 
 /* ---- sessions ---- */
 
-static int get_root(struct redfish_client *client, ha_time until, struct redfish_reply *reply,
+static int get_service_root(struct redfish_client *client, ha_time until, struct redfish_reply *reply,
 		    struct fence_error *error)
 {
 	char path[REDFISH_PATH_SIZE + 1];
 
 	(void)snprintf(path, sizeof path, "%s/", client->settings.root);
-	return follow(client, &(struct redfish_request){.path = path, .until = until},
+	return send_following_redirects(client, &(struct redfish_request){.path = path, .until = until},
 		      CREDENTIALS_NONE, reply, error);
 }
 
-static int keep_session(struct redfish_client *client, const struct redfish_reply *reply,
+static int store_session_token(struct redfish_client *client, const struct redfish_reply *reply,
 			struct fence_error *error)
 {
-	const char *token = header(client, "X-Auth-Token");
+	const char *token = get_reply_header(client, "X-Auth-Token");
 
 	if (!token || !token[0] || strlen(token) >= sizeof client->token ||
 	    !utf8_is_printable(token))
-		return fence_fail(error, false, "BMC %.80s sent no usable session token",
+		return fence_set_error(error, false, "BMC %.80s sent no usable session token",
 				  client->settings.host);
 	memcpy(client->token, token, strlen(token) + 1);
 	memcpy(client->session, reply->location, sizeof client->session);
 	if (!client->session[0] &&
-	    redfish_link(client->settings.host, redfish_string(reply->json, "@odata.id"),
+	    redfish_link_to_path(client->settings.host, redfish_get_string(reply->json, "@odata.id"),
 			 client->session) < 0)
 		client->session[0] = '\0';
 	return 0;
 }
 
-static int log_in(struct redfish_client *client, ha_time until, struct fence_error *error)
+static int open_login_session(struct redfish_client *client, ha_time until, struct fence_error *error)
 {
 	const struct redfish_settings *s = &client->settings;
 	_cleanup_(redfish_reply_clear) struct redfish_reply reply = {0};
 	_cleanup_free_ char *body = NULL;
 	char path[REDFISH_PATH_SIZE];
 	json_t *json;
-	int r = get_root(client, until, &reply, error);
+	int r = get_service_root(client, until, &reply, error);
 
 	if (r < 0)
 		return r;
 	if (reply.status != 200 || !reply.json)
-		return redfish_fail(client, s->root, &reply, error);
+		return redfish_fail_with_reply(client, s->root, &reply, error);
 	json = json_object_get(json_object_get(reply.json, "Links"), "Sessions");
-	if (redfish_link(s->host, redfish_string(json, "@odata.id"), path) < 0)
-		return fence_fail(error, true, "BMC %.80s offers no sessions; use auth=basic",
+	if (redfish_link_to_path(s->host, redfish_get_string(json, "@odata.id"), path) < 0)
+		return fence_set_error(error, true, "BMC %.80s offers no sessions; use auth=basic",
 				  s->host);
 	json = json_pack("{s:s, s:s}", "UserName", s->username, "Password", s->password);
 	body = json ? json_dumps(json, JSON_COMPACT) : NULL;
 	json_decref(json);
 	if (!body)
-		return fence_fail(error, true,
+		return fence_set_error(error, true,
 				  "BMC %.80s: a session needs a username and a password in UTF-8",
 				  s->host);
-	r = follow(client, &(struct redfish_request){.path = path, .body = body, .until = until},
+	r = send_following_redirects(client, &(struct redfish_request){.path = path, .body = body, .until = until},
 		   CREDENTIALS_NONE, &reply, error);
 	explicit_bzero(body, strlen(body));
 	if (r < 0)
 		return r;
 	if (reply.status / 100 == 2)
-		return keep_session(client, &reply, error);
+		return store_session_token(client, &reply, error);
 	/* iLO answers a wrong password with 400. Repeating it would lock the account. */
 	if (reply.status == 400 && !redfish_is_session_limit(reply.json))
 		reply.status = 401;
-	return redfish_fail(client, "the login", &reply, error);
+	return redfish_fail_with_reply(client, "the login", &reply, error);
 }
 
 /*
  * HTTP Basic authentication comes first: it saves three requests, works while all sessions of the
  * BMC are taken, and leaves no session behind if this program is killed.
  */
-int redfish_send(struct redfish_client *client, const struct redfish_request *request,
+int redfish_send_request(struct redfish_client *client, const struct redfish_request *request,
 		 struct redfish_reply *reply, struct fence_error *error)
 {
 	enum redfish_auth auth = client->settings.auth;
@@ -407,22 +407,22 @@ int redfish_send(struct redfish_client *client, const struct redfish_request *re
 
 	redfish_reply_clear(reply);
 	if (basic || client->token[0]) {
-		r = follow(client, request, basic ? CREDENTIALS_BASIC : CREDENTIALS_TOKEN, reply,
+		r = send_following_redirects(client, request, basic ? CREDENTIALS_BASIC : CREDENTIALS_TOKEN, reply,
 			   error);
 		if (r < 0 || reply->status != 401)
 			return r;
 		if (auth == REDFISH_AUTH_BASIC || redfish_is_session_limit(reply->json))
-			return redfish_fail(client, request->path, reply, error);
+			return redfish_fail_with_reply(client, request->path, reply, error);
 		client->token[0] = '\0'; /* it has expired */
 	}
-	r = log_in(client, request->until, error);
+	r = open_login_session(client, request->until, error);
 	if (r < 0 && basic && error->final) /* the 401 is the more telling error */
-		return redfish_fail(client, request->path, reply, error);
+		return redfish_fail_with_reply(client, request->path, reply, error);
 	if (r < 0)
 		return r;
 	client->use_session = true;
-	r = follow(client, request, CREDENTIALS_TOKEN, reply, error);
-	return r >= 0 && reply->status == 401 ? redfish_fail(client, request->path, reply, error)
+	r = send_following_redirects(client, request, CREDENTIALS_TOKEN, reply, error);
+	return r >= 0 && reply->status == 401 ? redfish_fail_with_reply(client, request->path, reply, error)
 					      : r;
 }
 
@@ -430,12 +430,12 @@ void redfish_client_close(struct redfish_client *client)
 {
 	if (client->token[0] && client->session[0]) {
 		const struct redfish_request request = {
-			.path = client->session, .until = ha_time_add(clock_boot(), LOGOUT_US)};
+			.path = client->session, .until = ha_time_add(clock_boottime(), LOGOUT_US)};
 		_cleanup_(redfish_reply_clear) struct redfish_reply reply = {0};
 		struct fence_error ignored; /* the session then expires on the BMC */
 
 		(void)curl_easy_setopt(client->curl, CURLOPT_CUSTOMREQUEST, "DELETE");
-		(void)follow(client, &request, CREDENTIALS_TOKEN, &reply, &ignored);
+		(void)send_following_redirects(client, &request, CREDENTIALS_TOKEN, &reply, &ignored);
 	}
 	curl_easy_cleanup(client->curl);
 	client->curl = NULL;
@@ -444,7 +444,7 @@ void redfish_client_close(struct redfish_client *client)
 /* ---- certificates ---- */
 
 /* The certificate of the last TLS handshake in PEM, owned by libcurl; NULL. */
-static char *server_certificate(CURL *curl)
+static char *get_server_certificate(CURL *curl)
 {
 	static const char field[] = "Cert:";
 	struct curl_certinfo *chain = NULL;
@@ -475,7 +475,7 @@ static bool hash_public_key(gnutls_x509_crt_t certificate, gnutls_datum_t *ret)
 	return good;
 }
 
-static bool describe_certificate(char *pem, FILE *out)
+static bool print_certificate_details(char *pem, FILE *out)
 {
 	const gnutls_datum_t text = {(unsigned char *)pem, (unsigned int)strlen(pem)};
 	gnutls_datum_t pin = {0}, subject = {0};
@@ -491,7 +491,7 @@ static bool describe_certificate(char *pem, FILE *out)
 
 	if (good) {
 		if (gnutls_x509_crt_get_dn3(certificate, &subject, 0) >= 0)
-			(void)utf8_clean(name, sizeof name, (char *)subject.data, subject.size);
+			(void)utf8_sanitize(name, sizeof name, (char *)subject.data, subject.size);
 		(void)fprintf(out, "ssl_pin=sha256//%.*s\nfingerprint=", (int)pin.size, pin.data);
 		for (size_t i = 0; i < n; i++)
 			(void)fprintf(out, "%s%02X", i > 0 ? ":" : "", hash[i]);
@@ -513,23 +513,23 @@ int redfish_print_certificate(struct redfish_client *client, ha_time until, FILE
 
 	s->username = s->password = s->pin = s->ca_file = NULL;
 	s->insecure = true;
-	r = open_handle(client, error);
+	r = open_curl_handle(client, error);
 	if (r < 0)
 		return r;
 	/* libcurl has the certificate only after a full handshake, also behind a redirect. */
 	(void)curl_easy_setopt(client->curl, CURLOPT_CERTINFO, 1L);
 	(void)curl_easy_setopt(client->curl, CURLOPT_FORBID_REUSE, 1L);
 	(void)curl_easy_setopt(client->curl, CURLOPT_SSL_SESSIONID_CACHE, 0L);
-	r = get_root(client, until, &reply, error);
+	r = get_service_root(client, until, &reply, error);
 	if (r < 0)
 		return r;
 	if (reply.status != 200 || !json_object_get(reply.json, "Systems"))
-		return fence_fail(error, true,
+		return fence_set_error(error, true,
 				  "%.80s has no Redfish service for computer systems at %.100s "
 				  "(HTTP %ld)",
 				  s->host, s->root, reply.status);
-	pem = server_certificate(client->curl);
-	if (!pem || !describe_certificate(pem, out))
-		return fence_fail(error, true, "cannot read the certificate of BMC %.80s", s->host);
+	pem = get_server_certificate(client->curl);
+	if (!pem || !print_certificate_details(pem, out))
+		return fence_set_error(error, true, "cannot read the certificate of BMC %.80s", s->host);
 	return 0;
 }

@@ -47,10 +47,10 @@ void redfish_reply_clear(struct redfish_reply *reply);
  * any status but 401. `reply` must be zeroed or hold an earlier reply; the caller clears it, also
  * after an error. Errors name the BMC, and are final for wrong certificates and credentials.
  */
-_must_check_ int redfish_send(struct redfish_client *client, const struct redfish_request *request,
+_must_check_ int redfish_send_request(struct redfish_client *client, const struct redfish_request *request,
 			      struct redfish_reply *reply, struct fence_error *error);
 /* Describes an unsuccessful `reply` to `what` in `error`. Returns -EIO. */
-int redfish_fail(const struct redfish_client *client, const char *what,
+int redfish_fail_with_reply(const struct redfish_client *client, const char *what,
 		 const struct redfish_reply *reply, struct fence_error *error);
 /* The message of `reply`, as redfish_message(), or "" if it quotes the password. */
 void redfish_reply_message(const struct redfish_client *client, const struct redfish_reply *reply,

@@ -13,13 +13,13 @@
 /* ---- links ---- */
 
 /* Whether the `n` bytes at `authority` name `host`, which always includes its port. */
-static bool is_host(const char *host, const char *authority, size_t n)
+static bool authority_matches_host(const char *host, const char *authority, size_t n)
 {
 	return n > 0 && strncasecmp(host, authority, n) == 0 &&
 	       (host[n] == '\0' || strcmp(host + n, ":443") == 0);
 }
 
-int redfish_link(const char *host, const char *link, char ret[REDFISH_PATH_SIZE])
+int redfish_link_to_path(const char *host, const char *link, char ret[REDFISH_PATH_SIZE])
 {
 	if (!link)
 		return -EINVAL;
@@ -30,7 +30,7 @@ int redfish_link(const char *host, const char *link, char ret[REDFISH_PATH_SIZE]
 	if (strncmp(link, "//", 2) == 0) {
 		size_t n = strcspn(link + 2, "/");
 
-		if (!is_host(host, link + 2, n))
+		if (!authority_matches_host(host, link + 2, n))
 			return -EXDEV;
 		link += 2 + n;
 	}
@@ -80,7 +80,7 @@ static bool occurs_twice(const char *body, size_t n, const char *word)
 	return first && memmem(first + 1, n - (size_t)(first + 1 - body), word, strlen(word));
 }
 
-json_t *redfish_parse(char *body, size_t n)
+json_t *redfish_parse_body(char *body, size_t n)
 {
 	json_error_t error;
 	json_t *json;
@@ -102,7 +102,7 @@ json_t *redfish_parse(char *body, size_t n)
 	return NULL;
 }
 
-const char *redfish_string(const json_t *object, const char *key)
+const char *redfish_get_string(const json_t *object, const char *key)
 {
 	const json_t *value = json_object_get(object, key);
 	const char *text = json_string_value(value);
@@ -110,9 +110,9 @@ const char *redfish_string(const json_t *object, const char *key)
 	return text && strlen(text) == json_string_length(value) ? text : NULL;
 }
 
-static bool has_value(const json_t *object, const char *key, const char *value)
+static bool member_equals(const json_t *object, const char *key, const char *value)
 {
-	const char *text = redfish_string(object, key);
+	const char *text = redfish_get_string(object, key);
 
 	return text && strcasecmp(text, value) == 0;
 }
@@ -123,11 +123,11 @@ static bool has_prefix(const char *text, const char *prefix)
 }
 
 /* Copies a string up to its first NUL, with which some BMCs pad inventory data. */
-static void copy_text(char ret[REDFISH_TEXT_SIZE], const json_t *object, const char *key)
+static void copy_printable_member(char ret[REDFISH_TEXT_SIZE], const json_t *object, const char *key)
 {
 	const char *text = json_string_value(json_object_get(object, key));
 
-	(void)utf8_clean(ret, REDFISH_TEXT_SIZE, text ? text : "", text ? strlen(text) : 0);
+	(void)utf8_sanitize(ret, REDFISH_TEXT_SIZE, text ? text : "", text ? strlen(text) : 0);
 }
 
 /* ---- computer systems ---- */
@@ -147,7 +147,7 @@ const char *redfish_reset_name(enum redfish_reset reset)
 	return names[reset];
 }
 
-static void parse_state(const json_t *json, struct redfish_system *system)
+static void parse_power_state(const json_t *json, struct redfish_system *system)
 {
 	static const char *const names[] = {
 		[REDFISH_STATE_ON] = "On",
@@ -159,21 +159,21 @@ static void parse_state(const json_t *json, struct redfish_system *system)
 	const json_t *status = json_object_get(json, "Status");
 
 	for (size_t i = REDFISH_STATE_ON; i < FENCE_LENGTH(names); i++)
-		if (has_value(json, "PowerState", names[i]))
+		if (member_equals(json, "PowerState", names[i]))
 			system->state = (enum redfish_state)i;
-	if (redfish_string(json, "PowerState"))
-		copy_text(system->state_text, json, "PowerState");
+	if (redfish_get_string(json, "PowerState"))
+		copy_printable_member(system->state_text, json, "PowerState");
 	/* An enclosure manager that has no contact with a blade cannot know that it is off. */
 	if (system->state == REDFISH_STATE_OFF &&
-	    (has_value(status, "State", "Absent") ||
-	     has_value(status, "State", "UnavailableOffline"))) {
+	    (member_equals(status, "State", "Absent") ||
+	     member_equals(status, "State", "UnavailableOffline"))) {
 		system->state = REDFISH_STATE_UNKNOWN;
 		(void)snprintf(system->state_text, sizeof system->state_text, "Off, but %s",
-			       redfish_string(status, "State"));
+			       redfish_get_string(status, "State"));
 	}
 }
 
-static unsigned int parse_resets(const json_t *action)
+static unsigned int parse_allowed_reset_types(const json_t *action)
 {
 	const json_t *values = json_object_get(action, "ResetType@Redfish.AllowableValues");
 	unsigned int resets = 0;
@@ -194,44 +194,44 @@ int redfish_system_parse(const json_t *json, const char *host, const char *path,
 			 struct redfish_system *ret, struct fence_error *error)
 {
 	const json_t *action = json_object_get(json_object_get(json, "Actions"), RESET_ACTION);
-	const char *type = redfish_string(json, "@odata.type");
-	struct redfish_system system = {.resets = parse_resets(action)};
+	const char *type = redfish_get_string(json, "@odata.type");
+	struct redfish_system system = {.resets = parse_allowed_reset_types(action)};
 	char id[REDFISH_PATH_SIZE], text[REDFISH_TEXT_SIZE];
 
 	if (type ? !has_prefix(type, "#ComputerSystem.") : !action) {
-		copy_text(text, json, "@odata.type");
+		copy_printable_member(text, json, "@odata.type");
 		/* A reply without a type can come from a BMC that is still starting. */
-		return fence_fail(error, type != NULL,
+		return fence_set_error(error, type != NULL,
 				  "BMC %.80s: %.100s is not a computer system (its type is %.60s); "
 				  "check systems_uri",
 				  host, path, text[0] ? text : "missing");
 	}
 	/* Some BMCs answer for their first system, whichever was requested. */
 	if (json_object_get(json, "@odata.id") &&
-	    (redfish_link(host, redfish_string(json, "@odata.id"), id) < 0 ||
+	    (redfish_link_to_path(host, redfish_get_string(json, "@odata.id"), id) < 0 ||
 	     !is_same_path(id, path))) {
-		copy_text(text, json, "@odata.id");
-		return fence_fail(error, true,
+		copy_printable_member(text, json, "@odata.id");
+		return fence_set_error(error, true,
 				  "BMC %.80s answered the request for %.100s with the system "
 				  "\"%.100s\"; check systems_uri",
 				  host, path, text);
 	}
-	parse_state(json, &system);
-	if (redfish_link(host, redfish_string(action, "target"), system.reset) < 0 ||
+	parse_power_state(json, &system);
+	if (redfish_link_to_path(host, redfish_get_string(action, "target"), system.reset) < 0 ||
 	    redfish_is_other_system(path, system.reset))
 		system.reset[0] = '\0';
-	copy_text(system.uuid, json, "UUID");
-	copy_text(system.name, json, "HostName");
+	copy_printable_member(system.uuid, json, "UUID");
+	copy_printable_member(system.name, json, "HostName");
 	/* Dell's SerialNumber is that of the board. The service tag, which DMI shows, is in SKU. */
-	if (has_prefix(redfish_string(json, "Manufacturer"), "Dell"))
-		copy_text(system.serial, json, "SKU");
+	if (has_prefix(redfish_get_string(json, "Manufacturer"), "Dell"))
+		copy_printable_member(system.serial, json, "SKU");
 	if (!system.serial[0])
-		copy_text(system.serial, json, "SerialNumber");
+		copy_printable_member(system.serial, json, "SerialNumber");
 	*ret = system;
 	return 0;
 }
 
-int redfish_only_member(const json_t *json, const char *host, char ret[REDFISH_PATH_SIZE],
+int redfish_get_only_system(const json_t *json, const char *host, char ret[REDFISH_PATH_SIZE],
 			struct fence_error *error)
 {
 	const json_t *members = json_object_get(json, "Members");
@@ -239,20 +239,20 @@ int redfish_only_member(const json_t *json, const char *host, char ret[REDFISH_P
 	char first[REDFISH_TEXT_SIZE], second[REDFISH_TEXT_SIZE];
 
 	if (n == 0)
-		return fence_fail(error, false, "BMC %.80s lists no computer system", host);
-	copy_text(first, json_array_get(members, 0), "@odata.id");
-	copy_text(second, json_array_get(members, 1), "@odata.id");
+		return fence_set_error(error, false, "BMC %.80s lists no computer system", host);
+	copy_printable_member(first, json_array_get(members, 0), "@odata.id");
+	copy_printable_member(second, json_array_get(members, 1), "@odata.id");
 	if (n > 1 || json_integer_value(json_object_get(json, "Members@odata.count")) > 1 ||
-	    redfish_string(json, "Members@odata.nextLink"))
-		return fence_fail(error, true,
+	    redfish_get_string(json, "Members@odata.nextLink"))
+		return fence_set_error(error, true,
 				  "BMC %.80s has several systems (%.80s, %.80s%s); set systems_uri "
 				  "to the one of this node",
 				  host, first, second,
 				  n > 2	   ? ", ..."
 				  : n == 1 ? "..."
 					   : "");
-	if (redfish_link(host, redfish_string(json_array_get(members, 0), "@odata.id"), ret) < 0)
-		return fence_fail(error, true,
+	if (redfish_link_to_path(host, redfish_get_string(json_array_get(members, 0), "@odata.id"), ret) < 0)
+		return fence_set_error(error, true,
 				  "BMC %.80s lists its system under the unusable link \"%.100s\"",
 				  host, first);
 	return 0;
@@ -261,7 +261,7 @@ int redfish_only_member(const json_t *json, const char *host, char ret[REDFISH_P
 /* ---- errors and tasks ---- */
 
 /* An error reply has its messages in "error"; a task has them in "Messages". */
-static const json_t *messages_of(const json_t *json)
+static const json_t *get_message_array(const json_t *json)
 {
 	const json_t *error = json_object_get(json, "error");
 
@@ -269,20 +269,20 @@ static const json_t *messages_of(const json_t *json)
 		     : json_object_get(json, "Messages");
 }
 
-void redfish_message(const json_t *json, char ret[REDFISH_TEXT_SIZE])
+void redfish_extract_message(const json_t *json, char ret[REDFISH_TEXT_SIZE])
 {
-	const json_t *messages = messages_of(json), *error = json_object_get(json, "error");
+	const json_t *messages = get_message_array(json), *error = json_object_get(json, "error");
 	/* The messages of a task are a log, whose last entry is the result. */
 	const json_t *message = json_array_get(messages, error ? 0 : json_array_size(messages) - 1);
 
-	copy_text(ret, message, "Message");
+	copy_printable_member(ret, message, "Message");
 	if (!ret[0]) /* iLO sends only the identifier */
-		copy_text(ret, message, "MessageId");
+		copy_printable_member(ret, message, "MessageId");
 	if (!ret[0])
-		copy_text(ret, error, "message");
+		copy_printable_member(ret, error, "message");
 }
 
-static bool names_session_limit(const char *id)
+static bool is_session_limit_id(const char *id)
 {
 	/* The DMTF base registry, and iDRAC's own. */
 	return id && (strstr(id, "SessionLimitExceeded") || strstr(id, "CreateLimitReached") ||
@@ -291,18 +291,18 @@ static bool names_session_limit(const char *id)
 
 bool redfish_is_session_limit(const json_t *json)
 {
-	const json_t *messages = messages_of(json);
+	const json_t *messages = get_message_array(json);
 
 	for (size_t i = 0; i < json_array_size(messages); i++)
-		if (names_session_limit(redfish_string(json_array_get(messages, i), "MessageId")))
+		if (is_session_limit_id(redfish_get_string(json_array_get(messages, i), "MessageId")))
 			return true;
-	return names_session_limit(redfish_string(json_object_get(json, "error"), "code"));
+	return is_session_limit_id(redfish_get_string(json_object_get(json, "error"), "code"));
 }
 
 bool redfish_task_failed(long status, const json_t *json)
 {
 	/* When the operation has ended, the monitor returns the reply of the operation itself. */
 	return status == 400 || status == 409 || status == 500 ||
-	       has_value(json, "TaskState", "Exception") ||
-	       has_value(json, "TaskState", "Killed") || has_value(json, "TaskState", "Cancelled");
+	       member_equals(json, "TaskState", "Exception") ||
+	       member_equals(json, "TaskState", "Killed") || member_equals(json, "TaskState", "Cancelled");
 }

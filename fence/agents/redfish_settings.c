@@ -11,7 +11,7 @@
 const struct fence_param fence_redfish_params[FENCE_REDFISH_PARAMS] = {
 	{.name = "ip", .old_name = "ipaddr", .letter = 'a',
 	 .text = "IP address (4 or 6) or hostname of the BMC"},
-	{.name = "ipport", .letter = 'u', .kind = FENCE_KIND_INTEGER, .fallback = "443", .min = 1,
+	{.name = "ipport", .letter = 'u', .kind = FENCE_KIND_INTEGER, .default_value = "443", .min = 1,
 	 .max = 65535, .text = "HTTPS port of the BMC"},
 	{.name = "username", .old_name = "login", .letter = 'l', .text = "Login name"},
 	{.name = "password", .old_name = "passwd", .letter = 'p', .secret = true,
@@ -22,7 +22,7 @@ const struct fence_param fence_redfish_params[FENCE_REDFISH_PARAMS] = {
 	{.name = "systems_uri",
 	 .text = "Path of the computer system, such as /redfish/v1/Systems/1; required if the BMC "
 		 "has several"},
-	{.name = "redfish_uri", .fallback = "/redfish/v1", .text = "Path of the service root"},
+	{.name = "redfish_uri", .default_value = "/redfish/v1", .text = "Path of the service root"},
 	{.name = "ssl_pin",
 	 .text = "Public key of the BMC as the action certificate prints it (sha256//BASE64); "
 		 "separate several with semicolons"},
@@ -30,15 +30,15 @@ const struct fence_param fence_redfish_params[FENCE_REDFISH_PARAMS] = {
 	 .text = "PEM file of the CA that signed the certificate of the BMC"},
 	{.name = "ssl_insecure", .kind = FENCE_KIND_BOOLEAN,
 	 .text = "Do not verify the certificate; an impostor can then report power off"},
-	{.name = "auth", .kind = FENCE_KIND_SELECT, .fallback = "auto",
+	{.name = "auth", .kind = FENCE_KIND_SELECT, .default_value = "auto",
 	 .options = "auto|basic|session",
 	 .text = "Authentication; auto opens a session only if the BMC rejects HTTP Basic"},
-	{.name = "method", .letter = 'm', .kind = FENCE_KIND_SELECT, .fallback = "onoff",
+	{.name = "method", .letter = 'm', .kind = FENCE_KIND_SELECT, .default_value = "onoff",
 	 .options = "onoff|cycle", .text = "How to reboot: off and on, or a power cycle"},
 	/* These replace common parameters: replies are slower than IPMI's, polls need no login. */
-	{.name = "shell_timeout", .kind = FENCE_KIND_SECOND, .fallback = "10",
+	{.name = "shell_timeout", .kind = FENCE_KIND_SECOND, .default_value = "10",
 	 .text = "Wait X seconds for the reply to a request"},
-	{.name = "stonith_status_sleep", .kind = FENCE_KIND_SECOND, .fallback = "0.05",
+	{.name = "stonith_status_sleep", .kind = FENCE_KIND_SECOND, .default_value = "0.05",
 	 .text = "Sleep X seconds between readings of the state"},
 };
 /* clang-format on */
@@ -49,7 +49,7 @@ static bool consists_of(const char *text, size_t n, const char *characters)
 }
 
 /* "fd00::1", "[fd00::1]" or "fe80::1%eth0". A URL needs brackets, and "%25" before the zone. */
-static bool format_ipv6(const char *ip, unsigned int port, char ret[REDFISH_HOST_SIZE])
+static bool format_ipv6_authority(const char *ip, unsigned int port, char ret[REDFISH_HOST_SIZE])
 {
 	size_t n = strlen(ip), address;
 
@@ -72,32 +72,32 @@ static bool format_ipv6(const char *ip, unsigned int port, char ret[REDFISH_HOST
 static int parse_host(const struct fence_args *args, char ret[REDFISH_HOST_SIZE],
 		      struct fence_error *error)
 {
-	const char *ip = fence_string(args, "ip");
-	unsigned int port = (unsigned int)fence_integer(args, "ipport");
+	const char *ip = fence_args_get_string(args, "ip");
+	unsigned int port = (unsigned int)fence_args_get_integer(args, "ipport");
 
 	if (!ip)
-		return fence_fail(error, true, "ip is missing: the address of the BMC");
+		return fence_set_error(error, true, "ip is missing: the address of the BMC");
 	if (strlen(ip) > 255)
-		return fence_fail(error, true, "ip is longer than 255 characters");
+		return fence_set_error(error, true, "ip is longer than 255 characters");
 	if (consists_of(ip, strlen(ip), ALPHANUMERIC ".-_"))
 		(void)snprintf(ret, REDFISH_HOST_SIZE, "%s:%u", ip, port);
-	else if (strchr(ip, ':') == strrchr(ip, ':') || !format_ipv6(ip, port, ret))
-		return fence_fail(error, true,
+	else if (strchr(ip, ':') == strrchr(ip, ':') || !format_ipv6_authority(ip, port, ret))
+		return fence_set_error(error, true,
 				  "ip=%.64s is not an address or a hostname; give a port in ipport",
 				  ip);
 	return 0;
 }
 
-static int parse_path(const struct fence_args *args, const char *name, char ret[REDFISH_PATH_SIZE],
+static int parse_uri_parameter(const struct fence_args *args, const char *name, char ret[REDFISH_PATH_SIZE],
 		      struct fence_error *error)
 {
-	const char *text = fence_string(args, name);
+	const char *text = fence_args_get_string(args, name);
 	size_t n;
 
 	if (!text)
 		return 0;
-	if (text[0] != '/' || !text[1] || strchr(text, '?') || redfish_link("", text, ret) < 0)
-		return fence_fail(error, true, "%s=%.100s is not a path such as /redfish/v1%s",
+	if (text[0] != '/' || !text[1] || strchr(text, '?') || redfish_link_to_path("", text, ret) < 0)
+		return fence_set_error(error, true, "%s=%.100s is not a path such as /redfish/v1%s",
 				  name, text, strcmp(name, "systems_uri") == 0 ? "/Systems/1" : "");
 	n = strlen(ret);
 	if (ret[n - 1] == '/')
@@ -124,48 +124,48 @@ static bool is_pin_list(const char *text)
 	}
 }
 
-static int cross_check(const struct fence_args *args, const struct redfish_settings *s,
+static int check_settings_consistent(const struct fence_args *args, const struct redfish_settings *s,
 		       struct fence_error *error)
 {
 	if (s->pin && !is_pin_list(s->pin))
-		return fence_fail(error, true,
+		return fence_set_error(error, true,
 				  "ssl_pin=%.64s is not of the form sha256//BASE64; the action "
 				  "certificate prints the pin of a BMC",
 				  s->pin);
 	if (s->insecure && (s->pin || s->ca_file))
-		return fence_fail(error, true, "ssl_insecure contradicts %s; remove one of them",
+		return fence_set_error(error, true, "ssl_insecure contradicts %s; remove one of them",
 				  s->pin ? "ssl_pin" : "ssl_ca_file");
-	if (fence_args_action(args) == FENCE_ACTION_CERTIFICATE)
+	if (fence_args_get_action(args) == FENCE_ACTION_CERTIFICATE)
 		return 0;
 	if (!s->username || !s->password)
-		return fence_fail(error, true, "%s is missing for BMC %.100s",
+		return fence_set_error(error, true, "%s is missing for BMC %.100s",
 				  s->username ? "password" : "username", s->host);
 	if (strchr(s->username, ':') && s->auth != REDFISH_AUTH_SESSION)
-		return fence_fail(error, true, "a username with a colon needs auth=session");
+		return fence_set_error(error, true, "a username with a colon needs auth=session");
 	return 0;
 }
 
-int redfish_settings(const struct fence_args *args, struct redfish_settings *ret,
+int redfish_parse_settings(const struct fence_args *args, struct redfish_settings *ret,
 		     struct fence_error *error)
 {
 	struct redfish_settings s = {
-		.username = fence_string(args, "username"),
-		.password = fence_string(args, "password"),
-		.ca_file = fence_string(args, "ssl_ca_file"),
-		.pin = fence_string(args, "ssl_pin"),
-		.insecure = fence_flag(args, "ssl_insecure"),
-		.auth = (enum redfish_auth)fence_choice(args, "auth"),
-		.connect_us = fence_seconds_us(args, "login_timeout"),
-		.reply_us = fence_seconds_us(args, "shell_timeout"),
+		.username = fence_args_get_string(args, "username"),
+		.password = fence_args_get_string(args, "password"),
+		.ca_file = fence_args_get_string(args, "ssl_ca_file"),
+		.pin = fence_args_get_string(args, "ssl_pin"),
+		.insecure = fence_args_get_bool(args, "ssl_insecure"),
+		.auth = (enum redfish_auth)fence_args_get_choice(args, "auth"),
+		.connect_us = fence_args_get_duration_us(args, "login_timeout"),
+		.reply_us = fence_args_get_duration_us(args, "shell_timeout"),
 	};
 	int r = parse_host(args, s.host, error);
 
 	if (r >= 0)
-		r = parse_path(args, "redfish_uri", s.root, error);
+		r = parse_uri_parameter(args, "redfish_uri", s.root, error);
 	if (r >= 0)
-		r = parse_path(args, "systems_uri", s.system, error);
+		r = parse_uri_parameter(args, "systems_uri", s.system, error);
 	if (r >= 0)
-		r = cross_check(args, &s, error);
+		r = check_settings_consistent(args, &s, error);
 	if (r >= 0)
 		*ret = s;
 	return r;

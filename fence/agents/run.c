@@ -10,36 +10,36 @@
 #include <time.h>
 #include <unistd.h>
 
-#define LEAST_US (50 * USEC_PER_MSEC)
+#define SESSION_MIN_US (50 * USEC_PER_MSEC)
 
 /*
  * The only globals of the drivers: what the signal handler must know. `child` is the process
  * group to be taken along.
  */
 static volatile pid_t child;
-static volatile sig_atomic_t proved;
-static char last_words[128];
+static volatile sig_atomic_t off_confirmed;
+static char deadline_message[128];
 
 /* Async-signal-safe: a library may be in the middle of anything. */
-static void on_end(int signal)
+static void on_fatal_signal(int signal)
 {
 	if (child > 0)
 		(void)kill(-child, SIGKILL);
-	if (signal == SIGALRM && write(STDERR_FILENO, last_words, strlen(last_words)) < 0)
+	if (signal == SIGALRM && write(STDERR_FILENO, deadline_message, strlen(deadline_message)) < 0)
 		_exit(1);
-	_exit(signal == SIGALRM && proved ? 0 : 1);
+	_exit(signal == SIGALRM && off_confirmed ? 0 : 1);
 }
 
 void fence_deadline_arm(const char *program, uint64_t us)
 {
-	struct sigaction sa = {.sa_handler = on_end};
+	struct sigaction sa = {.sa_handler = on_fatal_signal};
 	struct itimerspec t = {
 		.it_value = {.tv_sec = (time_t)(us / USEC_PER_SEC),
 			     .tv_nsec = (long)(us % USEC_PER_SEC * 1000)},
 	};
 	timer_t timer;
 
-	(void)snprintf(last_words, sizeof last_words, "%s: deadline of %g s reached\n", program,
+	(void)snprintf(deadline_message, sizeof deadline_message, "%s: deadline of %g s reached\n", program,
 		       (double)us / USEC_PER_SEC);
 	(void)sigfillset(&sa.sa_mask);
 	(void)sigaction(SIGALRM, &sa, NULL);
@@ -54,7 +54,7 @@ void fence_deadline_arm(const char *program, uint64_t us)
 	}
 }
 
-void fence_sleep(uint64_t us)
+void fence_sleep_us(uint64_t us)
 {
 	struct timespec t = {.tv_sec = (time_t)(us / USEC_PER_SEC),
 			     .tv_nsec = (long)(us % USEC_PER_SEC * 1000)};
@@ -63,20 +63,20 @@ void fence_sleep(uint64_t us)
 		;
 }
 
-uint64_t fence_left_us(ha_time until, uint64_t us)
+uint64_t fence_remaining_us(ha_time until, uint64_t us)
 {
-	uint64_t left = ha_time_since(until, clock_boot());
+	uint64_t left = ha_time_since(until, clock_boottime());
 
 	left = left < us ? left : us;
-	return left < LEAST_US ? LEAST_US : left;
+	return left < SESSION_MIN_US ? SESSION_MIN_US : left;
 }
 
-void fence_deadline_proved(void)
+void fence_deadline_set_confirmed(void)
 {
-	proved = 1;
+	off_confirmed = 1;
 }
 
-void fence_run(const struct proc_program *program, struct proc_output *output, struct proc_end *ret)
+void fence_run_program(const struct proc_program *program, struct proc_output *output, struct proc_result *ret)
 {
 	struct proc_watch watch;
 
@@ -84,5 +84,5 @@ void fence_run(const struct proc_program *program, struct proc_output *output, s
 	child = watch.pid;
 	proc_watch_wait(&watch);
 	child = 0;
-	*ret = watch.end;
+	*ret = watch.result;
 }

@@ -28,56 +28,56 @@ static const struct fence_param params[] = {
 	{.name = "server_local", .text = "Name of this server (default: its hostname)"},
 };
 
-static int script_check(const struct fence_args *args, void *device, struct fence_error *error)
+static int script_init_settings(const struct fence_args *args, void *device, struct fence_error *error)
 {
 	struct script *s = device;
-	const char *path = fence_string(args, "script");
-	const char *down = fence_string(args, "plug"), *local = fence_string(args, "server_local");
+	const char *path = fence_args_get_string(args, "script");
+	const char *down = fence_args_get_string(args, "plug"), *local = fence_args_get_string(args, "server_local");
 	char host[NAME_SIZE] = "";
 
 	if (!path)
-		return fence_fail(error, true, "script is missing");
+		return fence_set_error(error, true, "script is missing");
 	if (!down)
-		down = fence_string(args, "nodename");
-	if (!down && fence_args_action(args) == FENCE_ACTION_OFF)
-		return fence_fail(error, true, "plug is missing: the server to stop");
+		down = fence_args_get_string(args, "nodename");
+	if (!down && fence_args_get_action(args) == FENCE_ACTION_OFF)
+		return fence_set_error(error, true, "plug is missing: the server to stop");
 	if (!local) {
 		if (gethostname(host, sizeof host - 1) < 0)
-			return fence_fail(error, true, "no hostname: %s", strerror(errno));
+			return fence_set_error(error, true, "no hostname: %s", strerror(errno));
 		local = host;
 	}
 	if ((down && strlen(down) >= NAME_SIZE) || strlen(local) >= NAME_SIZE)
-		return fence_fail(error, true, "the name of a server is longer than %d bytes",
+		return fence_set_error(error, true, "the name of a server is longer than %d bytes",
 				  NAME_SIZE - 1);
 	(void)snprintf(s->down, sizeof s->down, "CLP_SERVER_DOWN=%s", down ? down : "");
 	(void)snprintf(s->local, sizeof s->local, "CLP_SERVER_LOCAL=%s", local);
-	return fence_path_check(path, false, s->path, error);
+	return fence_check_path_permissions(path, false, s->path, error);
 }
 
-static int call(struct script *s, bool stop, ha_time until, struct fence_error *error)
+static int run_forced_stop_script(struct script *s, bool stop, ha_time until, struct fence_error *error)
 {
 	char mode[] = "CLP_FORCESTOP_MODE=0";
 	char path[] = "PATH=/usr/sbin:/usr/bin:/sbin:/bin";
 	char *const env[] = {path, mode, s->down, s->local, NULL};
 	const struct proc_program program = {.argv = (char *[]){s->path, NULL},
 					     .env = env,
-					     .limit_us = ha_time_since(until, clock_boot()) + 1,
-					     .ends_with_us = true};
-	struct proc_end end;
+					     .timeout_us = ha_time_since(until, clock_boottime()) + 1,
+					     .dies_with_parent = true};
+	struct proc_result end;
 
 	mode[sizeof mode - 2] = stop ? '1' : '0';
-	fence_run(&program, NULL, &end);
-	return proc_is_good(&end) ? 0 : fence_fail(error, true, "%.200s: %s", s->path, end.text);
+	fence_run_program(&program, NULL, &end);
+	return proc_succeeded(&end) ? 0 : fence_set_error(error, true, "%.200s: %s", s->path, end.text);
 }
 
-static enum fence_proof script_off(void *device, ha_time until, struct fence_error *error)
+static enum fence_confirmation script_power_off(void *device, ha_time until, struct fence_error *error)
 {
-	return call(device, true, until, error) == 0 ? FENCE_CONFIRMED_OFF : FENCE_NOT_CONFIRMED;
+	return run_forced_stop_script(device, true, until, error) == 0 ? FENCE_CONFIRMED_OFF : FENCE_NOT_CONFIRMED;
 }
 
-static int script_monitor(void *device, ha_time until, struct fence_error *error)
+static int script_run_check_mode(void *device, ha_time until, struct fence_error *error)
 {
-	return call(device, false, until, error);
+	return run_forced_stop_script(device, false, until, error);
 }
 
 const struct fence_driver fence_script_driver = {
@@ -90,7 +90,7 @@ const struct fence_driver fence_script_driver = {
 	.n_params = FENCE_LENGTH(params),
 	.actions = FENCE_ACTION_BIT(FENCE_ACTION_OFF),
 	.device_size = sizeof(struct script),
-	.check = script_check,
-	.monitor = script_monitor,
-	.off = script_off,
+	.check = script_init_settings,
+	.monitor = script_run_check_mode,
+	.off = script_power_off,
 };

@@ -16,7 +16,7 @@
 struct scsi {
 	const char *devices;
 	char local[NAME_SIZE], target[NAME_SIZE];
-	struct reserve_node node; /* this one */
+	struct scsi_pr_node node; /* this one */
 };
 
 static const struct fence_param params[] = {
@@ -31,89 +31,89 @@ static const struct fence_param params[] = {
 	{.name = "server_local", .text = "Name of this node (default: its hostname)"},
 };
 
-static int scsi_check(const struct fence_args *args, void *device, struct fence_error *error)
+static int scsi_init_settings(const struct fence_args *args, void *device, struct fence_error *error)
 {
 	struct scsi *s = device;
-	const char *target = fence_string(args, "plug"),
-		   *local = fence_string(args, "server_local");
-	const char *cluster = fence_string(args, "cluster");
-	enum fence_action action = fence_args_action(args);
+	const char *target = fence_args_get_string(args, "plug"),
+		   *local = fence_args_get_string(args, "server_local");
+	const char *cluster = fence_args_get_string(args, "cluster");
+	enum fence_action action = fence_args_get_action(args);
 	bool on = action == FENCE_ACTION_ON, off = action == FENCE_ACTION_OFF;
 
-	s->devices = fence_string(args, "devices");
+	s->devices = fence_args_get_string(args, "devices");
 	if (!s->devices || !cluster)
-		return fence_fail(error, true, "%s is missing", s->devices ? "cluster" : "devices");
+		return fence_set_error(error, true, "%s is missing", s->devices ? "cluster" : "devices");
 	if (!target)
-		target = fence_string(args, "nodename");
+		target = fence_args_get_string(args, "nodename");
 	if (!local && gethostname(s->local, sizeof s->local - 1) < 0)
-		return fence_fail(error, true, "no hostname: %s", strerror(errno));
+		return fence_set_error(error, true, "no hostname: %s", strerror(errno));
 	if (local)
 		(void)snprintf(s->local, sizeof s->local, "%s", local);
 	/* a monitor may be about no node at all */
 	if (!target && (on || off || action == FENCE_ACTION_STATUS))
-		return fence_fail(error, true, "plug is missing: the name of the node");
+		return fence_set_error(error, true, "plug is missing: the name of the node");
 	(void)snprintf(s->target, sizeof s->target, "%s", target ? target : s->local);
-	s->node = (struct reserve_node){
-		.cluster = cluster, .name = s->local, .nodes = s->target, .off = ""};
+	s->node = (struct scsi_pr_node){
+		.cluster = cluster, .name = s->local, .nodes = s->target, .fenced = ""};
 	if (off && strcmp(s->target, s->local) == 0)
-		return fence_fail(error, true, "%s is this node, which cannot cut itself off",
+		return fence_set_error(error, true, "%s is this node, which cannot cut itself off",
 				  s->local);
 	if (on && strcmp(s->target, s->local) != 0)
-		return fence_fail(error, true,
+		return fence_set_error(error, true,
 				  "%s can get its disks back only by itself: run this there",
 				  s->target);
 	return 0;
 }
 
-static int find_disks(const struct scsi *s, struct reserve_disks *ret, struct fence_error *error)
+static int resolve_configured_disks(const struct scsi *s, struct disk_list *ret, struct fence_error *error)
 {
-	char why[RESERVE_WHY_SIZE] = "devices names none";
+	char errmsg[DISK_ERRMSG_SIZE] = "devices names none";
 
-	*ret = (struct reserve_disks){0};
+	*ret = (struct disk_list){0};
 	for (const char *at = s->devices; *at;) {
 		char device[PATH_MAX];
 		size_t n = strcspn(at, ",");
 
 		(void)snprintf(device, sizeof device, "%.*s", (int)n, at);
-		if (n > 0 && reserve_add_disks(ret, device, why) < 0)
-			return fence_fail(error, true, "%s", why);
+		if (n > 0 && disk_list_add_backing(ret, device, errmsg) < 0)
+			return fence_set_error(error, true, "%s", errmsg);
 		at += n + (at[n] == ',');
 	}
-	return ret->n > 0 ? 0 : fence_fail(error, true, "%s", why);
+	return ret->n > 0 ? 0 : fence_set_error(error, true, "%s", errmsg);
 }
 
-static int scsi_read(void *device, ha_time, enum fence_power *ret_power, struct fence_error *error)
+static int scsi_read_access_state(void *device, ha_time, enum fence_power *ret_power, struct fence_error *error)
 {
 	const struct scsi *s = device;
-	char why[RESERVE_WHY_SIZE] = "";
-	struct reserve_disks disks;
-	enum reserve_result cut;
-	int r = find_disks(s, &disks, error);
+	char errmsg[DISK_ERRMSG_SIZE] = "";
+	struct disk_list disks;
+	enum scsi_pr_result cut;
+	int r = resolve_configured_disks(s, &disks, error);
 
 	if (r < 0)
 		return r;
-	cut = reserve_see(&disks, &s->node, s->target, why);
-	if (cut == RESERVE_FAILED)
-		return fence_fail(error, false, "%s", why);
-	*ret_power = cut == RESERVE_DONE ? FENCE_POWER_OFF : FENCE_POWER_ON;
+	cut = scsi_pr_check_node_fenced(&disks, &s->node, s->target, errmsg);
+	if (cut == SCSI_PR_FAILED)
+		return fence_set_error(error, false, "%s", errmsg);
+	*ret_power = cut == SCSI_PR_OK ? FENCE_POWER_OFF : FENCE_POWER_ON;
 	return 0;
 }
 
-static int scsi_order(void *device, enum fence_order order, ha_time, struct fence_error *error)
+static int scsi_register_or_preempt(void *device, enum fence_power_command command, ha_time, struct fence_error *error)
 {
 	const struct scsi *s = device;
-	char why[RESERVE_WHY_SIZE] = "";
-	struct reserve_disks disks;
-	enum reserve_result done;
-	int r = find_disks(s, &disks, error);
+	char errmsg[DISK_ERRMSG_SIZE] = "";
+	struct disk_list disks;
+	enum scsi_pr_result done;
+	int r = resolve_configured_disks(s, &disks, error);
 
 	if (r < 0)
 		return r;
-	done = order == FENCE_ORDER_ON ? reserve_join(&disks, &s->node, why)
-				       : reserve_expel(&disks, &s->node, s->target, why);
-	if (done == RESERVE_TAKEN) /* a resource holds the disk; ours take it at their start */
-		(void)fprintf(stderr, "%s\n", why);
-	return done == RESERVE_FAILED ? fence_fail(error, false, "%s", why) : done == RESERVE_TAKEN;
+	done = command == FENCE_CMD_ON ? scsi_pr_register_node(&disks, &s->node, errmsg)
+				       : scsi_pr_preempt_node(&disks, &s->node, s->target, errmsg);
+	if (done == SCSI_PR_TAKEN) /* a resource holds the disk; ours take it at their start */
+		(void)fprintf(stderr, "%s\n", errmsg);
+	return done == SCSI_PR_FAILED ? fence_set_error(error, false, "%s", errmsg) : done == SCSI_PR_TAKEN;
 }
 
 const struct fence_driver fence_scsi_driver = {
@@ -129,7 +129,7 @@ const struct fence_driver fence_scsi_driver = {
 		   FENCE_ACTION_BIT(FENCE_ACTION_STATUS),
 	.isolates = true,
 	.device_size = sizeof(struct scsi),
-	.check = scsi_check,
-	.read = scsi_read,
-	.order = scsi_order,
+	.check = scsi_init_settings,
+	.read = scsi_read_access_state,
+	.send_command = scsi_register_or_preempt,
 };

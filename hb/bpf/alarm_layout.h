@@ -5,7 +5,7 @@
 #include <linux/bpf.h>
 
 /* Elements of the map "hf_alarms". Not in struct kernel_state: what is mapped may hold no timer. */
-struct kernel_alarm {
+struct kernel_wakeup_timer {
 	struct bpf_timer timer;
 	__u64 set_at; /* us; 0: never */
 };

@@ -29,11 +29,11 @@ PACKET_INLINE __u64 filter_now_us(void)
 }
 
 /* Out of line: most packets never come here. The four words of an address. */
-PACKET_GLOBAL int filter_is_shut(const struct kernel_state *s, __u32 a, __u32 b, __u32 c, __u32 d);
-PACKET_GLOBAL int filter_is_shut(const struct kernel_state *s, __u32 a, __u32 b, __u32 c, __u32 d)
+PACKET_GLOBAL int filter_is_address_blocked(const struct kernel_state *s, __u32 a, __u32 b, __u32 c, __u32 d);
+PACKET_GLOBAL int filter_is_address_blocked(const struct kernel_state *s, __u32 a, __u32 b, __u32 c, __u32 d)
 {
 	__u32 key[4] = {a, b, c, d};
-	int valid = s && lease_valid(s, filter_now_us()); /* without a state there is no lease */
+	int valid = s && lease_is_valid_at(s, filter_now_us()); /* without a state there is no lease */
 	const __u32 *rule = valid ? NULL : bpf_map_lookup_elem(&hf_addresses, key);
 
 	return rule && *rule == KERNEL_ADDRESS_LEASED;
@@ -41,84 +41,84 @@ PACKET_GLOBAL int filter_is_shut(const struct kernel_state *s, __u32 a, __u32 b,
 
 /* The same for what neighbours ask and are told. Other packets of a muted address are let through:
  * this node may be a router on their way (K17). */
-PACKET_GLOBAL int filter_is_untold(const struct kernel_state *s, __u32 a, __u32 b, __u32 c,
+PACKET_GLOBAL int filter_is_arp_nd_blocked(const struct kernel_state *s, __u32 a, __u32 b, __u32 c,
 				   __u32 d);
-PACKET_GLOBAL int filter_is_untold(const struct kernel_state *s, __u32 a, __u32 b, __u32 c, __u32 d)
+PACKET_GLOBAL int filter_is_arp_nd_blocked(const struct kernel_state *s, __u32 a, __u32 b, __u32 c, __u32 d)
 {
-	__u32 key[4] = {a, b, c, d}, least = KERNEL_ADDRESS_LEASED;
+	__u32 key[4] = {a, b, c, d}, min_rule = KERNEL_ADDRESS_LEASED;
 	const __u32 *rule;
 
-	if (s && lease_valid(s, filter_now_us())) {
+	if (s && lease_is_valid_at(s, filter_now_us())) {
 		if (!LEASE_READ(s->muted))
 			return 0;
-		least = KERNEL_ADDRESS_MUTED;
+		min_rule = KERNEL_ADDRESS_MUTED;
 	}
 	rule = bpf_map_lookup_elem(&hf_addresses, key);
-	return rule && *rule >= least;
+	return rule && *rule >= min_rule;
 }
 
-PACKET_INLINE int filter_hinted(const struct kernel_state *s, __u32 tail)
+PACKET_INLINE int filter_has_hint_bit(const struct kernel_state *s, __u32 tail)
 {
 	__u32 class = kernel_hint_class(tail);
 
 	return LEASE_READ(s->hint[class / 64 % KERNEL_HINT_WORDS]) >> class % 64 & 1;
 }
 
-PACKET_INLINE int filter_shut_v4(const struct kernel_state *s, __u32 address)
+PACKET_INLINE int filter_blocks_v4_address(const struct kernel_state *s, __u32 address)
 {
-	return filter_hinted(s, address) && filter_is_shut(s, 0, 0, PACKET_BE32(0xffff), address);
+	return filter_has_hint_bit(s, address) && filter_is_address_blocked(s, 0, 0, PACKET_BE32(0xffff), address);
 }
 
-PACKET_INLINE int filter_shut_v6(const struct kernel_state *s, const __u32 address[4])
+PACKET_INLINE int filter_blocks_v6_address(const struct kernel_state *s, const __u32 address[4])
 {
 	__u32 a = address[0], b = address[1], c = address[2], d = address[3];
 
-	return filter_hinted(s, d) && filter_is_shut(s, a, b, c, d);
+	return filter_has_hint_bit(s, d) && filter_is_address_blocked(s, a, b, c, d);
 }
 
-PACKET_INLINE int filter_untold_v4(const struct kernel_state *s, __u32 address)
+PACKET_INLINE int filter_blocks_arp_for(const struct kernel_state *s, __u32 address)
 {
-	return filter_hinted(s, address) && filter_is_untold(s, 0, 0, PACKET_BE32(0xffff), address);
+	return filter_has_hint_bit(s, address) && filter_is_arp_nd_blocked(s, 0, 0, PACKET_BE32(0xffff), address);
 }
 
-PACKET_INLINE int filter_untold_v6(const struct kernel_state *s, const __u32 address[4])
+PACKET_INLINE int filter_blocks_nd_for(const struct kernel_state *s, const __u32 address[4])
 {
 	__u32 a = address[0], b = address[1], c = address[2], d = address[3];
 
-	return filter_hinted(s, d) && filter_is_untold(s, a, b, c, d);
+	return filter_has_hint_bit(s, d) && filter_is_arp_nd_blocked(s, a, b, c, d);
 }
 
-PACKET_INLINE int filter_ipv4(const struct kernel_state *s, enum filter_direction direction,
+PACKET_INLINE int filter_drops_ipv4(const struct kernel_state *s, enum filter_direction direction,
 			      const struct packet *p)
 {
-	const struct packet_ipv4 *ip = packet_at(p, 0, PACKET_IPV4_BYTES);
+	const struct packet_ipv4 *ip = packet_header_at(p, 0, PACKET_IPV4_BYTES);
 
-	return ip && filter_shut_v4(s, direction == FILTER_IN ? ip->destination : ip->source);
+	return ip && filter_blocks_v4_address(s, direction == FILTER_IN ? ip->destination : ip->source);
 }
 
-PACKET_INLINE int filter_ipv6(const struct kernel_state *s, enum filter_direction direction,
+PACKET_INLINE int filter_drops_ipv6(const struct kernel_state *s, enum filter_direction direction,
 			      const struct packet *p)
 {
-	const struct packet_ipv6 *ip = packet_at(p, 0, PACKET_IPV6_BYTES);
+	const struct packet_ipv6 *ip = packet_header_at(p, 0, PACKET_IPV6_BYTES);
 	const struct packet_nd *nd;
 	__u8 protocol;
 
 	if (!ip)
 		return 0;
 	protocol = ip->protocol;
-	if (filter_shut_v6(s, direction == FILTER_IN ? ip->destination : ip->source))
+	if (filter_blocks_v6_address(s, direction == FILTER_IN ? ip->destination : ip->source))
 		return 1;
 	if (protocol != PACKET_ICMPV6)
 		return 0;
-	nd = packet_at(p, PACKET_IPV6_BYTES, PACKET_ND_BYTES);
+	nd = packet_header_at(p, PACKET_IPV6_BYTES, PACKET_ND_BYTES);
 	return nd && nd->type == (direction == FILTER_IN ? PACKET_SOLICIT : PACKET_ADVERTISE) &&
-	       filter_untold_v6(s, nd->target);
+	       filter_blocks_nd_for(s, nd->target);
 }
 
-PACKET_INLINE int filter_arp(const struct kernel_state *s, enum filter_direction direction,
+PACKET_INLINE int filter_drops_arp(const struct kernel_state *s, enum filter_direction direction,
 			     const struct packet *p)
 {
-	const struct packet_arp *arp = packet_at(p, 0, PACKET_ARP_BYTES);
+	const struct packet_arp *arp = packet_header_at(p, 0, PACKET_ARP_BYTES);
 	__u32 address, sender;
 
 	if (!arp || arp->protocol != PACKET_BE16(PACKET_IPV4) ||
@@ -129,17 +129,17 @@ PACKET_INLINE int filter_arp(const struct kernel_state *s, enum filter_direction
 	__builtin_memcpy(&address, direction == FILTER_IN ? arp->target : arp->sender,
 			 sizeof(address));
 	/* Who announces the address does not ask for it: neighbours behind us have to hear that. */
-	return (direction == FILTER_OUT || address != sender) && filter_untold_v4(s, address);
+	return (direction == FILTER_OUT || address != sender) && filter_blocks_arp_for(s, address);
 }
 
-PACKET_INLINE int filter_drops(const struct kernel_state *s, enum filter_direction direction,
+PACKET_INLINE int filter_drops_packet(const struct kernel_state *s, enum filter_direction direction,
 			       const struct packet *p)
 {
 	if (p->type == PACKET_IPV4)
-		return filter_ipv4(s, direction, p);
+		return filter_drops_ipv4(s, direction, p);
 	if (p->type == PACKET_IPV6)
-		return filter_ipv6(s, direction, p);
-	return p->type == PACKET_ARP && filter_arp(s, direction, p);
+		return filter_drops_ipv6(s, direction, p);
+	return p->type == PACKET_ARP && filter_drops_arp(s, direction, p);
 }
 
 #endif

@@ -26,7 +26,7 @@ struct {
 	__type(value, struct kernel_state);
 } hf_state SEC(".maps");
 
-PACKET_INLINE struct kernel_state *state_of_node(void)
+PACKET_INLINE struct kernel_state *lookup_node_state(void)
 {
 	__u32 zero = 0;
 
@@ -36,15 +36,15 @@ PACKET_INLINE struct kernel_state *state_of_node(void)
 SEC("tc")
 int hf_ingress(struct __sk_buff *skb)
 {
-	struct kernel_state *s = state_of_node();
+	struct kernel_state *s = lookup_node_state();
 	struct packet p;
 
-	if (!s || !packet_open(skb, &p))
+	if (!s || !packet_parse_ethernet(skb, &p))
 		return TC_ACT_UNSPEC;
 	/* What is for the hardware address of others is not for our IP stack. */
-	if (filter_drops(s, FILTER_IN, &p) && skb->pkt_type != PACKET_OTHERHOST)
-		return probe_refuse(s, KERNEL_COUNT_DROPPED_IN);
-	if (probe_is_likely(s, &p))
+	if (filter_drops_packet(s, FILTER_IN, &p) && skb->pkt_type != PACKET_OTHERHOST)
+		return count_and_drop_packet(s, KERNEL_COUNT_DROPPED_IN);
+	if (packet_may_be_probe(s, &p))
 		return probe_receive(skb, s, p.network, p.type == PACKET_IPV6);
 	return TC_ACT_UNSPEC;
 }
@@ -52,20 +52,20 @@ int hf_ingress(struct __sk_buff *skb)
 SEC("tc")
 int hf_egress(struct __sk_buff *skb)
 {
-	struct kernel_state *s = state_of_node();
+	struct kernel_state *s = lookup_node_state();
 	struct packet p;
 
-	if (!s || !packet_open(skb, &p) || !filter_drops(s, FILTER_OUT, &p))
+	if (!s || !packet_parse_ethernet(skb, &p) || !filter_drops_packet(s, FILTER_OUT, &p))
 		return TC_ACT_UNSPEC;
-	return probe_refuse(s, KERNEL_COUNT_DROPPED_OUT);
+	return count_and_drop_packet(s, KERNEL_COUNT_DROPPED_OUT);
 }
 
 /* At the cgroup of a unit (rule K18): what it sends and receives, by any address and interface. */
 SEC("cgroup/skb")
 int hf_unit(struct __sk_buff *skb)
 {
-	struct kernel_state *s = state_of_node();
-	int passes = s && (LEASE_READ(s->released) || lease_valid(s, filter_now_us()));
+	struct kernel_state *s = lookup_node_state();
+	int passes = s && (LEASE_READ(s->released) || lease_is_valid_at(s, filter_now_us()));
 
 	(void)skb;
 	/* Else clang 19 leaves out what tells the kernel that it is 0 or 1. */
@@ -77,55 +77,55 @@ int hf_unit(struct __sk_buff *skb)
  * Devices without a link-layer header. Where skb->data is there differs between tunnels and
  * kernels, the network header is known: the heads are read from there into a buffer.
  */
-#define HEAD_WORDS ((PACKET_IPV6_BYTES + PACKET_ND_BYTES) / 4)
+#define L3_HEADER_WORDS ((PACKET_IPV6_BYTES + PACKET_ND_BYTES) / 4)
 
-struct head_l3 {
-	__u32 words[HEAD_WORDS] __attribute__((aligned(8)));
+struct l3_headers {
+	__u32 words[L3_HEADER_WORDS] __attribute__((aligned(8)));
 };
 
-PACKET_INLINE int head_load(struct __sk_buff *skb, struct head_l3 *head, __u32 bytes)
+PACKET_INLINE int load_l3_headers(struct __sk_buff *skb, struct l3_headers *headers, __u32 bytes)
 {
-	return bpf_skb_load_bytes_relative(skb, 0, head, bytes, BPF_HDR_START_NET) == 0;
+	return bpf_skb_load_bytes_relative(skb, 0, headers, bytes, BPF_HDR_START_NET) == 0;
 }
 
 /* What does not fit is not looked at: it is shorter than a probe, and than a solicitation. */
-PACKET_INLINE int head_open(struct __sk_buff *skb, struct head_l3 *head, struct packet *ret)
+PACKET_INLINE int parse_l3_packet(struct __sk_buff *skb, struct l3_headers *headers, struct packet *ret)
 {
 	ret->skb = skb;
 	ret->network = 0;
 	ret->type = PACKET_BE16((__u16)skb->protocol);
-	ret->head = (const char *)head->words;
+	ret->headers = (const char *)headers->words;
 	if (ret->type == PACKET_IPV4)
-		return head_load(skb, head, PACKET_IPV4_BYTES + PACKET_UDP_BYTES) ||
-		       head_load(skb, head, PACKET_IPV4_BYTES);
+		return load_l3_headers(skb, headers, PACKET_IPV4_BYTES + PACKET_UDP_BYTES) ||
+		       load_l3_headers(skb, headers, PACKET_IPV4_BYTES);
 	return ret->type == PACKET_IPV6 &&
-	       (head_load(skb, head, sizeof(*head)) || head_load(skb, head, PACKET_IPV6_BYTES));
+	       (load_l3_headers(skb, headers, sizeof(*headers)) || load_l3_headers(skb, headers, PACKET_IPV6_BYTES));
 }
 
 /* Answers are written by offsets from skb->data. */
-PACKET_INLINE int head_is_at_data(struct __sk_buff *skb, const struct head_l3 *head)
+PACKET_INLINE int is_ip_header_at_data(struct __sk_buff *skb, const struct l3_headers *headers)
 {
 	__u32 words[PACKET_IPV4_BYTES / 4], differ = 0;
 
 	if (bpf_skb_load_bytes(skb, 0, words, sizeof(words)) < 0)
 		return 0;
 	for (__u32 i = 0; i < PACKET_IPV4_BYTES / 4; i++)
-		differ |= words[i] ^ head->words[i];
+		differ |= words[i] ^ headers->words[i];
 	return differ == 0;
 }
 
 SEC("tc")
 int hf_ingress_l3(struct __sk_buff *skb)
 {
-	struct kernel_state *s = state_of_node();
-	struct head_l3 head = {};
+	struct kernel_state *s = lookup_node_state();
+	struct l3_headers headers = {};
 	struct packet p;
 
-	if (!s || !head_open(skb, &head, &p))
+	if (!s || !parse_l3_packet(skb, &headers, &p))
 		return TC_ACT_UNSPEC;
-	if (filter_drops(s, FILTER_IN, &p))
-		return probe_refuse(s, KERNEL_COUNT_DROPPED_IN);
-	if (probe_is_likely(s, &p) && head_is_at_data(skb, &head))
+	if (filter_drops_packet(s, FILTER_IN, &p))
+		return count_and_drop_packet(s, KERNEL_COUNT_DROPPED_IN);
+	if (packet_may_be_probe(s, &p) && is_ip_header_at_data(skb, &headers))
 		return probe_receive(skb, s, 0, p.type == PACKET_IPV6);
 	return TC_ACT_UNSPEC;
 }
@@ -133,11 +133,11 @@ int hf_ingress_l3(struct __sk_buff *skb)
 SEC("tc")
 int hf_egress_l3(struct __sk_buff *skb)
 {
-	struct kernel_state *s = state_of_node();
-	struct head_l3 head = {};
+	struct kernel_state *s = lookup_node_state();
+	struct l3_headers headers = {};
 	struct packet p;
 
-	if (!s || !head_open(skb, &head, &p) || !filter_drops(s, FILTER_OUT, &p))
+	if (!s || !parse_l3_packet(skb, &headers, &p) || !filter_drops_packet(s, FILTER_OUT, &p))
 		return TC_ACT_UNSPEC;
-	return probe_refuse(s, KERNEL_COUNT_DROPPED_OUT);
+	return count_and_drop_packet(s, KERNEL_COUNT_DROPPED_OUT);
 }

@@ -17,7 +17,7 @@
 #define KERNEL_MAGIC	    0x48466b70U /* "HFkp" */
 #define KERNEL_VERSION	    1
 
-enum kernel_probe_type { KERNEL_PROBE = 1, KERNEL_ANSWER = 2 };
+enum kernel_probe_type { KERNEL_PROBE = 1, KERNEL_REPLY = 2 };
 
 enum kernel_probe_flag {
 	KERNEL_FLAG_GRANT = 0x01, /* probe: `token`, answer: `stamp` is granted for lease_us */
@@ -25,7 +25,7 @@ enum kernel_probe_flag {
 		0x02,		   /* probe: the prober has installed a view without the answerer */
 	KERNEL_FLAG_GONE = 0x04,   /* answer: no agent process is there */
 	KERNEL_FLAG_LEASED = 0x08, /* answer: the answerer's lease is valid */
-	KERNEL_FLAG_DARK = 0x10,   /* answer: no lease of a view up to the prober's will be */
+	KERNEL_FLAG_FIPS_BLOCKED = 0x10,   /* answer: no lease of a view up to the prober's will be */
 };
 
 /* A probe or an answer, in host byte order, without magic, version and cluster id. */
@@ -128,7 +128,7 @@ struct kernel_state {
 	__u64 incarnation; /* 0: no agent has started yet, nothing is answered */
 	__u64 lease_epoch;
 	__u64 installed;	       /* epoch of the installed view */
-	__u64 word;		       /* K2: generation << 52 | until */
+	__u64 lease;		       /* K2: generation << 52 | until */
 	__u64 grant_lease_us;	       /* of what is granted in our name */
 	__u64 progress;		       /* sequence number of the last vector sent */
 	__u64 progress_at;	       /* when, us */

@@ -17,7 +17,7 @@
 #define LEASE_READ(x)	  (*(const volatile __typeof__(x) *)&(x))
 #define LEASE_WRITE(x, v) (*(volatile __typeof__(x) *)&(x) = (v))
 /* If it is `was`, it becomes `v`. Returns what it was; a full barrier if that is `was`. */
-#define LEASE_SWAP(x, was, v) __sync_val_compare_and_swap(&(x), (was), (v))
+#define LEASE_CMPXCHG(x, was, v) __sync_val_compare_and_swap(&(x), (was), (v))
 #define LEASE_COUNT(s, what)  __sync_fetch_and_add(&(s)->count[what], 1)
 
 #define LEASE_INLINE static inline __attribute__((always_inline))
@@ -30,61 +30,61 @@
 
 #define LEASE_US_MAX (1ULL << 42) /* 50 days; a ratio multiplies leases */
 
-LEASE_INLINE __u64 lease_generation(__u64 word)
+LEASE_INLINE __u64 lease_unpack_generation(__u64 packed)
 {
-	return word >> KERNEL_TIME_BITS;
+	return packed >> KERNEL_TIME_BITS;
 }
 
-LEASE_INLINE __u64 lease_time(__u64 word)
+LEASE_INLINE __u64 lease_unpack_time(__u64 packed)
 {
-	return word & KERNEL_TIME_MASK;
+	return packed & KERNEL_TIME_MASK;
 }
 
 /* Rule K3, second half. */
-LEASE_INLINE int lease_granted(const struct kernel_state *s, __u64 generation, __u64 now)
+LEASE_INLINE int lease_has_grant_quorum(const struct kernel_state *s, __u64 generation, __u64 now)
 {
 	__u64 votes = s->votes_self;
 
 	for (__u32 n = 0; n < KERNEL_NODES_MAX; n++) {
 		__u64 grant = LEASE_READ(s->peer[n].grant);
 
-		if (lease_generation(grant) == generation && lease_time(grant) > now)
+		if (lease_unpack_generation(grant) == generation && lease_unpack_time(grant) > now)
 			votes += s->peer[n].votes;
 	}
 	return votes * 2 > s->votes_total;
 }
 
 /* Rule K5: that generation was, or the view that the agent has told is over. */
-LEASE_INLINE int lease_refused(const struct kernel_state *s, __u64 generation)
+LEASE_INLINE int lease_is_refused(const struct kernel_state *s, __u64 generation)
 {
 	return LEASE_READ(s->refused) == (generation << KERNEL_TIME_BITS | 1) ||
 	       LEASE_READ(s->installed) < LEASE_READ(s->refused_epoch);
 }
 
 /* By the word of the agent, or by the grants of a quorum that came since (K3). */
-LEASE_GLOBAL int lease_valid(const struct kernel_state *s, __u64 now);
-LEASE_GLOBAL int lease_valid(const struct kernel_state *s, __u64 now)
+LEASE_GLOBAL int lease_is_valid_at(const struct kernel_state *s, __u64 now);
+LEASE_GLOBAL int lease_is_valid_at(const struct kernel_state *s, __u64 now)
 {
-	__u64 word = s ? LEASE_READ(s->word) : 0, generation = lease_generation(word);
+	__u64 packed = s ? LEASE_READ(s->lease) : 0, generation = lease_unpack_generation(packed);
 
-	if (lease_time(word) == 0 || lease_refused(s, generation))
+	if (lease_unpack_time(packed) == 0 || lease_is_refused(s, generation))
 		return 0;
-	return lease_time(word) > now || lease_granted(s, generation, now);
+	return lease_unpack_time(packed) > now || lease_has_grant_quorum(s, generation, now);
 }
 
 /* What peers repeat in grants: an older generation in it makes a grant void (K1). */
-LEASE_INLINE __u64 lease_token(const struct kernel_state *s, __u64 now)
+LEASE_INLINE __u64 lease_make_token(const struct kernel_state *s, __u64 now)
 {
-	return lease_generation(LEASE_READ(s->word)) << KERNEL_TIME_BITS | (now & KERNEL_TIME_MASK);
+	return lease_unpack_generation(LEASE_READ(s->lease)) << KERNEL_TIME_BITS | (now & KERNEL_TIME_MASK);
 }
 
 /* Raises a number to `least`, with a full barrier. 0: others were faster again and again. */
-LEASE_INLINE int lease_raise(__u64 *number, __u64 least)
+LEASE_INLINE int lease_atomic_max(__u64 *number, __u64 minimum)
 {
 	__u64 was = LEASE_READ(*number);
 
 	for (int i = 0; i < 8; i++) {
-		__u64 is = LEASE_SWAP(*number, was, was > least ? was : least);
+		__u64 is = LEASE_CMPXCHG(*number, was, was > minimum ? was : minimum);
 
 		if (is == was)
 			return 1;
@@ -98,47 +98,47 @@ LEASE_INLINE int lease_raise(__u64 *number, __u64 least)
  * and so does one of an older view that the agent has yet to tell of, whenever it does. 1: it is
  * so, and stays so (Q6).
  */
-LEASE_INLINE int lease_take_refusal(struct kernel_state *s, const struct kernel_probe *p)
+LEASE_INLINE int lease_apply_refusal(struct kernel_state *s, const struct kernel_probe *p)
 {
-	__u64 word = LEASE_READ(s->word), installed = LEASE_READ(s->installed);
-	int was = lease_refused(s, lease_generation(word));
+	__u64 packed = LEASE_READ(s->lease), installed = LEASE_READ(s->installed);
+	int was = lease_is_refused(s, lease_unpack_generation(packed));
 
 	if (!(p->flags & KERNEL_FLAG_OUTSIDE) || p->installed <= installed)
 		return 0;
 	if (p->installed > LEASE_READ(s->refused_epoch))
 		LEASE_WRITE(s->refused_by, p->from);
-	if (!lease_raise(&s->refused_epoch, p->installed))
+	if (!lease_atomic_max(&s->refused_epoch, p->installed))
 		return 0;
-	if (lease_time(word) && !was) {
-		LEASE_WRITE(s->refused, lease_generation(word) << KERNEL_TIME_BITS | 1);
+	if (lease_unpack_time(packed) && !was) {
+		LEASE_WRITE(s->refused, lease_unpack_generation(packed) << KERNEL_TIME_BITS | 1);
 		LEASE_COUNT(s, KERNEL_COUNT_REFUSAL);
 	}
 	return LEASE_READ(s->installed) < p->installed;
 }
 
 /* Only while the lease is valid: a gap in it may have let others take over (K4). */
-LEASE_INLINE void lease_take_grant(struct kernel_state *s, struct kernel_peer *peer,
+LEASE_INLINE void lease_apply_grant(struct kernel_state *s, struct kernel_peer *peer,
 				   const struct kernel_probe *p, __u64 now)
 {
-	__u64 generation = lease_generation(p->token), from = lease_time(p->token), until;
+	__u64 generation = lease_unpack_generation(p->token), from = lease_unpack_time(p->token), until;
 
 	if (!(p->flags & KERNEL_FLAG_GRANT))
 		return;
-	if (generation != lease_generation(LEASE_READ(s->word)) || lease_time(p->token) > now ||
-	    p->lease_us > LEASE_US_MAX || !lease_valid(s, now)) {
+	if (generation != lease_unpack_generation(LEASE_READ(s->lease)) || lease_unpack_time(p->token) > now ||
+	    p->lease_us > LEASE_US_MAX || !lease_is_valid_at(s, now)) {
 		LEASE_COUNT(s, KERNEL_COUNT_LAPSED);
 		return;
 	}
 	from = p->age_us < now - from ? from + p->age_us : now; /* rule K22 */
 	until = generation << KERNEL_TIME_BITS | ((from + p->lease_us) & KERNEL_TIME_MASK);
-	if (lease_generation(LEASE_READ(peer->grant)) != generation ||
+	if (lease_unpack_generation(LEASE_READ(peer->grant)) != generation ||
 	    LEASE_READ(peer->grant) < until)
 		LEASE_WRITE(peer->grant, until);
 	LEASE_COUNT(s, KERNEL_COUNT_GRANT);
 }
 
 /* Rule L8, for a lease of that epoch. */
-LEASE_INLINE int lease_may_delegate(const struct kernel_peer *peer, const struct kernel_probe *p)
+LEASE_INLINE int lease_epoch_allows_grant(const struct kernel_peer *peer, const struct kernel_probe *p)
 {
 	return p->lease_epoch != 0 && p->lease_epoch >= LEASE_READ(peer->grant_excluded);
 }
@@ -150,29 +150,29 @@ LEASE_INLINE int lease_may_delegate(const struct kernel_peer *peer, const struct
  * it again meanwhile, after a view without the prober: so L8 is looked at once more, after the
  * incarnation (the swap, of a value by itself, is the barrier), which is stored after the epoch.
  */
-LEASE_INLINE int lease_delegated(struct kernel_state *s, struct kernel_peer *peer,
+LEASE_INLINE int lease_try_delegated_grant(struct kernel_state *s, struct kernel_peer *peer,
 				 const struct kernel_probe *p, __u64 now)
 {
 	__u64 incarnation = LEASE_READ(peer->grant_incarnation);
 
-	if (incarnation == 0 || incarnation != p->incarnation || !lease_may_delegate(peer, p) ||
-	    !lease_raise(&peer->granted_at, now) ||
-	    LEASE_SWAP(peer->grant_incarnation, incarnation, incarnation) != incarnation ||
-	    !lease_may_delegate(peer, p))
+	if (incarnation == 0 || incarnation != p->incarnation || !lease_epoch_allows_grant(peer, p) ||
+	    !lease_atomic_max(&peer->granted_at, now) ||
+	    LEASE_CMPXCHG(peer->grant_incarnation, incarnation, incarnation) != incarnation ||
+	    !lease_epoch_allows_grant(peer, p))
 		return 0;
 	LEASE_COUNT(s, KERNEL_COUNT_GRANTED);
 	return 1;
 }
 
 /* What is not newer than all that came from this peer by this link. */
-LEASE_INLINE int lease_replayed(const struct kernel_peer *peer, const struct kernel_probe *p)
+LEASE_INLINE int lease_is_probe_replayed(const struct kernel_peer *peer, const struct kernel_probe *p)
 {
 	if (p->incarnation != peer->seen_incarnation)
 		return p->incarnation < peer->seen_incarnation;
 	return p->stamp <= peer->seen_stamp[p->link & (KERNEL_LINKS_MAX - 1)];
 }
 
-LEASE_INLINE void lease_note_seen(struct kernel_peer *peer, const struct kernel_probe *p)
+LEASE_INLINE void lease_record_probe_seen(struct kernel_peer *peer, const struct kernel_probe *p)
 {
 	if (p->incarnation != peer->seen_incarnation) {
 		for (__u32 k = 0; k < KERNEL_LINKS_MAX; k++)
@@ -187,7 +187,7 @@ LEASE_INLINE void lease_note_seen(struct kernel_peer *peer, const struct kernel_
  * there is none. `gone`: no agent process is there. The caller has checked MAC, cluster id, type
  * and addresses, and that from, to and link are in range and ours.
  */
-LEASE_INLINE int lease_answer(struct kernel_state *s, struct kernel_probe *p, int gone, __u64 now)
+LEASE_INLINE int lease_process_probe(struct kernel_state *s, struct kernel_probe *p, int gone, __u64 now)
 {
 	struct kernel_peer *peer = &s->peer[p->from & (KERNEL_NODES_MAX - 1)];
 	__u64 incarnation = LEASE_READ(s->incarnation), at;
@@ -195,28 +195,28 @@ LEASE_INLINE int lease_answer(struct kernel_state *s, struct kernel_probe *p, in
 
 	if (incarnation == 0)
 		return 0;
-	if (lease_replayed(peer, p)) {
+	if (lease_is_probe_replayed(peer, p)) {
 		LEASE_COUNT(s, KERNEL_COUNT_REPLAY);
 		return 0;
 	}
-	lease_note_seen(peer, p);
+	lease_record_probe_seen(peer, p);
 	if (p->to_incarnation == incarnation) {
-		flags |= lease_take_refusal(s, p) ? KERNEL_FLAG_DARK : 0;
-		lease_take_grant(s, peer, p, now);
-		if (lease_delegated(s, peer, p, now))
+		flags |= lease_apply_refusal(s, p) ? KERNEL_FLAG_FIPS_BLOCKED : 0;
+		lease_apply_grant(s, peer, p, now);
+		if (lease_try_delegated_grant(s, peer, p, now))
 			flags |= KERNEL_FLAG_GRANT;
 	} else {
 		LEASE_COUNT(s, KERNEL_COUNT_UNVERIFIED);
 	}
 	at = LEASE_READ(s->progress_at);
 	flags |= gone ? KERNEL_FLAG_GONE : 0;
-	flags |= lease_valid(s, now) ? KERNEL_FLAG_LEASED : 0;
-	p->type = KERNEL_ANSWER;
+	flags |= lease_is_valid_at(s, now) ? KERNEL_FLAG_LEASED : 0;
+	p->type = KERNEL_REPLY;
 	p->from = p->to;
 	p->to = from;
 	p->flags = flags;
 	p->to_incarnation = incarnation;
-	p->token = lease_token(s, now);
+	p->token = lease_make_token(s, now);
 	p->lease_us = flags & KERNEL_FLAG_GRANT ? LEASE_READ(s->grant_lease_us) : 0;
 	p->to_lease_epoch = LEASE_READ(s->lease_epoch);
 	p->progress = LEASE_READ(s->progress);

@@ -92,7 +92,7 @@ struct packet {
 	struct __sk_buff *skb;
 	__u32 network; /* offset of the network header */
 	__u16 type;    /* of it, an EtherType in host byte order */
-	const char *head;
+	const char *headers;
 };
 
 /* Read anew each time: the verifier takes no copy that the compiler has kept beside it. */
@@ -103,7 +103,7 @@ struct packet {
  * before are void afterwards. Heads that a driver has left in fragments are rare, and the IP stack
  * would pull them next. Never more than the heads that there are: they end where fragments start.
  */
-PACKET_INLINE const char *packet_bytes(struct __sk_buff *skb, __u32 offset, __u32 bytes)
+PACKET_INLINE const char *packet_pull_bytes(struct __sk_buff *skb, __u32 offset, __u32 bytes)
 {
 	const char *data = PACKET_POINTER(skb->data) + offset;
 
@@ -116,15 +116,15 @@ PACKET_INLINE const char *packet_bytes(struct __sk_buff *skb, __u32 offset, __u3
 }
 
 /* Likewise, with `offset` from the network header on. */
-PACKET_INLINE const void *packet_at(const struct packet *p, __u32 offset, __u32 bytes)
+PACKET_INLINE const void *packet_header_at(const struct packet *p, __u32 offset, __u32 bytes)
 {
-	return p->head ? p->head + offset : packet_bytes(p->skb, p->network + offset, bytes);
+	return p->headers ? p->headers + offset : packet_pull_bytes(p->skb, p->network + offset, bytes);
 }
 
 /* Finds the network header behind an Ethernet header. 0: there is none. */
-PACKET_INLINE int packet_open(struct __sk_buff *skb, struct packet *ret)
+PACKET_INLINE int packet_parse_ethernet(struct __sk_buff *skb, struct packet *ret)
 {
-	const char *at = packet_bytes(skb, PACKET_ETHERNET_BYTES - 2, 2);
+	const char *at = packet_pull_bytes(skb, PACKET_ETHERNET_BYTES - 2, 2);
 	__u32 network = PACKET_ETHERNET_BYTES;
 	__u16 type;
 
@@ -132,7 +132,7 @@ PACKET_INLINE int packet_open(struct __sk_buff *skb, struct packet *ret)
 		return 0;
 	type = PACKET_BE16(*(const __u16 *)at);
 	for (int i = 0; i < 2 && (type == PACKET_VLAN || type == PACKET_QINQ); i++) {
-		at = packet_bytes(skb, network + 2, 2);
+		at = packet_pull_bytes(skb, network + 2, 2);
 		if (!at)
 			return 0;
 		type = PACKET_BE16(*(const __u16 *)at);
@@ -141,7 +141,7 @@ PACKET_INLINE int packet_open(struct __sk_buff *skb, struct packet *ret)
 	ret->skb = skb;
 	ret->network = network;
 	ret->type = type;
-	ret->head = NULL;
+	ret->headers = NULL;
 	return 1;
 }
 

@@ -45,7 +45,7 @@ union probe_buffer {
 };
 
 /* What of the heads is needed later. */
-struct probe_heads {
+struct probe_headers {
 	__u32 network, transport; /* offsets */
 	__u32 source[4], destination[4];
 	__u16 source_port, sum; /* as in the packet */
@@ -56,14 +56,14 @@ struct probe_heads {
 typedef __u64 __attribute__((may_alias)) probe_word;
 
 /* Of addresses in the state map, which are at multiples of eight. */
-PACKET_INLINE int probe_same_address(const __u8 configured[16], const __u32 address[4])
+PACKET_INLINE int probe_addresses_equal(const __u8 configured[16], const __u32 address[4])
 {
 	const probe_word *a = (const void *)configured, *b = (const void *)address;
 
 	return a[0] == b[0] && a[1] == b[1] && (a[0] || a[1]);
 }
 
-PACKET_INLINE int probe_load_ipv4(struct __sk_buff *skb, struct probe_heads *h)
+PACKET_INLINE int probe_load_ipv4_header(struct __sk_buff *skb, struct probe_headers *h)
 {
 	struct packet_ipv4 ip;
 
@@ -82,7 +82,7 @@ PACKET_INLINE int probe_load_ipv4(struct __sk_buff *skb, struct probe_heads *h)
 	return 1;
 }
 
-PACKET_INLINE int probe_load_ipv6(struct __sk_buff *skb, struct probe_heads *h)
+PACKET_INLINE int probe_load_ipv6_header(struct __sk_buff *skb, struct probe_headers *h)
 {
 	struct packet_ipv6 ip;
 
@@ -98,12 +98,12 @@ PACKET_INLINE int probe_load_ipv6(struct __sk_buff *skb, struct probe_heads *h)
 }
 
 /* 0: not to our port. */
-PACKET_INLINE int probe_load_heads(struct __sk_buff *skb, const struct kernel_state *s,
-				   struct probe_heads *h)
+PACKET_INLINE int probe_load_headers(struct __sk_buff *skb, const struct kernel_state *s,
+				   struct probe_headers *h)
 {
 	struct packet_udp udp;
 
-	if (!(h->v6 ? probe_load_ipv6(skb, h) : probe_load_ipv4(skb, h)) ||
+	if (!(h->v6 ? probe_load_ipv6_header(skb, h) : probe_load_ipv4_header(skb, h)) ||
 	    bpf_skb_load_bytes(skb, h->transport, &udp, sizeof(udp)) < 0 ||
 	    udp.destination != PACKET_BE16(s->port))
 		return 0;
@@ -116,18 +116,18 @@ PACKET_INLINE int probe_load_heads(struct __sk_buff *skb, const struct kernel_st
 
 /* Packets that are only forwarded by us, or go on to a bridge, are not ours. */
 PACKET_INLINE int probe_is_for_us(const struct __sk_buff *skb, const struct kernel_state *s,
-				  const struct probe_heads *h)
+				  const struct probe_headers *h)
 {
 	if (skb->pkt_type == PACKET_OTHERHOST)
 		return 0;
 	for (__u32 k = 0; k < KERNEL_LINKS_MAX; k++)
-		if (probe_same_address(s->address[k], h->destination))
+		if (probe_addresses_equal(s->address[k], h->destination))
 			return 1;
 	return 0;
 }
 
 /* From a configured peer, from its address to ours on that link. */
-PACKET_INLINE int probe_is_from_peer(const struct kernel_state *s, const struct probe_heads *h,
+PACKET_INLINE int probe_is_from_peer(const struct kernel_state *s, const struct probe_headers *h,
 				     const struct probe_wire *w)
 {
 	__u32 link = w->link % KERNEL_LINKS_MAX;
@@ -136,12 +136,12 @@ PACKET_INLINE int probe_is_from_peer(const struct kernel_state *s, const struct 
 	return w->from < s->n_nodes && w->from < KERNEL_NODES_MAX && w->from != s->self &&
 	       w->to == s->self && w->link < s->n_links && w->link < KERNEL_LINKS_MAX &&
 	       peer->configured && h->source_port == PACKET_BE16(s->port) &&
-	       probe_same_address(peer->address[link], h->source) &&
-	       probe_same_address(s->address[link], h->destination);
+	       probe_addresses_equal(peer->address[link], h->source) &&
+	       probe_addresses_equal(s->address[link], h->destination);
 }
 
 /* Nothing is answered to many, nor to what claims to be many. */
-PACKET_INLINE int probe_is_unicast(struct __sk_buff *skb, const struct probe_heads *h)
+PACKET_INLINE int probe_is_unicast(struct __sk_buff *skb, const struct probe_headers *h)
 {
 	__u8 mac = 0;
 
@@ -150,7 +150,7 @@ PACKET_INLINE int probe_is_unicast(struct __sk_buff *skb, const struct probe_hea
 	return skb->pkt_type == PACKET_HOST && !(mac & 1);
 }
 
-PACKET_INLINE const struct kernel_key *probe_key(const struct kernel_state *s, __u32 id)
+PACKET_INLINE const struct kernel_key *probe_find_key(const struct kernel_state *s, __u32 id)
 {
 	for (int i = 0; i < KERNEL_KEYS_MAX; i++)
 		if (s->key[i].present && s->key[i].id == id)
@@ -159,9 +159,9 @@ PACKET_INLINE const struct kernel_key *probe_key(const struct kernel_state *s, _
 }
 
 /* 0: never. */
-PACKET_GLOBAL int probe_hash(const union probe_buffer *b, const struct kernel_key *key,
+PACKET_GLOBAL int probe_compute_mac(const union probe_buffer *b, const struct kernel_key *key,
 			     struct probe_mac *ret);
-PACKET_GLOBAL int probe_hash(const union probe_buffer *b, const struct kernel_key *key,
+PACKET_GLOBAL int probe_compute_mac(const union probe_buffer *b, const struct kernel_key *key,
 			     struct probe_mac *ret)
 {
 	if (!b || !key || !ret)
@@ -172,20 +172,20 @@ PACKET_GLOBAL int probe_hash(const union probe_buffer *b, const struct kernel_ke
 	return 1;
 }
 
-PACKET_GLOBAL int probe_lease(struct kernel_state *s, struct kernel_probe *p, int gone);
-PACKET_GLOBAL int probe_lease(struct kernel_state *s, struct kernel_probe *p, int gone)
+PACKET_GLOBAL int probe_apply_lease_rules(struct kernel_state *s, struct kernel_probe *p, int gone);
+PACKET_GLOBAL int probe_apply_lease_rules(struct kernel_state *s, struct kernel_probe *p, int gone)
 {
-	return s && p && lease_answer(s, p, gone, filter_now_us());
+	return s && p && lease_process_probe(s, p, gone, filter_now_us());
 }
 
 /*
  * Out of line, so that it gives its stack back: kernels allow 512 bytes for all functions that call
  * each other, and 6.1 rounds that of each up to 32.
  */
-#define PROBE_ASIDE static __attribute__((noinline))
+#define PROBE_NOINLINE static __attribute__((noinline))
 
 /* Whether an agent holds the socket that the probe is for. */
-PROBE_ASIDE int probe_socket(struct __sk_buff *skb, const struct probe_heads *h)
+PROBE_NOINLINE int probe_is_agent_listening(struct __sk_buff *skb, const struct probe_headers *h)
 {
 	struct bpf_sock_tuple t = {};
 	__u32 bytes = sizeof(t.ipv6);
@@ -208,7 +208,7 @@ PROBE_ASIDE int probe_socket(struct __sk_buff *skb, const struct probe_heads *h)
 	return 1;
 }
 
-PACKET_INLINE void probe_decode(const struct probe_wire *w, struct kernel_probe *p)
+PACKET_INLINE void probe_decode_fields(const struct probe_wire *w, struct kernel_probe *p)
 {
 	p->type = w->type;
 	p->from = w->from;
@@ -226,7 +226,7 @@ PACKET_INLINE void probe_decode(const struct probe_wire *w, struct kernel_probe 
 }
 
 /* What an answer does not repeat. */
-PACKET_INLINE void probe_encode(const struct kernel_probe *p, struct probe_wire *w)
+PACKET_INLINE void probe_encode_reply_fields(const struct kernel_probe *p, struct probe_wire *w)
 {
 	w->type = p->type;
 	w->from = p->from;
@@ -241,7 +241,7 @@ PACKET_INLINE void probe_encode(const struct kernel_probe *p, struct probe_wire 
 }
 
 /* Back to where it came from. Swapping changes no sum; the ports are the same. */
-PROBE_ASIDE int probe_turn(struct __sk_buff *skb, const struct probe_heads *h)
+PROBE_NOINLINE int probe_swap_addresses(struct __sk_buff *skb, const struct probe_headers *h)
 {
 	__u8 macs[12], hops = PROBE_HOPS;
 
@@ -273,7 +273,7 @@ PROBE_ASIDE int probe_turn(struct __sk_buff *skb, const struct probe_heads *h)
  * device will sum (CHECKSUM_PARTIAL). Where there is no sum to mend, that of the whole packet,
  * which a device may have taken (CHECKSUM_COMPLETE), changes instead.
  */
-PACKET_INLINE int probe_put(struct __sk_buff *skb, const struct probe_heads *h,
+PACKET_INLINE int probe_store_reply(struct __sk_buff *skb, const struct probe_headers *h,
 			    union probe_buffer *b, __u32 difference)
 {
 	if (bpf_skb_store_bytes(skb, h->transport + PACKET_UDP_BYTES, b, sizeof(*b),
@@ -282,51 +282,51 @@ PACKET_INLINE int probe_put(struct __sk_buff *skb, const struct probe_heads *h,
 	return bpf_l4_csum_replace(skb, h->transport + 6, 0, difference, BPF_F_MARK_MANGLED_0);
 }
 
-PACKET_INLINE int probe_refuse(struct kernel_state *s, enum kernel_count why)
+PACKET_INLINE int count_and_drop_packet(struct kernel_state *s, enum kernel_count counter)
 {
-	LEASE_COUNT(s, why);
+	LEASE_COUNT(s, counter);
 	return TC_ACT_SHOT;
 }
 
 /* All but type and MAC. TC_ACT_OK: go on; a probe that is refused is counted. */
-PACKET_INLINE int probe_check(struct __sk_buff *skb, struct kernel_state *s,
-			      const struct probe_heads *h, const struct probe_wire *w)
+PACKET_INLINE int probe_check_origin(struct __sk_buff *skb, struct kernel_state *s,
+			      const struct probe_headers *h, const struct probe_wire *w)
 {
 	if (w->version != KERNEL_VERSION)
-		return probe_refuse(s, KERNEL_COUNT_VERSION);
+		return count_and_drop_packet(s, KERNEL_COUNT_VERSION);
 	if (w->cluster_id != PACKET_BE64(s->cluster_id))
-		return probe_refuse(s, KERNEL_COUNT_CLUSTER);
+		return count_and_drop_packet(s, KERNEL_COUNT_CLUSTER);
 	if (!probe_is_unicast(skb, h) || !probe_is_from_peer(s, h, w))
-		return probe_refuse(s, KERNEL_COUNT_SENDER);
+		return count_and_drop_packet(s, KERNEL_COUNT_SENDER);
 	return TC_ACT_OK;
 }
 
-PACKET_INLINE int probe_answer(struct __sk_buff *skb, struct kernel_state *s,
-			       const struct probe_heads *h, union probe_buffer *b)
+PACKET_INLINE int probe_authenticate_and_reply(struct __sk_buff *skb, struct kernel_state *s,
+			       const struct probe_headers *h, union probe_buffer *b)
 {
-	const struct kernel_key *key = probe_key(s, PACKET_BE32(b->wire.key_id));
+	const struct kernel_key *key = probe_find_key(s, PACKET_BE32(b->wire.key_id));
 	struct kernel_probe p = {};
 	struct probe_mac mac = {};
 	__s64 sum;
 
 	if (!key)
-		return probe_refuse(s, KERNEL_COUNT_KEY);
-	if (!probe_hash(b, key, &mac) || mac.halves[0] != b->wire.mac.halves[0] ||
+		return count_and_drop_packet(s, KERNEL_COUNT_KEY);
+	if (!probe_compute_mac(b, key, &mac) || mac.halves[0] != b->wire.mac.halves[0] ||
 	    mac.halves[1] != b->wire.mac.halves[1])
-		return probe_refuse(s, KERNEL_COUNT_MAC);
-	probe_decode(&b->wire, &p);
+		return count_and_drop_packet(s, KERNEL_COUNT_MAC);
+	probe_decode_fields(&b->wire, &p);
 	if (p.type != KERNEL_PROBE || b->wire.zero || p.flags & ~PROBE_FLAGS || !p.incarnation)
-		return probe_refuse(s, KERNEL_COUNT_FORMAT);
-	if (!probe_lease(s, &p, !probe_socket(skb, h)))
+		return count_and_drop_packet(s, KERNEL_COUNT_FORMAT);
+	if (!probe_apply_lease_rules(s, &p, !probe_is_agent_listening(skb, h)))
 		return TC_ACT_SHOT; /* counted there */
 	if (b->wire.progress && p.flags & KERNEL_FLAG_GRANT)
-		alarm_set(b->wire.from, PACKET_BE64(b->wire.progress));
+		arm_wakeup_timer(b->wire.from, PACKET_BE64(b->wire.progress));
 	sum = bpf_csum_diff((__be32 *)b, sizeof(*b), NULL, 0, 0);
-	probe_encode(&p, &b->wire);
-	if (!probe_hash(b, key, &b->wire.mac))
+	probe_encode_reply_fields(&p, &b->wire);
+	if (!probe_compute_mac(b, key, &b->wire.mac))
 		return TC_ACT_SHOT;
 	sum = bpf_csum_diff(NULL, 0, (__be32 *)b, sizeof(*b), (__u32)sum);
-	if (probe_put(skb, h, b, (__u32)sum) < 0 || probe_turn(skb, h) < 0)
+	if (probe_store_reply(skb, h, b, (__u32)sum) < 0 || probe_swap_addresses(skb, h) < 0)
 		return TC_ACT_SHOT; /* no memory: as if it had been lost */
 	return bpf_redirect(skb->ifindex, 0);
 }
@@ -338,23 +338,23 @@ PACKET_INLINE int probe_answer(struct __sk_buff *skb, struct kernel_state *s,
 static __attribute__((noinline)) int probe_receive(struct __sk_buff *skb, struct kernel_state *s,
 						   __u32 network, int v6)
 {
-	struct probe_heads h = {.network = network, .v6 = (__u8)v6};
+	struct probe_headers h = {.network = network, .v6 = (__u8)v6};
 	union probe_buffer b;
 	int r;
 
-	if (!probe_load_heads(skb, s, &h) ||
+	if (!probe_load_headers(skb, s, &h) ||
 	    bpf_skb_load_bytes(skb, h.transport + PACKET_UDP_BYTES, &b, 8) < 0 ||
-	    b.wire.magic != PACKET_BE32(KERNEL_MAGIC) || b.wire.type == KERNEL_ANSWER ||
+	    b.wire.magic != PACKET_BE32(KERNEL_MAGIC) || b.wire.type == KERNEL_REPLY ||
 	    !probe_is_for_us(skb, s, &h))
 		return TC_ACT_UNSPEC;
 	if (!h.exact || bpf_skb_load_bytes(skb, h.transport + PACKET_UDP_BYTES, &b, sizeof(b)) < 0)
-		return probe_refuse(s, KERNEL_COUNT_SIZE);
-	r = probe_check(skb, s, &h, &b.wire);
-	return r == TC_ACT_OK ? probe_answer(skb, s, &h, &b) : r;
+		return count_and_drop_packet(s, KERNEL_COUNT_SIZE);
+	r = probe_check_origin(skb, s, &h, &b.wire);
+	return r == TC_ACT_OK ? probe_authenticate_and_reply(skb, s, &h, &b) : r;
 }
 
 /* With options: looked at in probe_receive(). */
-PACKET_INLINE int probe_is_likely(const struct kernel_state *s, const struct packet *p)
+PACKET_INLINE int packet_may_be_probe(const struct kernel_state *s, const struct packet *p)
 {
 	__u32 at = p->type == PACKET_IPV4 ? PACKET_IPV4_BYTES : PACKET_IPV6_BYTES;
 	const struct packet_ipv4 *v4;
@@ -362,7 +362,7 @@ PACKET_INLINE int probe_is_likely(const struct kernel_state *s, const struct pac
 	const struct packet_udp *udp;
 
 	if (p->type == PACKET_IPV4) {
-		v4 = packet_at(p, 0, PACKET_IPV4_BYTES);
+		v4 = packet_header_at(p, 0, PACKET_IPV4_BYTES);
 		if (!v4 || v4->protocol != PACKET_UDP ||
 		    v4->fragment & PACKET_BE16(PACKET_FRAGMENT))
 			return 0;
@@ -371,11 +371,11 @@ PACKET_INLINE int probe_is_likely(const struct kernel_state *s, const struct pac
 	} else {
 		if (p->type != PACKET_IPV6)
 			return 0;
-		v6 = packet_at(p, 0, PACKET_IPV6_BYTES);
+		v6 = packet_header_at(p, 0, PACKET_IPV6_BYTES);
 		if (!v6 || v6->protocol != PACKET_UDP)
 			return 0;
 	}
-	udp = packet_at(p, at, PACKET_UDP_BYTES);
+	udp = packet_header_at(p, at, PACKET_UDP_BYTES);
 	return udp && udp->destination == PACKET_BE16(s->port) && LEASE_READ(s->incarnation) != 0;
 }
 

@@ -35,7 +35,7 @@ SIPHASH_INLINE void siphash_round(struct siphash *s)
 	s->v2 = SIPHASH_ROTATE(s->v2, 32);
 }
 
-SIPHASH_INLINE void siphash_word(struct siphash *s, __u64 word)
+SIPHASH_INLINE void siphash_absorb_word(struct siphash *s, __u64 word)
 {
 	s->v3 ^= word;
 	siphash_round(s);
@@ -43,7 +43,7 @@ SIPHASH_INLINE void siphash_word(struct siphash *s, __u64 word)
 	s->v0 ^= word;
 }
 
-SIPHASH_INLINE __u64 siphash_half(struct siphash *s)
+SIPHASH_INLINE __u64 siphash_finalize_half(struct siphash *s)
 {
 	for (__u32 i = 0; i < 4; i++)
 		siphash_round(s);
@@ -60,12 +60,12 @@ SIPHASH_INLINE void siphash_128(const __u64 *words, __u32 n, const __u64 key[2],
 	};
 
 	for (__u32 i = 0; i < n; i++)
-		siphash_word(&s, SIPHASH_LE64(words[i]));
-	siphash_word(&s, (__u64)n << 59); /* the length in bytes, in the top byte */
+		siphash_absorb_word(&s, SIPHASH_LE64(words[i]));
+	siphash_absorb_word(&s, (__u64)n << 59); /* the length in bytes, in the top byte */
 	s.v2 ^= 0xee;
-	ret[0] = siphash_half(&s);
+	ret[0] = siphash_finalize_half(&s);
 	s.v1 ^= 0xdd;
-	ret[1] = siphash_half(&s);
+	ret[1] = siphash_finalize_half(&s);
 }
 
 #endif

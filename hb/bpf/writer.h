@@ -14,14 +14,14 @@
 #define LEASE_GENERATION_MASK (~0ULL >> KERNEL_TIME_BITS)
 
 /* Rule K10: nothing answered, nothing delegated, no lease; grants and tokens of before are void. */
-LEASE_INLINE void lease_take_over(struct kernel_state *s)
+LEASE_INLINE void lease_reset_state(struct kernel_state *s)
 {
-	__u64 generation = lease_generation(LEASE_READ(s->word));
+	__u64 generation = lease_unpack_generation(LEASE_READ(s->lease));
 
 	LEASE_WRITE(s->incarnation, 0);
 	for (__u32 n = 0; n < KERNEL_NODES_MAX; n++)
 		LEASE_WRITE(s->peer[n].grant_incarnation, 0);
-	LEASE_WRITE(s->word, ((generation + 1) & LEASE_GENERATION_MASK) << KERNEL_TIME_BITS);
+	LEASE_WRITE(s->lease, ((generation + 1) & LEASE_GENERATION_MASK) << KERNEL_TIME_BITS);
 	LEASE_BARRIER();
 	LEASE_WRITE(s->refused, 0);
 	LEASE_WRITE(s->refused_epoch, 0);
@@ -30,19 +30,19 @@ LEASE_INLINE void lease_take_over(struct kernel_state *s)
 }
 
 /* Rules K1, K2. `until` in us, 0: no lease. What a kernel sees between two stores is safe. */
-LEASE_INLINE void lease_set_word(struct kernel_state *s, __u64 generation, __u64 until, __u64 epoch,
+LEASE_INLINE void lease_publish(struct kernel_state *s, __u64 generation, __u64 until, __u64 epoch,
 				 __u64 installed)
 {
 	generation &= LEASE_GENERATION_MASK;
 	if (until > KERNEL_TIME_MASK)
 		until = KERNEL_TIME_MASK;
 	/* generations come round: a refusal is of the one that it was taken in */
-	if (generation != lease_generation(LEASE_READ(s->word)) && lease_refused(s, generation))
+	if (generation != lease_unpack_generation(LEASE_READ(s->lease)) && lease_is_refused(s, generation))
 		LEASE_WRITE(s->refused, 0);
 	LEASE_WRITE(s->lease_epoch, epoch);
 	LEASE_WRITE(s->installed, installed);
 	LEASE_BARRIER();
-	LEASE_WRITE(s->word, generation << KERNEL_TIME_BITS | until);
+	LEASE_WRITE(s->lease, generation << KERNEL_TIME_BITS | until);
 }
 
 /*
@@ -50,7 +50,7 @@ LEASE_INLINE void lease_set_word(struct kernel_state *s, __u64 generation, __u64
  * not as it was is taken back, and ret_granted_at of those that are left out is read; then the
  * rest is given.
  */
-LEASE_INLINE void lease_delegate(struct kernel_state *s, const __u64 incarnation[KERNEL_NODES_MAX],
+LEASE_INLINE void lease_set_delegations(struct kernel_state *s, const __u64 incarnation[KERNEL_NODES_MAX],
 				 const __u64 excluded[KERNEL_NODES_MAX], __u64 lease_us,
 				 __u64 ret_granted_at[KERNEL_NODES_MAX])
 {
@@ -70,7 +70,7 @@ LEASE_INLINE void lease_delegate(struct kernel_state *s, const __u64 incarnation
 }
 
 /* Rule K12: `address` is about to be put into hf_addresses. */
-LEASE_INLINE void lease_hint_set(struct kernel_state *s, const __u8 address[16])
+LEASE_INLINE void lease_set_hint_bit(struct kernel_state *s, const __u8 address[16])
 {
 	__u32 tail, class;
 
@@ -81,7 +81,7 @@ LEASE_INLINE void lease_hint_set(struct kernel_state *s, const __u8 address[16])
 }
 
 /* Rule K12: `n` addresses are left in hf_addresses, each of 16 bytes; the bits of others go. */
-LEASE_INLINE void lease_hint_only(struct kernel_state *s, const __u8 *addresses, __u32 n)
+LEASE_INLINE void lease_rebuild_hints(struct kernel_state *s, const __u8 *addresses, __u32 n)
 {
 	__u64 hint[KERNEL_HINT_WORDS] = {};
 
@@ -97,11 +97,11 @@ LEASE_INLINE void lease_hint_only(struct kernel_state *s, const __u8 *addresses,
 }
 
 /* Rule K7: until when peer n granted, in the present generation; 0: it did not. */
-LEASE_INLINE __u64 lease_granted_until(const struct kernel_state *s, __u32 n)
+LEASE_INLINE __u64 lease_get_grant_expiry(const struct kernel_state *s, __u32 n)
 {
 	__u64 grant = LEASE_READ(s->peer[n].grant);
 
-	return lease_generation(grant) == lease_generation(LEASE_READ(s->word)) ? lease_time(grant)
+	return lease_unpack_generation(grant) == lease_unpack_generation(LEASE_READ(s->lease)) ? lease_unpack_time(grant)
 										: 0;
 }
 

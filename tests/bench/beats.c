@@ -17,16 +17,16 @@
 
 #define PEERS_MAX      31
 #define INTERVAL_NS    10000000L
-#define PROBE	       120 /* bytes */
+#define PROBE_SIZE	       120 /* bytes */
 #define AGENT_PRIORITY 10
 
-static unsigned char out[PROBE] = {ICMP_ECHO, 0, 0xff - ICMP_ECHO, 0xff}; /* with its checksum */
-static unsigned char in[2 * PROBE];
+static unsigned char out[PROBE_SIZE] = {ICMP_ECHO, 0, 0xff - ICMP_ECHO, 0xff}; /* with its checksum */
+static unsigned char in[2 * PROBE_SIZE];
 static struct sockaddr_in address[PEERS_MAX];
-static struct mmsghdr sent[PEERS_MAX], taken[PEERS_MAX];
-static struct iovec question = {out, sizeof out}, answer = {in, sizeof in};
+static struct mmsghdr sent[PEERS_MAX], received[PEERS_MAX];
+static struct iovec request_iov = {out, sizeof out}, reply_iov = {in, sizeof in};
 
-static long now(void)
+static long boottime_ns(void)
 {
 	struct timespec t;
 
@@ -34,7 +34,7 @@ static long now(void)
 	return t.tv_sec * 1000000000L + t.tv_nsec;
 }
 
-static int prepare(unsigned int peers, char **names)
+static int open_ping_socket(unsigned int peers, char **names)
 {
 	for (unsigned int i = 0; i < peers; i++) {
 		address[i].sin_family = AF_INET;
@@ -42,9 +42,9 @@ static int prepare(unsigned int peers, char **names)
 			return -1;
 		sent[i].msg_hdr = (struct msghdr){.msg_name = &address[i],
 						  .msg_namelen = sizeof *address,
-						  .msg_iov = &question,
+						  .msg_iov = &request_iov,
 						  .msg_iovlen = 1};
-		taken[i].msg_hdr = (struct msghdr){.msg_iov = &answer, .msg_iovlen = 1};
+		received[i].msg_hdr = (struct msghdr){.msg_iov = &reply_iov, .msg_iovlen = 1};
 	}
 	return socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_ICMP);
 }
@@ -54,22 +54,22 @@ int main(int argc, char **argv)
 	unsigned int peers = (unsigned int)argc - 1;
 	const struct sched_param priority = {.sched_priority = AGENT_PRIORITY};
 	struct pollfd p = {.events = POLLIN};
-	long next = now();
+	long next = boottime_ns();
 
 	if (!peers)
 		return pause();
-	p.fd = prepare(peers, argv + 1);
+	p.fd = open_ping_socket(peers, argv + 1);
 	if (p.fd < 0 || sched_setscheduler(0, SCHED_RR, &priority) < 0) {
 		perror("beats [PEER...]");
 		return 1;
 	}
 	for (;;) {
-		long left = next - now();
+		long left = next - boottime_ns();
 		struct timespec wait = {.tv_nsec = left > 0 ? left : 0};
 
 		if (ppoll(&p, 1, &wait, NULL) > 0)
-			(void)recvmmsg(p.fd, taken, peers, MSG_DONTWAIT, NULL);
-		if (now() < next)
+			(void)recvmmsg(p.fd, received, peers, MSG_DONTWAIT, NULL);
+		if (boottime_ns() < next)
 			continue;
 		(void)sendmmsg(p.fd, sent, peers, MSG_DONTWAIT);
 		next += INTERVAL_NS;

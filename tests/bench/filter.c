@@ -42,12 +42,12 @@ static const char *const TRAFFICS[] = {
 	[UDP_64] = "UDP, 64 bytes", [UDP_1400] = "UDP, 1400 bytes", [TCP] = "TCP, 64 KiB writes"};
 
 struct bench {
-	struct kernel_world *k;
-	int empty;	    /* program */
+	struct bpf_net_fixture *k;
+	int empty_prog_fd;	    /* program */
 	int udp[2], tcp[2]; /* here, there; connected to each other */
 };
 
-static uint64_t cpu_ns(void)
+static uint64_t thread_cpu_ns(void)
 {
 	struct timespec t;
 
@@ -55,7 +55,7 @@ static uint64_t cpu_ns(void)
 	return (uint64_t)t.tv_sec * 1000000000ULL + (uint64_t)t.tv_nsec;
 }
 
-static struct sockaddr_in address(const char *ip)
+static struct sockaddr_in make_address(const char *ip)
 {
 	struct sockaddr_in a = {.sin_family = AF_INET, .sin_port = htons(9999)};
 
@@ -65,29 +65,29 @@ static struct sockaddr_in address(const char *ip)
 
 static void open_sockets(struct bench *b)
 {
-	struct sockaddr_in here = address("10.0.0.1"), there = address("10.0.0.2");
+	struct sockaddr_in local = make_address("10.0.0.1"), remote = make_address("10.0.0.2");
 	int listener;
 
-	enter(b->k->w->there);
+	enter_netns(b->k->w->there);
 	b->udp[1] = socket(AF_INET, SOCK_DGRAM, 0);
-	assert_int_equal(bind(b->udp[1], (struct sockaddr *)&there, sizeof there), 0);
-	assert_int_equal(connect(b->udp[1], (struct sockaddr *)&here, sizeof here), 0);
+	assert_int_equal(bind(b->udp[1], (struct sockaddr *)&remote, sizeof remote), 0);
+	assert_int_equal(connect(b->udp[1], (struct sockaddr *)&local, sizeof local), 0);
 	listener = socket(AF_INET, SOCK_STREAM, 0);
-	assert_int_equal(bind(listener, (struct sockaddr *)&there, sizeof there), 0);
+	assert_int_equal(bind(listener, (struct sockaddr *)&remote, sizeof remote), 0);
 	assert_int_equal(listen(listener, 1), 0);
-	enter(b->k->w->here);
+	enter_netns(b->k->w->here);
 	b->udp[0] = socket(AF_INET, SOCK_DGRAM, 0);
-	assert_int_equal(bind(b->udp[0], (struct sockaddr *)&here, sizeof here), 0);
-	assert_int_equal(connect(b->udp[0], (struct sockaddr *)&there, sizeof there), 0);
+	assert_int_equal(bind(b->udp[0], (struct sockaddr *)&local, sizeof local), 0);
+	assert_int_equal(connect(b->udp[0], (struct sockaddr *)&remote, sizeof remote), 0);
 	b->tcp[0] = socket(AF_INET, SOCK_STREAM, 0);
-	assert_int_equal(connect(b->tcp[0], (struct sockaddr *)&there, sizeof there), 0);
+	assert_int_equal(connect(b->tcp[0], (struct sockaddr *)&remote, sizeof remote), 0);
 	b->tcp[1] = accept(listener, NULL, NULL);
 	assert_true(b->tcp[1] >= 0);
 	close(listener);
 }
 
 /* A batch from one end to the other. */
-static void udp_batch(const int fd[2], unsigned int from, size_t size)
+static void transfer_udp_batch(const int fd[2], unsigned int from, size_t size)
 {
 	static uint8_t data[BATCH][1500];
 	struct mmsghdr m[BATCH] = {};
@@ -104,14 +104,14 @@ static void udp_batch(const int fd[2], unsigned int from, size_t size)
 		struct pollfd p = {.fd = fd[!from], .events = POLLIN};
 		int r;
 
-		assert_int_equal(poll(&p, 1, PATIENCE_MS), 1);
+		assert_int_equal(poll(&p, 1, WAIT_LIMIT_MS), 1);
 		r = recvmmsg(fd[!from], m, (unsigned int)left, MSG_DONTWAIT, NULL);
 		assert_true(r > 0);
 		left -= r;
 	}
 }
 
-static void tcp_batch(const int fd[2], unsigned int from)
+static void transfer_tcp_batch(const int fd[2], unsigned int from)
 {
 	static uint8_t data[TCP_BYTES];
 	ssize_t sent = send(fd[from], data, sizeof data, 0);
@@ -126,25 +126,25 @@ static void tcp_batch(const int fd[2], unsigned int from)
 }
 
 /* ns of CPU for each packet (of TCP: each write), both ways alike. */
-static double run(struct bench *b, enum traffic t)
+static double measure_traffic_ns(struct bench *b, enum traffic t)
 {
 	const unsigned int batches = t == TCP ? 400 : 300;
 	uint64_t start = 0;
 
 	for (unsigned int i = 0; i < batches + 20; i++) {
 		if (i == 20) /* warm */
-			start = cpu_ns();
+			start = thread_cpu_ns();
 		if (t == TCP)
-			tcp_batch(b->tcp, i & 1);
+			transfer_tcp_batch(b->tcp, i & 1);
 		else
-			udp_batch(b->udp, i & 1, t == UDP_64 ? 64 : 1400);
+			transfer_udp_batch(b->udp, i & 1, t == UDP_64 ? 64 : 1400);
 	}
-	return (double)(cpu_ns() - start) / batches / (t == TCP ? 1 : BATCH);
+	return (double)(thread_cpu_ns() - start) / batches / (t == TCP ? 1 : BATCH);
 }
 
 /* ---- variants ---- */
 
-static uint32_t class_of(const uint8_t ip[4])
+static uint32_t address_hint_class(const uint8_t ip[4])
 {
 	uint32_t tail;
 
@@ -153,9 +153,9 @@ static uint32_t class_of(const uint8_t ip[4])
 }
 
 /* Protected ones that share no class with the two ends, but for the last one if it is to. */
-static void protect(struct hb_kernel *kernel, unsigned int n, bool same_class)
+static void protect_addresses(struct hb_bpf *kernel, unsigned int n, bool same_class)
 {
-	const uint8_t here[4] = {10, 0, 0, 1}, there[4] = {10, 0, 0, 2};
+	const uint8_t local[4] = {10, 0, 0, 1}, remote[4] = {10, 0, 0, 2};
 	uint8_t ip[4] = {10, 1, 0, 0};
 
 	for (unsigned int i = 0; n > 0; i++) {
@@ -164,23 +164,23 @@ static void protect(struct hb_kernel *kernel, unsigned int n, bool same_class)
 		ip[1] = (uint8_t)(1 + (i >> 16));
 		ip[2] = (uint8_t)(i >> 8);
 		ip[3] = (uint8_t)i;
-		same = class_of(ip) == class_of(here) || class_of(ip) == class_of(there);
+		same = address_hint_class(ip) == address_hint_class(local) || address_hint_class(ip) == address_hint_class(remote);
 		if (same != (same_class && n == 1))
 			continue;
-		assert_int_equal(hb_kernel_protect(kernel, AF_INET, ip), 0);
+		assert_int_equal(hb_bpf_protect_address(kernel, AF_INET, ip), 0);
 		n--;
 	}
 }
 
-static void unprotect_all(struct hb_kernel *kernel)
+static void unprotect_all(struct hb_bpf *kernel)
 {
 	for (unsigned int i = 0; i < kernel->n_addresses; i++)
 		kernel->address[i].ours = false;
-	(void)hb_kernel_prune(kernel);
+	(void)hb_bpf_prune_addresses(kernel);
 }
 
 /* What the hooks and the harness cost by themselves: a program that does nothing. */
-static int empty_program(void)
+static int load_empty_program(void)
 {
 	const struct bpf_insn code[] = {
 		{.code = BPF_ALU64 | BPF_MOV | BPF_K, .dst_reg = 0, .imm = -1},
@@ -203,7 +203,7 @@ static void attach_empty(struct bench *b, bool attached)
 			(void)bpf_tc_detach(&hook, &opts);
 			continue;
 		}
-		opts.prog_fd = b->empty;
+		opts.prog_fd = b->empty_prog_fd;
 		r = bpf_tc_hook_create(&hook);
 		assert_true(r >= 0 || r == -EEXIST);
 		assert_int_equal(bpf_tc_attach(&hook, &opts), 0);
@@ -216,31 +216,31 @@ static void set_variant(struct bench *b, enum variant v)
 	char error[HB_ERROR_SIZE];
 
 	unprotect_all(b->k->kernel);
-	protect(b->k->kernel, n[v], v == SAME_CLASS);
+	protect_addresses(b->k->kernel, n[v], v == SAME_CLASS);
 	attach_empty(b, v == EMPTY);
-	if ((v <= EMPTY ? hb_kernel_detach(error) : hb_kernel_attach(b->k->kernel, error)) < 0)
+	if ((v <= EMPTY ? hb_bpf_detach_all(error) : hb_bpf_attach_all(b->k->kernel, error)) < 0)
 		fail_msg("%s", error);
 }
 
 /* ---- figures ---- */
 
-static int compare(const void *a, const void *b)
+static int compare_doubles(const void *a, const void *b)
 {
 	double x = *(const double *)a, y = *(const double *)b;
 
 	return (x > y) - (x < y);
 }
 
-static double median(const double *values, unsigned int n)
+static double compute_median(const double *values, unsigned int n)
 {
 	double sorted[ROUNDS_MAX];
 
 	memcpy(sorted, values, n * sizeof *values);
-	qsort(sorted, n, sizeof *sorted, compare);
+	qsort(sorted, n, sizeof *sorted, compare_doubles);
 	return n % 2 ? sorted[n / 2] : (sorted[n / 2 - 1] + sorted[n / 2]) / 2;
 }
 
-static void print_row(enum variant v, const double *ns, const double *without, unsigned int n)
+static void print_variant_result(enum variant v, const double *ns, const double *without, unsigned int n)
 {
 	double ratio[ROUNDS_MAX], min, max, best = ns[0], best_without = without[0];
 
@@ -254,10 +254,10 @@ static void print_row(enum variant v, const double *ns, const double *without, u
 		best_without = without[i] < best_without ? without[i] : best_without;
 	}
 	printf("  %-30s %9.1f ns   %.4f  (%.4f to %.4f)   %9.1f ns   %.4f\n", VARIANTS[v],
-	       median(ns, n), median(ratio, n), min, max, best, best / best_without);
+	       compute_median(ns, n), compute_median(ratio, n), min, max, best, best / best_without);
 }
 
-static void compare_traffic(struct bench *b, enum traffic t, unsigned int rounds)
+static void benchmark_traffic(struct bench *b, enum traffic t, unsigned int rounds)
 {
 	static double ns[VARIANT_COUNT_][ROUNDS_MAX];
 
@@ -266,14 +266,14 @@ static void compare_traffic(struct bench *b, enum traffic t, unsigned int rounds
 			enum variant v = (i + j) % VARIANT_COUNT_; /* each comes first in turn */
 
 			set_variant(b, v);
-			ns[v][i] = run(b, t);
+			ns[v][i] = measure_traffic_ns(b, t);
 		}
 	}
 	printf("%s: CPU time of a %s; its ratio to the same round without: median (min to max); "
 	       "best round\n",
 	       TRAFFICS[t], t == TCP ? "write" : "packet");
 	for (unsigned int v = 0; v < VARIANT_COUNT_; v++)
-		print_row(v, ns[v], ns[WITHOUT], rounds);
+		print_variant_result(v, ns[v], ns[WITHOUT], rounds);
 }
 
 /* ---- the programs alone ---- */
@@ -293,7 +293,7 @@ static void make_frame(uint8_t frame[142])
 }
 
 /* Median ns of one run; -1: the kernel cannot. */
-static double run_alone(int fd)
+static double measure_program_ns(int fd)
 {
 	uint8_t frame[142];
 	double ns[21];
@@ -307,22 +307,22 @@ static double run_alone(int fd)
 			return -1;
 		ns[i] = opts.duration;
 	}
-	return median(ns, 21);
+	return compute_median(ns, 21);
 }
 
-static void compare_alone(struct bench *b)
+static void benchmark_programs(struct bench *b)
 {
 	printf("A program alone, one UDP packet (BPF_PROG_TEST_RUN, median of 21): empty %.0f ns\n",
-	       run_alone(b->empty));
+	       measure_program_ns(b->empty_prog_fd));
 	for (enum variant v = PROTECTED_0; v < VARIANT_COUNT_; v++) {
 		set_variant(b, v);
 		printf("  %-30s ingress %.0f ns, egress %.0f ns\n", VARIANTS[v],
-		       run_alone(b->k->kernel->program_fd[PROGRAM_INGRESS]),
-		       run_alone(b->k->kernel->program_fd[PROGRAM_EGRESS]));
+		       measure_program_ns(b->k->kernel->program_fd[PROGRAM_INGRESS]),
+		       measure_program_ns(b->k->kernel->program_fd[PROGRAM_EGRESS]));
 	}
 }
 
-static void bench(void **state)
+static void run_filter_benchmark(void **state)
 {
 	struct bench b = {.k = *state};
 	const char *text = getenv("ROUNDS");
@@ -333,13 +333,13 @@ static void bench(void **state)
 	CPU_ZERO(&cpus);
 	CPU_SET(0, &cpus);
 	assert_int_equal(sched_setaffinity(0, sizeof cpus, &cpus), 0);
-	hb_kernel_lease(b.k->kernel, 1, HA_TIME_NEVER, 1, 1);
-	b.empty = empty_program();
-	assert_true(b.empty >= 0);
+	hb_bpf_set_lease(b.k->kernel, 1, HA_TIME_NEVER, 1, 1);
+	b.empty_prog_fd = load_empty_program();
+	assert_true(b.empty_prog_fd >= 0);
 	open_sockets(&b);
 	for (unsigned int t = 0; t < TRAFFIC_COUNT_; t++)
-		compare_traffic(&b, t, rounds);
-	compare_alone(&b);
+		benchmark_traffic(&b, t, rounds);
+	benchmark_programs(&b);
 	for (unsigned int i = 0; i < 2; i++) {
 		close(b.udp[i]);
 		close(b.tcp[i]);
@@ -349,9 +349,9 @@ static void bench(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(bench, kw_setup, kw_teardown)};
+		cmocka_unit_test_setup_teardown(run_filter_benchmark, bpf_net_setup, bpf_net_teardown)};
 
-	if (!kw_allowed())
+	if (!bpf_tests_allowed())
 		return 77;
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,7 +20,7 @@
 
 #define REPLY_MAX   65536
 #define REQUEST_MAX 16384
-#define AT_ONCE	    64
+#define EVENTS_MAX	    64
 
 static char reply[REPLY_MAX];
 static size_t reply_n;
@@ -31,13 +31,13 @@ struct client {
 	gnutls_session_t session;
 };
 
-_Noreturn static void fail(const char *what)
+_Noreturn static void die_errno(const char *context)
 {
-	perror(what);
+	perror(context);
 	exit(1);
 }
 
-static int listen_on(const char *port)
+static int open_listener(const char *port)
 {
 	const struct sockaddr_in address = {.sin_family = AF_INET,
 					    .sin_port = htons((uint16_t)atoi(port))};
@@ -48,11 +48,11 @@ static int listen_on(const char *port)
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on); /* accepted ones, too */
 	if (bind(fd, (const struct sockaddr *)&address, sizeof address) < 0 ||
 	    listen(fd, SOMAXCONN) < 0)
-		fail(port);
+		die_errno(port);
 	return fd;
 }
 
-static void end(struct client *c)
+static void close_client(struct client *c)
 {
 	(void)close(c->fd);
 	if (c->session)
@@ -61,14 +61,14 @@ static void end(struct client *c)
 }
 
 /* The handshake is waited for: a bench connects once. */
-static void let_in(int epoll, int listener)
+static void accept_client(int epoll, int listener)
 {
 	struct client *c = calloc(1, sizeof *c);
 	struct epoll_event event = {.events = EPOLLIN, .data.ptr = c};
 	int r = 0;
 
 	if (!c)
-		fail("client");
+		die_errno("client");
 	c->fd = accept(listener, NULL, NULL);
 	if (credentials) {
 		(void)gnutls_init(&c->session, GNUTLS_SERVER);
@@ -80,10 +80,10 @@ static void let_in(int epoll, int listener)
 		while (r < 0 && !gnutls_error_is_fatal(r));
 	}
 	if (r < 0 || epoll_ctl(epoll, EPOLL_CTL_ADD, c->fd, &event) < 0)
-		end(c);
+		close_client(c);
 }
 
-static void answer(struct client *c)
+static void send_canned_reply(struct client *c)
 {
 	char request[REQUEST_MAX];
 	ssize_t n = c->session ? gnutls_record_recv(c->session, request, sizeof request)
@@ -93,22 +93,22 @@ static void answer(struct client *c)
 		n = c->session ? gnutls_record_send(c->session, reply, reply_n)
 			       : send(c->fd, reply, reply_n, 0);
 	if (n <= 0 && n != GNUTLS_E_AGAIN)
-		end(c);
+		close_client(c);
 }
 
-static void read_reply(const char *path)
+static void load_reply_file(const char *path)
 {
 	FILE *in = fopen(path, "re");
 
 	if (!in)
-		fail(path);
+		die_errno(path);
 	reply_n = fread(reply, 1, sizeof reply, in);
 	(void)fclose(in);
 }
 
 int main(int argc, char **argv)
 {
-	struct epoll_event event = {.events = EPOLLIN}, events[AT_ONCE];
+	struct epoll_event event = {.events = EPOLLIN}, events[EVENTS_MAX];
 	int epoll = epoll_create1(EPOLL_CLOEXEC), listener;
 
 	if (argc != 3 && argc != 5) {
@@ -116,21 +116,21 @@ int main(int argc, char **argv)
 		return 64;
 	}
 	(void)signal(SIGPIPE, SIG_IGN);
-	read_reply(argv[2]);
+	load_reply_file(argv[2]);
 	if (argc == 5 && (gnutls_certificate_allocate_credentials(&credentials) < 0 ||
 			  gnutls_certificate_set_x509_key_file(credentials, argv[3], argv[4],
 							       GNUTLS_X509_FMT_PEM) < 0))
-		fail(argv[3]);
-	listener = listen_on(argv[1]);
+		die_errno(argv[3]);
+	listener = open_listener(argv[1]);
 	if (epoll_ctl(epoll, EPOLL_CTL_ADD, listener, &event) < 0)
-		fail("epoll");
+		die_errno("epoll");
 	for (;;) {
-		int n = epoll_wait(epoll, events, AT_ONCE, -1);
+		int n = epoll_wait(epoll, events, EVENTS_MAX, -1);
 
 		for (int i = 0; i < n; i++)
 			if (events[i].data.ptr)
-				answer(events[i].data.ptr);
+				send_canned_reply(events[i].data.ptr);
 			else
-				let_in(epoll, listener);
+				accept_client(epoll, listener);
 	}
 }

@@ -28,15 +28,15 @@
 
 #define FLUSH_NS 20000000
 
-static volatile sig_atomic_t ended;
+static volatile sig_atomic_t terminated;
 
-static void on_term(int signal)
+static void on_sigterm(int signal)
 {
 	(void)signal;
-	ended = 1;
+	terminated = 1;
 }
 
-static int64_t now(clockid_t clock)
+static int64_t clock_ns(clockid_t clock)
 {
 	struct timespec t;
 
@@ -44,18 +44,18 @@ static int64_t now(clockid_t clock)
 	return t.tv_sec * 1000000000LL + t.tv_nsec;
 }
 
-static void die(const char *what)
+static void die_errno(const char *context)
 {
-	perror(what);
+	perror(context);
 	exit(1);
 }
 
-static struct in_addr address(const char *text)
+static struct in_addr parse_ipv4(const char *text)
 {
 	struct in_addr a;
 
 	if (inet_pton(AF_INET, text, &a) != 1)
-		die(text);
+		die_errno(text);
 	return a;
 }
 
@@ -64,7 +64,7 @@ static int open_udp(void)
 	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
-		die("socket");
+		die_errno("socket");
 	return fd;
 }
 
@@ -75,17 +75,17 @@ static void log_replies(int fd, FILE *log)
 
 	while ((n = recv(fd, name, sizeof name - 1, 0)) > 0) {
 		name[n] = '\0';
-		(void)fprintf(log, "%lld %s\n", (long long)now(CLOCK_REALTIME), name);
+		(void)fprintf(log, "%lld %s\n", (long long)clock_ns(CLOCK_REALTIME), name);
 	}
 }
 
-static void client(const struct sockaddr_in *to, int64_t period, FILE *log)
+static void run_client(const struct sockaddr_in *to, int64_t period, FILE *log)
 {
 	struct pollfd p = {.fd = open_udp(), .events = POLLIN};
-	int64_t next = now(CLOCK_MONOTONIC), flushed = next;
+	int64_t next = clock_ns(CLOCK_MONOTONIC), flushed = next;
 
-	while (!ended) {
-		int64_t t = now(CLOCK_MONOTONIC);
+	while (!terminated) {
+		int64_t t = clock_ns(CLOCK_MONOTONIC);
 
 		if (t >= next) {
 			(void)sendto(p.fd, "?", 1, 0, (const struct sockaddr *)to, sizeof *to);
@@ -103,10 +103,10 @@ static void client(const struct sockaddr_in *to, int64_t period, FILE *log)
 	}
 }
 
-static void log_address(const struct nlmsghdr *h, struct in_addr vip, FILE *log)
+static void log_address_change(const struct nlmsghdr *h, struct in_addr vip, FILE *log)
 {
 	struct ifaddrmsg *a = NLMSG_DATA(h);
-	long long t = now(CLOCK_REALTIME);
+	long long t = clock_ns(CLOCK_REALTIME);
 	ssize_t left = (ssize_t)IFA_PAYLOAD(h);
 
 	for (struct rtattr *r = IFA_RTA(a); RTA_OK(r, left); r = RTA_NEXT(r, left))
@@ -116,18 +116,18 @@ static void log_address(const struct nlmsghdr *h, struct in_addr vip, FILE *log)
 	(void)fflush(log);
 }
 
-static void read_addresses(int fd, struct in_addr vip, FILE *log)
+static void read_address_events(int fd, struct in_addr vip, FILE *log)
 {
 	_Alignas(struct nlmsghdr) char data[16384];
 	ssize_t left = recv(fd, data, sizeof data, 0);
 
 	for (struct nlmsghdr *h = (void *)data; NLMSG_OK(h, left); h = NLMSG_NEXT(h, left))
 		if (h->nlmsg_type == RTM_NEWADDR || h->nlmsg_type == RTM_DELADDR)
-			log_address(h, vip, log);
+			log_address_change(h, vip, log);
 }
 
 /* From the address that was asked. Returns false when nobody asks any more. */
-static bool answer(int fd, const char *name)
+static bool reply_to_datagram(int fd, const char *name)
 {
 	struct sockaddr_in from;
 	char data[64], control[128];
@@ -155,7 +155,7 @@ static bool answer(int fd, const char *name)
 	return true;
 }
 
-static void respond(const char *name, struct in_addr vip, uint16_t port, FILE *log)
+static void run_responder(const char *name, struct in_addr vip, uint16_t port, FILE *log)
 {
 	struct sockaddr_nl groups = {.nl_family = AF_NETLINK, .nl_groups = RTMGRP_IPV4_IFADDR};
 	struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = htons(port)};
@@ -166,13 +166,13 @@ static void respond(const char *name, struct in_addr vip, uint16_t port, FILE *l
 	(void)setsockopt(udp, IPPROTO_IP, IP_PKTINFO, &one, sizeof one);
 	if (bind(udp, (struct sockaddr *)&any, sizeof any) < 0 ||
 	    bind(netlink, (struct sockaddr *)&groups, sizeof groups) < 0)
-		die("bind");
-	while (!ended) {
+		die_errno("bind");
+	while (!terminated) {
 		if (poll(p, 2, -1) < 0)
 			continue;
 		if (p[1].revents)
-			read_addresses(netlink, vip, log);
-		while (p[0].revents && answer(udp, name))
+			read_address_events(netlink, vip, log);
+		while (p[0].revents && reply_to_datagram(udp, name))
 			;
 	}
 }
@@ -186,17 +186,17 @@ int main(int argc, char **argv)
 		(void)fprintf(stderr, "usage: see the top of probe.c\n");
 		return 64;
 	}
-	signal(SIGTERM, on_term);
+	signal(SIGTERM, on_sigterm);
 	if (sched_setscheduler(0, SCHED_FIFO, &priority) < 0)
 		perror("probe: no real-time priority");
 	if (strcmp(argv[1], "client") == 0) {
 		struct sockaddr_in to = {.sin_family = AF_INET,
 					 .sin_port = htons((uint16_t)atoi(argv[3])),
-					 .sin_addr = address(argv[2])};
+					 .sin_addr = parse_ipv4(argv[2])};
 
-		client(&to, atoi(argv[4]) * 1000LL, log);
+		run_client(&to, atoi(argv[4]) * 1000LL, log);
 	} else {
-		respond(argv[2], address(argv[3]), (uint16_t)atoi(argv[4]), log);
+		run_responder(argv[2], parse_ipv4(argv[3]), (uint16_t)atoi(argv[4]), log);
 	}
 	return fclose(log) == 0 ? 0 : 1;
 }

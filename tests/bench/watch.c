@@ -10,48 +10,48 @@
 #include "resource/ocf.h"
 
 #define INTERVAL_S 6
-#define LIMIT	   10.0 /* percent of a core */
+#define CPU_LIMIT_PERCENT	   10.0 /* percent of a core */
 
 static char program[] = "/bin/true", verb[] = "monitor";
 
-static int looks(const struct resource_config *,
-		 struct resource_look ret[static RESOURCE_LOOKS_MAX], char[static EVENT_TEXT_SIZE])
+static int list_fake_checks(const struct resource_config *,
+		 struct resource_check ret[static RESOURCE_CHECKS_MAX], char[static EVENT_TEXT_SIZE])
 {
-	ret[0] = (struct resource_look){.interval_s = INTERVAL_S, .timeout_s = 20};
+	ret[0] = (struct resource_check){.interval_s = INTERVAL_S, .timeout_s = 20};
 	return 1;
 }
 
-static enum resource_found look_now(const struct resource_config *resource,
-				    const struct resource_look *look,
+static enum resource_probe_result run_fake_check(const struct resource_config *resource,
+				    const struct resource_check *check,
 				    const struct resource_runner *runner,
 				    char text[static EVENT_TEXT_SIZE])
 {
 	char **env =
-		ocf_env_new(resource, 20 * USEC_PER_SEC, look,
+		ocf_env_new(resource, 20 * USEC_PER_SEC, check,
 			    exec_env_new(&(struct exec_context){.group = "", .resource = "r"}));
 	struct proc_program run = {.argv = (char *[]){program, verb, NULL}, .env = env};
-	struct proc_end end;
+	struct proc_result end;
 
 	runner->run(&run, OCF_REASON, &end, text, runner->userdata);
 	(void)exec_env_free(env);
-	return proc_is_good(&end) ? RESOURCE_RUNS : RESOURCE_GONE;
+	return proc_succeeded(&end) ? RESOURCE_PROBE_RUNNING : RESOURCE_PROBE_STOPPED;
 }
 
-static const struct resource_type toy = {.name = "toy", .asked = true};
+static const struct resource_type fake_type = {.name = "toy", .has_monitor = true};
 
 /* In the place of resource/looks.c. */
-const struct resource_watcher *resource_watcher(const struct resource_type *)
+const struct resource_monitor_ops *resource_get_monitor_ops(const struct resource_type *)
 {
-	static const struct resource_watcher watcher = {looks, look_now};
+	static const struct resource_monitor_ops watcher = {list_fake_checks, run_fake_check};
 
 	return &watcher;
 }
 
-struct spent {
-	double ours, agents; /* seconds; of what was reaped: those are the programs */
+struct cpu_usage {
+	double monitor_s, agents_s; /* seconds; of what was reaped: those are the programs */
 };
 
-static void add_spent(pid_t pid, struct spent *spent)
+static void add_tree_cpu_usage(pid_t pid, struct cpu_usage *spent)
 {
 	unsigned long user, system, users, systems;
 	double tick = 1 / (double)sysconf(_SC_CLK_TCK);
@@ -69,71 +69,71 @@ static void add_spent(pid_t pid, struct spent *spent)
 				"%*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu %lu %lu",
 				&user, &system, &users, &systems),
 			 4);
-	spent->ours += (double)(user + system) * tick;
-	spent->agents += (double)(users + systems) * tick;
+	spent->monitor_s += (double)(user + system) * tick;
+	spent->agents_s += (double)(users + systems) * tick;
 	(void)snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)pid, (int)pid);
 	f = fopen(path, "re");
 	while (f && fscanf(f, "%d", &child) == 1) /* NOLINT(cert-err34-c) */
-		add_spent(child, spent);
+		add_tree_cpu_usage(child, spent);
 	if (f)
 		(void)fclose(f);
 }
 
-static uint64_t checks_of(struct monitor_world *w)
+static uint64_t count_checks(struct monitor_fixture *w)
 {
 	struct monitor_stats stats;
 	uint64_t n = 0;
 
 	monitor_stats_refresh(w->monitors);
-	run_world(w, 300000);
+	run_loop_for(w, 300000);
 	for (uint16_t i = 0; i < w->config->n_resources; i++) {
-		monitor_stats(w->monitors, i, &stats);
+		monitor_get_stats(w->monitors, i, &stats);
 		assert_int_equal(stats.failures, 0);
 		n += stats.checks;
 	}
 	return n;
 }
 
-static void bench(void **state)
+static void run_monitor_benchmark(void **state)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	static char agent[] = "heartbeat:Dummy";
-	static struct ocf_own own = {.agent = agent};
+	static struct ocf_priv own = {.agent = agent};
 	const char *seconds = getenv("BENCH_SECONDS");
 	uint64_t us = (seconds ? strtoull(seconds, NULL, 10) : 30) * USEC_PER_SEC, n;
-	struct spent before = {0}, spent = {0};
+	struct cpu_usage before = {0}, spent = {0};
 	double share;
 	ha_time begin;
 
 	w->config->n_resources = RESOURCES_MAX;
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++) {
-		w->config->resources[i].type = &toy;
-		w->config->resources[i].own = &own;
+		w->config->resources[i].type = &fake_type;
+		w->config->resources[i].priv = &own;
 		(void)snprintf(w->config->resources[i].name, NAME_SIZE, "r%u", i);
 	}
 	start_monitors(w);
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
-		monitor_order(w->monitors, i, true, false);
-	run_world(w, (INTERVAL_S + 2) * USEC_PER_SEC); /* the first ones come close together */
-	n = checks_of(w);
-	add_spent(await_worker(w), &before);
-	begin = clock_boot();
-	run_world(w, us);
-	us = ha_time_since(clock_boot(), begin);
-	add_spent(await_worker(w), &spent);
-	n = checks_of(w) - n;
-	share = 100 * (spent.ours - before.ours) * USEC_PER_SEC / (double)us;
+		monitor_set_running(w->monitors, i, true, false);
+	run_loop_for(w, (INTERVAL_S + 2) * USEC_PER_SEC); /* the first ones come close together */
+	n = count_checks(w);
+	add_tree_cpu_usage(await_worker(w), &before);
+	begin = clock_boottime();
+	run_loop_for(w, us);
+	us = ha_time_since(clock_boottime(), begin);
+	add_tree_cpu_usage(await_worker(w), &spent);
+	n = count_checks(w) - n;
+	share = 100 * (spent.monitor_s - before.monitor_s) * USEC_PER_SEC / (double)us;
 	print_message(
 		"%.0f checks a minute: %.1f %% of a core beyond the agents, which take %.1f %%\n",
 		(double)n * 60 * USEC_PER_SEC / (double)us, share,
-		100 * (spent.agents - before.agents) * USEC_PER_SEC / (double)us);
-	assert_true(share < LIMIT);
+		100 * (spent.agents_s - before.agents_s) * USEC_PER_SEC / (double)us);
+	assert_true(share < CPU_LIMIT_PERCENT);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test_setup_teardown(
-		bench, monitor_world_setup, monitor_world_teardown)};
+		run_monitor_benchmark, monitor_fixture_setup, monitor_fixture_teardown)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

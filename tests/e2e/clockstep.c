@@ -7,7 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
-static long step_s(void)
+static long read_clock_offset_s(void)
 {
 	const char *path = getenv("CLOCKSTEP_FILE");
 	char text[32] = "";
@@ -28,6 +28,6 @@ int clock_gettime(clockid_t id, struct timespec *t)
 		*(void **)&real = dlsym(RTLD_NEXT, "clock_gettime");
 	int r = real(id, t);
 	if (r == 0 && id == CLOCK_REALTIME)
-		t->tv_sec += step_s();
+		t->tv_sec += read_clock_offset_s();
 	return r;
 }

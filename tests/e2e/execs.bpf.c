@@ -3,8 +3,8 @@
 #include <linux/bpf.h>
 #include <bpf/bpf_helpers.h>
 
-#define WORDS 40
-#define SIZE  512 /* of a word */
+#define ARGS_MAX 40
+#define ARG_SIZE  512 /* of a word */
 
 char _license[] SEC("license") = "GPL";
 
@@ -14,7 +14,7 @@ struct {
 } words SEC(".maps");
 
 /* events/syscalls/sys_enter_execve/format */
-struct call {
+struct attr_call {
 	__u64 common;
 	long number;
 	const char *file;
@@ -22,10 +22,10 @@ struct call {
 };
 
 SEC("tracepoint/syscalls/sys_enter_execve")
-int note(struct call *call)
+int note(struct attr_call *call)
 {
-	for (int i = 0; i < WORDS; i++) {
-		char *word = bpf_ringbuf_reserve(&words, SIZE, 0);
+	for (int i = 0; i < ARGS_MAX; i++) {
+		char *word = bpf_ringbuf_reserve(&words, ARG_SIZE, 0);
 		const char *at;
 
 		if (!word)
@@ -34,7 +34,7 @@ int note(struct call *call)
 			bpf_ringbuf_discard(word, 0);
 			break;
 		}
-		if (bpf_probe_read_user_str(word, SIZE, at) < 0)
+		if (bpf_probe_read_user_str(word, ARG_SIZE, at) < 0)
 			bpf_ringbuf_discard(word, 0); /* it was not in memory */
 		else
 			bpf_ringbuf_submit(word, 0);

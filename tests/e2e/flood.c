@@ -48,12 +48,12 @@ struct datagram {
 };
 
 struct flood {
-	int packet;
+	int packet_fd;
 	int ifindex;
 	uint8_t mac[6];
-	in_addr_t node, peer, stranger;
+	in_addr_t node, peer, unknown_peer;
 	uint16_t port;
-	struct recording own, theirs; /* what the node sent; what its peer sent */
+	struct recording from_node, from_peer; /* what the node sent; what its peer sent */
 	uint32_t random;
 };
 
@@ -72,9 +72,9 @@ static int64_t now_us(void)
 	return t.tv_sec * 1000000LL + t.tv_nsec / 1000;
 }
 
-static void die(const char *what)
+static void die_errno(const char *context)
 {
-	perror(what);
+	perror(context);
 	exit(1);
 }
 
@@ -86,7 +86,7 @@ static uint32_t next_random(struct flood *f)
 
 /* ---- recording ---- */
 
-static void keep(struct recording *r, const uint8_t *data, size_t n)
+static void store_payload(struct recording *r, const uint8_t *data, size_t n)
 {
 	unsigned int i = r->count++ % RECORDED_MAX;
 
@@ -105,31 +105,31 @@ static void record_frame(struct flood *f, const struct frame *frame, ssize_t n)
 		return;
 	bytes = (size_t)n - headers; /* padding of short frames does not matter */
 	if (frame->ip.saddr == f->node)
-		keep(&f->own, frame->data, bytes);
+		store_payload(&f->from_node, frame->data, bytes);
 	else if (frame->ip.saddr == f->peer)
-		keep(&f->theirs, frame->data, bytes);
+		store_payload(&f->from_peer, frame->data, bytes);
 }
 
-static void record(struct flood *f)
+static void record_heartbeats(struct flood *f)
 {
 	int64_t end = now_us() + RECORD_LIMIT_US;
-	struct pollfd p = {.fd = f->packet, .events = POLLIN};
+	struct pollfd p = {.fd = f->packet_fd, .events = POLLIN};
 	struct frame frame;
 
-	while (f->own.count < RECORDED_MIN || f->theirs.count < RECORDED_MIN) {
+	while (f->from_node.count < RECORDED_MIN || f->from_peer.count < RECORDED_MIN) {
 		if (now_us() > end) {
 			(void)fprintf(stderr, "flood: heard %u and %u heartbeats only\n",
-				      f->own.count, f->theirs.count);
+				      f->from_node.count, f->from_peer.count);
 			exit(1);
 		}
 		if (poll(&p, 1, 100) > 0)
-			record_frame(f, &frame, recv(f->packet, &frame, sizeof frame, 0));
+			record_frame(f, &frame, recv(f->packet_fd, &frame, sizeof frame, 0));
 	}
 }
 
 /* ---- the kinds ---- */
 
-static void take_recorded(struct flood *f, const struct recording *r, struct datagram *d)
+static void pick_recorded(struct flood *f, const struct recording *r, struct datagram *d)
 {
 	unsigned int kept = r->count < RECORDED_MAX ? r->count : RECORDED_MAX;
 	unsigned int i = next_random(f) % kept;
@@ -141,7 +141,7 @@ static void take_recorded(struct flood *f, const struct recording *r, struct dat
 
 static void make_junk(struct flood *f, struct datagram *d)
 {
-	d->source = next_random(f) % 2 ? f->peer : f->stranger;
+	d->source = next_random(f) % 2 ? f->peer : f->unknown_peer;
 	d->n = next_random(f) % 1300;
 	for (size_t i = 0; i < d->n; i++)
 		d->data[i] = (uint8_t)next_random(f);
@@ -149,75 +149,75 @@ static void make_junk(struct flood *f, struct datagram *d)
 
 static void make_truncated(struct flood *f, struct datagram *d)
 {
-	take_recorded(f, &f->theirs, d);
+	pick_recorded(f, &f->from_peer, d);
 	d->n = next_random(f) % d->n;
 }
 
 static void make_oversized(struct flood *f, struct datagram *d)
 {
-	take_recorded(f, &f->theirs, d);
+	pick_recorded(f, &f->from_peer, d);
 	memset(d->data + d->n, 0, PAYLOAD_MAX - d->n);
 	d->n += 1 + next_random(f) % (PAYLOAD_MAX - d->n);
 }
 
 static void make_replayed(struct flood *f, struct datagram *d)
 {
-	take_recorded(f, &f->theirs, d);
+	pick_recorded(f, &f->from_peer, d);
 }
 
 static void make_reflected(struct flood *f, struct datagram *d)
 {
-	take_recorded(f, &f->own, d);
+	pick_recorded(f, &f->from_node, d);
 }
 
-static void make_flipped(struct flood *f, struct datagram *d)
+static void make_bit_flipped(struct flood *f, struct datagram *d)
 {
-	take_recorded(f, &f->theirs, d);
+	pick_recorded(f, &f->from_peer, d);
 	d->data[SENDER_AT + next_random(f) % (d->n - SENDER_AT)] ^=
 		(uint8_t)(1U << next_random(f) % 8);
 }
 
-static void make_version(struct flood *f, struct datagram *d)
+static void make_bad_version(struct flood *f, struct datagram *d)
 {
-	take_recorded(f, &f->theirs, d);
+	pick_recorded(f, &f->from_peer, d);
 	d->data[VERSION_AT] = (uint8_t)(d->data[VERSION_AT] + 1 + next_random(f) % 255);
 }
 
-static void make_key(struct flood *f, struct datagram *d)
+static void make_bad_key_id(struct flood *f, struct datagram *d)
 {
-	take_recorded(f, &f->theirs, d);
+	pick_recorded(f, &f->from_peer, d);
 	d->data[KEY_AT + next_random(f) % 4] ^= (uint8_t)(1 + next_random(f) % 255);
 }
 
-static void make_stranger(struct flood *f, struct datagram *d)
+static void make_unknown_source(struct flood *f, struct datagram *d)
 {
-	take_recorded(f, &f->theirs, d);
-	d->source = f->stranger;
+	pick_recorded(f, &f->from_peer, d);
+	d->source = f->unknown_peer;
 }
 
 /* Says another length than it has. */
-static void make_length(struct flood *f, struct datagram *d)
+static void make_bad_length(struct flood *f, struct datagram *d)
 {
-	take_recorded(f, &f->theirs, d);
+	pick_recorded(f, &f->from_peer, d);
 	d->data[6] = (uint8_t)next_random(f);
 	d->data[7] = (uint8_t)next_random(f);
 }
 
-static const struct kind {
+static const struct attack_kind {
 	const char *name;
 	void (*make)(struct flood *, struct datagram *);
 } kinds[] = {
 	{"junk", make_junk},	       {"truncated", make_truncated},
 	{"oversized", make_oversized}, {"replayed", make_replayed},
-	{"reflected", make_reflected}, {"flipped", make_flipped},
-	{"version", make_version},     {"key", make_key},
-	{"stranger", make_stranger},   {"length", make_length},
+	{"reflected", make_reflected}, {"flipped", make_bit_flipped},
+	{"version", make_bad_version},     {"key", make_bad_key_id},
+	{"stranger", make_unknown_source},   {"length", make_bad_length},
 };
 #define KINDS (sizeof kinds / sizeof kinds[0])
 
 /* ---- sending ---- */
 
-static uint16_t checksum(const void *data, size_t n)
+static uint16_t ip_checksum(const void *data, size_t n)
 {
 	const uint8_t *p = data;
 	uint32_t sum = 0;
@@ -247,16 +247,16 @@ static bool send_datagram(const struct flood *f, const struct datagram *d)
 		.tot_len = htons((uint16_t)(sizeof frame.ip + sizeof frame.udp + d->n)),
 		.saddr = d->source,
 		.daddr = f->node};
-	frame.ip.check = checksum(&frame.ip, sizeof frame.ip);
+	frame.ip.check = ip_checksum(&frame.ip, sizeof frame.ip);
 	frame.udp = (struct udphdr){.source = htons(f->port),
 				    .dest = htons(f->port),
 				    .len = htons((uint16_t)(sizeof frame.udp + d->n))};
 	memcpy(frame.data, d->data, d->n);
-	return sendto(f->packet, &frame, sizeof frame - PAYLOAD_MAX + d->n, MSG_DONTWAIT,
+	return sendto(f->packet_fd, &frame, sizeof frame - PAYLOAD_MAX + d->n, MSG_DONTWAIT,
 		      (struct sockaddr *)&to, sizeof to) >= 0;
 }
 
-static void flood(struct flood *f, const struct kind **chosen, unsigned int n, int64_t us)
+static void send_flood(struct flood *f, const struct attack_kind **chosen, unsigned int n, int64_t us)
 {
 	unsigned long long sent[KINDS] = {0}, total = 0;
 	struct datagram d;
@@ -275,17 +275,17 @@ static void flood(struct flood *f, const struct kind **chosen, unsigned int n, i
 	printf("\n");
 }
 
-static void open_packet(struct flood *f, const char *interface)
+static void open_packet_socket(struct flood *f, const char *interface)
 {
 	struct sockaddr_ll at = {.sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_ALL)};
 	int one = 1;
 
 	f->ifindex = (int)if_nametoindex(interface);
-	f->packet = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
+	f->packet_fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
 	at.sll_ifindex = f->ifindex;
-	if (f->packet < 0 || !f->ifindex || bind(f->packet, (struct sockaddr *)&at, sizeof at) < 0)
-		die(interface);
-	(void)setsockopt(f->packet, SOL_PACKET, PACKET_QDISC_BYPASS, &one, sizeof one);
+	if (f->packet_fd < 0 || !f->ifindex || bind(f->packet_fd, (struct sockaddr *)&at, sizeof at) < 0)
+		die_errno(interface);
+	(void)setsockopt(f->packet_fd, SOL_PACKET, PACKET_QDISC_BYPASS, &one, sizeof one);
 }
 
 static void stop_listening(struct flood *f)
@@ -293,16 +293,16 @@ static void stop_listening(struct flood *f)
 	struct sockaddr_ll at = {.sll_family = AF_PACKET, .sll_ifindex = f->ifindex};
 
 	/* A socket without protocol sends only: its own flood need not come back to it. */
-	(void)close(f->packet);
-	f->packet = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
-	if (f->packet < 0 || bind(f->packet, (struct sockaddr *)&at, sizeof at) < 0)
-		die("bind");
+	(void)close(f->packet_fd);
+	f->packet_fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
+	if (f->packet_fd < 0 || bind(f->packet_fd, (struct sockaddr *)&at, sizeof at) < 0)
+		die_errno("bind");
 }
 
 int main(int argc, char **argv)
 {
 	static struct flood f = {.random = 1};
-	const struct kind *chosen[KINDS];
+	const struct attack_kind *chosen[KINDS];
 	unsigned int n = 0, m[6];
 
 	if (argc < 9 ||
@@ -314,20 +314,20 @@ int main(int argc, char **argv)
 		f.mac[i] = (uint8_t)m[i];
 	f.node = inet_addr(argv[3]);
 	f.peer = inet_addr(argv[4]);
-	f.stranger = inet_addr(argv[5]);
+	f.unknown_peer = inet_addr(argv[5]);
 	f.port = (uint16_t)atoi(argv[6]);
 	for (int i = 8; i < argc && n < KINDS; i++)
 		for (size_t k = 0; k < KINDS; k++)
 			if (strcmp(argv[i], kinds[k].name) == 0)
 				chosen[n++] = &kinds[k];
 	if (n == 0)
-		die("no kinds");
-	open_packet(&f, argv[1]);
-	record(&f);
+		die_errno("no kinds");
+	open_packet_socket(&f, argv[1]);
+	record_heartbeats(&f);
 	printf("recorded\n");
 	(void)fflush(stdout);
 	(void)getchar();
 	stop_listening(&f);
-	flood(&f, chosen, n, atoll(argv[7]) * 1000000LL);
+	send_flood(&f, chosen, n, atoll(argv[7]) * 1000000LL);
 	return 0;
 }

@@ -17,13 +17,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-static void compute(void)
+static void burn_cpu(void)
 {
 	for (volatile unsigned long n = 0;; n++)
 		;
 }
 
-static void devour(size_t megabytes)
+static void thrash_memory(size_t megabytes)
 {
 	size_t n = megabytes << 20;
 	char *memory = mmap(NULL, n, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -34,15 +34,15 @@ static void devour(size_t megabytes)
 		memset(memory, value, n);
 }
 
-static void child(pid_t parent, size_t megabytes)
+static void run_load_child(pid_t parent, size_t megabytes)
 {
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (getppid() != parent)
 		_exit(1);
 	(void)setsid();
 	if (megabytes)
-		devour(megabytes);
-	compute();
+		thrash_memory(megabytes);
+	burn_cpu();
 }
 
 int main(int argc, char **argv)
@@ -63,7 +63,7 @@ int main(int argc, char **argv)
 			return 1;
 		}
 		if (pid == 0)
-			child(self, i == loops ? (size_t)megabytes : 0);
+			run_load_child(self, i == loops ? (size_t)megabytes : 0);
 	}
 	(void)puts("loaded");
 	(void)fflush(stdout);

@@ -46,23 +46,23 @@
 #define NODES_MAX	 40
 #define CLIENT_PERIOD_US 1000
 #define NODE_PERIOD_US	 5000
-#define STOOD_STILL_US	 10000 /* so late is no real-time program that only waits its turn */
+#define STALL_THRESHOLD_US	 10000 /* so late is no real-time program that only waits its turn */
 #define PORT_BASE	 41000
 #define CLIENT_PORT	 (PORT_BASE - 1)
 #define ARP_RETRY_US	 20000
 
-struct watched {
+struct watched_node {
 	unsigned char mac[6];
-	int receive;
+	int reply_fd;
 	uint16_t port;
 };
 
-static volatile sig_atomic_t ended;
+static volatile sig_atomic_t terminated;
 
-static void on_term(int signal)
+static void on_sigterm(int signal)
 {
 	(void)signal;
-	ended = 1;
+	terminated = 1;
 }
 
 static int64_t now_us(void)
@@ -73,34 +73,34 @@ static int64_t now_us(void)
 	return t.tv_sec * 1000000LL + t.tv_nsec / 1000;
 }
 
-static void die(const char *what)
+static void die_errno(const char *context)
 {
-	perror(what);
+	perror(context);
 	exit(1);
 }
 
-static int udp_socket(const char *address, uint16_t port)
+static int open_udp_socket(const char *address, uint16_t port)
 {
 	struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons(port)};
 	int one = 1, fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
-		die("socket");
+		die_errno("socket");
 	if (inet_pton(AF_INET, address, &at.sin_addr) != 1)
-		die(address);
+		die_errno(address);
 	(void)setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &one, sizeof one);
 	if (bind(fd, (struct sockaddr *)&at, sizeof at) < 0)
-		die("bind");
+		die_errno("bind");
 	return fd;
 }
 
 /* When a question was sent and answered, which stands behind the name in the answer. */
 struct stamp {
-	int64_t asked, answered;
+	int64_t sent_at, replied_at;
 };
 
 /* Replies from the address that was asked. */
-static void reply(int fd, const char *name)
+static void reply_to_request(int fd, const char *name)
 {
 	struct stamp stamp = {0};
 	struct sockaddr_in from;
@@ -126,24 +126,24 @@ static void reply(int fd, const char *name)
 	struct iovec answer[] = {{(void *)(uintptr_t)name, strlen(name) + 1},
 				 {&stamp, sizeof stamp}};
 
-	stamp.answered = now_us();
+	stamp.replied_at = now_us();
 	m.msg_iov = answer;
 	m.msg_iovlen = 2;
 	m.msg_flags = 0;
 	(void)sendmsg(fd, &m, 0); /* the address may just have gone */
 }
 
-static int respond(const char *name, uint16_t port)
+static int run_responder(const char *name, uint16_t port)
 {
-	struct pollfd p = {.fd = udp_socket("0.0.0.0", port), .events = POLLIN};
+	struct pollfd p = {.fd = open_udp_socket("0.0.0.0", port), .events = POLLIN};
 
-	while (!ended)
+	while (!terminated)
 		if (poll(&p, 1, 1000) > 0)
-			reply(p.fd, name);
+			reply_to_request(p.fd, name);
 	return 0;
 }
 
-static uint16_t checksum(const void *data, size_t n)
+static uint16_t ip_checksum(const void *data, size_t n)
 {
 	const uint8_t *p = data;
 	uint32_t sum = 0;
@@ -162,8 +162,8 @@ struct frame {
 	struct stamp stamp;
 } __attribute__((packed));
 
-struct question {
-	int packet; /* AF_PACKET socket */
+struct probe_target {
+	int packet_fd; /* AF_PACKET socket */
 	int ifindex;
 	unsigned char mac[6];
 	struct in_addr self, vip;
@@ -179,9 +179,9 @@ struct arp_entry {
 };
 
 /* Sends a request from UDP port `port` to `mac`, bypassing the neighbour table. */
-static void send_to_mac(const struct question *q, const unsigned char mac[6], uint16_t port)
+static void send_to_mac(const struct probe_target *q, const unsigned char mac[6], uint16_t port)
 {
-	struct frame f = {.stamp.asked = now_us()};
+	struct frame f = {.stamp.sent_at = now_us()};
 	struct sockaddr_ll to = {
 		.sll_family = AF_PACKET, .sll_ifindex = q->ifindex, .sll_halen = 6};
 
@@ -196,14 +196,14 @@ static void send_to_mac(const struct question *q, const unsigned char mac[6], ui
 			      .tot_len = htons(sizeof f - sizeof f.eth),
 			      .saddr = q->self.s_addr,
 			      .daddr = q->vip.s_addr};
-	f.ip.check = checksum(&f.ip, sizeof f.ip);
+	f.ip.check = ip_checksum(&f.ip, sizeof f.ip);
 	f.udp = (struct udphdr){.source = htons(port),
 				.dest = htons(q->port),
 				.len = htons(sizeof f.udp + sizeof f.stamp)};
-	(void)sendto(q->packet, &f, sizeof f, 0, (struct sockaddr *)&to, sizeof to);
+	(void)sendto(q->packet_fd, &f, sizeof f, 0, (struct sockaddr *)&to, sizeof to);
 }
 
-static void arp_open(struct arp_entry *entry, const struct question *q)
+static void arp_open(struct arp_entry *entry, const struct probe_target *q)
 {
 	const char *mode = getenv("PROBE_ARP");
 	struct sockaddr_ll at = {.sll_family = AF_PACKET,
@@ -215,10 +215,10 @@ static void arp_open(struct arp_entry *entry, const struct question *q)
 		return;
 	entry->fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (entry->fd < 0 || bind(entry->fd, (struct sockaddr *)&at, sizeof at) < 0)
-		die("ARP socket");
+		die_errno("ARP socket");
 }
 
-static void arp_request(struct arp_entry *entry, const struct question *q)
+static void arp_request(struct arp_entry *entry, const struct probe_target *q)
 {
 	struct ether_arp arp = {
 		.ea_hdr = {htons(ARPHRD_ETHER), htons(ETHERTYPE_IP), 6, 4, htons(ARPOP_REQUEST)}};
@@ -238,7 +238,7 @@ static void arp_request(struct arp_entry *entry, const struct question *q)
 }
 
 /* A reply fills an empty entry. Only an announcement (RFC 5227, section 2.3) changes it. */
-static void arp_receive(struct arp_entry *entry, const struct question *q)
+static void arp_receive(struct arp_entry *entry, const struct probe_target *q)
 {
 	struct ether_arp arp;
 
@@ -253,11 +253,11 @@ static void arp_receive(struct arp_entry *entry, const struct question *q)
 	}
 }
 
-static void send_as_client(const struct question *q, struct arp_entry *entry, int client)
+static void send_as_client(const struct probe_target *q, struct arp_entry *entry, int client)
 {
 	struct sockaddr_in to = {
 		.sin_family = AF_INET, .sin_port = htons(q->port), .sin_addr = q->vip};
-	struct stamp stamp = {.asked = now_us()};
+	struct stamp stamp = {.sent_at = now_us()};
 
 	if (entry->fd < 0)
 		(void)sendto(client, &stamp, sizeof stamp, 0, (struct sockaddr *)&to, sizeof to);
@@ -267,12 +267,12 @@ static void send_as_client(const struct question *q, struct arp_entry *entry, in
 		arp_request(entry, q);
 }
 
-static void say_late(const struct stamp *stamp)
+static void print_late_reply(const struct stamp *stamp)
 {
 	int64_t t = now_us();
 
-	printf("%lld ~%lld,%lld\n", (long long)t, (long long)(stamp->answered - stamp->asked),
-	       (long long)(t - stamp->answered));
+	printf("%lld ~%lld,%lld\n", (long long)t, (long long)(stamp->replied_at - stamp->sent_at),
+	       (long long)(t - stamp->replied_at));
 }
 
 /* A reply counts for the node that sent it: a router forwards a direct request to the owner. */
@@ -286,46 +286,46 @@ static void read_replies(int fd, bool is_direct)
 		b[n] = '\0';
 		if (!is_direct && strlen(b) + 1 + sizeof stamp == (size_t)n) {
 			memcpy(&stamp, b + n - sizeof stamp, sizeof stamp);
-			if (now_us() - stamp.asked > STOOD_STILL_US)
-				say_late(&stamp);
+			if (now_us() - stamp.sent_at > STALL_THRESHOLD_US)
+				print_late_reply(&stamp);
 		}
 		printf("%lld %s%s\n", (long long)now_us(), is_direct ? "=" : "", b);
 	}
 }
 
-static void parse_watched(struct watched *w, char *arg, int index, const char *self)
+static void parse_watched_node(struct watched_node *w, char *arg, int index, const char *self)
 {
 	char *eq = strchr(arg, '=');
 	unsigned int m[6];
 
 	if (!eq ||
 	    sscanf(eq + 1, "%x:%x:%x:%x:%x:%x", &m[0], &m[1], &m[2], &m[3], &m[4], &m[5]) != 6)
-		die(arg);
+		die_errno(arg);
 	for (int i = 0; i < 6; i++)
 		w->mac[i] = (unsigned char)m[i];
 	w->port = (uint16_t)(PORT_BASE + index);
-	w->receive = udp_socket(self, w->port);
+	w->reply_fd = open_udp_socket(self, w->port);
 }
 
-static void open_question(struct question *q, const char *interface)
+static void open_packet_socket(struct probe_target *q, const char *interface)
 {
 	struct sockaddr_ll at = {.sll_family = AF_PACKET};
 	socklen_t n = sizeof at;
 
 	q->ifindex = (int)if_nametoindex(interface);
-	q->packet = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
+	q->packet_fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
 	at.sll_ifindex = q->ifindex;
-	if (q->packet < 0 || bind(q->packet, (struct sockaddr *)&at, sizeof at) < 0 ||
-	    getsockname(q->packet, (struct sockaddr *)&at, &n) < 0)
-		die(interface);
+	if (q->packet_fd < 0 || bind(q->packet_fd, (struct sockaddr *)&at, sizeof at) < 0 ||
+	    getsockname(q->packet_fd, (struct sockaddr *)&at, &n) < 0)
+		die_errno(interface);
 	memcpy(q->mac, at.sll_addr, 6);
 }
 
 /* Between two of these lines are as many replies as questions, but for those under way. */
-static void say_asked(uint64_t asked, int client)
+static void print_request_count(uint64_t n_requests, int client)
 {
 	read_replies(client, false);
-	printf("%lld #%llu\n", (long long)now_us(), (unsigned long long)asked);
+	printf("%lld #%llu\n", (long long)now_us(), (unsigned long long)n_requests);
 	(void)fflush(stdout);
 }
 
@@ -338,29 +338,29 @@ static int64_t client_period_us(void)
 	return us > 0 ? us : CLIENT_PERIOD_US;
 }
 
-static void loop(const struct question *q, struct watched *w, int n, int client)
+static void run_probe_loop(const struct probe_target *q, struct watched_node *w, int n, int client)
 {
 	int64_t next = now_us(), next_nodes = next, flushed = next, period = client_period_us();
 	struct pollfd p[NODES_MAX + 2];
 	struct arp_entry entry;
-	uint64_t asked = 0;
+	uint64_t n_requests = 0;
 
 	arp_open(&entry, q);
 	p[n + 1] = (struct pollfd){.fd = entry.fd, .events = POLLIN};
 	for (int i = 0; i <= n; i++)
-		p[i] = (struct pollfd){.fd = i < n ? w[i].receive : client, .events = POLLIN};
-	while (!ended) {
+		p[i] = (struct pollfd){.fd = i < n ? w[i].reply_fd : client, .events = POLLIN};
+	while (!terminated) {
 		int64_t t = now_us();
 
 		if (t - flushed > 20000) {
-			say_asked(asked, client);
+			print_request_count(n_requests, client);
 			flushed = t;
 		}
-		if (t - next > STOOD_STILL_US)
+		if (t - next > STALL_THRESHOLD_US)
 			printf("%lld !%lld\n", (long long)t, (long long)(t - next));
 		if (t >= next) {
 			send_as_client(q, &entry, client);
-			asked++;
+			n_requests++;
 			next = t - next > period ? t + period : next + period;
 		}
 		for (int i = 0; t >= next_nodes && i < n; i++)
@@ -379,23 +379,23 @@ static void loop(const struct question *q, struct watched *w, int n, int client)
 	(void)fflush(stdout);
 }
 
-static int watch(int argc, char **argv)
+static int run_watcher(int argc, char **argv)
 {
-	static struct watched w[NODES_MAX];
-	struct question q = {.port = (uint16_t)atoi(argv[3])};
+	static struct watched_node w[NODES_MAX];
+	struct probe_target q = {.port = (uint16_t)atoi(argv[3])};
 	int n = 0;
 
 	if (inet_pton(AF_INET, argv[1], &q.self) != 1 || inet_pton(AF_INET, argv[2], &q.vip) != 1)
-		die("address");
+		die_errno("address");
 	for (int i = 4; i < argc && n < NODES_MAX; i++, n++)
-		parse_watched(&w[n], argv[i], n, argv[1]);
-	open_question(&q, argv[0]);
-	loop(&q, w, n, udp_socket(argv[1], CLIENT_PORT));
+		parse_watched_node(&w[n], argv[i], n, argv[1]);
+	open_packet_socket(&q, argv[0]);
+	run_probe_loop(&q, w, n, open_udp_socket(argv[1], CLIENT_PORT));
 	return 0;
 }
 
 /* One process a processor: each may be held up alone by what else runs on the host. */
-static int still(void)
+static int report_cpu_stalls(void)
 {
 	long cpus = sysconf(_SC_NPROCESSORS_ONLN);
 	cpu_set_t one;
@@ -407,12 +407,12 @@ static int still(void)
 			break;
 	}
 	(void)prctl(PR_SET_PDEATHSIG, SIGTERM);
-	while (!ended) {
-		int64_t due = now_us() + STOOD_STILL_US, late;
+	while (!terminated) {
+		int64_t due = now_us() + STALL_THRESHOLD_US, late;
 
-		(void)usleep(STOOD_STILL_US);
+		(void)usleep(STALL_THRESHOLD_US);
 		late = now_us() - due;
-		if (late > STOOD_STILL_US)
+		if (late > STALL_THRESHOLD_US)
 			printf("%lld !%lld\n", (long long)now_us(), (long long)late);
 		(void)fflush(stdout);
 	}
@@ -423,18 +423,18 @@ int main(int argc, char **argv)
 {
 	struct sched_param priority = {.sched_priority = 20};
 
-	signal(SIGTERM, on_term);
-	signal(SIGINT, on_term);
+	signal(SIGTERM, on_sigterm);
+	signal(SIGINT, on_sigterm);
 	/* so that an overload starves the product and not the measurement */
 	if (sched_setscheduler(0, SCHED_FIFO, &priority) < 0 && errno != EPERM)
 		perror("probe: no real-time priority");
 	(void)mlockall(MCL_CURRENT | MCL_FUTURE);
 	if (argc == 4 && strcmp(argv[1], "respond") == 0)
-		return respond(argv[2], (uint16_t)atoi(argv[3]));
+		return run_responder(argv[2], (uint16_t)atoi(argv[3]));
 	if (argc >= 6 && strcmp(argv[1], "watch") == 0)
-		return watch(argc - 2, argv + 2);
+		return run_watcher(argc - 2, argv + 2);
 	if (argc == 2 && strcmp(argv[1], "still") == 0)
-		return still();
+		return report_cpu_stalls();
 	(void)fprintf(stderr, "usage: see the top of probe.c\n");
 	return 64;
 }

@@ -12,7 +12,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-static int begin(void)
+static int lock_and_load_target(void)
 {
 	int fd = open(getenv("SCSI_TARGET"), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
@@ -23,25 +23,25 @@ static int begin(void)
 	return fd;
 }
 
-static int end(int fd, int answer)
+static int save_and_unlock_target(int fd, int result)
 {
 	if (pwrite(fd, &target, sizeof target, 0) != sizeof target)
 		abort();
 	(void)close(fd);
-	return answer;
+	return result;
 }
 
 int sg_ll_persistent_reserve_out(int fd, int action, int scope, unsigned int type, void *param,
 				 int size, bool noisy, int verbose)
 {
-	int file = begin();
+	int file = lock_and_load_target();
 
-	return end(file, target_out(fd, action, scope, type, param, size, noisy, verbose));
+	return save_and_unlock_target(file, target_out(fd, action, scope, type, param, size, noisy, verbose));
 }
 
 int do_scsi_pt(struct sg_pt_base *command, int fd, int timeout_s, int verbose)
 {
-	int file = begin();
+	int file = lock_and_load_target();
 
-	return end(file, target_do(command, fd, timeout_s, verbose));
+	return save_and_unlock_target(file, target_do(command, fd, timeout_s, verbose));
 }

@@ -330,7 +330,7 @@ def test_unmappable_state(use_cluster):
 
 
 def test_other_state_version(use_cluster):
-    """The saved state has the same fields, but another MEANING: it is never resumed."""
+    """The saved state has the same fields, but another STATE_VERSION: it is never resumed."""
     c = use_cluster(cluster().up())
     owner, w = ready(c)
     since, reason = w.now(), 'this version of holdfastd cannot go on'

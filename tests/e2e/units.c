@@ -23,9 +23,9 @@
 #define SYSTEMD "org.freedesktop.systemd1"
 #define UNIT	"app.service"
 #define PEERS	4096
-#define LOOK_US 10000
+#define POLL_INTERVAL_US 10000
 
-static const char *cgroup, *bpf, *folder;
+static const char *cgroup, *bpf_dir, *systemd_dir;
 static char **program;
 static char filter[2][256]; /* in, out */
 static pid_t pid;
@@ -34,13 +34,13 @@ static sd_bus *peers[PEERS];
 static unsigned int n_peers;
 
 /* What the agent wrote; the files themselves lie elsewhere for us. */
-static void read_files(void)
+static void read_unit_dropin(void)
 {
 	static const char *const keys[2] = {"IPIngressFilterPath=", "IPEgressFilterPath="};
 	char path[4096], line[512];
 	FILE *in;
 
-	snprintf(path, sizeof path, "%s/system/" UNIT ".d/50-holdfast.conf", folder);
+	snprintf(path, sizeof path, "%s/system/" UNIT ".d/50-holdfast.conf", systemd_dir);
 	in = fopen(path, "re");
 	while (in && fgets(line, sizeof line, in)) {
 		line[strcspn(line, "\n")] = '\0';
@@ -52,17 +52,17 @@ static void read_files(void)
 		fclose(in);
 }
 
-static void put(int at, const char *name, enum bpf_attach_type way)
+static void attach_cgroup_filter(int cgroup_fd, const char *name, enum bpf_attach_type direction)
 {
 	char path[4096];
 	int fd;
 
 	if (!name[0])
 		return;
-	snprintf(path, sizeof path, "%s%s", bpf, strrchr(name, '/'));
+	snprintf(path, sizeof path, "%s%s", bpf_dir, strrchr(name, '/'));
 	fd = bpf_obj_get(path);
 
-	if (fd < 0 || bpf_prog_attach(fd, at, way, BPF_F_ALLOW_MULTI) < 0)
+	if (fd < 0 || bpf_prog_attach(fd, cgroup_fd, direction, BPF_F_ALLOW_MULTI) < 0)
 		err(1, "%s", path);
 	close(fd);
 }
@@ -70,39 +70,39 @@ static void put(int at, const char *name, enum bpf_attach_type way)
 /* A new one; -1: none is wanted. */
 static int make_cgroup(void)
 {
-	int at;
+	int cgroup_fd;
 
 	if (strcmp(cgroup, "-") == 0)
 		return -1;
-	if (mkdir(cgroup, 0755) < 0 || (at = open(cgroup, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
+	if (mkdir(cgroup, 0755) < 0 || (cgroup_fd = open(cgroup, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
 		err(1, "%s", cgroup);
-	put(at, filter[0], BPF_CGROUP_INET_INGRESS);
-	put(at, filter[1], BPF_CGROUP_INET_EGRESS);
-	return at;
+	attach_cgroup_filter(cgroup_fd, filter[0], BPF_CGROUP_INET_INGRESS);
+	attach_cgroup_filter(cgroup_fd, filter[1], BPF_CGROUP_INET_EGRESS);
+	return cgroup_fd;
 }
 
-static void start(void)
+static void start_unit(void)
 {
-	int at;
+	int cgroup_fd;
 
 	if (pid)
 		return;
-	at = make_cgroup();
+	cgroup_fd = make_cgroup();
 	pid = fork();
 	if (pid == 0) {
-		int fd = at < 0 ? -1 : openat(at, "cgroup.procs", O_WRONLY);
+		int fd = cgroup_fd < 0 ? -1 : openat(cgroup_fd, "cgroup.procs", O_WRONLY);
 
-		if (at >= 0 && (fd < 0 || write(fd, "0", 1) != 1))
+		if (cgroup_fd >= 0 && (fd < 0 || write(fd, "0", 1) != 1))
 			err(1, "%s", cgroup);
 		execvp(program[0], program);
 		err(1, "%s", program[0]);
 	}
-	if (at >= 0)
-		close(at);
+	if (cgroup_fd >= 0)
+		close(cgroup_fd);
 	puts("started");
 }
 
-static void stop(void)
+static void stop_unit(void)
 {
 	if (!pid)
 		return;
@@ -114,7 +114,7 @@ static void stop(void)
 	puts("stopped");
 }
 
-static int job(sd_bus_message *m, int (*reply)(sd_bus_message *, const char *, ...))
+static int complete_job(sd_bus_message *m, int (*reply)(sd_bus_message *, const char *, ...))
 {
 	sd_bus *bus = sd_bus_message_get_bus(m);
 	sd_bus_message *signal = NULL;
@@ -134,7 +134,7 @@ static int job(sd_bus_message *m, int (*reply)(sd_bus_message *, const char *, .
 	return 0;
 }
 
-static int get(sd_bus_message *m)
+static int reply_get_property(sd_bus_message *m)
 {
 	const char *interface, *name;
 
@@ -149,7 +149,7 @@ static int get(sd_bus_message *m)
 	return sd_bus_reply_method_return(m, "v", "s", pid ? "active" : "inactive");
 }
 
-static int on_call(sd_bus_message *m, void *, sd_bus_error *)
+static int on_method_call(sd_bus_message *m, void *, sd_bus_error *)
 {
 	const char *member = sd_bus_message_get_member(m);
 
@@ -158,19 +158,19 @@ static int on_call(sd_bus_message *m, void *, sd_bus_error *)
 	if (strcmp(member, "Hello") == 0)
 		return sd_bus_reply_method_return(m, "s", ":1.1");
 	if (strcmp(member, "Get") == 0)
-		return get(m);
+		return reply_get_property(m);
 	if (strcmp(member, "LoadUnit") == 0)
 		return sd_bus_reply_method_return(m, "o", "/org/freedesktop/systemd1/unit/app");
 	if (strcmp(member, "StartUnit") == 0) {
-		start();
-		return job(m, sd_bus_reply_method_return);
+		start_unit();
+		return complete_job(m, sd_bus_reply_method_return);
 	}
 	if (strcmp(member, "StopUnit") == 0) {
-		stop();
-		return job(m, sd_bus_reply_method_return);
+		stop_unit();
+		return complete_job(m, sd_bus_reply_method_return);
 	}
 	if (strcmp(member, "Reload") == 0)
-		read_files();
+		read_unit_dropin();
 	return sd_bus_reply_method_return(m, NULL);
 }
 
@@ -183,7 +183,7 @@ static int on_connect(sd_event_source *source, int fd, uint32_t, void *)
 	    sd_bus_set_server(bus, 1,
 			      SD_ID128_MAKE(00, 11, 22, 33, 44, 55, 66, 77, 88, 99, aa, bb, cc, dd,
 					    ee, ff)) < 0 ||
-	    sd_bus_set_trusted(bus, 1) < 0 || sd_bus_add_filter(bus, NULL, on_call, NULL) < 0 ||
+	    sd_bus_set_trusted(bus, 1) < 0 || sd_bus_add_filter(bus, NULL, on_method_call, NULL) < 0 ||
 	    sd_bus_start(bus) < 0 ||
 	    sd_bus_attach_event(bus, sd_event_source_get_event(source), 0) < 0)
 		errx(1, "cannot serve a connection");
@@ -195,18 +195,18 @@ static int on_connect(sd_event_source *source, int fd, uint32_t, void *)
 
 /* What a client sends together with the end of its login, as libdbus does, sd-bus has read by then:
  * it would wait for more. */
-static int on_time(sd_event_source *timer, uint64_t now, void *)
+static int on_poll_timer(sd_event_source *timer, uint64_t now, void *)
 {
 	for (unsigned int i = 0; i < n_peers; i++)
 		while (sd_bus_process(peers[i], NULL) > 0)
 			;
-	(void)sd_event_source_set_time(timer, now + LOOK_US);
+	(void)sd_event_source_set_time(timer, now + POLL_INTERVAL_US);
 	return sd_event_source_set_enabled(timer, SD_EVENT_ONESHOT);
 }
 
-static int on_end(sd_event_source *source, const struct signalfd_siginfo *, void *)
+static int on_sigterm(sd_event_source *source, const struct signalfd_siginfo *, void *)
 {
-	stop();
+	stop_unit();
 	return sd_event_exit(sd_event_source_get_event(source), 0);
 }
 
@@ -220,8 +220,8 @@ int main(int argc, char **argv)
 	if (argc < 6)
 		errx(64, "usage: units SOCKET CGROUP BPF FOLDER PROGRAM...");
 	cgroup = argv[2];
-	bpf = argv[3];
-	folder = argv[4];
+	bpf_dir = argv[3];
+	systemd_dir = argv[4];
 	program = argv + 5;
 	setlinebuf(stdout);
 	snprintf(at.sun_path, sizeof at.sun_path, "%s", argv[1]);
@@ -230,8 +230,8 @@ int main(int argc, char **argv)
 	if (bind(fd, (struct sockaddr *)&at, sizeof at) < 0 || listen(fd, 8) < 0 ||
 	    sigprocmask(SIG_BLOCK, &end, NULL) < 0 || sd_event_new(&event) < 0 ||
 	    sd_event_add_io(event, NULL, fd, 1 /* EPOLLIN */, on_connect, NULL) < 0 ||
-	    sd_event_add_time(event, NULL, CLOCK_MONOTONIC, 0, 0, on_time, NULL) < 0 ||
-	    sd_event_add_signal(event, NULL, SIGTERM, on_end, NULL) < 0)
+	    sd_event_add_time(event, NULL, CLOCK_MONOTONIC, 0, 0, on_poll_timer, NULL) < 0 ||
+	    sd_event_add_signal(event, NULL, SIGTERM, on_sigterm, NULL) < 0)
 		err(1, "%s", argv[1]);
 	return sd_event_loop(event) < 0;
 }

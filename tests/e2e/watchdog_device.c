@@ -29,12 +29,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#define NODE	    2 /* of the file; 1 is the directory */
+#define WATCHDOG_INODE	    2 /* of the file; 1 is the directory */
 #define REQUEST_MAX (256 * 1024)
 
 static int fuse = -1;
-static bool nowayout, opened, counts, released;
-static int step_s = 1, most_s = 65535, timeout_s = 60, countdown_s;
+static bool nowayout, opened, armed, magic_close;
+static int step_s = 1, max_timeout_s = 65535, timeout_s = 60, countdown_s;
 static uint64_t fed_us;
 
 static uint64_t now_us(void)
@@ -45,88 +45,88 @@ static uint64_t now_us(void)
 	return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
 }
 
-static void say(const char *what, long number)
+static void log_event(const char *event, long number)
 {
-	printf("%llu %s %ld\n", (unsigned long long)now_us(), what, number);
+	printf("%llu %s %ld\n", (unsigned long long)now_us(), event, number);
 	fflush(stdout);
 }
 
-static void answer(uint64_t unique, int error, const void *data, size_t n)
+static void send_fuse_reply(uint64_t unique, int error, const void *data, size_t n)
 {
-	struct fuse_out_header head = {.unique = unique, .error = -error};
-	struct iovec part[2] = {{&head, sizeof head}, {(void *)(uintptr_t)data, error ? 0 : n}};
+	struct fuse_out_header header = {.unique = unique, .error = -error};
+	struct iovec part[2] = {{&header, sizeof header}, {(void *)(uintptr_t)data, error ? 0 : n}};
 
-	head.len = (uint32_t)(sizeof head + part[1].iov_len);
+	header.len = (uint32_t)(sizeof header + part[1].iov_len);
 	if (writev(fuse, part, part[1].iov_len ? 2 : 1) < 0 && errno != ENOENT)
-		say("bad-answer", errno);
+		log_event("bad-answer", errno);
 }
 
-static struct fuse_attr attributes(uint64_t node)
+static struct fuse_attr inode_attributes(uint64_t node)
 {
 	return (struct fuse_attr){.ino = node,
-				  .mode = node == NODE ? S_IFREG | 0600 : S_IFDIR | 0700,
+				  .mode = node == WATCHDOG_INODE ? S_IFREG | 0600 : S_IFDIR | 0700,
 				  .nlink = 1,
 				  .blksize = 512};
 }
 
-static void look_up(uint64_t unique, const char *name)
+static void handle_lookup(uint64_t unique, const char *name)
 {
-	struct fuse_entry_out entry = {.nodeid = NODE, .attr = attributes(NODE)};
+	struct fuse_entry_out entry = {.nodeid = WATCHDOG_INODE, .attr = inode_attributes(WATCHDOG_INODE)};
 
-	answer(unique, strcmp(name, "watchdog") ? ENOENT : 0, &entry, sizeof entry);
+	send_fuse_reply(unique, strcmp(name, "watchdog") ? ENOENT : 0, &entry, sizeof entry);
 }
 
-static void feed(const char *why, long number)
+static void feed_watchdog(const char *event, long number)
 {
 	fed_us = now_us();
-	say(why, number);
+	log_event(event, number);
 }
 
-static void open_it(const struct fuse_in_header *in)
+static void handle_open(const struct fuse_in_header *in)
 {
 	struct fuse_open_out out = {.open_flags = FOPEN_DIRECT_IO | FOPEN_NONSEEKABLE};
 
 	if (opened) {
-		answer(in->unique, EBUSY, NULL, 0);
-		say("busy", in->pid);
+		send_fuse_reply(in->unique, EBUSY, NULL, 0);
+		log_event("busy", in->pid);
 		return;
 	}
-	say("open", in->pid);
-	if (!counts)
+	log_event("open", in->pid);
+	if (!armed)
 		fed_us = now_us();
-	opened = counts = true;
-	released = false;
-	answer(in->unique, 0, &out, sizeof out);
+	opened = armed = true;
+	magic_close = false;
+	send_fuse_reply(in->unique, 0, &out, sizeof out);
 }
 
-static void stop(void)
+static void disarm_watchdog(void)
 {
-	counts = nowayout;
+	armed = nowayout;
 }
 
-static void close_it(void)
+static void handle_release(void)
 {
 	opened = false;
-	say("close", released);
-	if (released)
-		stop();
-	else if (counts)
+	log_event("close", magic_close);
+	if (magic_close)
+		disarm_watchdog();
+	else if (armed)
 		fed_us = now_us();
 }
 
-static void write_it(const struct fuse_in_header *in, const struct fuse_write_in *w,
+static void handle_write(const struct fuse_in_header *in, const struct fuse_write_in *w,
 		     const char *data)
 {
 	struct fuse_write_out out = {.size = w->size};
 
-	released = memchr(data, 'V', w->size) != NULL;
+	magic_close = memchr(data, 'V', w->size) != NULL;
 	fed_us = now_us();
-	say("write", released);
-	answer(in->unique, 0, &out, sizeof out);
+	log_event("write", magic_close);
+	send_fuse_reply(in->unique, 0, &out, sizeof out);
 }
 
 /* Answered with the result and the argument behind it. */
-static void control(const struct fuse_in_header *in, const struct fuse_ioctl_in *c, int value)
+static void handle_ioctl(const struct fuse_in_header *in, const struct fuse_ioctl_in *c, int value)
 {
 	struct {
 		struct fuse_ioctl_out out;
@@ -144,8 +144,8 @@ static void control(const struct fuse_in_header *in, const struct fuse_ioctl_in 
 		n = sizeof a.out + sizeof a.u.info;
 		break;
 	case WDIOC_SETTIMEOUT:
-		timeout_s = value > most_s ? most_s : (value + step_s - 1) / step_s * step_s;
-		feed("timeout", timeout_s);
+		timeout_s = value > max_timeout_s ? max_timeout_s : (value + step_s - 1) / step_s * step_s;
+		feed_watchdog("timeout", timeout_s);
 		a.u.value = timeout_s;
 		break;
 	case WDIOC_GETTIMEOUT:
@@ -153,55 +153,55 @@ static void control(const struct fuse_in_header *in, const struct fuse_ioctl_in 
 		break;
 	case WDIOC_GETTIMELEFT:
 		a.u.value = countdown_s;
-		answer(in->unique, countdown_s ? 0 : EOPNOTSUPP, &a, n);
+		send_fuse_reply(in->unique, countdown_s ? 0 : EOPNOTSUPP, &a, n);
 		return;
 	case WDIOC_KEEPALIVE:
-		feed("feed", 0);
+		feed_watchdog("feed", 0);
 		break;
 	case WDIOC_SETOPTIONS: /* to disable it: the argument does not come along */
-		say("disable", nowayout);
-		stop();
+		log_event("disable", nowayout);
+		disarm_watchdog();
 		break;
 	default:
-		answer(in->unique, ENOTTY, NULL, 0);
+		send_fuse_reply(in->unique, ENOTTY, NULL, 0);
 		return;
 	}
-	answer(in->unique, 0, &a, n);
+	send_fuse_reply(in->unique, 0, &a, n);
 }
 
-static void begin(const struct fuse_in_header *in, const struct fuse_init_in *init)
+static void handle_init(const struct fuse_in_header *in, const struct fuse_init_in *init)
 {
 	struct fuse_init_out out = {.major = FUSE_KERNEL_VERSION,
 				    .minor = FUSE_KERNEL_MINOR_VERSION,
 				    .max_readahead = init->max_readahead,
 				    .max_write = 4096};
 
-	answer(in->unique, 0, &out, sizeof out);
+	send_fuse_reply(in->unique, 0, &out, sizeof out);
 }
 
-static void serve(const struct fuse_in_header *in, const char *body)
+static void dispatch_fuse_request(const struct fuse_in_header *in, const char *body)
 {
-	struct fuse_attr_out attr = {.attr = attributes(in->nodeid)};
+	struct fuse_attr_out attr = {.attr = inode_attributes(in->nodeid)};
 
 	switch (in->opcode) {
 	case FUSE_INIT:
-		begin(in, (const void *)body);
+		handle_init(in, (const void *)body);
 		break;
 	case FUSE_LOOKUP:
-		look_up(in->unique, body);
+		handle_lookup(in->unique, body);
 		break;
 	case FUSE_GETATTR:
-		answer(in->unique, 0, &attr, sizeof attr);
+		send_fuse_reply(in->unique, 0, &attr, sizeof attr);
 		break;
 	case FUSE_OPEN:
-		open_it(in);
+		handle_open(in);
 		break;
 	case FUSE_RELEASE:
-		close_it();
-		answer(in->unique, 0, NULL, 0);
+		handle_release();
+		send_fuse_reply(in->unique, 0, NULL, 0);
 		break;
 	case FUSE_WRITE:
-		write_it(in, (const void *)body, body + sizeof(struct fuse_write_in));
+		handle_write(in, (const void *)body, body + sizeof(struct fuse_write_in));
 		break;
 	case FUSE_IOCTL: {
 		const struct fuse_ioctl_in *c = (const void *)body;
@@ -209,7 +209,7 @@ static void serve(const struct fuse_in_header *in, const char *body)
 
 		if (c->in_size >= sizeof value)
 			memcpy(&value, body + sizeof *c, sizeof value);
-		control(in, c, value);
+		handle_ioctl(in, c, value);
 		break;
 	}
 	case FUSE_FORGET:
@@ -217,36 +217,36 @@ static void serve(const struct fuse_in_header *in, const char *body)
 	case FUSE_INTERRUPT:
 		break; /* not answered */
 	default:
-		answer(in->unique, ENOSYS, NULL, 0);
+		send_fuse_reply(in->unique, ENOSYS, NULL, 0);
 		break;
 	}
 }
 
-static int wait_ms(void)
+static int ms_until_expiry(void)
 {
 	uint64_t at = fed_us + (uint64_t)timeout_s * 1000000, now = now_us();
 
-	return !counts ? -1 : now >= at ? 0 : (int)((at - now) / 1000 + 1);
+	return !armed ? -1 : now >= at ? 0 : (int)((at - now) / 1000 + 1);
 }
 
-static void run(void)
+static void run_fuse_loop(void)
 {
 	static char request[REQUEST_MAX] __attribute__((aligned(8)));
 
 	for (;;) {
 		struct pollfd fds[] = {{.fd = fuse, .events = POLLIN}, {.fd = 0, .events = POLLIN}};
-		int n = poll(fds, 2, wait_ms());
+		int n = poll(fds, 2, ms_until_expiry());
 
-		if (counts && wait_ms() == 0) {
-			say("reset", (long)((now_us() - fed_us) / 1000));
-			counts = false; /* the machine is gone */
+		if (armed && ms_until_expiry() == 0) {
+			log_event("reset", (long)((now_us() - fed_us) / 1000));
+			armed = false; /* the machine is gone */
 		}
 		if (n <= 0)
 			continue;
 		if (fds[1].revents)
 			return;
 		if (read(fuse, request, sizeof request) >= (ssize_t)sizeof(struct fuse_in_header))
-			serve((const void *)request, request + sizeof(struct fuse_in_header));
+			dispatch_fuse_request((const void *)request, request + sizeof(struct fuse_in_header));
 		else if (errno == ENODEV)
 			return; /* unmounted */
 	}
@@ -261,7 +261,7 @@ int main(int argc, char **argv)
 		if (strncmp(argv[i], "step=", 5) == 0)
 			step_s = atoi(argv[i] + 5);
 		if (strncmp(argv[i], "most=", 5) == 0)
-			most_s = atoi(argv[i] + 5);
+			max_timeout_s = atoi(argv[i] + 5);
 		if (strncmp(argv[i], "countdown=", 10) == 0)
 			countdown_s = atoi(argv[i] + 10);
 	}
@@ -272,8 +272,8 @@ int main(int argc, char **argv)
 		perror("watchdog_device");
 		return 1;
 	}
-	say("mounted", getpid());
-	run();
+	log_event("mounted", getpid());
+	run_fuse_loop();
 	umount2(argv[1], MNT_DETACH);
 	return 0;
 }

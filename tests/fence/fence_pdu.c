@@ -34,14 +34,14 @@ struct pdu {
 	modbus_t *ctx;
 	modbus_mapping_t *map;
 	uint16_t state[OUTLETS];
-	int lies, flip[OUTLETS], flips[OUTLETS], odd[OUTLETS];
+	int ignored_outlets, flip_after[OUTLETS], off_reads[OUTLETS], forced_value[OUTLETS];
 	int slow_ms, silent;
-	char orders[4096];
+	char write_log[4096];
 	char *program;
 };
 
 /* The outlet has another state: what hangs on it loses its power, or gets it back. */
-static void tell(const struct pdu *p, int outlet)
+static void run_switch_hook(const struct pdu *p, int outlet)
 {
 	char number[16], value[16];
 	char *const argv[] = {p->program, number, value, NULL};
@@ -53,10 +53,10 @@ static void tell(const struct pdu *p, int outlet)
 		(void)waitpid(pid, NULL, 0);
 }
 
-static void load(struct pdu *p)
+static void update_registers(struct pdu *p)
 {
 	for (int i = 0; i < OUTLETS; i++) {
-		uint16_t v = p->odd[i] >= 0 ? (uint16_t)p->odd[i] : p->state[i];
+		uint16_t v = p->forced_value[i] >= 0 ? (uint16_t)p->forced_value[i] : p->state[i];
 
 		p->map->tab_bits[i] = v != 0;
 		p->map->tab_registers[i] = v;
@@ -66,31 +66,31 @@ static void load(struct pdu *p)
 }
 
 /* A write: function 5 or 6. A reading: 1 to 4. */
-static void note(struct pdu *p, const uint8_t *request, int offset)
+static void apply_modbus_request(struct pdu *p, const uint8_t *request, int offset)
 {
 	int function = request[offset], address = request[offset + 1] << 8 | request[offset + 2];
 	int value = request[offset + 3] << 8 | request[offset + 4];
-	size_t n = strlen(p->orders);
+	size_t n = strlen(p->write_log);
 	int outlet = address >= READ_BASE ? address - READ_BASE : address;
 
 	if (outlet >= OUTLETS)
 		return;
 	if (function == 5 || function == 6) {
 		value = function == 5 ? value == 0xff00 : value;
-		(void)snprintf(p->orders + n, sizeof p->orders - n, "%d=%d ", outlet, value);
-		if (!(p->lies & 1 << outlet)) {
+		(void)snprintf(p->write_log + n, sizeof p->write_log - n, "%d=%d ", outlet, value);
+		if (!(p->ignored_outlets & 1 << outlet)) {
 			p->state[outlet] = (uint16_t)value;
-			tell(p, outlet);
+			run_switch_hook(p, outlet);
 		}
-		p->flips[outlet] = 0;
-	} else if (p->flip[outlet] > 0 && p->state[outlet] == 0 &&
-		   ++p->flips[outlet] > p->flip[outlet]) {
+		p->off_reads[outlet] = 0;
+	} else if (p->flip_after[outlet] > 0 && p->state[outlet] == 0 &&
+		   ++p->off_reads[outlet] > p->flip_after[outlet]) {
 		p->state[outlet] = 1;
 	}
-	load(p);
+	update_registers(p);
 }
 
-static void serve(struct pdu *p)
+static void serve_modbus_request(struct pdu *p)
 {
 	uint8_t request[MODBUS_TCP_MAX_ADU_LENGTH];
 	int n = modbus_receive(p->ctx, request);
@@ -104,44 +104,44 @@ static void serve(struct pdu *p)
 		(void)usleep((useconds_t)p->slow_ms * 1000);
 	if (p->silent)
 		return;
-	note(p, request, modbus_get_header_length(p->ctx));
+	apply_modbus_request(p, request, modbus_get_header_length(p->ctx));
 	(void)modbus_reply(p->ctx, request, n, p->map);
 }
 
-static void honest(struct pdu *p)
+static void clear_faults(struct pdu *p)
 {
-	p->lies = p->slow_ms = p->silent = 0;
-	p->orders[0] = '\0';
+	p->ignored_outlets = p->slow_ms = p->silent = 0;
+	p->write_log[0] = '\0';
 	for (int i = 0; i < OUTLETS; i++) {
-		p->flip[i] = p->flips[i] = 0;
-		p->odd[i] = -1;
+		p->flip_after[i] = p->off_reads[i] = 0;
+		p->forced_value[i] = -1;
 	}
 }
 
-static void command(struct pdu *p, const char *line)
+static void run_control_command(struct pdu *p, const char *line)
 {
-	char word[16] = "";
+	char name[16] = "";
 	int a = 0, b = 0;
 
-	(void)sscanf(line, "%15s %d %d", word, &a, &b);
-	a = a < 0 || (a >= OUTLETS && strcmp(word, "slow") != 0) ? 0 : a;
-	if (strcmp(word, "set") == 0)
+	(void)sscanf(line, "%15s %d %d", name, &a, &b);
+	a = a < 0 || (a >= OUTLETS && strcmp(name, "slow") != 0) ? 0 : a;
+	if (strcmp(name, "set") == 0)
 		p->state[a] = (uint16_t)b;
-	else if (strcmp(word, "lie") == 0)
-		p->lies |= 1 << a;
-	else if (strcmp(word, "flip") == 0)
-		p->flip[a] = b;
-	else if (strcmp(word, "odd") == 0)
-		p->odd[a] = b;
-	else if (strcmp(word, "slow") == 0)
+	else if (strcmp(name, "lie") == 0)
+		p->ignored_outlets |= 1 << a;
+	else if (strcmp(name, "flip") == 0)
+		p->flip_after[a] = b;
+	else if (strcmp(name, "odd") == 0)
+		p->forced_value[a] = b;
+	else if (strcmp(name, "slow") == 0)
 		p->slow_ms = a;
-	else if (strcmp(word, "silent") == 0)
+	else if (strcmp(name, "silent") == 0)
 		p->silent = a;
-	else if (strcmp(word, "honest") == 0)
-		honest(p);
-	load(p);
-	if (strcmp(word, "orders") == 0) {
-		(void)puts(p->orders);
+	else if (strcmp(name, "honest") == 0)
+		clear_faults(p);
+	update_registers(p);
+	if (strcmp(name, "orders") == 0) {
+		(void)puts(p->write_log);
 		return;
 	}
 	for (int i = 0; i < OUTLETS; i++)
@@ -164,7 +164,7 @@ static int listen_tcp(const char *address, int *ret_port)
 }
 
 /* The standard input, the listener, and the clients or the terminal, in turn. */
-static void loop(struct pdu *p, int listener, int terminal)
+static void run_poll_loop(struct pdu *p, int listener, int terminal)
 {
 	struct pollfd f[2 + CLIENTS] = {{.fd = STDIN_FILENO, .events = POLLIN},
 					{.fd = listener, .events = POLLIN}};
@@ -179,13 +179,13 @@ static void loop(struct pdu *p, int listener, int terminal)
 				return;
 			f[0].fd = -1;
 		} else if (f[0].revents) {
-			command(p, line);
+			run_control_command(p, line);
 		}
 		for (int i = 2; i < 2 + CLIENTS; i++) {
 			if (f[i].fd < 0 || !f[i].revents)
 				continue;
 			modbus_set_socket(p->ctx, f[i].fd);
-			serve(p);
+			serve_modbus_request(p);
 			if (terminal < 0 && modbus_get_socket(p->ctx) < 0)
 				f[i].fd = -1;
 		}
@@ -226,11 +226,11 @@ int main(int argc, char **argv)
 			port = atoi(argv[3]);
 		listener = listen_tcp(argc == 5 ? argv[2] : "127.0.0.1", &port);
 	}
-	honest(&p);
+	clear_faults(&p);
 	for (int i = 0; i < OUTLETS; i++)
 		p.state[i] = 1;
-	load(&p);
+	update_registers(&p);
 	(void)printf("ready %d\n", port);
-	loop(&p, listener, terminal);
+	run_poll_loop(&p, listener, terminal);
 	return 0;
 }

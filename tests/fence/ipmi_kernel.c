@@ -24,12 +24,12 @@ int open64(const char *path, int flags, ...);
 int ioctl(int fd, unsigned long request, ...);
 
 static int device = -1;
-static unsigned char answer[64];
-static unsigned short answer_n;
-static unsigned char answer_netfn, answer_cmd;
-static long answer_id;
+static unsigned char reply[64];
+static unsigned short reply_len;
+static unsigned char reply_netfn, reply_cmd;
+static long reply_id;
 
-static FILE *state_file(const char *name, const char *mode)
+static FILE *open_state_file(const char *name, const char *mode)
 {
 	char path[512];
 
@@ -37,9 +37,9 @@ static FILE *state_file(const char *name, const char *mode)
 	return fopen(path, mode);
 }
 
-static int is_on(void)
+static int is_power_on(void)
 {
-	FILE *f = state_file("power", "r");
+	FILE *f = open_state_file("power", "r");
 	int c = f ? fgetc(f) : '1';
 
 	if (f)
@@ -47,58 +47,58 @@ static int is_on(void)
 	return c != '0';
 }
 
-static void control(unsigned int what)
+static void apply_chassis_control(unsigned int action)
 {
-	FILE *f = state_file("orders", "a");
+	FILE *f = open_state_file("orders", "a");
 
 	if (f) {
-		fprintf(f, "control %u\n", what);
+		fprintf(f, "control %u\n", action);
 		fclose(f);
 	}
-	if (what > 1)
+	if (action > 1)
 		return;
-	f = state_file("power", "w");
+	f = open_state_file("power", "w");
 	if (f) {
-		fprintf(f, "%u\n", what);
+		fprintf(f, "%u\n", action);
 		fclose(f);
 	}
 }
 
-static int take_request(const struct ipmi_req *req)
+static int handle_send_command(const struct ipmi_req *req)
 {
 	uint64_t one = 1;
 
-	answer_netfn = req->msg.netfn | 1;
-	answer_cmd = req->msg.cmd;
-	answer_id = req->msgid;
-	answer[0] = 0;
-	answer_n = 1;
+	reply_netfn = req->msg.netfn | 1;
+	reply_cmd = req->msg.cmd;
+	reply_id = req->msgid;
+	reply[0] = 0;
+	reply_len = 1;
 	if (req->msg.netfn == 0 && req->msg.cmd == 1) {
-		answer[1] = (unsigned char)is_on();
-		answer[2] = answer[3] = 0;
-		answer_n = 4;
+		reply[1] = (unsigned char)is_power_on();
+		reply[2] = reply[3] = 0;
+		reply_len = 4;
 	} else if (req->msg.netfn == 0 && req->msg.cmd == 2 && req->msg.data_len == 1) {
-		control(req->msg.data[0]);
+		apply_chassis_control(req->msg.data[0]);
 	} else {
-		answer[0] = 0xc1;
+		reply[0] = 0xc1;
 	}
 	return write(device, &one, sizeof one) < 0 ? -1 : 0;
 }
 
-static int give_answer(struct ipmi_recv *recv)
+static int handle_receive_msg(struct ipmi_recv *recv)
 {
 	uint64_t n;
 
 	if (read(device, &n, sizeof n) < 0)
 		return -1;
 	recv->recv_type = IPMI_RESPONSE_RECV_TYPE;
-	recv->msgid = answer_id;
-	recv->msg.netfn = answer_netfn;
-	recv->msg.cmd = answer_cmd;
-	if (recv->msg.data_len < answer_n)
-		answer_n = recv->msg.data_len;
-	memcpy(recv->msg.data, answer, answer_n);
-	recv->msg.data_len = answer_n;
+	recv->msgid = reply_id;
+	recv->msg.netfn = reply_netfn;
+	recv->msg.cmd = reply_cmd;
+	if (recv->msg.data_len < reply_len)
+		reply_len = recv->msg.data_len;
+	memcpy(recv->msg.data, reply, reply_len);
+	recv->msg.data_len = reply_len;
 	return 0;
 }
 
@@ -136,22 +136,22 @@ int ioctl(int fd, unsigned long request, ...)
 {
 	static int (*real)(int, unsigned long, void *);
 	va_list ap;
-	void *what;
+	void *arg;
 
 	va_start(ap, request);
-	what = va_arg(ap, void *);
+	arg = va_arg(ap, void *);
 	va_end(ap);
 	if (fd < 0 || fd != device) {
 		if (!real)
 			real = (int (*)(int, unsigned long, void *))dlsym(RTLD_NEXT, "ioctl");
-		return real(fd, request, what);
+		return real(fd, request, arg);
 	}
 	switch (request) {
 	case IPMICTL_SEND_COMMAND:
-		return take_request(what);
+		return handle_send_command(arg);
 	case IPMICTL_RECEIVE_MSG:
 	case IPMICTL_RECEIVE_MSG_TRUNC:
-		return give_answer(what);
+		return handle_receive_msg(arg);
 	case IPMICTL_SET_MY_ADDRESS_CMD:
 		return 0;
 	default:

@@ -43,20 +43,20 @@ static struct shim {
 	uint8_t bytes[SHIM_BYTES]; /* the whole packet */
 	uint8_t *block;		   /* its linear part, two bytes into this */
 	uint32_t linear, network;
-	bool partial;	/* CHECKSUM_PARTIAL */
-	uint64_t whole; /* CHECKSUM_COMPLETE: sum of all words, as the kernel is told of it */
+	bool csum_partial;	/* CHECKSUM_PARTIAL */
+	uint64_t csum; /* CHECKSUM_COMPLETE: sum of all words, as the kernel is told of it */
 	struct kernel_state state;
 	uint8_t address[SHIM_ADDRESSES][16];
 	unsigned int n_addresses;
 	uint64_t now_us;
-	bool socket;
-	unsigned int held; /* sockets that were not released */
+	bool has_socket;
+	unsigned int socket_refs; /* sockets that were not released */
 	struct bpf_sock_tuple looked_up;
 	__u32 looked_up_bytes;
 } shim;
 
 /* IP headers are at multiples of four, as drivers place them. */
-static inline void shim_move(uint32_t linear)
+static inline void shim_realloc_linear(uint32_t linear)
 {
 	uint8_t *block = malloc(linear + 2);
 
@@ -71,7 +71,7 @@ static inline void shim_move(uint32_t linear)
 }
 
 /* Of all 16-bit words, modulo 65535. */
-static inline uint64_t shim_whole(void)
+static inline uint64_t shim_packet_checksum(void)
 {
 	uint64_t sum = 0;
 
@@ -80,25 +80,25 @@ static inline uint64_t shim_whole(void)
 	return sum % 65535;
 }
 
-static inline void shim_packet(const uint8_t *bytes, size_t n, uint32_t linear)
+static inline void shim_set_packet(const uint8_t *bytes, size_t n, uint32_t linear)
 {
 	assert(n <= SHIM_BYTES);
 	memcpy(shim.bytes, bytes, n);
 	shim.skb.len = (__u32)n;
-	shim_move(linear < n ? linear : (uint32_t)n);
-	shim.whole = shim_whole();
+	shim_realloc_linear(linear < n ? linear : (uint32_t)n);
+	shim.csum = shim_packet_checksum();
 }
 
-static inline bool shim_within(__u32 offset, __u32 n)
+static inline bool shim_is_in_packet(__u32 offset, __u32 n)
 {
 	return offset <= 0xffff && n > 0 && offset + n <= shim.skb.len;
 }
 
 /* ---- maps ---- */
 
-#define bpf_map_lookup_elem(map, k) shim_lookup(sizeof(*(map)->key), k)
+#define bpf_map_lookup_elem(map, k) shim_map_lookup(sizeof(*(map)->key), k)
 
-static inline void *shim_lookup(size_t bytes, const void *key)
+static inline void *shim_map_lookup(size_t bytes, const void *key)
 {
 	static __u32 one = 1;
 
@@ -112,7 +112,7 @@ static inline void *shim_lookup(size_t bytes, const void *key)
 }
 
 /* Instead of hb/bpf/alarm.h: tests/e2e/test_offload.py has real timers. */
-static inline void alarm_set(__u32 node, __u64 us)
+static inline void arm_wakeup_timer(__u32 node, __u64 us)
 {
 	assert(node < shim.state.n_nodes && us);
 }
@@ -123,14 +123,14 @@ static inline int bpf_skb_pull_data(struct __sk_buff *skb, __u32 n)
 {
 	if (n > skb->len)
 		return -ENOMEM;
-	shim_move(n > shim.linear ? n : shim.linear);
+	shim_realloc_linear(n > shim.linear ? n : shim.linear);
 	return 0;
 }
 
 static inline int bpf_skb_load_bytes(const struct __sk_buff *skb, __u32 offset, void *to, __u32 n)
 {
 	(void)skb;
-	if (!shim_within(offset, n)) {
+	if (!shim_is_in_packet(offset, n)) {
 		memset(to, 0, n);
 		return -EFAULT;
 	}
@@ -148,16 +148,16 @@ static inline int bpf_skb_load_bytes_relative(const struct __sk_buff *skb, __u32
 static inline int bpf_skb_store_bytes(struct __sk_buff *skb, __u32 offset, const void *from,
 				      __u32 n, __u64 flags)
 {
-	uint64_t was = shim_whole();
+	uint64_t old_sum = shim_packet_checksum();
 
 	(void)skb;
 	assert(!(flags & ~(__u64)(BPF_F_RECOMPUTE_CSUM | BPF_F_INVALIDATE_HASH)));
-	if (!shim_within(offset, n))
+	if (!shim_is_in_packet(offset, n))
 		return -EFAULT;
 	memcpy(shim.bytes + offset, from, n);
 	if (flags & BPF_F_RECOMPUTE_CSUM)
-		shim.whole = (shim.whole + 65535 + shim_whole() - was) % 65535;
-	shim_move(shim.linear);
+		shim.csum = (shim.csum + 65535 + shim_packet_checksum() - old_sum) % 65535;
+	shim_realloc_linear(shim.linear);
 	return 0;
 }
 
@@ -205,10 +205,10 @@ static inline int bpf_l3_csum_replace(struct __sk_buff *skb, __u32 offset, __u64
 {
 	(void)skb;
 	assert(flags == 2 && from <= 0xffff && to <= 0xffff && offset % 2 == 0);
-	if (!shim_within(offset, 2))
+	if (!shim_is_in_packet(offset, 2))
 		return -EFAULT;
 	shim_sum_replace(offset, shim_sum_add((uint16_t)~from, (uint32_t)to), false);
-	shim_move(shim.linear);
+	shim_realloc_linear(shim.linear);
 	return 0;
 }
 
@@ -217,11 +217,11 @@ static inline int bpf_l4_csum_replace(struct __sk_buff *skb, __u32 offset, __u64
 {
 	(void)skb;
 	assert(flags == BPF_F_MARK_MANGLED_0 && from == 0 && offset % 2 == 0);
-	if (!shim_within(offset, 2))
+	if (!shim_is_in_packet(offset, 2))
 		return -EFAULT;
-	if (!shim.partial)
+	if (!shim.csum_partial)
 		shim_sum_replace(offset, (uint32_t)to, true);
-	shim_move(shim.linear);
+	shim_realloc_linear(shim.linear);
 	return 0;
 }
 
@@ -243,17 +243,17 @@ static inline struct bpf_sock *bpf_sk_lookup_udp(struct __sk_buff *skb,
 	assert(n == sizeof(tuple->ipv4) || n == sizeof(tuple->ipv6));
 	memcpy(&shim.looked_up, tuple, n);
 	shim.looked_up_bytes = n;
-	if (!shim.socket)
+	if (!shim.has_socket)
 		return NULL;
-	shim.held++;
+	shim.socket_refs++;
 	return &sock;
 }
 
 static inline int bpf_sk_release(struct bpf_sock *sock)
 {
 	(void)sock;
-	assert(shim.held == 1);
-	shim.held--;
+	assert(shim.socket_refs == 1);
+	shim.socket_refs--;
 	return 0;
 }
 

@@ -18,7 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		size = sizeof text - 1;
 	memcpy(text, data, size);
 	text[size] = '\0';
-	if (files_parse_applied(text, &applied) == 0)
+	if (worker_parse_applied_marker(text, &applied) == 0)
 		assert(applied.generation <= EPOCH_MAX);
 	return 0;
 }

@@ -14,6 +14,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	assert(size >= PACKET_ARP_SIZE);
 	assert(claim.ip.family == AF_INET && claim.has_mac && !(claim.mac[0] & 1));
-	assert(net_ip_tail(&claim.ip) != 0);
+	assert(net_ip_last_32_bits(&claim.ip) != 0);
 	return 0;
 }

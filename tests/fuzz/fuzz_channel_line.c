@@ -9,9 +9,9 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void read_target(const char *text, size_t n)
+static void fuzz_target_line(const char *text, size_t n)
 {
-	char target[CHANNEL_TARGET_SIZE];
+	char target[PROXY_TARGET_SIZE];
 
 	if (line_parse_target(text, n, target) < 0)
 		return;
@@ -20,35 +20,35 @@ static void read_target(const char *text, size_t n)
 	assert(!strpbrk(target, " \r\n/\"'\\"));
 }
 
-static void read_open(const char *text, size_t n)
+static void fuzz_open_line(const char *text, size_t n)
 {
-	char line[CHANNEL_LINE_MAX];
-	struct channel_open open, again;
+	char line[PROXY_LINE_MAX];
+	struct proxy_open_request open, again;
 	size_t length;
 
-	if (line_parse_open(text, n, &open) < 0)
+	if (line_parse_open_request(text, n, &open) < 0)
 		return;
 	assert(open.uid != (uid_t)-1);
-	length = line_write_open(&open, line);
+	length = line_format_open_request(&open, line);
 	assert(length < sizeof line && line[length - 1] == '\n');
-	assert(line_parse_open(line, length - 1, &again) == 0);
+	assert(line_parse_open_request(line, length - 1, &again) == 0);
 	assert(again.access == open.access && again.uid == open.uid);
 }
 
-static void read_answer(const char *text, size_t n)
+static void fuzz_reply_line(const char *text, size_t n)
 {
-	char line[CHANNEL_LINE_MAX], sentence[CHANNEL_LINE_MAX * 2];
+	char line[PROXY_LINE_MAX], message[PROXY_LINE_MAX * 2];
 	size_t length;
 
-	assert(line_parse_answer(text, n) <= 0);
+	assert(line_parse_reply(text, n) <= 0);
 	/* whatever a sentence holds, one line comes of it that is an error */
-	n = n < sizeof sentence - 1 ? n : sizeof sentence - 1;
-	memcpy(sentence, text, n);
-	sentence[n] = '\0';
-	length = line_write_error("word", sentence, line);
+	n = n < sizeof message - 1 ? n : sizeof message - 1;
+	memcpy(message, text, n);
+	message[n] = '\0';
+	length = line_format_error("word", message, line);
 	assert(length < sizeof line && strlen(line) == length);
 	assert(strchr(line, '\n') == line + length - 1);
-	assert(line_parse_answer(line, length - 1) < 0);
+	assert(line_parse_reply(line, length - 1) < 0);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -56,10 +56,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size == 0)
 		return 0;
 	if (data[0] % 3 == 0)
-		read_target((const char *)data + 1, size - 1);
+		fuzz_target_line((const char *)data + 1, size - 1);
 	else if (data[0] % 3 == 1)
-		read_open((const char *)data + 1, size - 1);
+		fuzz_open_line((const char *)data + 1, size - 1);
 	else
-		read_answer((const char *)data + 1, size - 1);
+		fuzz_reply_line((const char *)data + 1, size - 1);
 	return 0;
 }

@@ -32,7 +32,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	}
 	print = config_print(config);
-	budget = config_budget(config);
+	budget = config_format_failover_times(config);
 	assert(print && budget);
 	r = config_load_text("print", print, &second, &report);
 	assert(r == 0); /* the print of a good configuration is one */

@@ -12,72 +12,72 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static struct ctl_call *kept;
+static struct varlink_call *pending_call;
 
-static void method_echo(struct ctl_call *call, json_t *parameters, void *userdata)
+static void method_echo(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	(void)userdata;
-	ctl_reply(call, json_incref(parameters));
+	varlink_reply(call, json_incref(parameters));
 }
 
-static void method_keep(struct ctl_call *call, json_t *parameters, void *userdata)
+static void method_defer_reply(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	(void)parameters;
 	(void)userdata;
-	assert(!kept);
-	kept = call;
+	assert(!pending_call);
+	pending_call = call;
 }
 
-static void method_many(struct ctl_call *call, json_t *parameters, void *userdata)
+static void method_stream_replies(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	(void)userdata;
 	for (int i = 0; i < 3; i++)
-		(void)ctl_reply_more(call, json_incref(parameters));
-	ctl_reply_invalid(call, "x");
+		(void)varlink_reply_more(call, json_incref(parameters));
+	varlink_reply_invalid_param(call, "x");
 }
 
-static void call_gone(struct ctl_call *call, void *userdata)
+static void on_call_cancelled(struct varlink_call *call, void *userdata)
 {
 	(void)userdata;
-	assert(call == kept);
-	kept = NULL;
+	assert(call == pending_call);
+	pending_call = NULL;
 }
 
-static const struct ctl_method methods[] = {
-	{"a.E", CTL_ACCESS_NONE, method_echo},	  {"a.K", CTL_ACCESS_NONE, method_keep},
-	{"a.M", CTL_ACCESS_NONE, method_many},	  {"a.V", CTL_ACCESS_VIEW, method_echo},
-	{"a.C", CTL_ACCESS_OPERATE, method_keep}, {NULL, CTL_ACCESS_NONE, NULL},
+static const struct varlink_method methods[] = {
+	{"a.E", VARLINK_ACCESS_NONE, method_echo},	  {"a.K", VARLINK_ACCESS_NONE, method_defer_reply},
+	{"a.M", VARLINK_ACCESS_NONE, method_stream_replies},	  {"a.V", VARLINK_ACCESS_VIEW, method_echo},
+	{"a.C", VARLINK_ACCESS_OPERATE, method_defer_reply}, {NULL, VARLINK_ACCESS_NONE, NULL},
 };
 
 /* Takes the replies out as a client would. */
-static void check_replies(struct ctl_session *session)
+static void check_replies(struct varlink_session *session)
 {
 	size_t n;
 
-	assert(ctl_bytes_count(&session->in) <= CTL_MESSAGE_MAX);
-	assert(ctl_bytes_count(&session->out) <= CTL_QUEUE_MAX);
-	assert(session->call == kept);
-	while ((n = ctl_bytes_message(&session->out, &(size_t){0})) > 0) {
-		json_t *reply = json_loadb(session->out.data + session->out.at, n - 1, 0, NULL);
+	assert(varlink_buffer_length(&session->in) <= VARLINK_MESSAGE_MAX);
+	assert(varlink_buffer_length(&session->out) <= VARLINK_QUEUE_MAX);
+	assert(session->call == pending_call);
+	while ((n = varlink_buffer_find_message(&session->out, &(size_t){0})) > 0) {
+		json_t *reply = json_loadb(session->out.data + session->out.start, n - 1, 0, NULL);
 
 		assert(json_is_object(reply));
 		json_decref(reply);
-		ctl_bytes_drop(&session->out, n);
+		varlink_buffer_consume(&session->out, n);
 	}
-	assert(ctl_bytes_count(&session->out) == 0);
+	assert(varlink_buffer_length(&session->out) == 0);
 }
 
-static void run(struct ctl_session *session)
+static void drain_session(struct varlink_session *session)
 {
 	for (;;) {
-		bool again = ctl_session_step(session);
+		bool again = varlink_session_handle_next(session);
 
 		check_replies(session);
-		if (!again && kept) {
-			struct ctl_call *call = kept;
+		if (!again && pending_call) {
+			struct varlink_call *call = pending_call;
 
-			kept = NULL;
-			ctl_reply(call, NULL);
+			pending_call = NULL;
+			varlink_reply(call, NULL);
 			check_replies(session);
 			continue;
 		}
@@ -88,34 +88,34 @@ static void run(struct ctl_session *session)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	const struct ctl_server_config config = {
+	const struct varlink_server_config config = {
 		.interface_description = "interface a\nmethod E() -> ()\nmethod P() -> ()\n",
 		.methods = methods,
-		.call_gone = call_gone,
+		.on_call_aborted = on_call_cancelled,
 	};
-	struct ctl_service service;
-	struct ctl_session session = {.service = &service};
+	struct varlink_service service;
+	struct varlink_session session = {.service = &service};
 	size_t piece;
 
-	if (size == 0 || ctl_service_init(&service, &config) < 0)
+	if (size == 0 || varlink_service_init(&service, &config) < 0)
 		return 0;
 	piece = (size_t)1 << (data[0] & 15);
-	session.peer.access = (enum ctl_access)((data[0] >> 4) % 3);
-	for (size_t at = 1; at < size && !session.refusal;) {
-		size_t room = ctl_session_room(&session);
+	session.peer.access = (enum varlink_access)((data[0] >> 4) % 3);
+	for (size_t at = 1; at < size && !session.close_reason;) {
+		size_t space = varlink_session_input_space(&session);
 		size_t n = size - at < piece ? size - at : piece;
 		bool keep_last = at + n >= size;
 
-		n = n < room ? n : room;
+		n = n < space ? n : space;
 		assert(n > 0); /* run() empties it, or refuses */
-		assert(ctl_session_feed(&session, data + at, n) == 0);
+		assert(varlink_session_add_input(&session, data + at, n) == 0);
 		at += n;
 		if (keep_last) /* leave with a call open, if it is one that is kept */
-			(void)ctl_session_step(&session);
+			(void)varlink_session_handle_next(&session);
 		else
-			run(&session);
+			drain_session(&session);
 	}
-	ctl_session_done(&session);
-	assert(!kept);
+	varlink_session_cleanup(&session);
+	assert(!pending_call);
 	return 0;
 }

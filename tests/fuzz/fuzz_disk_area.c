@@ -9,63 +9,63 @@
 
 #include <assert.h>
 
-#define RECORD 512
-#define ID     0x0123456789abcdefULL
+#define RECORD_SIZE 512
+#define DISK_ID     0x0123456789abcdefULL
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void put_right(uint8_t *place, enum area_kind kind)
+static void fix_checksums(uint8_t *slot, enum qdisk_record_kind kind)
 {
-	struct codec c = codec_writer(place, RECORD);
+	struct codec c = codec_writer(slot, RECORD_SIZE);
 
-	if (kind == AREA_STATE) {
-		struct codec sum = codec_writer(place + 72, 4);
+	if (kind == QDISK_KIND_STATE) {
+		struct codec sum = codec_writer(slot + 72, 4);
 
-		codec_put_u32(&sum, crc32c(0, place + AREA_BLOCK, STATE_SLOT_BYTES));
+		codec_put_u32(&sum, crc32c(0, slot + QDISK_BLOCK, STATE_SLOT_BYTES));
 	}
-	(void)codec_take(&c, RECORD - 4);
-	codec_checksum(&c, place);
+	(void)codec_advance(&c, RECORD_SIZE - 4);
+	codec_checksum(&c, slot);
 }
 
-static void check_label(const uint8_t *place)
+static void check_label_round_trip(const uint8_t *slot)
 {
-	static uint8_t again[AREA_BLOCK];
-	struct area_label label;
+	static uint8_t again[QDISK_BLOCK];
+	struct qdisk_label label;
 
-	if (area_decode_label(place, &label) < 0)
+	if (qdisk_decode_label(slot, &label) < 0)
 		return;
-	area_encode_label(&label, again);
-	assert(memcmp(place, again, RECORD) == 0);
+	qdisk_encode_label(&label, again);
+	assert(memcmp(slot, again, RECORD_SIZE) == 0);
 }
 
-static void check_record(const uint8_t *place, enum area_kind kind)
+static void check_record_round_trip(const uint8_t *slot, enum qdisk_record_kind kind)
 {
-	static uint8_t again[AREA_PLACE_MAX];
-	struct area_record record;
+	static uint8_t again[QDISK_BANK_MAX];
+	struct qdisk_record record;
 
-	if (area_decode(ID, kind, place, &record) != AREA_WHOLE)
+	if (qdisk_decode_record(DISK_ID, kind, slot, &record) != QDISK_RECORD_VALID)
 		return;
 	assert(!record.writer[NAME_SIZE - 1]);
-	memcpy(again, place, area_place_bytes(kind));
-	area_encode(ID, kind, &record, again);
-	assert(memcmp(place, again, RECORD) == 0);
+	memcpy(again, slot, qdisk_bank_size(kind));
+	qdisk_encode_record(DISK_ID, kind, &record, again);
+	assert(memcmp(slot, again, RECORD_SIZE) == 0);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static uint8_t place[AREA_PLACE_MAX];
-	enum area_kind kind;
+	static uint8_t slot[QDISK_BANK_MAX];
+	enum qdisk_record_kind kind;
 
-	if (size < 1 || size > sizeof place)
+	if (size < 1 || size > sizeof slot)
 		return 0;
-	memset(place, 0, sizeof place);
-	memcpy(place, data + 1, size - 1);
-	kind = (data[0] >> 1) % (AREA_KIND_COUNT_ + 1U);
+	memset(slot, 0, sizeof slot);
+	memcpy(slot, data + 1, size - 1);
+	kind = (data[0] >> 1) % (QDISK_KIND_COUNT_ + 1U);
 	if (data[0] & 1)
-		put_right(place, kind);
-	if (kind == AREA_KIND_COUNT_)
-		check_label(place);
+		fix_checksums(slot, kind);
+	if (kind == QDISK_KIND_COUNT_)
+		check_label_round_trip(slot);
 	else
-		check_record(place, kind);
+		check_record_round_trip(slot, kind);
 	return 0;
 }

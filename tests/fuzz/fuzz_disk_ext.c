@@ -25,7 +25,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	    pwrite(fd, data, size, 0) != (ssize_t)size)
 		return 0;
 	(void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-	(void)ext_needs_check(path);
-	assert(ext_release(path, "") <= 0); /* nobody is off, so nothing is ever written */
+	(void)ext_needs_fsck(path);
+	assert(ext_clear_mmp_if_safe(path, "") <= 0); /* nobody is off, so nothing is ever written */
 	return 0;
 }

@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	for (int v6 = 0; v6 < 2; v6++)
 		for (int header = 0; header < 2; header++) {
-			if (echo_parse(data, size, v6, header, &echo) < 0)
+			if (echo_parse_reply(data, size, v6, header, &echo) < 0)
 				continue;
 			assert(size >= ECHO_SIZE + (header ? 20U : 0U));
 		}

@@ -23,16 +23,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	struct etcd_state state = {0};
 	char *text = strndup((const char *)data, n), *next;
 	json_t *json;
-	int r = etcd_parse_reply(&settings, text, &state);
+	int r = etcd_parse_txn_reply(&settings, text, &state);
 
 	free(text);
 	assert(r == 0 || r == 1 || r == -EBADMSG);
 	if (r < 0)
 		return 0;
-	assert(memchr(state.why, '\0', sizeof state.why));
+	assert(memchr(state.errmsg, '\0', sizeof state.errmsg));
 	(void)etcd_may_fail_over(&settings, &state, 1000);
 	round.record = state.record;
-	next = etcd_print_round(&settings, &round, &state, 1000);
+	next = etcd_format_txn(&settings, &round, &state, 1000);
 	json = json_loads(next, 0, NULL);
 	assert(json);
 	json_decref(json);

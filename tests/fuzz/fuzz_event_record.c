@@ -12,9 +12,9 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
-#define RING STORE_RING_MIN
+#define RING_RECORDS STORE_RING_MIN
 
-static void check_record(const uint8_t bytes[EVENT_RECORD_BYTES])
+static void check_record_round_trip(const uint8_t bytes[EVENT_RECORD_BYTES])
 {
 	uint8_t again[EVENT_RECORD_BYTES];
 	struct ring_record placed;
@@ -32,25 +32,25 @@ static void check_record(const uint8_t bytes[EVENT_RECORD_BYTES])
 	assert(ring_record_decode(bytes, &placed) == 0);
 	ring_record_encode(&placed, again);
 	assert(memcmp(bytes, again, sizeof again) == 0);
-	(void)event_format(&record.event, NULL, text, sizeof text);
+	(void)event_format_message(&record.event, NULL, text, sizeof text);
 	assert(strlen(text) < sizeof text);
 	event_record_sanitize(&record); /* has nothing to change */
 	event_record_encode(&record, again);
 	assert(event_record_decode(again, &record) == 0);
 }
 
-static void check_image(const struct ring_image *image)
+static void check_ring_image(const struct ring_image *image)
 {
-	assert(image->records == RING && image->n <= RING);
+	assert(image->records == RING_RECORDS && image->n <= RING_RECORDS);
 	assert(image->last >= image->confirmed && image->last - image->confirmed <= STORE_BATCH);
 	for (uint32_t i = 1; i < image->n; i++)
 		assert(image->items[i].number > image->items[i - 1].number);
 }
 
 /* Four bytes a place: sequence and number relative to a whole ring, `confirmed`, damage. */
-static void check_ring(const uint8_t *data, size_t n)
+static void fuzz_ring_file(const uint8_t *data, size_t n)
 {
-	static uint8_t bytes[RING_HEADER_BYTES + RING * EVENT_RECORD_BYTES];
+	static uint8_t bytes[RING_HEADER_BYTES + RING_RECORDS * EVENT_RECORD_BYTES];
 	struct fuzz_file file = {bytes, sizeof bytes};
 	char error[STORE_ERROR_SIZE] = "";
 	struct ring_image image;
@@ -60,28 +60,28 @@ static void check_ring(const uint8_t *data, size_t n)
 	if (n == 0)
 		return;
 	memset(bytes, 0, sizeof bytes);
-	ring_header_encode(RING, bytes);
-	for (size_t i = 0; 4 * i + 5 <= n && i < RING; i++) {
+	ring_header_encode(RING_RECORDS, bytes);
+	for (size_t i = 0; 4 * i + 5 <= n && i < RING_RECORDS; i++) {
 		const uint8_t *p = data + 1 + 4 * i;
 		struct ring_record record = {
 			.record.event = {.group = UINT16_MAX, .resource = UINT16_MAX},
 			.record.number = 1 + i + p[1],
-			.sequence = 1 + i + (uint64_t)p[0] * RING,
-			.confirmed = i + (uint64_t)p[0] * RING - p[2],
+			.sequence = 1 + i + (uint64_t)p[0] * RING_RECORDS,
+			.confirmed = i + (uint64_t)p[0] * RING_RECORDS - p[2],
 		};
 
 		if (data[0] & 1) /* far out */
-			record.sequence += UINT64_MAX / 2 / RING * RING;
+			record.sequence += UINT64_MAX / 2 / RING_RECORDS * RING_RECORDS;
 		ring_record_encode(&record, bytes + RING_HEADER_BYTES + i * EVENT_RECORD_BYTES);
 		bytes[RING_HEADER_BYTES + i * EVENT_RECORD_BYTES + p[3]] ^= p[3] > 200;
 	}
-	fuzz_file_io(&io, &file);
+	fuzz_file_init_io(&io, &file);
 	r = ring_file_load(&io, &image, error);
 	assert(r == 1 || (r < 0 && error[0]));
 	if (r < 0)
 		return;
-	check_image(&image);
-	ring_image_done(&image);
+	check_ring_image(&image);
+	ring_image_free_items(&image);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
@@ -92,7 +92,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	if (n < 2)
 		return 0;
 	if (data[0] % 3 == 2) {
-		check_ring(data + 1, n - 1);
+		fuzz_ring_file(data + 1, n - 1);
 		return 0;
 	}
 	memcpy(bytes, data + 1, n - 1 < sizeof bytes ? n - 1 : sizeof bytes);
@@ -101,6 +101,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 		for (int i = 0; i < 4; i++)
 			bytes[EVENT_RECORD_BYTES - 4 + i] = (uint8_t)(crc >> (24 - 8 * i));
 	}
-	check_record(bytes);
+	check_record_round_trip(bytes);
 	return 0;
 }

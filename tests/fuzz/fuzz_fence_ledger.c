@@ -9,7 +9,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void read_ledger(const char *data, size_t size)
+static void fuzz_ledger(const char *data, size_t size)
 {
 	static struct fence_ledger ledger;
 	static char text[FENCE_LEDGER_SIZE];
@@ -24,7 +24,7 @@ static void read_ledger(const char *data, size_t size)
 		abort();
 }
 
-static void read_report(const uint8_t *data, size_t size)
+static void fuzz_peer_report(const uint8_t *data, size_t size)
 {
 	uint8_t again[FENCE_REPORT_SIZE];
 	struct fence_report report;
@@ -37,7 +37,7 @@ static void read_report(const uint8_t *data, size_t size)
 		abort();
 }
 
-static void read_identity(const char *data, size_t size)
+static void fuzz_identity(const char *data, size_t size)
 {
 	static const struct fence_secrets secrets;
 	static struct fence_identity nodes[NODES_MAX];
@@ -45,9 +45,9 @@ static void read_identity(const char *data, size_t size)
 	struct proc_output output = {.data = kept, .size = sizeof kept};
 	uint8_t other;
 
-	proc_output_add(&output, data, size);
-	fence_output_value(&output, &secrets, "uuid", uuid, sizeof uuid);
-	fence_output_value(&output, &secrets, "serial", serial, sizeof serial);
+	proc_output_append(&output, data, size);
+	fence_output_get_value(&output, &secrets, "uuid", uuid, sizeof uuid);
+	fence_output_get_value(&output, &secrets, "serial", serial, sizeof serial);
 	nodes[0] = fence_identity_parse(uuid, serial, "");
 	if (!utf8_is_printable(uuid) || !utf8_is_printable(serial) ||
 	    fence_identity_match(&nodes[0], nodes, 0, &other) == FENCE_MATCH_NO)
@@ -56,8 +56,8 @@ static void read_identity(const char *data, size_t size)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	read_ledger((const char *)data, size);
-	read_report(data, size);
-	read_identity((const char *)data, size);
+	fuzz_ledger((const char *)data, size);
+	fuzz_peer_report(data, size);
+	fuzz_identity((const char *)data, size);
 	return 0;
 }

@@ -11,13 +11,13 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void clean(const char *data, size_t size)
+static void check_text_sanitized(const char *data, size_t size)
 {
 	static const struct fence_secrets secrets = {.n = 1, .value = {"hunter2\r"}};
 	char text[64];
 
 	memset(text, 'x', sizeof text);
-	fence_text_clean(data, size, &secrets, text, sizeof text);
+	fence_redact_last_line(data, size, &secrets, text, sizeof text);
 	if (!memchr(text, '\0', sizeof text) || strstr(text, "hunter2") || !utf8_is_printable(text))
 		abort();
 }
@@ -26,8 +26,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct fence_line line;
 
-	clean((const char *)data, size);
-	if (size > FENCE_LINE_MAX || fence_line_parse((const char *)data, size, &line) < 0)
+	check_text_sanitized((const char *)data, size);
+	if (size > FENCE_LINE_MAX || fence_parse_result_line((const char *)data, size, &line) < 0)
 		return 0;
 	if (line.is_end) {
 		if (memchr(line.end.text, '\0', sizeof line.end.text) == NULL)

@@ -7,11 +7,11 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void count(const char *problem, void *userdata)
+static void count_problem(const char *problem, void *userdata)
 {
 	unsigned int *n = userdata;
 
-	if (!*problem || strlen(problem) >= FENCE_METADATA_WHY)
+	if (!*problem || strlen(problem) >= FENCE_METADATA_ERRMSG_SIZE)
 		abort();
 	++*n;
 }
@@ -24,11 +24,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	static struct fence_metadata meta;
 	const struct fence_device_config device = {
 		.name = "d", .agent = agent, .parameters = parameters, .secrets = secrets};
-	char why[FENCE_METADATA_WHY] = "";
+	char errmsg[FENCE_METADATA_ERRMSG_SIZE] = "";
 	unsigned int n = 0;
 
-	if (fence_metadata_parse((const char *)data, size, &meta, why) < 0) {
-		if (!why[0] || !memchr(why, '\0', sizeof why))
+	if (fence_metadata_parse((const char *)data, size, &meta, errmsg) < 0) {
+		if (!errmsg[0] || !memchr(errmsg, '\0', sizeof errmsg))
 			abort();
 		return 0;
 	}
@@ -36,6 +36,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		if (meta.params[i].first_option + meta.params[i].n_options > meta.n_options)
 			abort();
 	for (unsigned int plugs = 0; plugs <= 2; plugs++)
-		fence_metadata_check(&meta, &device, plugs, count, &n);
+		fence_metadata_check_device(&meta, &device, plugs, count_problem, &n);
 	return 0;
 }

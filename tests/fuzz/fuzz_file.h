@@ -51,7 +51,7 @@ static void fuzz_file_close(void *userdata, int fd)
 }
 
 /* Whatever is not here is not needed for reading. */
-static inline void fuzz_file_io(struct store_io *io, struct fuzz_file *file)
+static inline void fuzz_file_init_io(struct store_io *io, struct fuzz_file *file)
 {
 	*io = (struct store_io){
 		.open = fuzz_file_open,

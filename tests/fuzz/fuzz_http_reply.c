@@ -27,20 +27,20 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct http_reply whole = {0}, pieces = {0};
 	size_t at = 1, piece;
-	int r = 0, want;
+	int r = 0, expected;
 
 	check_url(data, size);
 	if (size < 1)
 		return 0;
 	piece = data[0] % 7 + 1U;
-	want = http_reply_feed(&whole, (const char *)data + 1, size - 1);
+	expected = http_reply_feed(&whole, (const char *)data + 1, size - 1);
 	while (r == 0 && at < size) {
 		size_t n = size - at < piece ? size - at : piece;
 
 		r = http_reply_feed(&pieces, (const char *)data + at, n);
 		at += n;
 	}
-	assert(r == want);
+	assert(r == expected);
 	if (r == 1)
 		assert(whole.status == pieces.status && whole.status >= 100 &&
 		       whole.status <= 599 && pieces.bytes <= HTTP_HEADER_MAX);

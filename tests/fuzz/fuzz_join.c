@@ -9,25 +9,25 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
-static void try_code(const char *text)
+static void fuzz_join_code(const char *text)
 {
 	char code[CODE_SIZE], again[CODE_SIZE];
 
-	if (code_read(text, code) < 0)
+	if (join_code_parse(text, code) < 0)
 		return;
 	assert(strlen(code) == CODE_SIZE - 1);
-	assert(code_read(code, again) == 0 && strcmp(code, again) == 0);
+	assert(join_code_parse(code, again) == 0 && strcmp(code, again) == 0);
 }
 
-static void try_machine(const char *text)
+static void fuzz_machine_info(const char *text)
 {
 	json_t *json = json_loads(text, 0, NULL), *printed;
 	struct machine machine = {0}, again = {0};
 
-	if (machine_parse(json, &machine) >= 0) {
+	if (machine_from_json(json, &machine) >= 0) {
 		assert(machine.name[0] && machine.n_addresses <= ADDRESSES_MAX);
-		printed = machine_print(&machine);
-		assert(machine_parse(printed, &again) >= 0);
+		printed = machine_to_json(&machine);
+		assert(machine_from_json(printed, &again) >= 0);
 		assert(strcmp(machine.name, again.name) == 0 &&
 		       machine.n_addresses == again.n_addresses);
 		json_decref(printed);
@@ -39,8 +39,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
 	char *text = strndup((const char *)data, n);
 
-	try_code(text);
-	try_machine(text);
+	fuzz_join_code(text);
+	fuzz_machine_info(text);
 	free(text);
 	return 0;
 }

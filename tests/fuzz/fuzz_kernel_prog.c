@@ -30,12 +30,12 @@ enum {		   /* FLAGS */
 
 enum { /* STATE */
        PROTECTED = 1,
-       WORD = 2,   /* a lease by the agent's word */
-       LAPSED = 4, /* that is over */
+       DAEMON_LEASE = 2,   /* a lease by the agent's word */
+       LEASE_EXPIRED = 4, /* that is over */
        GRANTS = 8,
        DELEGATED = 16,
-       ABSENT = 32, /* no agent has started yet */
-       ALONE = 64,
+       NO_DAEMON = 32, /* no agent has started yet */
+       SINGLE_VOTE = 64,
 };
 
 static const uint8_t fips[2][16] = {
@@ -43,32 +43,32 @@ static const uint8_t fips[2][16] = {
 	{0xfd, [15] = 200},
 };
 
-static void set_state(uint8_t how)
+static void init_bpf_state(uint8_t flags)
 {
 	struct kernel_state *s = &shim.state;
 
-	frame_state(s);
-	if (how & (WORD | LAPSED))
-		lease_set_word(s, 5, how & LAPSED ? NOW_US - 1 : NOW_US + 1000, 7, 7);
+	init_test_state_map(s);
+	if (flags & (DAEMON_LEASE | LEASE_EXPIRED))
+		lease_publish(s, 5, flags & LEASE_EXPIRED ? NOW_US - 1 : NOW_US + 1000, 7, 7);
 	for (uint8_t n = 1; n < 3; n++) {
-		if (how & GRANTS)
+		if (flags & GRANTS)
 			s->peer[n].grant = 5ULL << KERNEL_TIME_BITS | (NOW_US + 1);
-		if (how & DELEGATED)
+		if (flags & DELEGATED)
 			s->peer[n].grant_incarnation = FRAME_PEER;
 	}
 	s->grant_lease_us = 1234;
 	s->progress_at = NOW_US - 500;
-	if (how & ABSENT)
+	if (flags & NO_DAEMON)
 		s->incarnation = 0;
-	if (how & ALONE)
+	if (flags & SINGLE_VOTE)
 		s->votes_total = 1;
 	shim.n_addresses = 0;
-	if (!(how & PROTECTED))
+	if (!(flags & PROTECTED))
 		return;
 	memcpy(shim.address, fips, sizeof(fips));
 	shim.n_addresses = 2;
-	lease_hint_set(s, fips[0]);
-	lease_hint_set(s, fips[1]);
+	lease_set_hint_bit(s, fips[0]);
+	lease_set_hint_bit(s, fips[1]);
 }
 
 /* Where a whole datagram is, if there is one; found without the code under test. */
@@ -95,18 +95,18 @@ static bool find_datagram(struct frame *f, size_t network, bool ethernet)
 	return f->n >= f->transport + 8 + KERNEL_PROBE_BYTES;
 }
 
-static bool sums_right(const struct frame *f)
+static bool is_ip_checksum_valid(const struct frame *f)
 {
 	const uint8_t *ip = f->bytes + f->network;
 
 	return f->v6 || sum_fold(sum_add(0, ip, 20)) == 0;
 }
 
-static bool udp_sum_right(const struct frame *f)
+static bool is_udp_checksum_valid(const struct frame *f)
 {
 	struct frame copy = *f;
 
-	frame_sums(&copy, true);
+	frame_update_checksums(&copy, true);
 	return get_be(f->bytes + f->transport + 6, 2) != 0 &&
 	       !memcmp(f->bytes + f->transport, copy.bytes + f->transport, 8);
 }
@@ -121,14 +121,14 @@ static bool is_authentic(const struct frame *f)
 
 static void check_address(const uint8_t *at, const struct frame *f, uint8_t node, uint8_t link)
 {
-	uint8_t want[16];
+	uint8_t expected[16];
 
-	frame_address(want, node, link);
-	assert(!memcmp(at, want + (f->v6 ? 0 : 12), f->v6 ? 16 : 4));
+	frame_address(expected, node, link);
+	assert(!memcmp(at, expected + (f->v6 ? 0 : 12), f->v6 ? 16 : 4));
 }
 
 /* Of the exact size, without options, whole; back to the MAC address that it came from. */
-static void check_heads(const struct frame *f, const struct frame *out)
+static void check_headers(const struct frame *f, const struct frame *out)
 {
 	const uint8_t *ip = f->bytes + f->network, *back = out->bytes + f->network;
 
@@ -144,7 +144,7 @@ static void check_heads(const struct frame *f, const struct frame *out)
 		       !memcmp(f->bytes + 6, out->bytes, 6));
 }
 
-static void check_answer(struct frame *f, const struct kernel_state *was)
+static void check_probe_reply(struct frame *f, const struct kernel_state *before)
 {
 	struct frame out = *f;
 	uint8_t *p = frame_payload(f), *q, *ip;
@@ -154,45 +154,45 @@ static void check_answer(struct frame *f, const struct kernel_state *was)
 	q = frame_payload(&out);
 	ip = out.bytes + out.network;
 	assert(is_authentic(f) && is_authentic(&out));
-	check_heads(f, &out);
-	assert(p[AT_TYPE] == KERNEL_PROBE && q[AT_TYPE] == KERNEL_ANSWER);
+	check_headers(f, &out);
+	assert(p[AT_TYPE] == KERNEL_PROBE && q[AT_TYPE] == KERNEL_REPLY);
 	assert(q[AT_FROM] == 0 && q[AT_TO] == p[AT_FROM] && (q[AT_TO] == 1 || q[AT_TO] == 2));
 	check_address(ip + (f->v6 ? 8 : 12), f, 0, q[AT_LINK]);
 	check_address(ip + (f->v6 ? 24 : 16), f, q[AT_TO], q[AT_LINK]);
 	assert(get_be(out.bytes + out.transport, 4) == (FRAME_PORT << 16 | FRAME_PORT));
 	assert(!memcmp(p + AT_INCARNATION, q + AT_INCARNATION, 32)); /* to the installed epoch */
-	assert(!(q[AT_FLAGS] & KERNEL_FLAG_GONE) == shim.socket);
-	if (sums_right(f))
-		assert(sums_right(&out));
-	if (!shim.partial && udp_sum_right(f))
-		assert(udp_sum_right(&out));
-	if (!shim.partial)
-		assert(shim.whole == shim_whole());
-	if (shim.partial)
+	assert(!(q[AT_FLAGS] & KERNEL_FLAG_GONE) == shim.has_socket);
+	if (is_ip_checksum_valid(f))
+		assert(is_ip_checksum_valid(&out));
+	if (!shim.csum_partial && is_udp_checksum_valid(f))
+		assert(is_udp_checksum_valid(&out));
+	if (!shim.csum_partial)
+		assert(shim.csum == shim_packet_checksum());
+	if (shim.csum_partial)
 		assert(!memcmp(f->bytes + f->transport, out.bytes + out.transport, 8));
-	assert(shim.state.count[KERNEL_COUNT_ANSWERED] == was->count[KERNEL_COUNT_ANSWERED] + 1);
-	if (get_be(p + AT_TO_INCARNATION, 8) == was->incarnation)
+	assert(shim.state.count[KERNEL_COUNT_ANSWERED] == before->count[KERNEL_COUNT_ANSWERED] + 1);
+	if (get_be(p + AT_TO_INCARNATION, 8) == before->incarnation)
 		return;
 	for (unsigned int n = 0; n < KERNEL_NODES_MAX; n++)
-		assert(shim.state.peer[n].grant == was->peer[n].grant &&
-		       shim.state.peer[n].granted_at == was->peer[n].granted_at);
-	assert(shim.state.refused == was->refused && !(q[AT_FLAGS] & KERNEL_FLAG_GRANT));
+		assert(shim.state.peer[n].grant == before->peer[n].grant &&
+		       shim.state.peer[n].granted_at == before->peer[n].granted_at);
+	assert(shim.state.refused == before->refused && !(q[AT_FLAGS] & KERNEL_FLAG_GRANT));
 }
 
-static void check_refused(const struct frame *f, const struct kernel_state *was, int verdict)
+static void check_not_answered(const struct frame *f, const struct kernel_state *before, int verdict)
 {
-	struct kernel_state is = shim.state;
+	struct kernel_state after = shim.state;
 	uint64_t counted = 0;
 
 	assert(shim.skb.len == f->n && !memcmp(shim.bytes, f->bytes, f->n));
 	for (unsigned int i = 0; i < KERNEL_COUNT_COUNT_; i++)
-		counted += is.count[i] - was->count[i];
+		counted += after.count[i] - before->count[i];
 	assert(counted == (verdict == TC_ACT_SHOT));
-	if (lease_valid(was, NOW_US))
-		assert(is.count[KERNEL_COUNT_DROPPED_IN] == 0 &&
-		       is.count[KERNEL_COUNT_DROPPED_OUT] == 0);
-	memcpy(is.count, was->count, sizeof(is.count));
-	assert(!memcmp(&is, was, sizeof(is)));
+	if (lease_is_valid_at(before, NOW_US))
+		assert(after.count[KERNEL_COUNT_DROPPED_IN] == 0 &&
+		       after.count[KERNEL_COUNT_DROPPED_OUT] == 0);
+	memcpy(after.count, before->count, sizeof(after.count));
+	assert(!memcmp(&after, before, sizeof(after)));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -200,9 +200,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	static int (*const programs[])(struct __sk_buff *) = {hf_ingress, hf_egress, hf_ingress_l3,
 							      hf_egress_l3};
 	struct frame f = {};
-	struct kernel_state was;
+	struct kernel_state before;
 	unsigned int program;
-	bool ethernet, whole;
+	bool ethernet, has_datagram;
 	int r;
 
 	if (size < FRAME + 14 || size - FRAME > FRAME_BYTES)
@@ -212,28 +212,28 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	f.n = size - FRAME;
 	memcpy(f.bytes, data + FRAME, f.n);
 	shim.network = ethernet ? 14 : data[NETWORK] & 1 ? 14 : 0;
-	whole = find_datagram(&f, shim.network, ethernet);
-	if (whole && data[FLAGS] & SIGN)
+	has_datagram = find_datagram(&f, shim.network, ethernet);
+	if (has_datagram && data[FLAGS] & SIGN)
 		frame_sign(&f);
-	set_state(data[STATE]);
+	init_bpf_state(data[STATE]);
 	shim.now_us = NOW_US;
-	shim.socket = data[FLAGS] & SOCKET;
-	shim.partial = data[FLAGS] & PARTIAL;
+	shim.has_socket = data[FLAGS] & SOCKET;
+	shim.csum_partial = data[FLAGS] & PARTIAL;
 	shim.skb.pkt_type = data[FLAGS] & OTHERHOST	 ? PACKET_OTHERHOST
 			    : ethernet && f.bytes[0] & 1 ? PACKET_MULTICAST
 							 : PACKET_HOST;
 	shim.skb.ifindex = 3;
 	shim.skb.protocol = __builtin_bswap16(f.bytes[shim.network] >> 4 == 6 ? 0x86dd : 0x0800);
-	shim_packet(f.bytes, f.n, 14 + data[LINEAR]);
-	was = shim.state;
+	shim_set_packet(f.bytes, f.n, 14 + data[LINEAR]);
+	before = shim.state;
 	r = programs[program](&shim.skb);
-	assert(shim.held == 0);
+	assert(shim.socket_refs == 0);
 	assert(r == TC_ACT_UNSPEC || r == TC_ACT_SHOT || r == TC_ACT_REDIRECT);
 	if (r != TC_ACT_REDIRECT) {
-		check_refused(&f, &was, r);
+		check_not_answered(&f, &before, r);
 		return 0;
 	}
-	assert(whole && program % 2 == 0 && was.incarnation && !(data[FLAGS] & OTHERHOST));
-	check_answer(&f, &was);
+	assert(has_datagram && program % 2 == 0 && before.incarnation && !(data[FLAGS] & OTHERHOST));
+	check_probe_reply(&f, &before);
 	return 0;
 }

@@ -7,13 +7,13 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void check_lines(const char *data, size_t size)
+static void fuzz_line_splitter(const char *data, size_t size)
 {
-	struct lines lines = {0};
+	struct line_buffer lines = {0};
 	bool line;
 
 	for (size_t at = 0; at < size;) {
-		size_t n = lines_feed(&lines, data + at, size - at, &line);
+		size_t n = line_buffer_feed(&lines, data + at, size - at, &line);
 
 		assert(n > 0 && n <= size - at);
 		if (line)
@@ -21,7 +21,7 @@ static void check_lines(const char *data, size_t size)
 			       !strchr(lines.last, '\n'));
 		at += n;
 	}
-	if (lines_end(&lines))
+	if (line_buffer_flush(&lines))
 		assert(lines.last[0] && strlen(lines.last) < LINE_MAX_BYTES);
 }
 
@@ -35,6 +35,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		assert(pid >= 1 && pid <= 4194304);
 	if (proc_stat_parse(text, size, &stat) >= 0)
 		assert(stat.pid >= 1 && memchr(stat.name, '\0', sizeof stat.name));
-	check_lines(text, size);
+	fuzz_line_splitter(text, size);
 	return 0;
 }

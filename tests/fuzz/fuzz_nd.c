@@ -9,7 +9,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void parse(const uint8_t *data, size_t size)
+static void parse_and_check_nd(const uint8_t *data, size_t size)
 {
 	struct packet_claim claim;
 
@@ -42,14 +42,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	uint8_t *packet;
 
-	parse(data, size);
+	parse_and_check_nd(data, size);
 	if (size < HEADER_SIZE || size > MESSAGE_MAX)
 		return 0;
 	packet = malloc(size); /* exactly as large, so that a sanitizer sees one byte too many */
 	assert(packet);
 	memcpy(packet, data, size);
 	fix_checksum(packet, size);
-	parse(packet, size);
+	parse_and_check_nd(packet, size);
 	free(packet);
 	return 0;
 }

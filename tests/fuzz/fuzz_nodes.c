@@ -15,19 +15,19 @@ const char *__lsan_default_suppressions(void)
 	return "leak:libconfig.so\n";
 }
 
-#define NEW "added-by-test"
+#define NEW_NODE "added-by-test"
 
 static struct config_report report;
 
 /* Its nodes, but for NEW, are those of `like` (NULL: any). */
-static struct config *load(const char *text, const struct config *like)
+static struct config *load_and_compare_nodes(const char *text, const struct config *reference)
 {
 	struct config *config = NULL;
 
 	if (config_load_text("fuzz", text, &config, &report) < 0)
 		return NULL;
-	for (uint8_t n = 0; like && n < like->n_nodes; n++)
-		assert(strcmp(like->nodes[n].name, config->nodes[n].name) == 0);
+	for (uint8_t n = 0; reference && n < reference->n_nodes; n++)
+		assert(strcmp(reference->nodes[n].name, config->nodes[n].name) == 0);
 	return config;
 }
 
@@ -35,25 +35,25 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	_cleanup_free_ char *text = strndup((const char *)data, size), *more = NULL, *less = NULL;
 	struct config *config, *grown = NULL, *shrunk = NULL;
-	char entry[] = "{ name = \"" NEW "\"; links = [ \"203.0.113.77\" ]; }";
+	char entry[] = "{ name = \"" NEW_NODE "\"; links = [ \"203.0.113.77\" ]; }";
 
 	assert(text);
-	config = load(text, NULL);
-	more = config_add_node(text, NEW, entry);
+	config = load_and_compare_nodes(text, NULL);
+	more = config_text_add_node(text, NEW_NODE, entry);
 	if (!more) {
 		(void)config_free(config);
 		return 0;
 	}
-	less = config_remove_node(more, NEW);
+	less = config_text_remove_node(more, NEW_NODE);
 	assert(less &&
 	       !strstr(less, "203.0.113.77\" ]; }") == !strstr(text, "203.0.113.77\" ]; }"));
-	if (config && config->n_nodes < NODES_MAX && config_find_place(config, NEW) < 0) {
-		grown = load(more, config);
-		shrunk = load(less, config);
+	if (config && config->n_nodes < NODES_MAX && config_find_node_slot(config, NEW_NODE) < 0) {
+		grown = load_and_compare_nodes(more, config);
+		shrunk = load_and_compare_nodes(less, config);
 		/* with another number of links, or two votes only, it has errors: not here */
-		assert(!grown || config_find_node(grown, NEW) == config->n_nodes);
-		assert(!shrunk || (config_find_node(shrunk, NEW) < 0 &&
-				   config_find_place(shrunk, NEW) == config->n_nodes));
+		assert(!grown || config_find_node(grown, NEW_NODE) == config->n_nodes);
+		assert(!shrunk || (config_find_node(shrunk, NEW_NODE) < 0 &&
+				   config_find_node_slot(shrunk, NEW_NODE) == config->n_nodes));
 	}
 	(void)config_free(config);
 	(void)config_free(grown);

@@ -5,36 +5,36 @@
 
 #include <string.h>
 
-#define WORDS_MAX 32
+#define ARGS_MAX 32
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void try_call(char *text)
+static void fuzz_tool_arguments(char *text)
 {
-	char *argv[WORDS_MAX + 1] = {(char[]){"tool"}};
-	struct call call;
+	char *argv[ARGS_MAX + 1] = {(char[]){"tool"}};
+	struct attr_call call;
 	int argc = 1;
 
-	while (argc < WORDS_MAX && (argv[argc] = strsep(&text, "\n")))
+	while (argc < ARGS_MAX && (argv[argc] = strsep(&text, "\n")))
 		argc++;
-	for (enum call_tool tool = CALL_ATTRIBUTE; tool <= CALL_UPDATER; tool++)
-		if (call_parse(tool, argc, argv, &call) >= 0 &&
-		    ((call.name && *call.name == '@') || (call.verb == CALL_SET && !call.value)))
+	for (enum attr_tool tool = TOOL_CRM_ATTRIBUTE; tool <= TOOL_ATTRD_UPDATER; tool++)
+		if (attr_args_parse(tool, argc, argv, &call) >= 0 &&
+		    ((call.name && *call.name == '@') || (call.action == CALL_SET && !call.value)))
 			abort();
 }
 
-static void try_merge(json_t *a, json_t *b)
+static void check_merge_converges(json_t *a, json_t *b)
 {
 	_cleanup_json_ json_t *first = json_deep_copy(a);
 
-	values_merge(a, b);
-	values_merge(b, first);
+	attrs_merge(a, b);
+	attrs_merge(b, first);
 	if (!json_equal(json_object_get(a, "values"), json_object_get(b, "values")))
 		abort();
-	values_forget(a, "n1", 0);
-	values_set(a, REBOOT("n1", "x"), "newest", 0);
-	values_merge(b, a);
-	if (!values_get(b, REBOOT("n1", "x")) || values_get(b, FOREVER("n1", VALUE_UP)))
+	attrs_clear_transient(a, "n1", 0);
+	attrs_set(a, TRANSIENT_ATTR("n1", "x"), "newest", 0);
+	attrs_merge(b, a);
+	if (!attrs_get(b, TRANSIENT_ATTR("n1", "x")) || attrs_get(b, PERMANENT_ATTR("n1", ATTR_UP)))
 		abort();
 }
 
@@ -42,12 +42,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	_cleanup_free_ char *text = strndup((const char *)data, size);
 	size_t n = text ? strcspn(text, "\n") : 0;
-	_cleanup_json_ json_t *a = text ? values_parse(text, n) : NULL;
-	_cleanup_json_ json_t *b = a ? values_parse(text + n, strlen(text + n)) : NULL;
+	_cleanup_json_ json_t *a = text ? attrs_parse(text, n) : NULL;
+	_cleanup_json_ json_t *b = a ? attrs_parse(text + n, strlen(text + n)) : NULL;
 
 	if (b)
-		try_merge(a, b);
+		check_merge_converges(a, b);
 	else if (text)
-		try_call(text);
+		fuzz_tool_arguments(text);
 	return 0;
 }

@@ -12,14 +12,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 static const struct hb_probe_keys KEYS = {
 	.n = 2, .id = {0x01020304, 0x05060708}, .key = {{1, 2}, {3, 4}}};
 
-static void decode(const uint8_t *data, size_t n, const struct hb_probe_route *route)
+static void decode_and_check_reply(const uint8_t *data, size_t n, const struct hb_probe_route *route)
 {
 	uint8_t back[HB_PROBE_BYTES];
-	struct probe_answer answer;
-	enum hb_refusal r = hb_probe_decode(&(struct hb_datagram){data, n}, route, &KEYS, &answer);
+	struct bpf_probe_reply answer;
+	enum hb_drop_reason r = hb_probe_decode_reply(&(struct hb_datagram){data, n}, route, &KEYS, &answer);
 
-	assert(r < HB_REFUSAL_COUNT_ && r != HB_REFUSED_REPLAY && r != HB_REFUSED_STALE);
-	assert(hb_probe_is(data, n) || r == HB_REFUSED_MAGIC);
+	assert(r < HB_DROP_REASON_COUNT_ && r != HB_DROP_REPLAY && r != HB_DROP_STALE);
+	assert(hb_is_probe_datagram(data, n) || r == HB_DROP_MAGIC);
 	if (r != HB_OK)
 		return;
 	assert(n == HB_PROBE_BYTES && data[PROBE_AT_LINK] == route->link);
@@ -47,7 +47,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	route.from = data[0] & 3;
 	route.to = data[0] >> 2 & 7;
 	route.link = data[0] >> 5;
-	decode(++data, --n, &route);
+	decode_and_check_reply(++data, --n, &route);
 	if (n < HB_PROBE_BYTES)
 		return 0;
 	copy = malloc(
@@ -58,7 +58,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 		memcpy(copy + PROBE_AT_KEY, "\1\2\3\4", 4);
 	probe_put(copy, PROBE_AT_CLUSTER, route.cluster_id);
 	probe_sign(copy, &KEYS);
-	decode(copy, HB_PROBE_BYTES, &route);
+	decode_and_check_reply(copy, HB_PROBE_BYTES, &route);
 	free(copy);
 	return 0;
 }

@@ -16,32 +16,32 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 #define HOST   "bmc:443"
 #define SYSTEM "/redfish/v1/Systems/1"
 
-static void check_path(const char *path)
+static void check_path_is_local(const char *path)
 {
 	assert(path[0] == '/' && path[1] != '/' && strlen(path) < REDFISH_PATH_SIZE);
 	assert(utf8_is_printable(path) && !strchr(path, ' ') && !strstr(path, "/../"));
 }
 
-static void check_error(const struct fence_error *error)
+static void check_error_text(const struct fence_error *error)
 {
 	assert(strstr(error->text, HOST) && !strchr(error->text, '\n'));
 }
 
-static void check_system(const json_t *json)
+static void fuzz_system_resource(const json_t *json)
 {
 	const json_t *state = json_object_get(json, "PowerState");
 	struct redfish_system system;
 	struct fence_error error;
 
 	if (redfish_system_parse(json, HOST, SYSTEM, &system, &error) < 0) {
-		check_error(&error);
+		check_error_text(&error);
 		return;
 	}
 	if (system.state == REDFISH_STATE_OFF)
 		assert(json_string_length(state) == 3 &&
 		       strcasecmp(json_string_value(state), "Off") == 0);
 	if (system.reset[0]) {
-		check_path(system.reset);
+		check_path_is_local(system.reset);
 		assert(strncmp(system.reset, "/redfish/v1/Systems/2", strlen(SYSTEM)) != 0);
 	}
 	assert(utf8_is_printable(system.uuid) && utf8_is_printable(system.serial) &&
@@ -57,19 +57,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	assert(body);
 	if (n > 0)
 		memcpy(body, data, n);
-	if (redfish_link(HOST, body, path) >= 0) {
-		check_path(path);
+	if (redfish_link_to_path(HOST, body, path) >= 0) {
+		check_path_is_local(path);
 		assert(!redfish_is_other_system(path, path));
 	}
-	json = redfish_parse(body, n);
-	check_system(json);
-	if (redfish_only_member(json, HOST, path, &error) < 0) {
-		check_error(&error);
+	json = redfish_parse_body(body, n);
+	fuzz_system_resource(json);
+	if (redfish_get_only_system(json, HOST, path, &error) < 0) {
+		check_error_text(&error);
 	} else {
-		check_path(path);
+		check_path_is_local(path);
 		assert(json_array_size(json_object_get(json, "Members")) == 1);
 	}
-	redfish_message(json, message);
+	redfish_extract_message(json, message);
 	assert(utf8_is_printable(message));
 	(void)redfish_is_session_limit(json);
 	(void)redfish_task_failed(200, json);

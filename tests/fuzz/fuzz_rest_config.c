@@ -25,7 +25,7 @@ static char *read_and_print(const char *text)
 
 	assert((r < 0) == (report.errors > 0) && (r < 0) == !config);
 	if (config)
-		print = rest_config_print(config);
+		print = rest_config_format(config);
 	(void)rest_config_free(config);
 	return print;
 }

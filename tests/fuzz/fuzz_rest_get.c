@@ -13,12 +13,12 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void show(const struct route *route, unsigned int version, const json_t *status)
+static void check_get_reply(const struct route *route, unsigned int version, const json_t *status)
 {
 	struct failure f = {.kind = FAILURE_NONE};
 	json_t *reply = NULL;
 
-	if (show_reply(route, version, status, &reply, &f) < 0)
+	if (rest_build_get_reply(route, version, status, &reply, &f) < 0)
 		assert(f.kind != FAILURE_NONE && *f.detail);
 	else
 		assert(json_object_size(reply) == 2);
@@ -26,34 +26,34 @@ static void show(const struct route *route, unsigned int version, const json_t *
 }
 
 /* Every GET of the status, for all objects and for one. */
-static void show_all(const json_t *status)
+static void check_all_get_replies(const json_t *status)
 {
 	for (enum endpoint e = ENDPOINT_CLUSTER; e <= ENDPOINT_HEALTH; e++) {
 		struct route route = {.endpoint = e};
 
 		if (e == ENDPOINT_METRICS)
 			continue;
-		show(&route, API_VERSION_MAX, status);
+		check_get_reply(&route, API_VERSION_MAX, status);
 		strcpy(route.name, "a");
 		if (e >= ENDPOINT_SERVERS && e <= ENDPOINT_UPTIMES)
-			show(&route, 0, status);
+			check_get_reply(&route, 0, status);
 	}
 }
 
-static void write_metrics(const json_t *status)
+static void check_metrics_output(const json_t *status)
 {
 	const struct metrics_gateway gateway = {.connections = 1};
 	char *text = NULL;
 	size_t n = 0;
 
-	assert(metrics_write(status, &gateway, &text, &n) == 0);
+	assert(metrics_format_prometheus(status, &gateway, &text, &n) == 0);
 	assert(n > 0 && text[n - 1] == '\n');
 	for (const char *line = text; *line; line = strchr(line, '\n') + 1)
 		assert(strncmp(line, "holdfast_", 9) == 0 || strncmp(line, "# ", 2) == 0);
 	free(text);
 }
 
-static void ask(char *line, const json_t *status)
+static void route_request_line(char *line, const json_t *status)
 {
 	struct route_request request = {.method = strsep(&line, " ")};
 	struct failure f = {.kind = FAILURE_NONE};
@@ -62,14 +62,14 @@ static void ask(char *line, const json_t *status)
 	request.path = line ? strsep(&line, " ") : "";
 	request.select = line;
 	for (request.version = 0; request.version <= API_VERSION_MAX; request.version++) {
-		if (route_find(&request, &route, &f) < 0) {
+		if (route_resolve_request(&request, &route, &f) < 0) {
 			assert(f.kind == FAILURE_URL || f.kind == FAILURE_METHOD);
 			continue;
 		}
-		assert(route_allowed(request.path, request.version));
-		json_decref(show_blank(&route, request.version));
+		assert(route_allowed_methods(request.path, request.version));
+		json_decref(rest_build_blank_reply(&route, request.version));
 		if (route.endpoint <= ENDPOINT_HEALTH && route.endpoint != ENDPOINT_METRICS)
-			show(&route, request.version, status);
+			check_get_reply(&route, request.version, status);
 	}
 }
 
@@ -83,9 +83,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	assert(line);
 	if (end)
 		status = json_loadb((const char *)end + 1, size - n - 1, 0, NULL);
-	ask(line, status);
-	show_all(status);
-	write_metrics(status);
+	route_request_line(line, status);
+	check_all_get_replies(status);
+	check_metrics_output(status);
 	json_decref(status);
 	free(line);
 	return 0;

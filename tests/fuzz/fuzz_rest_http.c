@@ -5,7 +5,7 @@
  */
 #include "tests/unit/rest_gateway.h"
 
-#define REPLY_HEAD "HTTP/1."
+#define REPLY_PREFIX "HTTP/1."
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerInitialize(int *argc, char ***argv);
@@ -14,41 +14,41 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
 	(void)argc;
 	(void)argv;
-	start_gateway();
+	start_api_server();
 	return 0;
 }
 
 /* What is there of the replies; they must begin as such. */
-static void read_replies(int fd, bool *begun)
+static void read_replies(int fd, bool *started)
 {
 	char buffer[65536];
 	ssize_t n;
 
 	while ((n = recv(fd, buffer, sizeof buffer, MSG_DONTWAIT)) > 0) {
-		assert(*begun || ((size_t)n >= strlen(REPLY_HEAD) &&
-				  memcmp(buffer, REPLY_HEAD, strlen(REPLY_HEAD)) == 0));
-		*begun = true;
+		assert(*started || ((size_t)n >= strlen(REPLY_PREFIX) &&
+				  memcmp(buffer, REPLY_PREFIX, strlen(REPLY_PREFIX)) == 0));
+		*started = true;
 	}
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	int fd = connect_client();
-	bool begun = size > 0 && data[0] == 0x16; /* TLS speaks otherwise */
+	bool started = size > 0 && data[0] == 0x16; /* TLS speaks otherwise */
 
 	while (size > 0) {
 		ssize_t n = send(fd, data, size, MSG_DONTWAIT | MSG_NOSIGNAL);
 
-		run_calm();
-		read_replies(fd, &begun);
+		run_until_idle();
+		read_replies(fd, &started);
 		if (n < 0 && errno != EAGAIN)
 			break; /* it had enough */
 		data += n > 0 ? n : 0;
 		size -= n > 0 ? (size_t)n : 0;
 	}
-	run_calm();
-	read_replies(fd, &begun);
+	run_until_idle();
+	read_replies(fd, &started);
 	(void)close(fd);
-	expect_nothing_left();
+	expect_no_leftovers();
 	return 0;
 }

@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static const char *const names[] = {"", "n1", "n2", "web", "db", "ip", "ipw1"};
 
-static const char plain[] =
+static const char default_status_json[] =
 	"{'self':'n1','quorate':true,'mode':'running','servers':["
 	"{'name':'n1','status':'Online','mode':'online','links':[]},"
 	"{'name':'n2','status':'Online','mode':'online',"
@@ -26,18 +26,18 @@ static const char plain[] =
 	"{'name':'ip','group':'web','status':'Online','stopped':false}],"
 	"'monitors':[{'name':'ipw1'}]}"; /* with ' for " */
 
-static json_t *plain_status(void)
+static json_t *load_default_status(void)
 {
-	char text[sizeof plain];
+	char text[sizeof default_status_json];
 
-	for (size_t i = 0; i < sizeof plain; i++)
-		text[i] = (char)(plain[i] == '\'' ? '"' : plain[i]);
+	for (size_t i = 0; i < sizeof default_status_json; i++)
+		text[i] = (char)(default_status_json[i] == '\'' ? '"' : default_status_json[i]);
 	return json_loads(text, 0, NULL);
 }
 
-static void check_failure(const struct failure *f)
+static void check_error_reply(const struct failure *f)
 {
-	json_t *result = failure_result(f, true);
+	json_t *result = failure_to_result_json(f, true);
 
 	assert(failure_http_status(f) >= 400);
 	assert(json_integer_value(json_object_get(result, "code")) != 0);
@@ -45,7 +45,7 @@ static void check_failure(const struct failure *f)
 	json_decref(result);
 }
 
-static void check_call(const struct operate_call *call)
+static void check_daemon_call(const struct operate_call *call)
 {
 	const char *log = json_string_value(json_object_get(call->parameters, "log"));
 
@@ -57,30 +57,30 @@ static void check_call(const struct operate_call *call)
 		assert((unsigned char)*log >= ' ');
 }
 
-static void check_plan(const struct route *route, const json_t *body, const json_t *status)
+static void check_operation_plan(const struct route *route, const json_t *body, const json_t *status)
 {
 	struct operate_plan plan = {0};
 	struct failure f = {0};
-	int r = operate_plan(route, body, status, &plan, &f);
+	int r = operate_build_plan(route, body, status, &plan, &f);
 
 	assert(r == 0 || r == -EINVAL);
 	if (r < 0) {
 		assert(!plan.calls);
-		check_failure(&f);
+		check_error_reply(&f);
 	}
 	assert(plan.any || plan.n <= 1);
 	for (size_t i = 0; i < plan.n; i++)
-		check_call(&plan.calls[i]);
-	operate_plan_done(&plan);
-	(void)operate_answer("io.holdfast.Agent.Refused", body, &f);
-	check_failure(&f);
-	if (operate_script_result(body, &f) < 0)
-		check_failure(&f);
+		check_daemon_call(&plan.calls[i]);
+	operate_plan_cleanup(&plan);
+	(void)operate_translate_error("io.holdfast.Agent.Refused", body, &f);
+	check_error_reply(&f);
+	if (operate_check_script_reply(body, &f) < 0)
+		check_error_reply(&f);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct route route = {.right = RIGHT_OPERATE};
+	struct route route = {.right = PERMISSION_OPERATE};
 	json_t *body = NULL, *status = NULL;
 	struct failure f = {0};
 	const uint8_t *end;
@@ -93,14 +93,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		       names[(uint8_t)(data[1] - '0') % (sizeof names / sizeof *names)]);
 	end = memchr(data + 2, '\0', size - 2);
 	n = end ? (size_t)(end - data) - 2 : size - 2;
-	if (operate_read_body((const char *)data + 2, n, &body, &f) < 0) {
-		check_failure(&f);
+	if (operate_parse_body((const char *)data + 2, n, &body, &f) < 0) {
+		check_error_reply(&f);
 		return 0;
 	}
 	assert(json_is_object(body));
-	status = end ? json_loadb((const char *)end + 1, size - n - 3, 0, NULL) : plain_status();
+	status = end ? json_loadb((const char *)end + 1, size - n - 3, 0, NULL) : load_default_status();
 	assert(status || end);
-	check_plan(&route, body, status);
+	check_operation_plan(&route, body, status);
 	json_decref(status);
 	json_decref(body);
 	return 0;

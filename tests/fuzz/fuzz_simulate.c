@@ -19,7 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static struct config *config;
-	static struct core_seed seed;
+	static struct core_sim_state seed;
 	json_t *json;
 
 	if (!config) {
@@ -29,12 +29,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			abort();
 	}
 	json = json_loadb((const char *)data, size, 0, NULL);
-	if (json && !simulate_seed(config, json, &seed)) {
-		struct simulate_question question = {.horizon_us = 1000000, .down = 1};
-		struct simulate_answer answer;
+	if (json && !simulate_load_status(config, json, &seed)) {
+		struct simulate_scenario query = {.horizon_us = 1000000, .down = 1};
+		struct simulate_result result;
 
-		if (simulate_run(config, &seed, &question, &answer) >= 0)
-			free(answer.lines);
+		if (simulate_run_scenario(config, &seed, &query, &result) >= 0)
+			free(result.lines);
 	}
 	json_decref(json);
 	return 0;

@@ -10,12 +10,12 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
-static void read_keys(const char *text)
+static void check_key_round_trip(const char *text)
 {
 	struct site_key site = {.id = 77};
 	struct pair_key pair = {.volume = 77};
 	int a = site_key_parse(text, &site), b = pair_key_parse(text, &pair);
-	char *again = a >= 0 ? site_key_print(&site) : b >= 0 ? pair_key_print(&pair) : NULL;
+	char *again = a >= 0 ? site_key_format(&site) : b >= 0 ? pair_key_format(&pair) : NULL;
 
 	assert(a < 0 || b < 0);
 	assert(a >= 0 || site.id == 77);
@@ -25,7 +25,7 @@ static void read_keys(const char *text)
 }
 
 /* Only names that begin with that of a pair have a key. */
-static void find_link(const char *identity, size_t n)
+static void fuzz_key_identity(const char *identity, size_t n)
 {
 	static const struct site_settings settings = {
 		.n = 3,
@@ -36,7 +36,7 @@ static void find_link(const char *identity, size_t n)
 			 {.uuid = "33333333-3333-4333-8333-333333333333", .state = SITE_PAIRED}}};
 	uint8_t key[SITE_SECRET_BYTES];
 	bool first;
-	int i = link_find(&settings, identity, n, key, &first);
+	int i = site_find_by_psk_identity(&settings, identity, n, key, &first);
 
 	assert(i < 3 && i != 1);
 	assert(i < 0 || (n > 41 && memcmp(identity + 5, settings.site[i].uuid, 36) == 0));
@@ -47,12 +47,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	char *text = calloc(2 * n + 1, 1);
 
 	assert(text);
-	find_link((const char *)data, n);
+	fuzz_key_identity((const char *)data, n);
 	if (n > 0 && data[0] & 1)
-		hex_write(data + 1, n - 1, text);
+		hex_encode(data + 1, n - 1, text);
 	else if (n > 0)
 		memcpy(text, data + 1, n - 1);
-	read_keys(text);
+	check_key_round_trip(text);
 	free(text);
 	return 0;
 }

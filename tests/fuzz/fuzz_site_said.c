@@ -12,63 +12,63 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
-static jmp_buf refused;
+static jmp_buf rejected;
 
 /* In the place of the one that ends the process. */
-FAKE(void, refuse)(const char *, const char *, ...)
+FAKE(void, fail_exit)(const char *, const char *, ...)
 {
-	longjmp(refused, 1);
+	longjmp(rejected, 1);
 }
 
 /* As the order that the agent gives when the other site has used its key. */
-static void check_site(json_t *said)
+static void check_site_update(json_t *report)
 {
 	static struct config config = {.n_sites = 1};
 	struct site_config *const site = &config.sites[0];
-	const struct question q = {.parameters = said};
-	struct sockaddr_storage place;
+	const struct request_context q = {.parameters = report};
+	struct sockaddr_storage address;
 
 	*site = (struct site_config){.id = 7};
-	if (json_object_set_new(said, "secret", json_string("sealed")) < 0)
+	if (json_object_set_new(report, "secret", json_string("sealed")) < 0)
 		return;
-	if (setjmp(refused))
+	if (setjmp(rejected))
 		return;
-	site_update(&(struct order){.id = 7, .q = &q}, &config);
-	assert(parse_name(site->name) >= 0 && site_uuid_valid(site->cluster_uuid));
+	site_edit_update_identity(&(struct config_job){.id = 7, .q = &q}, &config);
+	assert(parse_object_name(site->name) >= 0 && site_is_valid_uuid(site->cluster_uuid));
 	assert(site->port > 0 && site->addresses[0]);
 	for (size_t i = 0; site->addresses[i]; i++)
-		assert(site_place_parse(site->addresses[i], &place) >= 0);
+		assert(site_parse_endpoint(site->addresses[i], &address) >= 0);
 }
 
 /* As it would be answered, by who has the volume in use and by who has not. */
-static void check_pair(const struct pair_told *told)
+static void check_pair_report(const struct pair_report *remote_pair)
 {
-	const struct pair_word theirs = {.term = told->term, .able = true, .wants = true};
+	const struct pair_remote_state remote = {.term = remote_pair->term, .eligible = true, .wants_source = true};
 
-	assert(site_uuid_valid(told->uuid) && parse_name(told->name) >= 0);
-	assert(told->mode <= PAIR_SNAPSHOTS_ONLY && told->bytes <= INT64_MAX);
-	assert(!*told->kept || parse_name(told->kept) >= 0);
-	assert(!*told->refresh || parse_name(told->refresh) >= 0);
+	assert(site_is_valid_uuid(remote_pair->uuid) && parse_object_name(remote_pair->name) >= 0);
+	assert(remote_pair->mode <= PAIR_SNAPSHOTS_ONLY && remote_pair->bytes <= INT64_MAX);
+	assert(!*remote_pair->kept || parse_object_name(remote_pair->kept) >= 0);
+	assert(!*remote_pair->refresh || parse_object_name(remote_pair->refresh) >= 0);
 	for (int i = 0; i < 2; i++) {
-		struct pair_own own = {.term = {.number = 3, .source = i}};
-		enum pair_step step = pair_next(&own, &theirs);
+		struct pair_local_state local = {.term = {.number = 3, .source = i}};
+		enum pair_step step = pair_next_step(&local, &remote);
 
-		pair_write(&own, &theirs, step);
-		assert(own.term.number >= 3 || step == PAIR_REST);
+		pair_apply_step(&local, &remote, step);
+		assert(local.term.number >= 3 || step == PAIR_IDLE);
 	}
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
-	struct site_heard *heard = calloc(1, sizeof *heard);
-	json_t *said = json_loadb((const char *)data, n, 0, NULL);
+	struct remote_site_state *received = calloc(1, sizeof *received);
+	json_t *report = json_loadb((const char *)data, n, 0, NULL);
 
-	pairs_hear(heard, json_object_get(said, "pairs"), (ha_time){.us = 1});
-	assert(heard->n_pairs <= VOLUMES_MAX);
-	for (uint8_t i = 0; i < heard->n_pairs; i++)
-		check_pair(&heard->pairs[i]);
-	check_site(said);
-	json_decref(said);
-	free(heard);
+	pair_parse_remote_list(received, json_object_get(report, "pairs"), (ha_time){.us = 1});
+	assert(received->n_pairs <= VOLUMES_MAX);
+	for (uint8_t i = 0; i < received->n_pairs; i++)
+		check_pair_report(&received->pairs[i]);
+	check_site_update(report);
+	json_decref(report);
+	free(received);
 	return 0;
 }

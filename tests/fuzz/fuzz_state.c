@@ -11,8 +11,8 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
-#define HEAD 24
-#define LOAD STATE_SECTOR_LOAD
+#define SECTOR_HEADER_BYTES 24
+#define SECTOR_PAYLOAD_BYTES STATE_SECTOR_PAYLOAD
 
 static void put_u32(uint8_t *p, uint32_t v)
 {
@@ -33,38 +33,38 @@ static void make_slot(const uint8_t *data, size_t n, uint8_t generation, uint8_t
 	for (unsigned int i = 0; i < STATE_SECTORS; i++) {
 		uint8_t *p = slot + (size_t)i * STATE_SECTOR_BYTES;
 
-		memset(p, 0, HEAD);
+		memset(p, 0, SECTOR_HEADER_BYTES);
 		put_u32(p, 0x48467374);
 		p[5] = (uint8_t)i;
 		p[15] = generation;
 		p[23] = (uint8_t)(generation ? generation - 1 : 0);
-		memcpy(p + HEAD, payload + (size_t)i * LOAD, LOAD);
+		memcpy(p + SECTOR_HEADER_BYTES, payload + (size_t)i * SECTOR_PAYLOAD_BYTES, SECTOR_PAYLOAD_BYTES);
 		put_u32(p + STATE_SECTOR_BYTES - 4, crc32c(0, p, STATE_SECTOR_BYTES - 4));
 	}
 }
 
-static void check_slot(const uint8_t *slot)
+static void check_slot_round_trip(const uint8_t *slot)
 {
 	static uint8_t again[STATE_SLOT_BYTES];
-	struct slot_remains remains;
+	struct salvaged_values remains;
 	static struct durable_state state;
 	struct slot_info info;
-	int r = state_decode(slot, &state);
-	bool sound = state_sector_remains(slot, &remains);
+	int r = state_decode_slot(slot, &state);
+	bool intact = state_salvage_sector(slot, &remains);
 
 	state_slot_inspect(slot, &info);
-	assert((r == 0) == (info.condition == SLOT_WHOLE));
+	assert((r == 0) == (info.condition == SLOT_VALID));
 	if (r < 0)
 		return;
-	assert(state_valid(&state) && sound);
+	assert(state_is_valid(&state) && intact);
 	assert(remains.generation == state.generation);
 	assert(remains.epoch_reserve == state.epoch_reserve);
-	state_encode(&state, info.base, again);
+	state_encode_slot(&state, info.base, again);
 	assert(memcmp(slot, again, sizeof again) == 0);
 }
 
 /* Byte pairs before the payload: which sector of slot 1 is replaced by one of slot 0. */
-static void check_file(const uint8_t *data, size_t n)
+static void fuzz_state_file(const uint8_t *data, size_t n)
 {
 	static uint8_t bytes[STATE_FILE_BYTES];
 	struct state_position position;
@@ -86,11 +86,11 @@ static void check_file(const uint8_t *data, size_t n)
 	}
 	if (swaps == 39)
 		file.n = data[1] * 200U;
-	fuzz_file_io(&io, &file);
+	fuzz_file_init_io(&io, &file);
 	r = state_file_load(&io, &state, &position, error);
 	assert(r == 1 || (r < 0 && error[0]));
 	if (r == 1)
-		assert(state_valid(&state) && position.slot < STATE_SLOTS &&
+		assert(state_is_valid(&state) && position.slot < STATE_SLOTS &&
 		       position.confirmed == state.generation);
 }
 
@@ -104,14 +104,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	case 0:
 		memset(slot, 0, sizeof slot);
 		memcpy(slot, data + 1, n - 1 < sizeof slot ? n - 1 : sizeof slot);
-		check_slot(slot);
+		check_slot_round_trip(slot);
 		break;
 	case 1:
 		make_slot(data + 2, n - 2, data[1], slot);
-		check_slot(slot);
+		check_slot_round_trip(slot);
 		break;
 	default:
-		check_file(data + 1, n - 1);
+		fuzz_state_file(data + 1, n - 1);
 		break;
 	}
 	return 0;

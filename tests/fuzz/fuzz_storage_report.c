@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	if (!text)
 		return 0;
-	storage_report_parse(text, &report);
+	path_report_parse(text, &report);
 	for (size_t i = 0; i < DISK_PATHS_DISKS_MAX; i++)
 		assert(report.disks[i].working <= report.disks[i].total);
 	free(text);

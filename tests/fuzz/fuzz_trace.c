@@ -8,20 +8,20 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void replay(struct trace_reader *reader, const struct trace_start *start,
+static void replay_trace(struct trace_reader *reader, const struct trace_start *start,
 		   struct core_actions *actions)
 {
 	struct trace_entry entry;
 	struct core *core;
 
-	if (core_new(&start->config, start->has_durable ? &start->durable : NULL, start->leftovers,
+	if (core_new(&start->config, start->has_durable ? &start->durable : NULL, start->orphans,
 		     start->now, &core) < 0)
 		return;
-	for (int i = 0; i < STEPS_MAX && trace_next(reader, &entry) > 0; i++) {
+	for (int i = 0; i < STEPS_MAX && trace_read_entry(reader, &entry) > 0; i++) {
 		struct core *next;
 
 		if (entry.sent) {
-			(void)core_vector(core, entry.now);
+			(void)core_build_heartbeat(core, entry.now);
 		} else if (!entry.config) {
 			core_step(core, &entry.event, entry.now, actions);
 		} else if (core_reconfigure(core, entry.config, &next) >= 0) {
@@ -42,7 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	if (trace_open_bytes(data, size, &start, &reader) < 0)
 		return 0;
-	replay(reader, &start, &actions);
+	replay_trace(reader, &start, &actions);
 	trace_close(reader);
 	return 0;
 }

@@ -7,7 +7,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static struct drbd *find(uint32_t id, bool, void *userdata)
+static struct drbd_state *lookup_fake_device(uint32_t id, bool, void *userdata)
 {
 	assert(id != 0);
 	return userdata;
@@ -15,13 +15,13 @@ static struct drbd *find(uint32_t id, bool, void *userdata)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct copy c = {.listed = true, .seen = true, .asked = true, .most_kib = 1000};
+	struct replica c = {.listed = true, .ever_queried = true, .queried = true, .resync_total_kib = 1000};
 	struct volume_report report;
 	char line[1024], text[1024] = "";
 	struct drbd_path path;
 
 	memcpy(text, data, size < sizeof text ? size : sizeof text - 1);
-	events_take_path(text, &path);
+	drbd_parse_show_addresses(text, &path);
 	while (size > 0) {
 		const uint8_t *end = memchr(data, '\n', size);
 		size_t n = end ? (size_t)(end - data) : size;
@@ -29,10 +29,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 		memcpy(line, data, kept);
 		line[kept] = '\0';
-		(void)events_take(line, find, &c.drbd);
-		assert(plan_next(&c) < STEP_COUNT_);
-		plan_report(&c, &report);
-		assert(report.copy < COPY_STATE_COUNT_ && report.percent <= 100);
+		(void)drbd_apply_event_line(line, lookup_fake_device, &c.drbd);
+		assert(plan_next_replica_step(&c) < STEP_COUNT_);
+		plan_build_replica_report(&c, &report);
+		assert(report.replica_state < REPLICA_STATE_COUNT_ && report.percent <= 100);
 		data += n + (end != NULL);
 		size -= n + (end != NULL);
 	}

@@ -45,7 +45,7 @@ static const char *current_name = "";
 static unsigned long current_mutation;
 static const char *crash_file;
 
-static void report(void)
+static void report_crash(void)
 {
 	int fd;
 
@@ -58,27 +58,27 @@ static void report(void)
 	(void)fprintf(stderr, "\n");
 }
 
-static void on_signal(int number)
+static void on_fatal_signal(int number)
 {
 	if (number == SIGALRM)
 		(void)fprintf(stderr, "replay: no end after %d s\n", HANG_S);
-	report();
+	report_crash();
 	(void)signal(number, SIG_DFL);
 	(void)raise(number);
 }
 
-static void watch_for_crashes(void)
+static void install_crash_handlers(void)
 {
 	static const int signals[] = {SIGALRM, SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL};
 
 	if (__sanitizer_set_death_callback)
-		__sanitizer_set_death_callback(report);
+		__sanitizer_set_death_callback(report_crash);
 	for (size_t i = 0; i < sizeof signals / sizeof *signals; i++)
 		if (i < 2 || !__sanitizer_set_death_callback) /* else they are the sanitizer's */
-			(void)signal(signals[i], on_signal);
+			(void)signal(signals[i], on_fatal_signal);
 }
 
-static void run(const uint8_t *data, size_t n)
+static void run_fuzz_target(const uint8_t *data, size_t n)
 {
 	uint8_t *exact = malloc(n > 0 ? n : 1); /* a sanitizer sees the first byte beyond */
 
@@ -96,7 +96,7 @@ static void run(const uint8_t *data, size_t n)
 
 static uint64_t rng_state;
 
-static uint64_t next(void) /* splitmix64 */
+static uint64_t next_random(void) /* splitmix64 */
 {
 	uint64_t z = rng_state += 0x9e3779b97f4a7c15ULL;
 
@@ -105,9 +105,9 @@ static uint64_t next(void) /* splitmix64 */
 	return z ^ z >> 31;
 }
 
-static size_t below(size_t n)
+static size_t random_below(size_t n)
 {
-	return n > 0 ? next() % n : 0;
+	return n > 0 ? next_random() % n : 0;
 }
 
 struct buffer {
@@ -115,13 +115,13 @@ struct buffer {
 	size_t n, size;
 };
 
-static void cut(struct buffer *b, size_t at, size_t n)
+static void delete_bytes(struct buffer *b, size_t at, size_t n)
 {
 	memmove(b->data + at, b->data + at + n, b->n - at - n);
 	b->n -= n;
 }
 
-static void insert(struct buffer *b, size_t at, const uint8_t *data, size_t n)
+static void insert_bytes(struct buffer *b, size_t at, const uint8_t *data, size_t n)
 {
 	if (n > b->size - b->n)
 		n = b->size - b->n;
@@ -131,30 +131,30 @@ static void insert(struct buffer *b, size_t at, const uint8_t *data, size_t n)
 }
 
 /* A number at the edge of something, big- or little-endian, over 1, 2, 4 or 8 bytes. */
-static void put_number(struct buffer *b)
+static void put_boundary_value(struct buffer *b)
 {
 	static const uint64_t edges[] = {
 		0,	   1,	2,   31,    32,	   127,	       128,	   255,
 		256,	   511, 512, 32767, 65535, 0x7fffffff, 0xffffffff, 0x3fffffffffffffff,
 		UINT64_MAX};
-	uint64_t v = edges[below(sizeof edges / sizeof *edges)] - below(2) + below(2);
-	size_t n = (size_t)1 << below(4), at;
-	bool big = below(2);
+	uint64_t v = edges[random_below(sizeof edges / sizeof *edges)] - random_below(2) + random_below(2);
+	size_t n = (size_t)1 << random_below(4), at;
+	bool big = random_below(2);
 
 	if (b->n < n)
 		return;
-	at = below(b->n - n + 1);
+	at = random_below(b->n - n + 1);
 	for (size_t i = 0; i < n; i++)
 		b->data[at + i] = (uint8_t)(v >> 8 * (big ? n - 1 - i : i));
 }
 
-static void copy_piece(struct buffer *b)
+static void splice_other_input(struct buffer *b)
 {
-	const struct input *other = &inputs[below(n_inputs)];
-	size_t from = below(other->n), n = below(other->n - from + 1), at = below(b->n + 1);
+	const struct input *other = &inputs[random_below(n_inputs)];
+	size_t from = random_below(other->n), n = random_below(other->n - from + 1), at = random_below(b->n + 1);
 
-	if (below(2)) {
-		insert(b, at, other->data + from, n);
+	if (random_below(2)) {
+		insert_bytes(b, at, other->data + from, n);
 		return;
 	}
 	if (n > b->n - at)
@@ -163,41 +163,41 @@ static void copy_piece(struct buffer *b)
 		memcpy(b->data + at, other->data + from, n);
 }
 
-static void mutate(struct buffer *b)
+static void apply_random_mutation(struct buffer *b)
 {
 	uint8_t bytes[8];
-	uint64_t r = next();
+	uint64_t r = next_random();
 	size_t at;
 
 	memcpy(bytes, &r, sizeof bytes);
-	switch (below(8)) {
+	switch (random_below(8)) {
 	case 0:
 	case 1:
 		if (b->n > 0)
-			b->data[below(b->n)] ^= (uint8_t)(1U << below(8));
+			b->data[random_below(b->n)] ^= (uint8_t)(1U << random_below(8));
 		break;
 	case 2:
 		if (b->n > 0)
-			b->data[below(b->n)] = bytes[0];
+			b->data[random_below(b->n)] = bytes[0];
 		break;
 	case 3:
-		put_number(b);
+		put_boundary_value(b);
 		break;
 	case 4:
-		at = below(b->n + 1);
-		cut(b, at, below((b->n - at < 64 ? b->n - at : 64) + 1));
+		at = random_below(b->n + 1);
+		delete_bytes(b, at, random_below((b->n - at < 64 ? b->n - at : 64) + 1));
 		break;
 	case 5:
-		insert(b, below(b->n + 1), bytes, 1 + below(sizeof bytes));
+		insert_bytes(b, random_below(b->n + 1), bytes, 1 + random_below(sizeof bytes));
 		break;
 	case 6:
-		copy_piece(b);
+		splice_other_input(b);
 		break;
 	default:
-		if (below(4) == 0)
-			b->n = below(b->n + 1);
+		if (random_below(4) == 0)
+			b->n = random_below(b->n + 1);
 		else
-			put_number(b);
+			put_boundary_value(b);
 	}
 }
 
@@ -213,9 +213,9 @@ static void run_mutations(const struct input *in, unsigned long first, unsigned 
 		rng_state = seed + current_mutation * 0x2545f4914f6cdd1dULL + in->n;
 		b.n = in->n;
 		memcpy(b.data, in->data, in->n);
-		for (size_t i = 0, n = 1 + below(6); i < n; i++)
-			mutate(&b);
-		run(b.data, b.n);
+		for (size_t i = 0, n = 1 + random_below(6); i < n; i++)
+			apply_random_mutation(&b);
+		run_fuzz_target(b.data, b.n);
 	}
 	current_mutation = 0;
 	free(b.data);
@@ -223,22 +223,22 @@ static void run_mutations(const struct input *in, unsigned long first, unsigned 
 
 /* ---- files ---- */
 
-static int fail(const char *path, const char *what)
+static int print_path_error(const char *path, const char *message)
 {
-	(void)fprintf(stderr, "replay: %s: %s\n", path, what);
+	(void)fprintf(stderr, "replay: %s: %s\n", path, message);
 	return -1;
 }
 
-static int add_file(const char *path)
+static int load_input_file(const char *path)
 {
 	struct input *in = &inputs[n_inputs];
 	FILE *f;
 
 	if (n_inputs == INPUTS_MAX)
-		return fail(path, "too many inputs");
+		return print_path_error(path, "too many inputs");
 	f = fopen(path, "re");
 	if (!f)
-		return fail(path, strerror(errno));
+		return print_path_error(path, strerror(errno));
 	in->name = strdup(path);
 	in->data = malloc(INPUT_MAX + 1);
 	if (!in->name || !in->data)
@@ -246,7 +246,7 @@ static int add_file(const char *path)
 	in->n = fread(in->data, 1, INPUT_MAX + 1, f);
 	(void)fclose(f);
 	if (in->n > INPUT_MAX)
-		return fail(path, "over 1 MiB");
+		return print_path_error(path, "over 1 MiB");
 	in->data = realloc(in->data, in->n > 0 ? in->n : 1);
 	if (!in->data)
 		abort();
@@ -254,40 +254,40 @@ static int add_file(const char *path)
 	return 0;
 }
 
-static int not_hidden(const struct dirent *entry)
+static int is_visible_entry(const struct dirent *entry)
 {
 	return entry->d_name[0] != '.';
 }
 
-static int add_folder(const char *path)
+static int load_input_directory(const char *path)
 {
 	struct dirent **entries;
-	int n = scandir(path, &entries, not_hidden, alphasort), r = 0;
+	int n = scandir(path, &entries, is_visible_entry, alphasort), r = 0;
 
 	if (n < 0)
-		return fail(path, strerror(errno));
+		return print_path_error(path, strerror(errno));
 	for (int i = 0; i < n; i++) {
 		char file[4096];
 
 		(void)snprintf(file, sizeof file, "%s/%s", path, entries[i]->d_name);
 		if (r == 0)
-			r = add_file(file);
+			r = load_input_file(file);
 		free(entries[i]);
 	}
 	free(entries);
 	return r;
 }
 
-static int add_path(const char *path)
+static int load_input_path(const char *path)
 {
 	struct stat st;
 
 	if (stat(path, &st) < 0)
-		return fail(path, strerror(errno));
-	return S_ISDIR(st.st_mode) ? add_folder(path) : add_file(path);
+		return print_path_error(path, strerror(errno));
+	return S_ISDIR(st.st_mode) ? load_input_directory(path) : load_input_file(path);
 }
 
-static int run_all(const char *program, unsigned long first, unsigned long last, uint64_t seed)
+static int run_all_inputs(const char *program, unsigned long first, unsigned long last, uint64_t seed)
 {
 	unsigned long first_mutation = first > 0 ? first : 1;
 	const char *name = strrchr(program, '/');
@@ -297,12 +297,12 @@ static int run_all(const char *program, unsigned long first, unsigned long last,
 	if (strncmp(name, "replay_", 7) == 0)
 		name += 7;
 	if (n_inputs == 0)
-		return fail(name, "no inputs");
+		return print_path_error(name, "no inputs");
 	(void)clock_gettime(CLOCK_MONOTONIC, &start);
 	for (size_t i = 0; i < n_inputs; i++) {
 		current_name = inputs[i].name;
 		if (first == 0)
-			run(inputs[i].data, inputs[i].n);
+			run_fuzz_target(inputs[i].data, inputs[i].n);
 		run_mutations(&inputs[i], first_mutation, last, seed);
 	}
 	(void)alarm(0);
@@ -339,10 +339,10 @@ int main(int argc, char **argv)
 		}
 	}
 	for (int i = optind; i < argc; i++)
-		if (add_path(argv[i]) < 0)
+		if (load_input_path(argv[i]) < 0)
 			return EXIT_FAILURE;
-	watch_for_crashes();
-	if (run_all(argv[0], first, last, seed) < 0)
+	install_crash_handlers();
+	if (run_all_inputs(argv[0], first, last, seed) < 0)
 		return EXIT_FAILURE;
 	for (size_t i = 0; i < n_inputs; i++) {
 		free(inputs[i].name);

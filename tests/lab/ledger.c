@@ -22,53 +22,53 @@
 #define BLOCK 4096
 #define PORT  7000
 #define NODES 2
-#define PAUSE 50 /* ms */
+#define PAUSE_MS 50 /* ms */
 
 static char block[BLOCK] __attribute__((aligned(BLOCK))); /* as O_DIRECT wants it */
-static int counts, records;
+static int counts_fd, records_fd;
 
-static int open_in(const char *folder, const char *name, int flags)
+static int open_data_file(const char *dir, const char *name, int flags)
 {
 	char path[4096];
 	int fd;
 
-	snprintf(path, sizeof path, "%s/%s", folder, name);
+	snprintf(path, sizeof path, "%s/%s", dir, name);
 	fd = open(path, flags | O_CREAT, 0644);
 	if (fd < 0)
 		err(1, "%s", path);
 	return fd;
 }
 
-static long count_of(int node)
+static long read_node_counter(int node)
 {
 	long count = 0;
 
-	if (pread(counts, block, BLOCK, (off_t)node * BLOCK) == BLOCK)
+	if (pread(counts_fd, block, BLOCK, (off_t)node * BLOCK) == BLOCK)
 		sscanf(block, "%*s %ld", &count);
 	return count;
 }
 
-static void put_count(int node, long count)
+static void write_node_counter(int node, long count)
 {
 	memset(block, 0, BLOCK);
 	snprintf(block, BLOCK, "vm%d %ld\n", node + 1, count);
-	if (pwrite(counts, block, BLOCK, (off_t)node * BLOCK) != BLOCK)
+	if (pwrite(counts_fd, block, BLOCK, (off_t)node * BLOCK) != BLOCK)
 		err(1, "cannot count");
 }
 
-static void record(const char *text)
+static void append_record(const char *text)
 {
-	if (write(records, text, strlen(text)) < 0 || fsync(records) < 0)
+	if (write(records_fd, text, strlen(text)) < 0 || fsync(records_fd) < 0)
 		err(1, "cannot write a record");
 }
 
-static void finish(int signal)
+static void on_sigterm(int signal)
 {
 	(void)signal;
 	alarm(2);
 }
 
-static int listen_at(const char *address)
+static int open_server_socket(const char *address)
 {
 	struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons(PORT)};
 	int fd = socket(AF_INET, SOCK_DGRAM, 0);
@@ -79,7 +79,7 @@ static int listen_at(const char *address)
 	return fd;
 }
 
-static void answer(int clients, const char *me)
+static void serve_client_request(int clients, const char *hostname)
 {
 	struct sockaddr_in client;
 	socklen_t size = sizeof client;
@@ -88,35 +88,35 @@ static void answer(int clients, const char *me)
 
 	if (n < 0)
 		err(1, "cannot hear clients");
-	n += snprintf(text + n, sizeof text - (size_t)n, " %s\n", me);
-	record(text);
+	n += snprintf(text + n, sizeof text - (size_t)n, " %s\n", hostname);
+	append_record(text);
 	sendto(clients, text, (size_t)n - 1, 0, (struct sockaddr *)&client, size);
 }
 
 int main(int argc, char **argv)
 {
-	char me[32], text[128];
-	long found[NODES], own;
+	char hostname[32], text[128];
+	long initial[NODES], counter;
 	struct pollfd clients = {.events = POLLIN};
 
-	if (argc < 3 || argc > 4 || gethostname(me, sizeof me) < 0)
+	if (argc < 3 || argc > 4 || gethostname(hostname, sizeof hostname) < 0)
 		errx(64, "usage: ledger FOLDER ADDRESS [MS]");
-	signal(SIGTERM, finish);
-	counts = open_in(argv[1], "counts", O_RDWR | O_DIRECT | O_DSYNC);
-	records = open_in(argv[1], "records", O_WRONLY | O_APPEND);
+	signal(SIGTERM, on_sigterm);
+	counts_fd = open_data_file(argv[1], "counts", O_RDWR | O_DIRECT | O_DSYNC);
+	records_fd = open_data_file(argv[1], "records", O_WRONLY | O_APPEND);
 	for (int i = 0; i < NODES; i++)
-		found[i] = count_of(i);
+		initial[i] = read_node_counter(i);
 	for (int i = 0; i < NODES; i++)
-		put_count(i, found[i]); /* the first time there is nothing yet */
+		write_node_counter(i, initial[i]); /* the first time there is nothing yet */
 	/* on a line of its own: the last owner may have died with a record half written, which the
 	 * file system brings back as a part or as zeros */
-	snprintf(text, sizeof text, "\nbegin %s %ld %ld\n", me, found[0], found[1]);
-	record(text);
-	own = found[strcmp(me, "vm1") != 0];
-	clients.fd = listen_at(argv[2]);
+	snprintf(text, sizeof text, "\nbegin %s %ld %ld\n", hostname, initial[0], initial[1]);
+	append_record(text);
+	counter = initial[strcmp(hostname, "vm1") != 0];
+	clients.fd = open_server_socket(argv[2]);
 	for (;;) {
-		if (poll(&clients, 1, argc == 4 ? atoi(argv[3]) : PAUSE) > 0)
-			answer(clients.fd, me);
-		put_count(strcmp(me, "vm1") != 0, ++own);
+		if (poll(&clients, 1, argc == 4 ? atoi(argv[3]) : PAUSE_MS) > 0)
+			serve_client_request(clients.fd, hostname);
+		write_node_counter(strcmp(hostname, "vm1") != 0, ++counter);
 	}
 }

@@ -4,107 +4,107 @@
 /* The commands of administrators, who may have looked first, and try again. */
 
 /* Whoever is told to go may go. */
-static void depart(struct world *w, const struct token *token)
+static void record_expected_departures(struct world *w, const struct sim_command *cmd)
 {
-	bool all = token->kind == REQUEST_CLUSTER_STOP || token->kind == REQUEST_CLUSTER_SHUTDOWN ||
-		   token->kind == REQUEST_CLUSTER_REBOOT;
-	bool one = token->kind == REQUEST_NODE_STOP || token->kind == REQUEST_NODE_SHUTDOWN ||
-		   token->kind == REQUEST_NODE_REBOOT;
+	bool whole_cluster = cmd->kind == REQUEST_CLUSTER_STOP || cmd->kind == REQUEST_CLUSTER_SHUTDOWN ||
+		   cmd->kind == REQUEST_CLUSTER_REBOOT;
+	bool single_node = cmd->kind == REQUEST_NODE_STOP || cmd->kind == REQUEST_NODE_SHUTDOWN ||
+		   cmd->kind == REQUEST_NODE_REBOOT;
 
 	for (unsigned int i = 0; i < w->n_nodes; i++)
-		if (all || (one && token->target == i))
-			invariant_departs(w, &w->node[i]);
+		if (whole_cluster || (single_node && cmd->target == i))
+			invariant_on_departure(w, &w->node[i]);
 }
 
-static uint64_t newest(const struct node *n, const struct token *token)
+static uint64_t newest_known_command(const struct node *n, const struct sim_command *cmd)
 {
-	const struct request about = {
-		.kind = token->kind,
-		.target = token->target,
-		.group = token->group,
-		.object = token->object,
+	const struct request request = {
+		.kind = cmd->kind,
+		.target = cmd->target,
+		.group = cmd->group,
+		.object = cmd->object,
 	};
 
-	return core_newest(n->core, &about);
+	return core_get_request_revision(n->core, &request);
 }
 
-void request_issue(struct world *w, const struct token *token)
+void command_issue(struct world *w, const struct sim_command *cmd)
 {
-	struct node *n = &w->node[token->node];
+	struct node *n = &w->node[cmd->node];
 	struct core_event event = {.type = CORE_EVENT_REQUEST};
-	size_t index = w->n_tokens;
+	size_t index = w->n_commands;
 
-	if (index == TOKENS_MAX || !n->core ||
-	    (token->target != NODE_NONE && token->target >= n->config.n_nodes))
+	if (index == SIM_COMMANDS_MAX || !n->core ||
+	    (cmd->target != NODE_NONE && cmd->target >= n->config.n_nodes))
 		return;
-	w->n_tokens++;
-	w->token[index] = *token;
-	w->token[index].open = true;
-	w->token[index].run = n->run;
-	w->token[index].issued_at = w->now;
-	w->token[index].issued_local = node_local(n, w->now);
-	event.request.kind = token->kind;
-	event.request.target = token->target;
-	event.request.group = token->group;
-	event.request.object = token->object;
-	event.request.ratio = token->ratio;
-	event.request.value = token->value;
+	w->n_commands++;
+	w->command[index] = *cmd;
+	w->command[index].awaiting_reply = true;
+	w->command[index].run_id = n->run_id;
+	w->command[index].issued_at = w->now;
+	w->command[index].issued_local = node_local_time(n, w->now);
+	event.request.kind = cmd->kind;
+	event.request.target = cmd->target;
+	event.request.group = cmd->group;
+	event.request.object = cmd->object;
+	event.request.ratio = cmd->ratio;
+	event.request.value = cmd->value;
 	event.request.token = index;
-	if (token->kind >= REQUEST_NODE_STOP && token->kind <= REQUEST_NODE_REBOOT)
+	if (cmd->kind >= REQUEST_NODE_STOP && cmd->kind <= REQUEST_NODE_REBOOT)
 		event.request.ratio = 1; /* forced: who is not asked whether it is wise (rule O5) */
-	w->token[index].after = 0;
-	if (!token->value && index % 4 == 3) /* some clients have looked first (rule N4) */
-		event.request.value = w->token[index].after = newest(n, token);
-	w->counts.commands++;
-	trace(w, n->id, "command %zu: %s g%u target %u", index, event_command(token->kind),
-	      token->group, token->target);
-	depart(w, token);
-	node_event(w, n, &event);
+	w->command[index].precondition = 0;
+	if (!cmd->value && index % 4 == 3) /* some clients have looked first (rule N4) */
+		event.request.value = w->command[index].precondition = newest_known_command(n, cmd);
+	w->stats.commands++;
+	sim_trace(w, n->id, "command %zu: %s g%u target %u", index, event_request_command_name(cmd->kind),
+	      cmd->group, cmd->target);
+	record_expected_departures(w, cmd);
+	node_post_event(w, n, &event);
 }
 
 /* The client tries again, at the same node. */
-void request_again(struct world *w, uint32_t token)
+void command_retry(struct world *w, uint32_t index)
 {
-	struct token next = w->token[token];
+	struct sim_command next = w->command[index];
 
 	if (w->node[next.node].core)
-		request_issue(w, &next);
+		command_issue(w, &next);
 }
 
-static bool worth_retrying(uint8_t code)
+static bool is_retryable_reply(uint8_t code)
 {
-	return code != ANSWER_ACCEPTED && code != ANSWER_NOTHING_TO_DO &&
-	       code != ANSWER_BAD_TARGET && code != ANSWER_OFFLINE;
+	return code != REPLY_ACCEPTED && code != REPLY_NOTHING_TO_DO &&
+	       code != REPLY_BAD_TARGET && code != REPLY_OFFLINE;
 }
 
-void request_answered(struct world *w, struct node *n, const struct core_action *action)
+void command_on_reply(struct world *w, struct node *n, const struct core_action *action)
 {
-	uint64_t index = action->answer.token;
-	struct token *token;
+	uint64_t index = action->reply.token;
+	struct sim_command *cmd;
 
-	if (index >= w->n_tokens || !w->token[index].open || w->token[index].node != n->id) {
-		world_violate(w, "N4", "n%u answers command %llu, which does not wait", n->id,
+	if (index >= w->n_commands || !w->command[index].awaiting_reply || w->command[index].node != n->id) {
+		world_report_violation(w, "N4", "n%u answers command %llu, which does not wait", n->id,
 			      (unsigned long long)index);
 		return;
 	}
-	token = &w->token[index];
-	token->open = false;
-	if (token->kind == REQUEST_FENCE_CONFIRM && action->answer.code == ANSWER_ACCEPTED)
-		fence_confirmed(w, n, token->target);
-	if (action->answer.code == ANSWER_ACCEPTED) {
-		w->counts.accepted++;
-		invariant_accepted(w, n, &action->answer.id, token);
+	cmd = &w->command[index];
+	cmd->awaiting_reply = false;
+	if (cmd->kind == REQUEST_FENCE_CONFIRM && action->reply.code == REPLY_ACCEPTED)
+		sim_fence_on_confirm_accepted(w, n, cmd->target);
+	if (action->reply.code == REPLY_ACCEPTED) {
+		w->stats.accepted++;
+		invariant_check_accepted(w, n, &action->reply.id, cmd);
 	}
-	if (!worth_retrying(action->answer.code) || token->retries == 0 || w->repairing)
+	if (!is_retryable_reply(action->reply.code) || cmd->retries == 0 || w->faults_over)
 		return;
-	token->retries--;
-	world_push(w, w->now + w->s->config.timeout_us,
-		   (struct happening_entry){.type = HAPPENS_REQUEST, .a = (uint32_t)index});
+	cmd->retries--;
+	world_schedule_event(w, w->now + w->s->config.timeout_us,
+		   (struct sim_event){.type = SIM_EVENT_RETRY, .a = (uint32_t)index});
 }
 
-void request_draw(struct world *w, const struct fault *f)
+void command_issue_from_fault(struct world *w, const struct fault *f)
 {
-	const struct token token = {
+	const struct sim_command cmd = {
 		.node = f->node,
 		.kind = f->kind,
 		.target = f->target,
@@ -112,8 +112,8 @@ void request_draw(struct world *w, const struct fault *f)
 		.group = f->group,
 		.object = f->object,
 		.ratio = (uint16_t)f->value,
-		.value = f->kind == REQUEST_RATIO_SET ? f->for_us : 0,
+		.value = f->kind == REQUEST_RATIO_SET ? f->duration_us : 0,
 	};
 
-	request_issue(w, &token);
+	command_issue(w, &cmd);
 }

@@ -15,14 +15,14 @@
 
 #include <string.h>
 
-#define SETS_OF_THREE 63
-#define CASES	      (SETS_OF_THREE * 3 * 2)
+#define THREE_NODE_CUT_SETS 63
+#define ENUMERATED_SEEDS	      (THREE_NODE_CUT_SETS * 3 * 2)
 #define PHASES_MAX    6
-#define DEVICE_US     20000
+#define FENCE_DEVICE_US     20000
 
 /* ---- the schedule ---- */
 
-static void make_nodes(struct schedule *s, struct rng *rng)
+static void init_small_nodes(struct schedule *s, struct rng *rng)
 {
 	struct core_config *c = &s->config;
 
@@ -34,20 +34,20 @@ static void make_nodes(struct schedule *s, struct rng *rng)
 		if (c->takeover != TAKEOVER_FENCE)
 			continue;
 		n->n_fence_levels = 1;
-		n->fence_timeout_us[0] = 20 * (uint64_t)DEVICE_US;
+		n->fence_timeout_us[0] = 20 * (uint64_t)FENCE_DEVICE_US;
 		s->level[i][0].n_devices = 1;
 		s->level[i][0].device[0] = (struct sim_device){
-			.acts_us = DEVICE_US, .reads_us = DEVICE_US / 4, .heals = true};
+			.action_us = FENCE_DEVICE_US, .readback_us = FENCE_DEVICE_US / 4, .recovers = true};
 	}
 	s->fencing = c->takeover == TAKEOVER_FENCE;
-	s->check_us = 50 * c->timeout_us;
+	s->fence_check_us = 50 * c->timeout_us;
 	c->fence_reboot = true;
 	c->fence_retry_wait_us = c->timeout_us;
 	for (unsigned int i = 0; i < c->n_nodes; i++)
 		s->boot_us[i] = rng_below(rng, c->interval_us);
 }
 
-void schedule_small_groups(struct schedule *s, unsigned int owner, struct rng *rng)
+void schedule_init_small_groups(struct schedule *s, unsigned int owner, struct rng *rng)
 {
 	struct core_config *c = &s->config;
 
@@ -69,14 +69,14 @@ void schedule_small_groups(struct schedule *s, unsigned int owner, struct rng *r
 	s->start_us = s->stop_us = c->interval_us / 2;
 }
 
-static void make_timing(struct schedule *s, struct rng *rng)
+static void gen_small_cluster_timing(struct schedule *s, struct rng *rng)
 {
 	struct core_config *c = &s->config;
 	uint64_t t = rng_range_log(rng, 30 * USEC_PER_MSEC, USEC_PER_SEC);
 
 	c->timeout_us = t;
 	c->interval_us = t / 3;
-	c->lease_us = s->lease_most_us = t + t / 10;
+	c->lease_us = s->max_lease_us = t + t / 10;
 	c->lease_margin_us = t / 10;
 	c->drift_ppm = 1000;
 	c->late_percent = 60;
@@ -91,23 +91,23 @@ static void make_timing(struct schedule *s, struct rng *rng)
 	s->delay_us = 100;
 	s->delay_jitter_us = rng_range_log(rng, 10, c->interval_us / 20);
 	s->disk_us = 200;
-	s->inbox = 100;
+	s->inbox_size = 100;
 	s->quiet_us = 10 * t;
 }
 
-void schedule_small_nodes(struct schedule *s, struct rng *rng)
+void schedule_init_small_cluster(struct schedule *s, struct rng *rng)
 {
-	make_timing(s, rng);
-	make_nodes(s, rng);
+	gen_small_cluster_timing(s, rng);
+	init_small_nodes(s, rng);
 }
 
 /* How long a set lasts: until all has surely been noticed and served again. */
-static uint64_t phase_us(const struct schedule *s)
+static uint64_t phase_duration_us(const struct schedule *s)
 {
-	return 2 * cuts_bound(s) + 4 * s->config.timeout_us;
+	return 2 * partitions_recovery_bound(s) + 4 * s->config.timeout_us;
 }
 
-static void cut(struct schedule *s, uint64_t at, uint64_t set, uint64_t for_us)
+static void add_cut_set_faults(struct schedule *s, uint64_t at, uint64_t set, uint64_t for_us)
 {
 	unsigned int bit = 0, n = s->config.n_nodes;
 
@@ -116,7 +116,7 @@ static void cut(struct schedule *s, uint64_t at, uint64_t set, uint64_t for_us)
 			if (from == to || !(set >> bit++ & 1) || s->n_faults == FAULTS_MAX)
 				continue;
 			s->faults[s->n_faults++] = (struct fault){.at_us = at,
-								  .for_us = for_us,
+								  .duration_us = for_us,
 								  .type = FAULT_CUT,
 								  .node = from,
 								  .peer = to,
@@ -126,47 +126,47 @@ static void cut(struct schedule *s, uint64_t at, uint64_t set, uint64_t for_us)
 }
 
 /* Mostly few directions; sometimes a node is cut off whole, as by its cable. */
-static uint64_t draw_set(const struct schedule *s, struct rng *rng)
+static uint64_t gen_cut_set(const struct schedule *s, struct rng *rng)
 {
-	unsigned int n = s->config.n_nodes, bit = 0, off = (unsigned int)rng_below(rng, n);
-	bool cable = rng_chance(rng, 400);
+	unsigned int n = s->config.n_nodes, bit = 0, isolated = (unsigned int)rng_below(rng, n);
+	bool isolate_node = rng_chance(rng, 400);
 	uint64_t set = 0;
 
 	for (unsigned int from = 0; from < n; from++)
 		for (unsigned int to = 0; to < n; to++)
-			if (from != to && (cable ? from == off || to == off : rng_chance(rng, 250)))
+			if (from != to && (isolate_node ? from == isolated || to == isolated : rng_chance(rng, 250)))
 				set |= 1ULL << bit++;
 			else
 				bit += from != to;
 	return set;
 }
 
-void schedule_make_cuts(const struct schedule_options *options, struct schedule *s)
+void partitions_gen_schedule(const struct schedule_options *options, struct schedule *s)
 {
 	struct rng rng = rng_make(options->seed, 5000);
 	uint64_t i = options->seed - 1, at;
-	bool listed = i < CASES;
+	bool enumerated = i < ENUMERATED_SEEDS;
 	struct core_config *c = &s->config;
 
 	memset(s, 0, sizeof(*s));
 	s->seed = options->seed;
 	s->theme = THEME_NETWORK;
-	s->cuts = true;
-	c->n_nodes = (uint8_t)(listed ? 3 : rng_range(&rng, 3, 5));
-	c->n_groups = (uint16_t)(listed || rng_chance(&rng, 700) ? 1 : 2);
-	c->takeover = (listed ? i / SETS_OF_THREE / 3 : rng_below(&rng, 2)) ? TAKEOVER_FENCE
+	s->partitions = true;
+	c->n_nodes = (uint8_t)(enumerated ? 3 : rng_range(&rng, 3, 5));
+	c->n_groups = (uint16_t)(enumerated || rng_chance(&rng, 700) ? 1 : 2);
+	c->takeover = (enumerated ? i / THREE_NODE_CUT_SETS / 3 : rng_below(&rng, 2)) ? TAKEOVER_FENCE
 									    : TAKEOVER_LEASE;
-	schedule_small_nodes(s, &rng);
-	schedule_small_groups(
-		s, (unsigned int)(listed ? i / SETS_OF_THREE % 3 : rng_below(&rng, c->n_nodes)),
+	schedule_init_small_cluster(s, &rng);
+	schedule_init_small_groups(
+		s, (unsigned int)(enumerated ? i / THREE_NODE_CUT_SETS % 3 : rng_below(&rng, c->n_nodes)),
 		&rng);
 	s->probes = !options->no_kernel && rng_chance(&rng, 500);
-	s->kernels = s->probes ? (node_mask)((1ULL << c->n_nodes) - 1) : 0;
-	at = cuts_bound(s) + 2 * c->timeout_us;
-	for (unsigned int p = 0; p < (listed ? 1 : rng_range(&rng, 2, PHASES_MAX)); p++) {
+	s->bpf_nodes = s->probes ? (node_mask)((1ULL << c->n_nodes) - 1) : 0;
+	at = partitions_recovery_bound(s) + 2 * c->timeout_us;
+	for (unsigned int p = 0; p < (enumerated ? 1 : rng_range(&rng, 2, PHASES_MAX)); p++) {
 		at += rng_below(&rng, c->interval_us);
-		cut(s, at, listed ? 1 + i % SETS_OF_THREE : draw_set(s, &rng), phase_us(s));
-		at += phase_us(s) + (rng_chance(&rng, 500) ? phase_us(s) : 0);
+		add_cut_set_faults(s, at, enumerated ? 1 + i % THREE_NODE_CUT_SETS : gen_cut_set(s, &rng), phase_duration_us(s));
+		at += phase_duration_us(s) + (rng_chance(&rng, 500) ? phase_duration_us(s) : 0);
 	}
 	s->faults_end_us = at;
 	for (size_t f = 0; f < s->n_faults; f++)
@@ -176,7 +176,7 @@ void schedule_make_cuts(const struct schedule_options *options, struct schedule 
 /* ---- what must hold ---- */
 
 /* From any change of cuts until everything that can be served is. */
-uint64_t cuts_bound(const struct schedule *s)
+uint64_t partitions_recovery_bound(const struct schedule *s)
 {
 	const struct core_config *c = &s->config;
 	uint64_t t = c->timeout_us;
@@ -184,42 +184,42 @@ uint64_t cuts_bound(const struct schedule *s)
 
 	bound += 2 * (c->lease_us + c->lease_margin_us) + 2 * (s->start_us + s->stop_us);
 	if (s->fencing) /* also one that says that it stops first; then it boots */
-		bound += 4 * (uint64_t)DEVICE_US + 6 * t + c->resources[0].stop_timeout_us;
+		bound += 4 * (uint64_t)FENCE_DEVICE_US + 6 * t + c->resources[0].stop_timeout_us;
 	return bound;
 }
 
-static bool is_whole(const struct world *w, unsigned int from, unsigned int to)
+static bool is_path_up(const struct world *w, unsigned int from, unsigned int to)
 {
 	return w->node[from].core && w->node[to].core && !w->net.cut[from][to][0];
 }
 
-static node_mask mutual(const struct world *w, unsigned int n)
+static node_mask mutually_reachable_peers(const struct world *w, unsigned int n)
 {
 	node_mask mask = 0;
 
 	for (unsigned int m = 0; m < w->n_nodes; m++)
-		if (m != n && is_whole(w, n, m) && is_whole(w, m, n))
+		if (m != n && is_path_up(w, n, m) && is_path_up(w, m, n))
 			mask |= node_bit(m);
 	return mask;
 }
 
 /* Some majority within `among`, of which all hear each other, has all of `with`. */
-static bool majority_with(const struct world *w, node_mask with, node_mask among)
+static bool has_majority_clique(const struct world *w, node_mask required, node_mask among)
 {
 	for (node_mask set = 1; set <= among; set++) {
 		bool clique =
-			!(with & ~set) && !(set & ~among) && node_mask_count(set) * 2 > w->n_nodes;
+			!(required & ~set) && !(set & ~among) && node_mask_count(set) * 2 > w->n_nodes;
 		unsigned int n;
 
 		node_mask_for_each (n, clique ? set : 0)
-			clique = clique && !(set & ~node_bit(n) & ~w->cuts.mutual[n]);
+			clique = clique && !(set & ~node_bit(n) & ~w->partitions.mutual[n]);
 		if (clique)
 			return true;
 	}
 	return false;
 }
 
-static node_mask servers(const struct world *w)
+static node_mask serving_nodes(const struct world *w)
 {
 	node_mask mask = 0;
 
@@ -228,15 +228,15 @@ static node_mask servers(const struct world *w)
 	return mask;
 }
 
-static node_mask everybody(const struct world *w)
+static node_mask all_nodes_mask(const struct world *w)
 {
 	return (node_mask)((1ULL << w->n_nodes) - 1);
 }
 
 /* Who is in a view with all of them: to let anybody else in takes longer than a lease. */
-static node_mask members_with(const struct world *w, node_mask nodes)
+static node_mask common_view_members(const struct world *w, node_mask nodes)
 {
-	node_mask mask = everybody(w);
+	node_mask mask = all_nodes_mask(w);
 	unsigned int n;
 
 	node_mask_for_each (n, nodes)
@@ -245,41 +245,41 @@ static node_mask members_with(const struct world *w, node_mask nodes)
 }
 
 /* Also a node that was switched off, or has booted, is a change. */
-static void refresh(struct world *w)
+static void update_reachability(struct world *w)
 {
-	struct cut_watch *k = &w->cuts;
-	bool settled = w->now >= k->since + cuts_bound(w->s), changed = false;
+	struct partition_checker *k = &w->partitions;
+	bool was_stable = w->now >= k->changed_at + partitions_recovery_bound(w->s), changed = false;
 
 	for (unsigned int n = 0; n < w->n_nodes; n++) {
-		node_mask now = mutual(w, n);
+		node_mask reachable = mutually_reachable_peers(w, n);
 
-		changed |= now != k->mutual[n];
+		changed |= reachable != k->mutual[n];
 		for (unsigned int m = 0; m < w->n_nodes; m++)
-			if (node_mask_has(now & ~k->mutual[n], m))
-				k->whole_since[n][m] = w->now;
-		k->mutual[n] = now;
+			if (node_mask_has(reachable & ~k->mutual[n], m))
+				k->connected_since[n][m] = w->now;
+		k->mutual[n] = reachable;
 	}
 	if (!changed)
 		return;
 	/* several cuts of one instant are one change */
-	if (w->now != k->since)
-		k->held = settled ? servers(w) : 0;
-	k->since = w->now;
-	k->guarded = k->held && majority_with(w, k->held, members_with(w, k->held));
+	if (w->now != k->changed_at)
+		k->serving = was_stable ? serving_nodes(w) : 0;
+	k->changed_at = w->now;
+	k->must_continue = k->serving && has_majority_clique(w, k->serving, common_view_members(w, k->serving));
 }
 
-void cuts_changed(struct world *w)
+void partitions_on_link_change(struct world *w)
 {
-	if (w->s->cuts)
-		refresh(w);
+	if (w->s->partitions)
+		update_reachability(w);
 }
 
-void cuts_stops(struct world *w, const struct node *n, unsigned int resource)
+void partitions_check_stop(struct world *w, const struct node *n, unsigned int resource)
 {
-	if (!w->s->cuts || !w->cuts.guarded || !node_mask_has(w->cuts.held, n->id))
+	if (!w->s->partitions || !w->partitions.must_continue || !node_mask_has(w->partitions.serving, n->id))
 		return;
-	world_violate(w, "I3", "n%u gives up %s though a majority with %#x hears each other", n->id,
-		      w->s->config.resources[resource].name, w->cuts.held);
+	world_report_violation(w, "I3", "n%u gives up %s though a majority with %#x hears each other", n->id,
+		      w->s->config.resources[resource].name, w->partitions.serving);
 }
 
 /* Without such a majority a node may still serve, if a majority hears it (L3). */
@@ -288,49 +288,49 @@ void cuts_stops(struct world *w, const struct node *n, unsigned int resource)
  * one that has restarted may not grant to the others before their leases date from the new view
  * (L8).
  */
-static bool stands(const struct world *w, const struct node *at)
+static bool is_view_stable(const struct world *w, const struct node *node)
 {
-	uint64_t settled = 4 * w->s->config.timeout_us;
-	node_mask members = at->view.members;
+	uint64_t settle_us = 4 * w->s->config.timeout_us;
+	node_mask members = node->view.members;
 	unsigned int n;
 
-	if (w->now < w->cuts.view_at[at->id] + settled)
+	if (w->now < w->partitions.view_changed_at[node->id] + settle_us)
 		return false;
 
 	node_mask_for_each (n, members) {
 		for (unsigned int m = 0; m < w->n_nodes; m++)
 			if (m != n && node_mask_has(members, m) &&
-			    (!node_mask_has(w->cuts.mutual[n], m) ||
-			     w->now < w->cuts.whole_since[n][m] + settled))
+			    (!node_mask_has(w->partitions.mutual[n], m) ||
+			     w->now < w->partitions.connected_since[n][m] + settle_us))
 				return false;
 	}
 	return node_mask_count(members) * 2 > w->n_nodes;
 }
 
-void cuts_view(struct world *w, const struct node *n, node_mask members)
+void partitions_check_view_change(struct world *w, const struct node *n, node_mask members)
 {
-	if (!w->s->cuts)
+	if (!w->s->partitions)
 		return;
-	refresh(w);
-	if ((n->view.members & ~members) && stands(w, n))
-		world_violate(w, "I3", "n%u leaves the view of %#x for %#x, though it stands",
+	update_reachability(w);
+	if ((n->view.members & ~members) && is_view_stable(w, n))
+		world_report_violation(w, "I3", "n%u leaves the view of %#x for %#x, though it stands",
 			      n->id, n->view.members, members);
-	w->cuts.view_at[n->id] = w->now;
+	w->partitions.view_changed_at[n->id] = w->now;
 }
 
-void cuts_look(struct world *w)
+void partitions_check_service(struct world *w)
 {
-	if (!w->s->cuts)
+	if (!w->s->partitions)
 		return;
-	refresh(w);
-	if (w->now < w->cuts.since + cuts_bound(w->s) || !majority_with(w, 0, everybody(w)))
+	update_reachability(w);
+	if (w->now < w->partitions.changed_at + partitions_recovery_bound(w->s) || !has_majority_clique(w, 0, all_nodes_mask(w)))
 		return;
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++) {
 		node_mask on = w->inv.running[g];
 
-		if (node_mask_count(on) != 1 || !majority_with(w, on, everybody(w)) ||
+		if (node_mask_count(on) != 1 || !has_majority_clique(w, on, all_nodes_mask(w)) ||
 		    !w->node[node_mask_first(on)].resource[g].online)
-			world_violate(w, "I2", "g%u runs on %#x though a majority hears each other",
+			world_report_violation(w, "I2", "g%u runs on %#x though a majority hears each other",
 				      g, on);
 	}
 }

@@ -3,14 +3,14 @@
 
 /* What is done to the cluster: the faults of the schedule when their time comes. */
 
-static struct node *resolve(struct world *w, uint8_t node, uint32_t index)
+static struct node *resolve_node_role(struct world *w, uint8_t node, uint32_t index)
 {
 	uint8_t id = node;
 
 	if (node == ROLE_COORDINATOR)
-		id = world_coordinator(w);
+		id = world_find_coordinator(w);
 	else if (node & ROLE_OWNER)
-		id = world_owner(w, node & (unsigned int)~ROLE_OWNER);
+		id = world_find_group_owner(w, node & (unsigned int)~ROLE_OWNER);
 	if (id >= w->s->config.n_nodes)
 		id = (uint8_t)(index % w->s->config.n_nodes);
 	return &w->node[id];
@@ -18,14 +18,14 @@ static struct node *resolve(struct world *w, uint8_t node, uint32_t index)
 
 /* ---- cuts ---- */
 
-static bool is_cut(enum fault_type type)
+static bool is_link_cut_fault(enum fault_type type)
 {
-	return type == FAULT_CUT || type == FAULT_PARTITION || type == FAULT_DEAF ||
-	       type == FAULT_MUTE || type == FAULT_FLAP || type == FAULT_LINK ||
-	       type == FAULT_CUT_PROBES || type == FAULT_CUT_VECTORS;
+	return type == FAULT_CUT || type == FAULT_PARTITION || type == FAULT_CUT_INBOUND ||
+	       type == FAULT_CUT_OUTBOUND || type == FAULT_FLAP || type == FAULT_LINK ||
+	       type == FAULT_CUT_PROBES || type == FAULT_CUT_HEARTBEATS;
 }
 
-static bool cuts_shape(const struct fault *f, uint8_t from, uint8_t to)
+static bool shape_cuts_path(const struct fault *f, uint8_t from, uint8_t to)
 {
 	switch ((enum cut_shape)f->kind) {
 	case CUT_INTO:
@@ -43,56 +43,56 @@ static bool cuts_shape(const struct fault *f, uint8_t from, uint8_t to)
 	}
 }
 
-static bool cuts(const struct fault *f, uint8_t from, uint8_t to)
+static bool fault_cuts_path(const struct fault *f, uint8_t from, uint8_t to)
 {
 	switch (f->type) {
 	case FAULT_CUT:
 		return from == f->node && to == f->peer;
 	case FAULT_PARTITION:
 		return node_mask_has(f->mask, from) != node_mask_has(f->mask, to);
-	case FAULT_DEAF:
+	case FAULT_CUT_INBOUND:
 		return to == f->node;
-	case FAULT_MUTE:
+	case FAULT_CUT_OUTBOUND:
 		return from == f->node;
 	case FAULT_FLAP:
 		return from == f->node || to == f->node;
 	case FAULT_CUT_PROBES:
-	case FAULT_CUT_VECTORS:
-		return cuts_shape(f, from, to);
+	case FAULT_CUT_HEARTBEATS:
+		return shape_cuts_path(f, from, to);
 	default:
 		return true;
 	}
 }
 
-static void apply_cut(struct world *w, const struct fault *f, int change)
+static void apply_link_cuts(struct world *w, const struct fault *f, int delta)
 {
-	struct net *net = &w->net;
+	struct sim_net *net = &w->net;
 
 	for (uint8_t from = 0; from < w->s->config.n_nodes; from++) {
 		for (uint8_t to = 0; to < w->s->config.n_nodes; to++) {
-			if (from == to || !cuts(f, from, to))
+			if (from == to || !fault_cuts_path(f, from, to))
 				continue;
-			net_cut(f->type == FAULT_CUT_PROBES    ? net->cut_probes[from]
-				: f->type == FAULT_CUT_VECTORS ? net->cut_vectors[from]
+			sim_net_adjust_cut(f->type == FAULT_CUT_PROBES    ? net->cut_probes[from]
+				: f->type == FAULT_CUT_HEARTBEATS ? net->cut_heartbeats[from]
 							       : net->cut[from],
-				to, f->link, change);
+				to, f->link, delta);
 		}
 	}
-	cuts_changed(w);
+	partitions_on_link_change(w);
 }
 
 /* Whether some pair of nodes is left without any link one way. */
-static bool severed(const struct world *w)
+static bool is_any_path_severed(const struct world *w)
 {
 	const struct core_config *c = &w->s->config;
 
 	for (unsigned int i = 0; i < c->n_nodes; i++) {
 		for (unsigned int j = 0; j < c->n_nodes; j++) {
-			unsigned int whole = 0;
+			unsigned int links_up = 0;
 
 			for (unsigned int k = 0; k < c->n_links; k++)
-				whole += !w->net.cut[i][j][k] && !w->net.cut_vectors[i][j][k];
-			if (i != j && whole == 0)
+				links_up += !w->net.cut[i][j][k] && !w->net.cut_heartbeats[i][j][k];
+			if (i != j && links_up == 0)
 				return true;
 		}
 	}
@@ -101,102 +101,102 @@ static bool severed(const struct world *w)
 
 /* ---- one node ---- */
 
-static void boot_later(struct world *w, const struct node *n, uint64_t after_us)
+static void schedule_boot(struct world *w, const struct node *n, uint64_t after_us)
 {
-	world_push(w, w->now + after_us,
-		   (struct happening_entry){.type = HAPPENS_BOOT, .node = n->id});
+	world_schedule_event(w, w->now + after_us,
+		   (struct sim_event){.type = SIM_EVENT_BOOT, .node = n->id});
 }
 
-static void crash(struct world *w, struct node *n, bool agent_only, uint64_t for_us)
+static void crash_and_reboot_later(struct world *w, struct node *n, bool daemon_only, uint64_t for_us)
 {
-	if (agent_only ? !n->core || n->paused : !n->up)
+	if (daemon_only ? !n->core || n->paused : !n->up)
 		return; /* in a machine that is paused nothing happens, not even a crash */
-	invariant_departs(w, n);
-	node_crash(w, n, agent_only);
-	n->unpowered = !agent_only;
-	boot_later(w, n, for_us);
+	invariant_on_departure(w, n);
+	node_crash(w, n, daemon_only);
+	n->unpowered = !daemon_only;
+	schedule_boot(w, n, for_us);
 }
 
-static void ask_to_leave(struct world *w, struct node *n)
+static void request_graceful_leave(struct world *w, struct node *n)
 {
 	struct core_event event = {.type = CORE_EVENT_LEAVE};
 
-	if (!n->core || n->leave_asked)
+	if (!n->core || n->leave_requested)
 		return;
-	n->leave_asked = true;
-	invariant_departs(w, n);
-	node_event(w, n, &event);
+	n->leave_requested = true;
+	invariant_on_departure(w, n);
+	node_post_event(w, n, &event);
 }
 
 /* The device works: the node is off for certain before anybody is told, however late. */
-static void fence(struct world *w, const struct fault *f)
+static void inject_external_fence(struct world *w, const struct fault *f)
 {
-	struct node *victim = &w->node[f->node], *by = &w->node[f->peer];
+	struct node *victim = &w->node[f->node], *observer = &w->node[f->peer];
 	struct core_peer_info info;
 
-	if (victim == by || !by->core || node_stalled(by))
+	if (victim == observer || !observer->core || node_is_stalled(observer))
 		return;
-	core_peer_info(by->core, victim->id, (ha_time){node_local(by, w->now)}, &info);
+	core_get_peer_info(observer->core, victim->id, (ha_time){node_local_time(observer, w->now)}, &info);
 	if (!info.incarnation)
 		return;
 	if (victim->up) {
-		invariant_departs(w, victim);
+		invariant_on_departure(w, victim);
 		node_crash(w, victim, false);
-		boot_later(w, victim, f->for_us);
+		schedule_boot(w, victim, f->duration_us);
 	}
-	world_push(w, w->now + f->value,
-		   (struct happening_entry){.type = HAPPENS_FENCED,
-					    .node = by->id,
+	world_schedule_event(w, w->now + f->value,
+		   (struct sim_event){.type = SIM_EVENT_FENCED,
+					    .node = observer->id,
 					    .a = victim->id,
 					    .b = info.incarnation});
 }
 
 /* Of two nodes with an arbiter; any fault is a change to them. */
-static void two_fault(struct world *w, const struct fault *f, int change)
+static void apply_arbiter_fault(struct world *w, const struct fault *f, int delta)
 {
-	uint8_t *frames = &w->two.cut_frames[f->node % TWO][f->peer % TWO];
-	uint8_t *arbiter = &w->two.cut_arbiter[f->node % TWO];
+	uint8_t *frames = &w->arbiter.cut_frames[f->node % PAIR_SIZE][f->peer % PAIR_SIZE];
+	uint8_t *arbiter = &w->arbiter.cut_arbiter[f->node % PAIR_SIZE];
 
 	if (f->type == FAULT_FRAMES)
-		*frames = (uint8_t)(*frames + change);
+		*frames = (uint8_t)(*frames + delta);
 	if (f->type == FAULT_ARBITER)
-		*arbiter = (uint8_t)(*arbiter + change);
+		*arbiter = (uint8_t)(*arbiter + delta);
 	if (f->type == FAULT_FRAMES)
-		w->two.frames_at = w->now;
+		w->arbiter.frames_changed_at = w->now;
 	if (f->type == FAULT_ARBITER)
-		w->two.arbiter_at = w->now;
-	two_changed(w);
+		w->arbiter.arbiter_changed_at = w->now;
+	sim_arbiter_on_topology_change(w);
 }
 
-static void node_fault(struct node *n, const struct fault *f, int change)
+static void apply_node_fault(struct node *n, const struct fault *f, int delta)
 {
 	switch (f->type) {
 	case FAULT_DISK_SLOW:
-		n->disk_slow = (uint8_t)(n->disk_slow + change);
+		n->disk_slow = (uint8_t)(n->disk_slow + delta);
 		n->disk_slow_us = f->value;
 		break;
 	case FAULT_DISK_FAIL:
-		n->disk_fail = (uint8_t)(n->disk_fail + change);
+		n->disk_fail = (uint8_t)(n->disk_fail + delta);
 		break;
 	case FAULT_START_SLOW:
-		n->start_slow = (uint8_t)(n->start_slow + change);
+		n->start_slow = (uint8_t)(n->start_slow + delta);
 		n->start_slow_us = f->value;
 		break;
 	case FAULT_STOP_SLOW:
-		n->stop_slow = (uint8_t)(n->stop_slow + change);
+		n->stop_slow = (uint8_t)(n->stop_slow + delta);
 		n->stop_slow_us = f->value;
 		break;
 	case FAULT_START_FAIL:
-		n->start_fail = (uint8_t)(n->start_fail + change);
+		n->start_fail = (uint8_t)(n->start_fail + delta);
 		break;
 	case FAULT_STOP_FAIL:
-		n->stop_fail = (uint8_t)(n->stop_fail + change);
+		n->stop_fail = (uint8_t)(n->stop_fail + delta);
 		break;
 	case FAULT_HANG:
-		n->hang = (uint8_t)(n->hang + change);
+		n->hang = (uint8_t)(n->hang + delta);
 		break;
 	case FAULT_MONITOR:
-		n->monitor_broken[f->value] = (uint8_t)(n->monitor_broken[f->value] + change);
+		n->monitor_broken[f->value] = (uint8_t)(n->monitor_broken[f->value] + delta);
 		break;
 	default:
 		break;
@@ -205,29 +205,29 @@ static void node_fault(struct node *n, const struct fault *f, int change)
 
 /* ---- what harms a healthy node ---- */
 
-static bool is_stall(enum fault_type type)
+static bool is_stall_fault(enum fault_type type)
 {
-	return type == FAULT_FREEZE || type == FAULT_SPLIT || type == FAULT_OVERLOAD ||
+	return type == FAULT_FREEZE || type == FAULT_FREEZE_IN_STEP || type == FAULT_OVERLOAD ||
 	       type == FAULT_KILL;
 }
 
 /* While the nodes hear each other it decides nothing (docs/disk.md, B10). */
-static bool is_of_disk(enum fault_type type)
+static bool is_qdisk_fault(enum fault_type type)
 {
-	return type >= FAULT_QUORUM_HANG && type <= FAULT_QUORUM_CUT;
+	return type >= FAULT_QDISK_HANG && type <= FAULT_QDISK_CUT;
 }
 
-static bool never_harms(enum fault_type type)
+static bool is_harmless_fault_type(enum fault_type type)
 {
 	return (type >= FAULT_START_SLOW && type <= FAULT_RESOURCE_LOST) || type == FAULT_REQUEST ||
 	       type == FAULT_DUPLICATE || type == FAULT_REPLAY || type == FAULT_MONITOR ||
-	       type == FAULT_CONFIG || type == FAULT_DEVICE || type == FAULT_CONFIRM ||
-	       type == FAULT_REACH || type == FAULT_COPY_CUT || type == FAULT_COPY_SLOW ||
-	       is_of_disk(type);
+	       type == FAULT_CONFIG || type == FAULT_FENCE_DEVICE || type == FAULT_CONFIRM ||
+	       type == FAULT_CLIENT_LINK || type == FAULT_REPLICA_CUT || type == FAULT_REPLICA_SLOW ||
+	       is_qdisk_fault(type);
 }
 
 /* From the last vector before a stall to the first one after it, at all peers. */
-static uint64_t stall_margin(const struct schedule *s)
+static uint64_t stall_margin_us(const struct schedule *s)
 {
 	return 3 * s->config.interval_us + 2 * (s->delay_us + s->delay_jitter_us) +
 	       2 * s->step_jitter_us;
@@ -237,47 +237,47 @@ static uint64_t stall_margin(const struct schedule *s)
  * Rules K4 to K11: an agent that stands still for less than stall_timeout harms nobody, neither
  * its own node nor its peers, if the kernel path is whole and nothing else is wrong meanwhile.
  */
-static bool stall_is_harmless(const struct world *w, const struct fault *f)
+static bool is_stall_harmless(const struct world *w, const struct fault *f)
 {
 	const struct schedule *s = w->s;
-	uint64_t stalled = f->type == FAULT_OVERLOAD ? f->value : f->for_us;
+	uint64_t stalled = f->type == FAULT_OVERLOAD ? f->value : f->duration_us;
 	node_mask all = (node_mask)((1ULL << s->config.n_nodes) - 1);
 
-	if ((s->two && !two_together(w)) || quorum_is_needed(w) || s->kernels != all ||
-	    w->inv.disturbing || w->now < w->changing_until ||
-	    stalled + stall_margin(s) >= s->config.stall_timeout_us)
+	if ((s->arbiter && !sim_arbiter_both_nodes_up(w)) || sim_qdisk_is_needed(w) || s->bpf_nodes != all ||
+	    w->inv.disruptive_faults || w->now < w->changing_until ||
+	    stalled + stall_margin_us(s) >= s->config.stall_timeout_us)
 		return false;
 	for (uint32_t i = 0; i < s->n_faults; i++) {
 		const struct active_fault *a = &w->active[i];
 
-		if (a->holds && &a->fault != f && !never_harms(a->fault.type))
+		if (a->in_effect && &a->fault != f && !is_harmless_fault_type(a->fault.type))
 			return false;
 	}
 	return true;
 }
 
 /* What else begins while an agent stands still may be one too many. */
-static void disturb_stalls(struct world *w, const struct fault *f)
+static void mark_stalls_disruptive(struct world *w, const struct fault *f)
 {
-	if (never_harms(f->type))
+	if (is_harmless_fault_type(f->type))
 		return;
 	for (uint32_t i = 0; i < w->s->n_faults; i++) {
 		struct active_fault *a = &w->active[i];
 
-		if (&a->fault == f || !a->holds || a->disturbs || !is_stall(a->fault.type))
+		if (&a->fault == f || !a->in_effect || a->disruptive || !is_stall_fault(a->fault.type))
 			continue;
-		a->disturbs = true;
-		invariant_disturb(w, 1);
+		a->disruptive = true;
+		invariant_count_disruption(w, 1);
 	}
 }
 
 /* Whether a healthy node may lose its view or its lease by it. */
-static bool disturbs(const struct world *w, const struct fault *f)
+static bool is_disruptive_fault(const struct world *w, const struct fault *f)
 {
 	switch (f->type) {
 	case FAULT_CRASH_NODE:
-	case FAULT_CRASH_AGENT:
-	case FAULT_REPLACE:
+	case FAULT_CRASH_DAEMON:
+	case FAULT_REPLACE_DISK:
 	case FAULT_LEAVE:
 	case FAULT_FENCE:
 	case FAULT_BLACKOUT:
@@ -295,69 +295,69 @@ static bool disturbs(const struct world *w, const struct fault *f)
 	case FAULT_REPLAY:
 	case FAULT_MONITOR:
 	case FAULT_CONFIG:
-	case FAULT_DEVICE:
+	case FAULT_FENCE_DEVICE:
 	case FAULT_CONFIRM:
-	case FAULT_REACH:
-	case FAULT_COPY_CUT:
-	case FAULT_COPY_SLOW:
+	case FAULT_CLIENT_LINK:
+	case FAULT_REPLICA_CUT:
+	case FAULT_REPLICA_SLOW:
 		return false;
 	case FAULT_CUT:
 	case FAULT_PARTITION:
-	case FAULT_DEAF:
-	case FAULT_MUTE:
+	case FAULT_CUT_INBOUND:
+	case FAULT_CUT_OUTBOUND:
 	case FAULT_FLAP:
 	case FAULT_LINK:
-	case FAULT_CUT_VECTORS:
-		return severed(w);
+	case FAULT_CUT_HEARTBEATS:
+		return is_any_path_severed(w);
 	case FAULT_CUT_PROBES:
 		return false; /* vectors do */
 	case FAULT_FRAMES:
 		return false;
 	case FAULT_ARBITER:
-		return !two_together(w);
-	case FAULT_QUORUM_HANG:
-	case FAULT_QUORUM_SLOW:
-	case FAULT_QUORUM_FAIL:
-	case FAULT_QUORUM_CUT:
-		return quorum_is_needed(w);
+		return !sim_arbiter_both_nodes_up(w);
+	case FAULT_QDISK_HANG:
+	case FAULT_QDISK_SLOW:
+	case FAULT_QDISK_FAIL:
+	case FAULT_QDISK_CUT:
+		return sim_qdisk_is_needed(w);
 	case FAULT_FREEZE:
-	case FAULT_SPLIT:
+	case FAULT_FREEZE_IN_STEP:
 	case FAULT_OVERLOAD:
 	case FAULT_KILL:
-		return !stall_is_harmless(w, f);
+		return !is_stall_harmless(w, f);
 	default:
 		return true;
 	}
 }
 
-static void begin_split(struct node *n, const struct fault *f)
+static void arm_step_interruption(struct node *n, const struct fault *f)
 {
-	if (!n->core || node_stalled(n))
+	if (!n->core || node_is_stalled(n))
 		return;
-	n->split = (struct split){.armed = true,
-				  .half = f->kind & SPLIT_HALF,
-				  .choosy = f->kind & SPLIT_CHOOSY,
-				  .delegate = f->kind & SPLIT_DELEGATE,
-				  .after = f->value};
+	n->interruption = (struct step_interruption){.armed = true,
+				  .mid_action = f->kind & INTERRUPT_MID_ACTION,
+				  .key_actions_only = f->kind & INTERRUPT_KEY_ACTIONS,
+				  .from_delegate = f->kind & INTERRUPT_AT_DELEGATE,
+				  .skip_actions = f->value};
 }
 
-static void begin_once(struct world *w, struct fault *f, struct rng *rng)
+static void apply_one_shot_effect(struct world *w, struct fault *f, struct rng *rng)
 {
 	struct node *n = &w->node[f->node];
 	unsigned int i;
 
 	switch (f->type) {
 	case FAULT_CRASH_NODE:
-	case FAULT_CRASH_AGENT:
-		crash(w, n, f->type == FAULT_CRASH_AGENT, f->for_us);
+	case FAULT_CRASH_DAEMON:
+		crash_and_reboot_later(w, n, f->type == FAULT_CRASH_DAEMON, f->duration_us);
 		break;
-	case FAULT_REPLACE:
-		crash(w, n, false, f->for_us);
-		replace_disk(w, n, f);
+	case FAULT_REPLACE_DISK:
+		crash_and_reboot_later(w, n, false, f->duration_us);
+		sim_replace_node_disk(w, n, f);
 		break;
 	case FAULT_BLACKOUT:
 		node_mask_for_each (i, f->mask)
-			crash(w, &w->node[i], false, f->for_us + rng_below(rng, f->for_us));
+			crash_and_reboot_later(w, &w->node[i], false, f->duration_us + rng_below(rng, f->duration_us));
 		break;
 	case FAULT_FREEZE:
 	case FAULT_PAUSE:
@@ -366,51 +366,51 @@ static void begin_once(struct world *w, struct fault *f, struct rng *rng)
 	case FAULT_OVERLOAD:
 		node_freeze(w, n, false);
 		break;
-	case FAULT_SPLIT:
-		begin_split(n, f);
+	case FAULT_FREEZE_IN_STEP:
+		arm_step_interruption(n, f);
 		break;
 	case FAULT_KILL:
-		kill_begin(w, n, f);
+		sim_kill_daemon_from_fault(w, n, f);
 		break;
 	case FAULT_RESOURCE_LOST:
-		service_lost(w, n, f->value);
+		sim_resource_inject_crash(w, n, f->value);
 		break;
 	case FAULT_LEAVE:
-		ask_to_leave(w, n);
+		request_graceful_leave(w, n);
 		break;
 	case FAULT_REQUEST:
-		request_draw(w, f);
+		command_issue_from_fault(w, f);
 		break;
 	case FAULT_CONFIG:
-		if (!regroup_waits(w, n) && !regroup_is_gone(w, n->id))
-			operate_new_config(w, n);
+		if (!sim_member_is_unknown_spare(w, n) && !sim_member_is_removed(w, n->id))
+			ops_propose_new_config(w, n);
 		break;
 	case FAULT_FENCE:
-		fence(w, f);
+		inject_external_fence(w, f);
 		break;
 	case FAULT_CONFIRM:
-		fence_confirm(w, &w->node[f->peer], n);
+		sim_fence_admin_confirm(w, &w->node[f->peer], n);
 		break;
 	case FAULT_REPLAY:
-		net_replay(w, f->peer, f->node, rng);
-		probe_replay(w, f->peer, f->node, rng);
+		sim_net_replay_heartbeats(w, f->peer, f->node, rng);
+		sim_net_replay_probes(w, f->peer, f->node, rng);
 		break;
 	default:
 		break;
 	}
 }
 
-static void change_net(struct world *w, const struct fault *f, int change)
+static void apply_network_impairment(struct world *w, const struct fault *f, int delta)
 {
 	if (f->type == FAULT_LOSS)
-		w->net.loss_permille += (uint32_t)((int)f->value * change);
+		w->net.loss_permille += (uint32_t)((int)f->value * delta);
 	if (f->type == FAULT_DUPLICATE)
-		w->net.duplicate_permille += (uint32_t)((int)f->value * change);
+		w->net.duplicate_permille += (uint32_t)((int)f->value * delta);
 	if (f->type == FAULT_DELAY)
-		w->net.delay_us += (uint64_t)((int64_t)f->value * change);
+		w->net.delay_us += (uint64_t)((int64_t)f->value * delta);
 }
 
-static bool changes_health(enum fault_type type)
+static bool is_resource_op_fault(enum fault_type type)
 {
 	return type >= FAULT_START_SLOW && type <= FAULT_HANG;
 }
@@ -422,69 +422,69 @@ void fault_begin(struct world *w, uint32_t index)
 	struct rng rng = rng_make(w->s->seed, 100 + index);
 	char text[160];
 
-	*a = (struct active_fault){.fault = w->s->faults[index], .holds = true};
-	f->node = resolve(w, f->node, index)->id;
-	f->peer = resolve(w, f->peer, index + 1)->id;
+	*a = (struct active_fault){.fault = w->s->faults[index], .in_effect = true};
+	f->node = resolve_node_role(w, f->node, index)->id;
+	f->peer = resolve_node_role(w, f->peer, index + 1)->id;
 	if (f->type == FAULT_PARTITION && f->kind == CUT_AROUND)
 		f->mask = node_bit(f->node);
-	trace(w, -1, "FAULT %-2u %s", index, fault_format(f, text, sizeof(text)));
-	if (is_cut(f->type))
-		apply_cut(w, f, 1);
-	fence_duel_begin(w, f);
-	disturb_stalls(w, f);
-	a->disturbs = disturbs(w, f);
-	if (a->disturbs)
-		invariant_disturb(w, 1);
-	change_net(w, f, 1);
-	two_fault(w, f, 1);
-	node_fault(&w->node[f->node], f, 1);
-	if (f->type == FAULT_DEVICE)
-		fence_cut(w, &w->node[f->node], &w->node[f->peer], 1);
-	if (f->type == FAULT_REACH)
-		reach_change(w, f->mask, 1);
-	begin_once(w, f, &rng);
-	quorum_fault(w, f, 1);
-	volume_fault(w, f, 1);
-	world_push(w, w->now + f->for_us,
-		   (struct happening_entry){.type = HAPPENS_FAULT_END, .a = index});
+	sim_trace(w, -1, "FAULT %-2u %s", index, fault_format(f, text, sizeof(text)));
+	if (is_link_cut_fault(f->type))
+		apply_link_cuts(w, f, 1);
+	sim_fence_begin_race(w, f);
+	mark_stalls_disruptive(w, f);
+	a->disruptive = is_disruptive_fault(w, f);
+	if (a->disruptive)
+		invariant_count_disruption(w, 1);
+	apply_network_impairment(w, f, 1);
+	apply_arbiter_fault(w, f, 1);
+	apply_node_fault(&w->node[f->node], f, 1);
+	if (f->type == FAULT_FENCE_DEVICE)
+		sim_fence_block_devices(w, &w->node[f->node], &w->node[f->peer], 1);
+	if (f->type == FAULT_CLIENT_LINK)
+		client_link_apply_fault(w, f->mask, 1);
+	apply_one_shot_effect(w, f, &rng);
+	sim_qdisk_apply_fault(w, f, 1);
+	sim_volume_apply_fault(w, f, 1);
+	world_schedule_event(w, w->now + f->duration_us,
+		   (struct sim_event){.type = SIM_EVENT_FAULT_END, .a = index});
 	if (f->type == FAULT_FLAP || f->type == FAULT_OVERLOAD)
-		world_push(w, w->now + f->value,
-			   (struct happening_entry){.type = HAPPENS_FLAP, .a = index});
+		world_schedule_event(w, w->now + f->value,
+			   (struct sim_event){.type = SIM_EVENT_FLAP, .a = index});
 }
 
 /* It runs for moments only: long enough to find out that it is late. */
-static void overload(struct world *w, struct active_fault *a, uint32_t index)
+static void toggle_overload(struct world *w, struct active_fault *a, uint32_t index)
 {
 	struct node *n = &w->node[a->fault.node];
 	uint64_t pause = a->fault.value;
 
-	if (a->joined)
+	if (a->released)
 		node_freeze(w, n, false);
 	else
-		node_wake(w, n);
-	a->joined = !a->joined;
-	if (a->joined)
+		node_resume(w, n);
+	a->released = !a->released;
+	if (a->released)
 		pause = pause / 16 + 1;
-	world_push(w, w->now + pause, (struct happening_entry){.type = HAPPENS_FLAP, .a = index});
+	world_schedule_event(w, w->now + pause, (struct sim_event){.type = SIM_EVENT_FLAP, .a = index});
 }
 
-void fault_flap(struct world *w, uint32_t index)
+void fault_toggle(struct world *w, uint32_t index)
 {
 	struct active_fault *a = &w->active[index];
 
-	if (!a->holds)
+	if (!a->in_effect)
 		return;
 	if (a->fault.type == FAULT_OVERLOAD) {
-		overload(w, a, index);
+		toggle_overload(w, a, index);
 		return;
 	}
-	apply_cut(w, &a->fault, a->joined ? 1 : -1);
-	a->joined = !a->joined;
-	volume_changed(w);
-	trace(w, -1, "FAULT %-2u flap: n%u is %s", index, a->fault.node,
-	      a->joined ? "joined" : "cut");
-	world_push(w, w->now + a->fault.value,
-		   (struct happening_entry){.type = HAPPENS_FLAP, .a = index});
+	apply_link_cuts(w, &a->fault, a->released ? 1 : -1);
+	a->released = !a->released;
+	sim_volume_on_topology_change(w);
+	sim_trace(w, -1, "FAULT %-2u flap: n%u is %s", index, a->fault.node,
+	      a->released ? "joined" : "cut");
+	world_schedule_event(w, w->now + a->fault.value,
+		   (struct sim_event){.type = SIM_EVENT_FLAP, .a = index});
 }
 
 void fault_end(struct world *w, uint32_t index)
@@ -493,58 +493,58 @@ void fault_end(struct world *w, uint32_t index)
 	const struct fault *f = &a->fault;
 	struct node *n = &w->node[f->node];
 
-	if (!a->holds)
+	if (!a->in_effect)
 		return;
-	a->holds = false;
-	trace(w, -1, "FAULT %-2u %s ends", index, fault_to_string(f->type));
-	if (is_cut(f->type) && !a->joined)
-		apply_cut(w, f, -1);
-	change_net(w, f, -1);
-	two_fault(w, f, -1);
-	quorum_fault(w, f, -1);
-	volume_fault(w, f, -1);
-	node_fault(n, f, -1);
-	if (f->type == FAULT_DEVICE)
-		fence_cut(w, n, &w->node[f->peer], -1);
-	if (f->type == FAULT_REACH)
-		reach_change(w, f->mask, -1);
+	a->in_effect = false;
+	sim_trace(w, -1, "FAULT %-2u %s ends", index, fault_to_string(f->type));
+	if (is_link_cut_fault(f->type) && !a->released)
+		apply_link_cuts(w, f, -1);
+	apply_network_impairment(w, f, -1);
+	apply_arbiter_fault(w, f, -1);
+	sim_qdisk_apply_fault(w, f, -1);
+	sim_volume_apply_fault(w, f, -1);
+	apply_node_fault(n, f, -1);
+	if (f->type == FAULT_FENCE_DEVICE)
+		sim_fence_block_devices(w, n, &w->node[f->peer], -1);
+	if (f->type == FAULT_CLIENT_LINK)
+		client_link_apply_fault(w, f->mask, -1);
 	if (f->type == FAULT_PARTITION)
-		fence_duel_end(w);
-	if (changes_health(f->type) && n->up)
-		n->resource_fault_local = node_local(n, w->now);
-	n->split.armed = n->split.armed && f->type != FAULT_SPLIT && f->type != FAULT_KILL;
-	if (f->type == FAULT_KILL && n->memory)
+		sim_fence_end_race(w);
+	if (is_resource_op_fault(f->type) && n->up)
+		n->resource_fault_local = node_local_time(n, w->now);
+	n->interruption.armed = n->interruption.armed && f->type != FAULT_FREEZE_IN_STEP && f->type != FAULT_KILL;
+	if (f->type == FAULT_KILL && n->saved_core)
 		node_boot(w, n);
-	if (f->type == FAULT_FREEZE || f->type == FAULT_PAUSE || f->type == FAULT_SPLIT ||
+	if (f->type == FAULT_FREEZE || f->type == FAULT_PAUSE || f->type == FAULT_FREEZE_IN_STEP ||
 	    f->type == FAULT_OVERLOAD)
-		node_wake(w, n);
-	if (a->disturbs)
-		invariant_disturb(w, -1);
-	two_healed(w);
+		node_resume(w, n);
+	if (a->disruptive)
+		invariant_count_disruption(w, -1);
+	sim_arbiter_on_fault_end(w);
 }
 
-static void leave_for_good(struct world *w, struct node *n)
+static void make_permanently_absent(struct world *w, struct node *n)
 {
 	if (!n->core && w->s->absence != ABSENCE_OFF)
 		node_boot(w, n);
 	if (!n->up)
 		return;
-	invariant_departs(w, n);
+	invariant_on_departure(w, n);
 	if (w->s->absence == ABSENCE_OFF) {
 		node_crash(w, n, false);
 		n->unpowered = true;
 		return;
 	}
 	w->lost |= node_bit(n->id);
-	trace(w, n->id, "is lost for good");
+	sim_trace(w, n->id, "is lost for good");
 	if (w->s->absence == ABSENCE_FROZEN) {
 		node_freeze(w, n, false);
 		return;
 	}
-	quorum_cut_off(w, n);
+	sim_qdisk_disconnect_node(w, n);
 	for (uint8_t i = 0; i < w->n_nodes; i++) {
-		net_cut(w->net.cut_vectors[n->id], i, LINKS_MAX, 1);
-		net_cut(w->net.cut_vectors[i], n->id, LINKS_MAX, 1);
+		sim_net_adjust_cut(w->net.cut_heartbeats[n->id], i, LINKS_MAX, 1);
+		sim_net_adjust_cut(w->net.cut_heartbeats[i], n->id, LINKS_MAX, 1);
 	}
 }
 
@@ -552,7 +552,7 @@ static void leave_for_good(struct world *w, struct node *n)
  * A node that has lost its memory needs the others (P7). One that was paused in its first moments
  * takes itself for such a one, and nobody has drawn that.
  */
-static bool is_forgetful(const struct world *w)
+static bool any_node_has_state_loss(const struct world *w)
 {
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
 		const struct node *n = &w->node[i];
@@ -560,8 +560,8 @@ static bool is_forgetful(const struct world *w)
 
 		if (!n->core)
 			continue;
-		core_self_info(n->core, (ha_time){node_local(n, w->now)}, &self);
-		if (self.forgetful)
+		core_get_self_info(n->core, (ha_time){node_local_time(n, w->now)}, &self);
+		if (self.lost_state)
 			return true;
 	}
 	return false;
@@ -571,16 +571,16 @@ void fault_end_all(struct world *w)
 {
 	for (uint32_t k = 0; k < w->s->n_faults; k++)
 		fault_end(w, k);
-	reach_change(w, w->s->unreached, 1);
+	client_link_apply_fault(w, w->s->client_link_down, 1);
 	for (unsigned int i = 0; i < w->n_nodes; i++)
 		if (!node_mask_has(w->s->absent, i))
 			node_boot(w, &w->node[i]);
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
 		if (!node_mask_has(w->s->absent, i))
 			continue;
-		if (is_forgetful(w))
+		if (any_node_has_state_loss(w))
 			node_boot(w, &w->node[i]);
 		else
-			leave_for_good(w, &w->node[i]);
+			make_permanently_absent(w, &w->node[i]);
 	}
 }

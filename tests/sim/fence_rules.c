@@ -20,13 +20,13 @@
 
 #include <string.h>
 
-static void self_info(const struct world *w, const struct node *n, struct core_self_info *ret)
+static void query_self_info(const struct world *w, const struct node *n, struct core_self_info *ret)
 {
-	core_self_info(n->core, (ha_time){node_local(n, w->now)}, ret);
+	core_get_self_info(n->core, (ha_time){node_local_time(n, w->now)}, ret);
 }
 
 /* By what `n` goes by. */
-static bool is_half(const struct node *n, node_mask mask)
+static bool has_half_of_votes(const struct node *n, node_mask mask)
 {
 	uint32_t total = 0, votes = 0;
 
@@ -38,52 +38,52 @@ static bool is_half(const struct node *n, node_mask mask)
 }
 
 /* An agent that was told to start again has a new life, and forgets. */
-static struct sim_fencer *fencer_of(struct node *n, uint64_t incarnation)
+static struct sim_fencer *fencer_for_incarnation(struct node *n, uint64_t incarnation)
 {
 	struct sim_fencer *f = &n->fencer;
 
 	if (f->incarnation != incarnation) {
 		f->incarnation = incarnation;
-		f->with = 0;
+		f->shared_view_with = 0;
 	}
 	return f;
 }
 
-void fence_over(struct world *w, unsigned int node, uint64_t incarnation)
+void sim_fence_record_down(struct world *w, unsigned int node, uint64_t incarnation)
 {
-	if (incarnation > w->fencing.over[node])
-		w->fencing.over[node] = incarnation;
+	if (incarnation > w->fencing.confirmed_down[node])
+		w->fencing.confirmed_down[node] = incarnation;
 }
 
 /* What counts as heard (D1, D2, D4), before the core takes it in. */
-void fence_hear(struct world *w, struct node *n, const struct vector_head *head)
+void sim_fence_on_heartbeat(struct world *w, struct node *n, const struct heartbeat_header *header)
 {
 	struct core_self_info self;
 
-	self_info(w, n, &self);
-	if (head->peer[n->id].incarnation == self.incarnation &&
-	    head->incarnation == n->heard_incarnation[head->node] &&
-	    head->sequence == n->heard_sequence[head->node] && head->mode != NODE_MODE_STOPPED)
-		n->fencer.heard_at[head->node] = node_local(n, w->now);
+	query_self_info(w, n, &self);
+	if (header->peer[n->id].incarnation == self.incarnation &&
+	    header->incarnation == n->seen_incarnation[header->node] &&
+	    header->sequence == n->seen_sequence[header->node] && header->mode != NODE_MODE_STOPPED)
+		n->fencer.last_heartbeat_at[header->node] = node_local_time(n, w->now);
 }
 
-void fence_booted(struct node *n)
+void sim_fence_on_daemon_start(struct node *n)
 {
-	struct sim_fencer fresh = {0};
+	struct sim_fencer reset = {0};
 
-	memcpy(fresh.cut, n->fencer.cut, sizeof(fresh.cut));
-	fresh.leased_in = n->fencer.leased_in; /* what its predecessor left dates from then */
-	n->fencer = fresh;
+	memcpy(reset.device_cuts, n->fencer.device_cuts, sizeof(reset.device_cuts));
+	reset.lease_epoch = n->fencer.lease_epoch; /* what its predecessor left dates from then */
+	n->fencer = reset;
 }
 
 /* Rule X11: what the other half had accepted without us is lost, and known to be (I5). */
-void fence_person_says(struct world *w, struct node *n, uint8_t target)
+void sim_fence_on_admin_confirm(struct world *w, struct node *n, uint8_t target)
 {
 	struct core_self_info self;
 
-	self_info(w, n, &self);
-	fence_over(w, target, w->inv.told[target].incarnation);
-	if (node_mask_has(fencer_of(n, self.incarnation)->with, target))
+	query_self_info(w, n, &self);
+	sim_fence_record_down(w, target, w->inv.history[target].incarnation);
+	if (node_mask_has(fencer_for_incarnation(n, self.incarnation)->shared_view_with, target))
 		return;
 	for (unsigned int g = 0; g < GROUPS_MAX; g++)
 		w->inv.floor_group[g].valid = false;
@@ -92,58 +92,58 @@ void fence_person_says(struct world *w, struct node *n, uint8_t target)
 	w->inv.floor_cluster.valid = false;
 }
 
-void fence_confirmed(struct world *w, struct node *n, uint8_t target)
+void sim_fence_on_confirm_accepted(struct world *w, struct node *n, uint8_t target)
 {
 	struct core_self_info self;
 
-	self_info(w, n, &self);
-	fencer_of(n, self.incarnation)->with |= node_bit(target);
-	w->counts.confirms++;
+	query_self_info(w, n, &self);
+	fencer_for_incarnation(n, self.incarnation)->shared_view_with |= node_bit(target);
+	w->stats.confirms++;
 }
 
 /* ---- orders ---- */
 
-static bool hears(const struct world *w, const struct node *n, uint8_t of)
+static bool is_clearly_reachable(const struct world *w, const struct node *n, uint8_t peer)
 {
-	uint64_t at = n->fencer.heard_at[of], now = node_local(n, w->now);
+	uint64_t at = n->fencer.last_heartbeat_at[peer], now = node_local_time(n, w->now);
 
 	return at && now < at + n->config.timeout_us - 2 * n->config.interval_us;
 }
 
-static bool is_long_out(const struct world *w, const struct node *n, uint8_t target)
+static bool is_long_excluded(const struct world *w, const struct node *n, uint8_t target)
 {
-	uint64_t at = n->fencer.out_at[target];
+	uint64_t at = n->fencer.excluded_at[target];
 
-	return at && node_local(n, w->now) > at + n->config.lease_us + n->config.timeout_us;
+	return at && node_local_time(n, w->now) > at + n->config.lease_us + n->config.timeout_us;
 }
 
-static bool is_quiet(const struct world *w, const struct node *n)
+static bool is_node_undisturbed(const struct world *w, const struct node *n)
 {
 	return !w->s->loss_permille && !w->net.loss_permille && !w->net.delay_us &&
-	       !node_stalled(n) &&
-	       node_local(n, w->now) > n->stalled_local + 4 * n->config.timeout_us;
+	       !node_is_stalled(n) &&
+	       node_local_time(n, w->now) > n->stalled_local + 4 * n->config.timeout_us;
 }
 
-static void check_executors(struct world *w, const struct node *n, uint8_t target, uint64_t epoch)
+static void check_single_executor(struct world *w, const struct node *n, uint8_t target, uint64_t epoch)
 {
 	uint64_t t = w->s->config.timeout_us;
 
-	for (unsigned int i = 0; i < FENCE_SLOTS; i++) {
-		const struct fence_order_slot *o = &w->fencing.slot[i];
-		const struct node *other = &w->node[o->by];
+	for (unsigned int i = 0; i < FENCE_OPS_MAX; i++) {
+		const struct sim_fence_op *o = &w->fencing.ops[i];
+		const struct node *other = &w->node[o->executor];
 
-		if (!o->used || o->ended || o->cancelled || o->order != FENCE_ORDER_OFF ||
-		    o->target != target || o->by == n->id || o->epoch != epoch ||
-		    w->now < o->given_at + t)
+		if (!o->used || o->ended || o->cancelled || o->action != FENCE_COMMAND_OFF ||
+		    o->target != target || o->executor == n->id || o->epoch != epoch ||
+		    w->now < o->started_at + t)
 			continue;
-		if (other->core && other->view.epoch == epoch && is_quiet(w, n) &&
-		    is_quiet(w, other) && hears(w, n, o->by) && hears(w, other, n->id))
-			world_violate(w, "X5", "n%u and n%u switch n%u off in view %llu", n->id,
-				      o->by, target, (unsigned long long)epoch);
+		if (other->core && other->view.epoch == epoch && is_node_undisturbed(w, n) &&
+		    is_node_undisturbed(w, other) && is_clearly_reachable(w, n, o->executor) && is_clearly_reachable(w, other, n->id))
+			world_report_violation(w, "X5", "n%u and n%u switch n%u off in view %llu", n->id,
+				      o->executor, target, (unsigned long long)epoch);
 	}
 }
 
-static bool started_said(const struct world *w, uint8_t target)
+static bool has_fence_started_event(const struct world *w, uint8_t target)
 {
 	for (size_t i = 0; i < w->decided->n; i++) {
 		const struct core_action *a = &w->decided->action[i];
@@ -155,14 +155,14 @@ static bool started_said(const struct world *w, uint8_t target)
 	return false;
 }
 
-bool fence_hears(const struct world *w, const struct node *n, uint8_t target)
+bool sim_fence_is_reachable(const struct world *w, const struct node *n, uint8_t target)
 {
-	uint64_t at = n->fencer.heard_at[target];
+	uint64_t at = n->fencer.last_heartbeat_at[target];
 
-	return at && node_local(n, w->now) < at + n->config.timeout_us;
+	return at && node_local_time(n, w->now) < at + n->config.timeout_us;
 }
 
-static bool is_cancelled(const struct world *w, uint32_t operation)
+static bool is_cancelled_in_step(const struct world *w, uint32_t operation)
 {
 	for (size_t i = 0; i < w->decided->n; i++) {
 		const struct core_action *a = &w->decided->action[i];
@@ -173,56 +173,56 @@ static bool is_cancelled(const struct world *w, uint32_t operation)
 	return false;
 }
 
-static bool was_with(const struct world *w, struct node *n, const struct core_self_info *self,
+static bool shared_view_with_target(const struct world *w, struct node *n, const struct core_self_info *self,
 		     uint8_t target)
 {
 	uint8_t by = self->view.epoch ? self->view.coordinator : n->id;
 
-	return node_mask_has(fencer_of(n, self->incarnation)->with, target) ||
-	       (by != n->id && by < w->n_nodes && node_mask_has(w->node[by].fencer.with, target));
+	return node_mask_has(fencer_for_incarnation(n, self->incarnation)->shared_view_with, target) ||
+	       (by != n->id && by < w->n_nodes && node_mask_has(w->node[by].fencer.shared_view_with, target));
 }
 
-void fence_ordered(struct world *w, struct node *n, const struct core_action *a)
+void sim_fence_check_request(struct world *w, struct node *n, const struct core_action *a)
 {
 	uint8_t target = a->fence.target;
 	struct core_self_info self;
-	bool member, tie;
+	bool member, even_split;
 
-	if (a->fence.order != FENCE_ORDER_OFF || target >= w->n_nodes)
+	if (a->fence.command != FENCE_COMMAND_OFF || target >= w->n_nodes)
 		return;
-	self_info(w, n, &self);
+	query_self_info(w, n, &self);
 	member = self.view.epoch && node_mask_has(self.view.members, target);
-	tie = member || !self.view.epoch ||
-	      (is_half(n, self.view.members) && !w->s->config.disk_timeout_us);
-	if (!started_said(w, target))
-		world_violate(w, "I6", "n%u orders n%u off without an event", n->id, target);
-	if (hears(w, n, target) && !is_long_out(w, n, target))
-		world_violate(w, "X3", "n%u orders n%u off, which it hears", n->id, target);
-	if (is_cancelled(w, a->fence.operation))
+	even_split = member || !self.view.epoch ||
+	      (has_half_of_votes(n, self.view.members) && !w->s->config.disk_timeout_us);
+	if (!has_fence_started_event(w, target))
+		world_report_violation(w, "I6", "n%u orders n%u off without an event", n->id, target);
+	if (is_clearly_reachable(w, n, target) && !is_long_excluded(w, n, target))
+		world_report_violation(w, "X3", "n%u orders n%u off, which it hears", n->id, target);
+	if (is_cancelled_in_step(w, a->fence.operation))
 		return; /* the end of this step does not tell any more why it was given */
-	if (tie && !regroup_ties(w))
-		world_violate(w, "X3", "n%u orders n%u off, view %llu of %#x", n->id, target,
+	if (even_split && !sim_may_fence_even_split(w))
+		world_report_violation(w, "X3", "n%u orders n%u off, view %llu of %#x", n->id, target,
 			      (unsigned long long)self.view.epoch, self.view.members);
-	if (tie && !was_with(w, n, &self, target))
-		world_violate(w, "X4", "n%u orders n%u off, with which it never was in a view",
+	if (even_split && !shared_view_with_target(w, n, &self, target))
+		world_report_violation(w, "X4", "n%u orders n%u off, with which it never was in a view",
 			      n->id, target);
-	check_executors(w, n, target, self.view.epoch);
-	volume_fences(w, n);
+	check_single_executor(w, n, target, self.view.epoch);
+	sim_volume_check_fencing(w, n);
 }
 
 /* Rule X3: whose target is heard is ended in the step that hears it. */
-void fence_stepped(struct world *w, struct node *n)
+void sim_fence_check_cancellation(struct world *w, struct node *n)
 {
-	for (unsigned int i = 0; w->fencing.number && i < FENCE_SLOTS; i++) {
-		const struct fence_order_slot *o = &w->fencing.slot[i];
+	for (unsigned int i = 0; w->fencing.last_serial && i < FENCE_OPS_MAX; i++) {
+		const struct sim_fence_op *o = &w->fencing.ops[i];
 
-		if (!o->used || o->ended || o->cancelled || o->by != n->id ||
-		    o->order != FENCE_ORDER_OFF || o->run != n->run)
+		if (!o->used || o->ended || o->cancelled || o->executor != n->id ||
+		    o->action != FENCE_COMMAND_OFF || o->run_id != n->run_id)
 			continue;
-		if (hears(w, n, o->target) && !o->heard &&
-		    n->fencer.heard_at[o->target] > node_local(n, o->given_at) &&
-		    !is_cancelled(w, o->operation))
-			world_violate(w, "X3", "n%u goes on with n%u, which it hears", n->id,
+		if (is_clearly_reachable(w, n, o->target) && !o->target_reachable &&
+		    n->fencer.last_heartbeat_at[o->target] > node_local_time(n, o->started_at) &&
+		    !is_cancelled_in_step(w, o->operation))
+			world_report_violation(w, "X3", "n%u goes on with n%u, which it hears", n->id,
 				      o->target);
 	}
 }
@@ -230,55 +230,55 @@ void fence_stepped(struct world *w, struct node *n)
 /* ---- views and placements ---- */
 
 /* Rule X9: two halves never have authority at the same time. */
-static void check_half(struct world *w, const struct node *n, const struct view *v)
+static void check_even_split_view(struct world *w, const struct node *n, const struct view *v)
 {
-	w->counts.halves++;
+	w->stats.even_split_views++;
 	if (w->s->config.disk_timeout_us) /* the hold keeps them apart (B5) */
 		return;
-	if (!regroup_ties(w))
-		world_violate(w, "X9", "n%u installs view %llu of half of the votes", n->id,
+	if (!sim_may_fence_even_split(w))
+		world_report_violation(w, "X9", "n%u installs view %llu of half of the votes", n->id,
 			      (unsigned long long)v->epoch);
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
 		const struct node *other = &w->node[i];
 		struct core_self_info info;
 
-		if (node_mask_has(v->members, i) || !other->core || !world_votes(w, i))
+		if (node_mask_has(v->members, i) || !other->core || !world_node_votes(w, i))
 			continue;
-		self_info(w, other, &info);
-		if (info.mode != NODE_MODE_STOPPED && info.incarnation == w->fencing.held[i] &&
-		    info.incarnation > w->fencing.over[i])
-			world_violate(w, "X9", "n%u installs view %llu of %#x, but n%u lives on",
+		query_self_info(w, other, &info);
+		if (info.mode != NODE_MODE_STOPPED && info.incarnation == w->fencing.last_in_view[i] &&
+		    info.incarnation > w->fencing.confirmed_down[i])
+			world_report_violation(w, "X9", "n%u installs view %llu of %#x, but n%u lives on",
 				      n->id, (unsigned long long)v->epoch, v->members, i);
-		else if (info.incarnation == w->fencing.held[i] && info.lease_valid)
-			world_violate(w, "X9", "n%u installs view %llu of %#x, n%u has a lease",
+		else if (info.incarnation == w->fencing.last_in_view[i] && info.lease_valid)
+			world_report_violation(w, "X9", "n%u installs view %llu of %#x, n%u has a lease",
 				      n->id, (unsigned long long)v->epoch, v->members, i);
 	}
 }
 
-void fence_installed(struct world *w, struct node *n, const struct view *v)
+void sim_fence_on_view_installed(struct world *w, struct node *n, const struct view *v)
 {
 	struct core_self_info self;
 
-	self_info(w, n, &self);
-	fencer_of(n, self.incarnation)->with |= v->members & ~node_bit(n->id);
-	w->fencing.held[n->id] = self.incarnation;
+	query_self_info(w, n, &self);
+	fencer_for_incarnation(n, self.incarnation)->shared_view_with |= v->members & ~node_bit(n->id);
+	w->fencing.last_in_view[n->id] = self.incarnation;
 	for (unsigned int i = 0; i < w->n_nodes; i++)
 		if (node_mask_has(v->members, i))
-			n->fencer.out_at[i] = 0;
-		else if (!n->fencer.out_at[i])
-			n->fencer.out_at[i] = node_local(n, w->now);
-	if (is_half(n, v->members))
-		check_half(w, n, v);
+			n->fencer.excluded_at[i] = 0;
+		else if (!n->fencer.excluded_at[i])
+			n->fencer.excluded_at[i] = node_local_time(n, w->now);
+	if (has_half_of_votes(n, v->members))
+		check_even_split_view(w, n, v);
 }
 
 /* Rule L8: a lease begins when everything is OFFLINE, so all that runs dates from that view. */
-void fence_leased(struct node *n, const struct event *e)
+void sim_fence_on_lease_start(struct node *n, const struct event *e)
 {
-	n->fencer.leased_in = e->epoch;
+	n->fencer.lease_epoch = e->epoch;
 }
 
 /* Rule Q5: nothing runs there, and nothing could start. */
-static bool is_empty(struct world *w, const struct node *n)
+static bool is_node_idle_without_lease(struct world *w, const struct node *n)
 {
 	struct core_self_info self;
 
@@ -287,142 +287,142 @@ static bool is_empty(struct world *w, const struct node *n)
 			return false;
 	if (!n->core)
 		return true;
-	self_info(w, n, &self);
+	query_self_info(w, n, &self);
 	return !self.lease_valid;
 }
 
-void fence_placed(struct world *w, const struct node *n, const struct event *e)
+void sim_fence_check_placement(struct world *w, const struct node *n, const struct event *e)
 {
 	struct core_self_info self;
 
-	if (!regroup_fences(w) || e->node >= w->n_nodes)
+	if (!sim_may_require_fencing(w) || e->node >= w->n_nodes)
 		return;
-	self_info(w, n, &self);
+	query_self_info(w, n, &self);
 	if (self.view.epoch != e->epoch) /* it was lost in the same step */
 		self.view = n->view;
 	for (unsigned int i = 0; i < w->n_nodes; i++)
 		if ((n->config.takeover == TAKEOVER_FENCE ||
 		     w->node[i].config.takeover == TAKEOVER_FENCE) &&
 		    !node_mask_has(self.view.members, i) && w->s->config.nodes[i].hosts &&
-		    w->fencing.held[i] > w->fencing.over[i] && !is_empty(w, &w->node[i]) &&
-		    w->node[i].fencer.leased_in <= e->epoch)
-			world_violate(w, "Q", "n%u gives g%u to n%u, though n%u may hold it", n->id,
+		    w->fencing.last_in_view[i] > w->fencing.confirmed_down[i] && !is_node_idle_without_lease(w, &w->node[i]) &&
+		    w->node[i].fencer.lease_epoch <= e->epoch)
+			world_report_violation(w, "Q", "n%u gives g%u to n%u, though n%u may hold it", n->id,
 				      e->group, e->node, i);
 }
 
 /* ---- X10 ---- */
 
-static uint64_t latency(const struct schedule *s, unsigned int target)
+static uint64_t fence_latency_us(const struct schedule *s, unsigned int target)
 {
-	uint64_t most = 0;
+	uint64_t max_us = 0;
 
 	for (unsigned int d = 0; d < s->level[target][0].n_devices; d++) {
 		const struct sim_device *device = &s->level[target][0].device[d];
-		uint64_t us = (uint64_t)device->acts_us * 3 / 2 + device->reads_us * 3 / 2;
+		uint64_t us = (uint64_t)device->action_us * 3 / 2 + device->readback_us * 3 / 2;
 
 		if (device->kind != DEVICE_OK)
 			return NEVER;
-		most = us > most ? us : most;
+		max_us = us > max_us ? us : max_us;
 	}
-	return most;
+	return max_us;
 }
 
-static uint64_t duel_margin(const struct schedule *s)
+static uint64_t race_margin_us(const struct schedule *s)
 {
 	return 3 * s->config.interval_us + 4 * (s->delay_us + s->delay_jitter_us) +
 	       4 * s->step_jitter_us + s->config.fence_priority_us / 100;
 }
 
-static bool any_wanted(const struct world *w)
+static bool any_group_online(const struct world *w)
 {
-	uint8_t id = world_coordinator(w);
+	uint8_t id = world_find_coordinator(w);
 	struct core_group_info info;
 
 	for (uint16_t g = 0; id < w->n_nodes && w->node[id].core && g < w->s->config.n_groups;
 	     g++) {
-		core_group_info(w->node[id].core, g, (ha_time){node_local(&w->node[id], w->now)},
+		core_get_group_info(w->node[id].core, g, (ha_time){node_local_time(&w->node[id], w->now)},
 				&info);
-		if (info.intent.wanted == WANTED_ONLINE && info.state == GROUP_ONLINE)
+		if (info.desired.target_state == TARGET_ONLINE && info.state == GROUP_ONLINE)
 			return true;
 	}
 	return false;
 }
 
-static bool is_fair(const struct world *w, const struct fault *f)
+static bool is_fair_race(const struct world *w, const struct fault *f)
 {
 	const struct schedule *s = w->s;
 
-	if (!s->fencing || s->lying || !s->config.fence_tie || s->swaps || !w->calm ||
-	    f->type != FAULT_PARTITION || f->link != LINKS_MAX || !is_half(&w->node[0], f->mask) ||
-	    !any_wanted(w) || s->loss_permille || w->now < w->changing_until)
+	if (!s->fencing || s->miswired || !s->config.fence_tie || s->takeover_changes || !w->steady ||
+	    f->type != FAULT_PARTITION || f->link != LINKS_MAX || !has_half_of_votes(&w->node[0], f->mask) ||
+	    !any_group_online(w) || s->loss_permille || w->now < w->changing_until)
 		return false;
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
-		uint64_t us = latency(s, i);
+		uint64_t us = fence_latency_us(s, i);
 
 		if (!w->node[i].core || w->node[i].suspended || s->config.nodes[i].fence_delay_us ||
-		    us == NEVER || us + duel_margin(s) >= s->config.fence_priority_us ||
+		    us == NEVER || us + race_margin_us(s) >= s->config.fence_priority_us ||
 		    !s->config.nodes[i].votes)
 			return false;
 		for (unsigned int k = 0; k < w->n_nodes; k++)
-			if (w->node[i].fencer.cut[k])
+			if (w->node[i].fencer.device_cuts[k])
 				return false;
 	}
 	for (uint32_t i = 0; i < s->n_faults; i++)
-		if (w->active[i].holds && &w->active[i].fault != f)
+		if (w->active[i].in_effect && &w->active[i].fault != f)
 			return false;
 	return true;
 }
 
 /* Whatever else begins meanwhile may turn it. */
-void fence_duel_begin(struct world *w, const struct fault *f)
+void sim_fence_begin_race(struct world *w, const struct fault *f)
 {
-	w->fencing.duel_clean = !w->fencing.duel && is_fair(w, f);
-	if (!w->fencing.duel_clean)
+	w->fencing.race_is_fair = !w->fencing.race && is_fair_race(w, f);
+	if (!w->fencing.race_is_fair)
 		return;
-	w->fencing.duel = true;
-	w->fencing.duel_at = w->now;
-	w->fencing.duel_killed = 0;
-	w->fencing.duel_half = f->mask;
-	trace(w, -1, "duel    of %#x and the others", f->mask);
+	w->fencing.race = true;
+	w->fencing.race_started_at = w->now;
+	w->fencing.race_victims = 0;
+	w->fencing.race_partition = f->mask;
+	sim_trace(w, -1, "duel    of %#x and the others", f->mask);
 }
 
-static uint64_t duel_length(const struct schedule *s)
+static uint64_t race_duration_us(const struct schedule *s)
 {
 	uint64_t longest = 0;
 
 	for (unsigned int i = 0; i < s->config.n_nodes; i++)
-		longest = latency(s, i) > longest ? latency(s, i) : longest;
+		longest = fence_latency_us(s, i) > longest ? fence_latency_us(s, i) : longest;
 	return 4 * s->config.timeout_us + s->config.fence_priority_us + longest +
 	       2 * s->config.stall_timeout_us;
 }
 
-void fence_duel_end(struct world *w)
+void sim_fence_end_race(struct world *w)
 {
-	struct fencing *f = &w->fencing;
+	struct sim_fence_state *f = &w->fencing;
 
-	if (f->duel && f->duel_clean && w->now > f->duel_at + duel_length(w->s)) {
-		w->counts.duels++;
-		if (!f->duel_killed)
-			world_violate(w, "X10", "two halves, and both live on");
+	if (f->race && f->race_is_fair && w->now > f->race_started_at + race_duration_us(w->s)) {
+		w->stats.fence_races++;
+		if (!f->race_victims)
+			world_report_violation(w, "X10", "two halves, and both live on");
 	}
-	f->duel = false;
+	f->race = false;
 }
 
-void fence_killed(struct world *w, const struct node *victim)
+void sim_fence_on_node_fenced(struct world *w, const struct node *victim)
 {
-	struct fencing *f = &w->fencing;
+	struct sim_fence_state *f = &w->fencing;
 
-	if (f->duel && f->duel_clean) {
-		f->duel_killed |= node_bit(victim->id);
-		if ((f->duel_killed & f->duel_half) && (f->duel_killed & ~f->duel_half))
-			world_violate(w, "X10", "both halves are switched off: %#x",
-				      f->duel_killed);
+	if (f->race && f->race_is_fair) {
+		f->race_victims |= node_bit(victim->id);
+		if ((f->race_victims & f->race_partition) && (f->race_victims & ~f->race_partition))
+			world_report_violation(w, "X10", "both halves are switched off: %#x",
+				      f->race_victims);
 	}
-	if (!w->repairing)
+	if (!w->faults_over)
 		return;
 	/* an order from before; it may last as long as it lasts, but not for ever */
-	if (++f->kills > 4U * w->n_nodes)
-		world_violate(w, "I2", "n%u is switched off again and again", victim->id);
+	if (++f->late_fence_count > 4U * w->n_nodes)
+		world_report_violation(w, "I2", "n%u is switched off again and again", victim->id);
 	w->repair_at = w->now;
 	w->done_since = NEVER;
 	w->recovered = false;

@@ -8,13 +8,13 @@
 
 #include <string.h>
 
-#define SETTLE INSTANCE_OPERATION /* in the place of a step's number */
+#define RECONCILE_OP CLONE_OPERATION_FLAG /* in the place of a step's number */
 
-void instances_draw(struct schedule *s)
+void schedule_add_clones(struct schedule *s)
 {
 	struct core_config *c = &s->config;
 
-	s->everywhere = true;
+	s->clones = true;
 	for (unsigned int r = 0; r < c->n_resources; r++) {
 		struct core_resource_config *resource = &c->resources[r];
 
@@ -26,269 +26,269 @@ void instances_draw(struct schedule *s)
 
 static ha_time local_now(const struct world *w, const struct node *n)
 {
-	return (ha_time){node_local(n, w->now)};
+	return (ha_time){node_local_time(n, w->now)};
 }
 
-static const char *name_of(const struct node *n, unsigned int r)
+static const char *clone_resource_name(const struct node *n, unsigned int r)
 {
 	return n->config.resources[r].name;
 }
 
 /* ---- steps ---- */
 
-static void push(struct world *w, struct node *n, uint64_t after, uint32_t number)
+static void schedule_clone_event(struct world *w, struct node *n, uint64_t after, uint32_t number)
 {
-	world_push(
+	world_schedule_event(
 		w, w->now + after,
-		(struct happening_entry){
-			.type = HAPPENS_OPERATION_DONE, .node = n->id, .a = number, .b = n->run});
+		(struct sim_event){
+			.type = SIM_EVENT_OP_DONE, .node = n->id, .a = number, .b = n->run_id});
 }
 
 /* The agent looks at all of them when the step is over that it is in. */
-void instances_soon(struct world *w, struct node *n)
+void sim_clone_queue_reconcile(struct world *w, struct node *n)
 {
-	if (!w->s->everywhere || n->settles)
+	if (!w->s->clones || n->reconcile_queued)
 		return;
-	n->settles = true;
-	push(w, n, 0, SETTLE);
+	n->reconcile_queued = true;
+	schedule_clone_event(w, n, 0, RECONCILE_OP);
 }
 
-static bool draw_failure(struct node *n, bool stop)
+static bool random_step_fails(struct node *n, bool stop)
 {
 	return rng_chance(&n->rng, (stop ? n->stop_fail : n->start_fail) ? 700 : 0);
 }
 
 /* What is urgent, and what follows if it fails, ends within half of the margin (service.c). */
-static uint64_t draw_time(struct world *w, struct node *n, const struct sim_instance *i, bool stop)
+static uint64_t random_step_duration(struct world *w, struct node *n, const struct sim_instance *i, bool stop)
 {
-	uint64_t most = stop ? w->s->stop_us : w->s->start_us / 2;
+	uint64_t max_us = stop ? w->s->stop_us : w->s->start_us / 2;
 
 	if ((stop ? n->stop_slow : n->start_slow) && rng_chance(&n->rng, 700))
 		return rng_below(&n->rng, stop ? n->stop_slow_us : n->start_slow_us);
 	if (stop && i->urgent && n->config.lease_margin_us)
-		most = n->config.lease_margin_us / 4 / n->config.n_resources;
-	return rng_below(&n->rng, most + 1);
+		max_us = n->config.lease_margin_us / 4 / n->config.n_resources;
+	return rng_below(&n->rng, max_us + 1);
 }
 
-static void begin(struct world *w, struct node *n, unsigned int r, enum instance_step step)
+static void start_clone_step(struct world *w, struct node *n, unsigned int r, enum clone_step step)
 {
 	struct sim_instance *i = &n->instance[r];
-	bool stop = step == INSTANCE_STOP || step == INSTANCE_DEMOTE;
-	uint64_t takes = draw_time(w, n, i, stop);
+	bool stop = step == CLONE_STOP || step == CLONE_DEMOTE;
+	uint64_t duration_us = random_step_duration(w, n, i, stop);
 
-	i->mark = instance_mark(&i->instance);
-	i->fails = draw_failure(n, stop);
-	i->number = SETTLE | ++n->instance_steps;
-	if (step == INSTANCE_START)
-		i->runs = true;
-	if (step == INSTANCE_PROMOTE) {
-		if (!i->runs)
+	i->marker = clone_encode_state(&i->instance);
+	i->fails = random_step_fails(n, stop);
+	i->step_id = RECONCILE_OP | ++n->instance_steps;
+	if (step == CLONE_START)
+		i->running = true;
+	if (step == CLONE_PROMOTE) {
+		if (!i->running)
 			i->fails = true;
 		n->resource[r].excused = false;
-		service_set_running(w, n, r, true);
-		service_arm_watchdog(w, n);
+		sim_resource_set_running(w, n, r, true);
+		sim_watchdog_arm(w, n);
 	}
 	if (n->hang && rng_chance(&n->rng, 700)) { /* it has a time limit of its own */
-		takes = stop ? n->config.resources[r].stop_timeout_us
+		duration_us = stop ? n->config.resources[r].stop_timeout_us
 			     : n->config.resources[r].start_timeout_us;
 		i->fails = true;
 	}
-	push(w, n, takes, i->number);
+	schedule_clone_event(w, n, duration_us, i->step_id);
 }
 
-static void answer(struct world *w, struct node *n, unsigned int index, bool ok)
+static void complete_core_operation(struct world *w, struct node *n, unsigned int index, bool ok)
 {
 	struct sim_instance *i = &n->instance[index];
 	struct sim_resource *r = &n->resource[index];
 	struct core_event event = {.type = CORE_EVENT_RESOURCE_DONE};
 
 	r->pending = false;
-	r->ended_us = node_local(n, w->now);
+	r->ended_us = node_local_time(n, w->now);
 	r->stop_failed = !r->starting && !ok;
-	r->online = r->starting && ok && i->runs;
+	r->online = r->starting && ok && i->running;
 	if (ok && r->starting != r->running)
-		world_violate(w, "G42", "n%u: %s is said to be %s, and is not", n->id,
-			      name_of(n, index), r->starting ? "promoted" : "demoted");
+		world_report_violation(w, "G42", "n%u: %s is said to be %s, and is not", n->id,
+			      clone_resource_name(n, index), r->starting ? "promoted" : "demoted");
 	event.resource_done.operation = r->operation;
 	event.resource_done.result = ok			    ? RESOURCE_RESULT_OK
-				     : i->instance.given_up ? RESOURCE_RESULT_TIMEOUT
+				     : i->instance.cancelled ? RESOURCE_RESULT_TIMEOUT
 							    : RESOURCE_RESULT_FAILED;
 	event.resource_done.text = ok ? NULL : "simulated";
-	trace(w, n->id, "done    %s %s: %s", r->starting ? "promote" : "demote", name_of(n, index),
+	sim_trace(w, n->id, "done    %s %s: %s", r->starting ? "promote" : "demote", clone_resource_name(n, index),
 	      ok ? "ok" : "failed");
-	node_event(w, n, &event);
+	node_post_event(w, n, &event);
 }
 
-static void tell(struct world *w, struct node *n, uint16_t r)
+static void report_clone_state(struct world *w, struct node *n, uint16_t r)
 {
 	struct sim_instance *i = &n->instance[r];
-	struct core_event event = {.type = CORE_EVENT_FOUND, .found = {r, FOUND_NOTHING, NULL}};
+	struct core_event event = {.type = CORE_EVENT_UNMANAGED, .unmanaged = {r, UNMANAGED_NONE, NULL}};
 	uint16_t group = n->config.resources[r].group;
-	bool down = instance_is_down(&i->instance) && !n->resource[r].running;
+	bool down = clone_keeps_failing(&i->instance) && !n->resource[r].running;
 
-	if (!i->told || i->told_up != i->instance.up) {
-		i->told = true;
-		i->told_up = i->instance.up;
-		event.found.found = i->told_up ? FOUND_STANDBY : FOUND_NOTHING;
-		node_event(w, n, &event);
+	if (!i->reported || i->reported_up != i->instance.up) {
+		i->reported = true;
+		i->reported_up = i->instance.up;
+		event.unmanaged.unmanaged = i->reported_up ? UNMANAGED_STANDBY : UNMANAGED_NONE;
+		node_post_event(w, n, &event);
 	}
-	if (i->told_down == down || !n->core)
+	if (i->reported_down == down || !n->core)
 		return;
-	i->told_down = down;
-	event = (struct core_event){.type = CORE_EVENT_OBSTACLE,
-				    .obstacle = {.group = group, .text = "simulated"}};
+	i->reported_down = down;
+	event = (struct core_event){.type = CORE_EVENT_PREREQ,
+				    .prereq = {.group = group, .text = "simulated"}};
 	for (unsigned int k = 0; k < n->config.n_resources; k++)
-		if (n->config.resources[k].group == group && n->instance[k].told_down)
-			event.obstacle.obstacle = OBSTACLE_MISSING;
-	node_event(w, n, &event);
+		if (n->config.resources[k].group == group && n->instance[k].reported_down)
+			event.prereq.prereq = PREREQ_MISSING;
+	node_post_event(w, n, &event);
 }
 
-static void settle(struct world *w, struct node *n, uint16_t r)
+static void reconcile_instance(struct world *w, struct node *n, uint16_t r)
 {
-	struct instance_facts facts;
-	enum instance_step step;
+	struct clone_input input;
+	enum clone_step step;
 
 	do {
-		core_instance_facts(n->core, r, &facts);
-		facts.leased = node_local(n, w->now) < n->lease_until.us;
-		step = instance_next(&n->instance[r].instance, &facts, local_now(w, n));
-		if (step == INSTANCE_SUCCEEDED || step == INSTANCE_FAILED)
-			answer(w, n, r, step == INSTANCE_SUCCEEDED);
-		else if (step != INSTANCE_NOTHING)
-			begin(w, n, r, step);
-	} while (step != INSTANCE_NOTHING && n->core && !node_stalled(n) && !w->violated);
+		core_get_clone_input(n->core, r, &input);
+		input.lease_valid = node_local_time(n, w->now) < n->lease_until.us;
+		step = clone_next_step(&n->instance[r].instance, &input, local_now(w, n));
+		if (step == CLONE_SUCCEEDED || step == CLONE_FAILED)
+			complete_core_operation(w, n, r, step == CLONE_SUCCEEDED);
+		else if (step != CLONE_NOTHING)
+			start_clone_step(w, n, r, step);
+	} while (step != CLONE_NOTHING && n->core && !node_is_stalled(n) && !w->violated);
 	if (n->core && !w->violated)
-		tell(w, n, r);
+		report_clone_state(w, n, r);
 }
 
-static void settle_all(struct world *w, struct node *n)
+static void reconcile_all_instances(struct world *w, struct node *n)
 {
-	n->settles = false;
+	n->reconcile_queued = false;
 	for (uint16_t r = 0; r < n->config.n_resources; r++)
-		if (n->config.resources[r].everywhere && n->core && !node_stalled(n) &&
+		if (n->config.resources[r].everywhere && n->core && !node_is_stalled(n) &&
 		    !w->violated)
-			settle(w, n, r);
+			reconcile_instance(w, n, r);
 }
 
-static void step_ended(struct world *w, struct node *n, uint16_t r)
+static void finish_clone_step(struct world *w, struct node *n, uint16_t r)
 {
 	struct sim_instance *i = &n->instance[r];
-	enum instance_step step = i->instance.doing;
+	enum clone_step step = i->instance.in_progress;
 	bool ok = !i->fails;
 
-	i->number = 0;
+	i->step_id = 0;
 	i->ended = false;
-	if (ok && step == INSTANCE_STOP)
-		i->runs = false;
-	if (ok && (step == INSTANCE_STOP || step == INSTANCE_DEMOTE))
-		service_set_running(w, n, r, false);
-	instance_done(&i->instance, ok, local_now(w, n));
-	i->mark = instance_mark(&i->instance);
-	trace(w, n->id, "step    %u of %s: %s", step, name_of(n, r), ok ? "ok" : "failed");
-	settle(w, n, r);
+	if (ok && step == CLONE_STOP)
+		i->running = false;
+	if (ok && (step == CLONE_STOP || step == CLONE_DEMOTE))
+		sim_resource_set_running(w, n, r, false);
+	clone_on_operation_done(&i->instance, ok, local_now(w, n));
+	i->marker = clone_encode_state(&i->instance);
+	sim_trace(w, n->id, "step    %u of %s: %s", step, clone_resource_name(n, r), ok ? "ok" : "failed");
+	reconcile_instance(w, n, r);
 }
 
-void instances_happen(struct world *w, struct node *n, uint32_t number, uint64_t run)
+void sim_clone_handle_event(struct world *w, struct node *n, uint32_t number, uint64_t run_id)
 {
-	if (!n->core || n->run != run)
+	if (!n->core || n->run_id != run_id)
 		return;
-	if (number == SETTLE && node_stalled(n))
-		n->settles = false; /* it looks when it goes on */
-	else if (number == SETTLE)
-		settle_all(w, n);
-	for (uint16_t r = 0; number != SETTLE && r < n->config.n_resources; r++) {
-		if (n->instance[r].number != number)
+	if (number == RECONCILE_OP && node_is_stalled(n))
+		n->reconcile_queued = false; /* it looks when it goes on */
+	else if (number == RECONCILE_OP)
+		reconcile_all_instances(w, n);
+	for (uint16_t r = 0; number != RECONCILE_OP && r < n->config.n_resources; r++) {
+		if (n->instance[r].step_id != number)
 			continue;
 		n->instance[r].ended = true;
-		if (!node_stalled(n))
-			step_ended(w, n, r);
+		if (!node_is_stalled(n))
+			finish_clone_step(w, n, r);
 		return;
 	}
 }
 
 /* What has ended meanwhile is read before the core is asked, or after that. */
-void instances_wake(struct world *w, struct node *n)
+void sim_clone_on_daemon_wake(struct world *w, struct node *n)
 {
-	for (uint16_t r = 0; w->s->everywhere && r < n->config.n_resources; r++)
-		if (n->instance[r].ended && n->core && !node_stalled(n) && !w->violated)
-			step_ended(w, n, r);
+	for (uint16_t r = 0; w->s->clones && r < n->config.n_resources; r++)
+		if (n->instance[r].ended && n->core && !node_is_stalled(n) && !w->violated)
+			finish_clone_step(w, n, r);
 	if (n->core)
-		instances_soon(w, n);
+		sim_clone_queue_reconcile(w, n);
 }
 
 /* ---- orders ---- */
 
-void instances_order(struct world *w, struct node *n, const struct core_action *action)
+void sim_clone_start_operation(struct world *w, struct node *n, const struct core_action *action)
 {
 	unsigned int index = action->resource.resource;
 	struct sim_instance *i = &n->instance[index];
 	struct sim_resource *r = &n->resource[index];
 
 	if (r->pending)
-		world_violate(w, "bound", "n%u: two operations on %s at once", n->id,
-			      name_of(n, index));
+		world_report_violation(w, "bound", "n%u: two operations on %s at once", n->id,
+			      clone_resource_name(n, index));
 	r->pending = true;
 	r->starting = action->type == CORE_ACTION_RESOURCE_START;
 	r->online = r->killed = false;
 	r->operation = action->resource.operation;
-	r->began_us = node_local(n, w->now);
+	r->began_us = node_local_time(n, w->now);
 	i->urgent = action->resource.urgent;
-	w->counts.starts += r->starting;
-	w->counts.stops += !r->starting;
-	w->counts.urgent_stops += i->urgent;
-	instance_order(&i->instance, r->starting ? INSTANCE_PROMOTE : INSTANCE_DEMOTE);
-	instances_soon(w, n);
+	w->stats.starts += r->starting;
+	w->stats.stops += !r->starting;
+	w->stats.urgent_stops += i->urgent;
+	clone_set_command(&i->instance, r->starting ? CLONE_PROMOTE : CLONE_DEMOTE);
+	sim_clone_queue_reconcile(w, n);
 }
 
-void instances_give_up(struct world *w, struct node *n, unsigned int index)
+void sim_clone_abort_operation(struct world *w, struct node *n, unsigned int index)
 {
 	struct sim_instance *i = &n->instance[index];
 
-	if (instance_give_up(&i->instance) && i->number) {
+	if (clone_cancel_command(&i->instance) && i->step_id) {
 		i->fails = true;
-		push(w, n, rng_below(&n->rng, n->config.lease_margin_us / 16 + 1), i->number);
+		schedule_clone_event(w, n, rng_below(&n->rng, n->config.lease_margin_us / 16 + 1), i->step_id);
 	}
-	instances_soon(w, n);
+	sim_clone_queue_reconcile(w, n);
 }
 
 /* ---- what happens to it ---- */
 
-void instances_lost(struct world *w, struct node *n, uint16_t r)
+void clones_on_instance_failed(struct world *w, struct node *n, uint16_t r)
 {
 	struct core_event event = {.type = CORE_EVENT_RESOURCE_LOST,
 				   .resource_lost = {r, "simulated"}};
 	struct sim_instance *i = &n->instance[r];
 
-	if (!n->core || node_stalled(n) || !i->instance.up || !i->runs)
+	if (!n->core || node_is_stalled(n) || !i->instance.up || !i->running)
 		return;
-	trace(w, n->id, "%s ends by itself", name_of(n, r));
-	i->runs = false;
+	sim_trace(w, n->id, "%s ends by itself", clone_resource_name(n, r));
+	i->running = false;
 	n->resource[r].online = false;
 	if (n->resource[r].running)
-		service_set_running(w, n, r, false);
-	if (instance_lost(&i->instance, local_now(w, n)))
-		node_event(w, n, &event);
-	i->mark = instance_mark(&i->instance);
-	instances_soon(w, n);
+		sim_resource_set_running(w, n, r, false);
+	if (clone_on_instance_exit(&i->instance, local_now(w, n)))
+		node_post_event(w, n, &event);
+	i->marker = clone_encode_state(&i->instance);
+	sim_clone_queue_reconcile(w, n);
 }
 
 /* A new agent: what it knows is what the last one has written down. */
-void instances_boot(struct world *w, struct node *n, bool *leftovers)
+void sim_clone_restore_state(struct world *w, struct node *n, bool *orphans)
 {
-	for (uint16_t r = 0; w->s->everywhere && r < n->config.n_resources; r++) {
+	for (uint16_t r = 0; w->s->clones && r < n->config.n_resources; r++) {
 		struct sim_instance *i = &n->instance[r];
 
 		if (!n->config.resources[r].everywhere)
 			continue;
-		*i = (struct sim_instance){.mark = i->mark, .runs = i->runs};
-		instance_restore(&i->instance, i->mark);
-		if (leftovers)
-			leftovers[r] |= i->instance.promoted;
+		*i = (struct sim_instance){.marker = i->marker, .running = i->running};
+		clone_restore_state(&i->instance, i->marker);
+		if (orphans)
+			orphans[r] |= i->instance.promoted;
 	}
-	n->settles = false;
+	n->reconcile_queued = false;
 }
 
-void instances_power_off(struct node *n)
+void sim_clone_on_power_off(struct node *n)
 {
 	memset(n->instance, 0, sizeof n->instance);
 }

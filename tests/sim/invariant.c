@@ -27,7 +27,7 @@
 
 /* ---- I1 ---- */
 
-static node_mask group_runs(const struct world *w, unsigned int group, unsigned int *first)
+static node_mask nodes_running_group(const struct world *w, unsigned int group, unsigned int *first)
 {
 	const struct core_config *c = &w->s->config;
 	node_mask mask = 0;
@@ -37,14 +37,14 @@ static node_mask group_runs(const struct world *w, unsigned int group, unsigned 
 	return mask;
 }
 
-static node_mask group_answers(const struct world *w, unsigned int first, unsigned int end)
+static node_mask nodes_serving_group(const struct world *w, unsigned int first, unsigned int end)
 {
 	node_mask mask = 0;
 	unsigned int n;
 
 	for (unsigned int r = first; r < end; r++) {
 		node_mask_for_each (n, w->inv.running[r])
-			if (service_answers(w, &w->node[n], r))
+			if (sim_resource_is_serving(w, &w->node[n], r))
 				mask |= node_bit(n);
 	}
 	return mask;
@@ -63,119 +63,119 @@ static void check_exclusions(struct world *w, const node_mask runs[GROUPS_MAX])
 			if (!(rule->groups[g / 8] & 1U << g % 8))
 				continue;
 			if (all & runs[g])
-				world_violate(w, "G11", "g%u and another run on %#x", g,
+				world_report_violation(w, "G11", "g%u and another run on %#x", g,
 					      all & runs[g]);
 			all |= runs[g];
 		}
 	}
 }
 
-void invariant_owners(struct world *w)
+void invariant_check_single_owner(struct world *w)
 {
 	node_mask runs[GROUPS_MAX] = {0};
 	unsigned int r = 0;
 
-	if (w->s->two) {
-		two_owners(w);
+	if (w->s->arbiter) {
+		sim_arbiter_check_owners(w);
 		return;
 	}
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++) {
 		unsigned int first = r;
-		node_mask mask = group_runs(w, g, &r);
+		node_mask mask = nodes_running_group(w, g, &r);
 
 		runs[g] = mask;
 		if (node_mask_count(mask) < 2)
 			continue;
-		w->counts.overlaps++;
-		mask = group_answers(w, first, r);
+		w->stats.overlaps++;
+		mask = nodes_serving_group(w, first, r);
 		if (node_mask_count(mask) > 1)
-			world_violate(w, "I1", "g%u is answered by nodes %#x", g, mask);
+			world_report_violation(w, "I1", "g%u is answered by nodes %#x", g, mask);
 	}
 	check_exclusions(w, runs);
 	if (w->sites)
-		sites_owners(w);
+		sim_sites_check_single_owner(w);
 }
 
 /* ---- I3 ---- */
 
-static void end_calm(struct world *w)
+static void end_steady_state(struct world *w)
 {
-	if (w->calm)
-		trace(w, -1, "calm ends");
-	w->calm = false;
+	if (w->steady)
+		sim_trace(w, -1, "calm ends");
+	w->steady = false;
 }
 
-void invariant_disturb(struct world *w, int change)
+void invariant_count_disruption(struct world *w, int delta)
 {
-	w->inv.disturbing = (unsigned int)((int)w->inv.disturbing + change);
-	w->inv.undisturbed_at = w->now;
-	if (change > 0)
-		end_calm(w);
+	w->inv.disruptive_faults = (unsigned int)((int)w->inv.disruptive_faults + delta);
+	w->inv.disruption_changed_at = w->now;
+	if (delta > 0)
+		end_steady_state(w);
 }
 
-static bool is_leaving(const struct world *w, const struct node *n)
+static bool is_node_leaving(const struct world *w, const struct node *n)
 {
 	struct core_self_info self;
 
-	core_self_info(n->core, (ha_time){node_local(n, w->now)}, &self);
-	return n->leave_asked || self.mode != NODE_MODE_ONLINE || world_lacks(w, n->id);
+	core_get_self_info(n->core, (ha_time){node_local_time(n, w->now)}, &self);
+	return n->leave_requested || self.mode != NODE_MODE_ONLINE || world_is_node_gone(w, n->id);
 }
 
 /* Rule L9: `n` has known all that each of them knew. */
-static bool was_with(const struct world *w, const struct node *n, node_mask others)
+static bool shared_view_with_all(const struct world *w, const struct node *n, node_mask others)
 {
 	unsigned int other;
 
 	node_mask_for_each (other, others) {
 		struct core_fence_info info;
 
-		core_fence_info(n->core, (uint8_t)other, (ha_time){node_local(n, w->now)}, &info);
-		if (!info.with && world_votes(w, other))
+		core_get_fence_info(n->core, (uint8_t)other, (ha_time){node_local_time(n, w->now)}, &info);
+		if (!info.was_synced_member && world_node_votes(w, other))
 			return false;
 	}
 	return true;
 }
 
 /* Rules L9, A3: a half keeps what it has if it was with the others, or has the arbiter. */
-static bool half_goes_on(const struct world *w, node_mask half)
+static bool can_half_continue(const struct world *w, node_mask half)
 {
 	unsigned int n;
 
-	if (w->s->two)
-		return !w->two.cut_arbiter[0] && !w->two.cut_arbiter[1];
-	if (!w->s->config.fence_tie || w->s->swaps)
+	if (w->s->arbiter)
+		return !w->arbiter.cut_arbiter[0] && !w->arbiter.cut_arbiter[1];
+	if (!w->s->config.fence_tie || w->s->takeover_changes)
 		return false;
 	node_mask_for_each (n, half) {
-		if (!was_with(w, &w->node[n], (node_bit(w->n_nodes) - 1) & ~half))
+		if (!shared_view_with_all(w, &w->node[n], (node_bit(w->n_nodes) - 1) & ~half))
 			return false;
 	}
 	return true;
 }
 
 /* One node may go without harm to the others, if they are a quorum and all is well. */
-void invariant_departs(struct world *w, const struct node *n)
+void invariant_on_departure(struct world *w, const struct node *n)
 {
-	node_mask out = recovery_kept_out(w), staying = 0;
-	uint32_t total = 0, left = 0;
+	node_mask quarantined = recovery_quarantined_nodes(w), staying = 0;
+	uint32_t total = 0, remaining = 0;
 
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
 		const struct node *other = &w->node[i];
-		uint32_t votes = world_votes(w, i);
+		uint32_t votes = world_node_votes(w, i);
 
 		total += votes;
-		if (other != n && other->core && !node_stalled(other) && !is_leaving(w, other) &&
-		    !node_mask_has(out, i)) {
-			left += votes;
+		if (other != n && other->core && !node_is_stalled(other) && !is_node_leaving(w, other) &&
+		    !node_mask_has(quarantined, i)) {
+			remaining += votes;
 			staying |= node_bit(i);
 		}
 	}
-	if (w->now < w->changing_until || left * 2 < total ||
-	    (left * 2 == total && !half_goes_on(w, staying)))
-		end_calm(w);
-	w->changing_until = w->now + recovery_change(w);
+	if (w->now < w->changing_until || remaining * 2 < total ||
+	    (remaining * 2 == total && !can_half_continue(w, staying)))
+		end_steady_state(w);
+	w->changing_until = w->now + recovery_view_change_bound(w);
 }
 
-static void check_calm_event(struct world *w, const struct node *n, const struct event *e)
+static void check_steady_state_event(struct world *w, const struct node *n, const struct event *e)
 {
 	if (e->id != EVENT_LEASE_EXPIRED && e->id != EVENT_LEASE_REFUSED &&
 	    e->id != EVENT_NODE_SILENT)
@@ -184,8 +184,8 @@ static void check_calm_event(struct world *w, const struct node *n, const struct
 	if (e->id == EVENT_NODE_SILENT &&
 	    (w->now < w->changing_until || !w->node[e->node].core || !n->view.epoch))
 		return;
-	if (!is_leaving(w, n))
-		world_violate(w, "I3", "n%u: event %u though nothing is wrong", n->id, e->id);
+	if (!is_node_leaving(w, n))
+		world_report_violation(w, "I3", "n%u: event %u though nothing is wrong", n->id, e->id);
 }
 
 /* ---- I6 ---- */
@@ -202,114 +202,114 @@ static bool has_event(const struct core_actions *actions, uint16_t id, unsigned 
 	return false;
 }
 
-static void count_event(struct world *w, const struct event *e)
+static void update_event_stats(struct world *w, const struct event *e)
 {
-	w->counts.failovers += e->id == EVENT_GROUP_PLACED && e->arg[0] == CAUSE_FAILOVER;
-	w->counts.views += e->id == EVENT_VIEW_INSTALLED && e->node == e->origin;
-	w->counts.refusals += e->id == EVENT_LEASE_REFUSED;
-	w->counts.conflicts += e->id == EVENT_GROUP_CONFLICT;
-	w->counts.quarantines += e->id == EVENT_NODE_QUARANTINED;
-	w->counts.stalls += e->id == EVENT_NODE_STALLED;
+	w->stats.failovers += e->id == EVENT_GROUP_PLACED && e->arg[0] == CAUSE_FAILOVER;
+	w->stats.views += e->id == EVENT_VIEW_INSTALLED && e->node == e->origin;
+	w->stats.refusals += e->id == EVENT_LEASE_REFUSED;
+	w->stats.conflicts += e->id == EVENT_GROUP_CONFLICT;
+	w->stats.quarantines += e->id == EVENT_NODE_QUARANTINED;
+	w->stats.stalls += e->id == EVENT_NODE_STALLED;
 }
 
-static void check_operation(struct world *w, const struct node *n, const struct core_action *a)
+static void check_resource_operation(struct world *w, const struct node *n, const struct core_action *a)
 {
 	bool start = a->type == CORE_ACTION_RESOURCE_START;
 	unsigned int r = a->resource.resource;
 
 	if (!has_event(w->decided, start ? EVENT_RESOURCE_STARTING : EVENT_RESOURCE_STOPPING, r))
-		world_violate(w, "I6", "n%u %s %s without an event", n->id,
+		world_report_violation(w, "I6", "n%u %s %s without an event", n->id,
 			      start ? "starts" : "stops", w->s->config.resources[r].name);
-	if (!start && !is_leaving(w, n)) {
-		cuts_stops(w, n, r);
-		two_stops(w, n, r);
-		quorum_stops(w, n, r);
+	if (!start && !is_node_leaving(w, n)) {
+		partitions_check_stop(w, n, r);
+		sim_arbiter_check_stop(w, n, r);
+		sim_qdisk_check_stop(w, n, r);
 	}
 	/* what did not stop before is only tried again */
-	if (w->calm && a->resource.urgent && !n->resource[r].stop_failed && !is_leaving(w, n))
-		world_violate(w, "I3", "n%u gives up %s though nothing is wrong", n->id,
+	if (w->steady && a->resource.urgent && !n->resource[r].stop_failed && !is_node_leaving(w, n))
+		world_report_violation(w, "I3", "n%u gives up %s though nothing is wrong", n->id,
 			      w->s->config.resources[r].name);
 }
 
-void invariant_actions(struct world *w, struct node *n)
+void invariant_check_actions(struct world *w, struct node *n)
 {
 	for (size_t i = 0; i < w->decided->n; i++) {
 		const struct core_action *a = &w->decided->action[i];
 
 		if (a->type == CORE_ACTION_RESOURCE_START || a->type == CORE_ACTION_RESOURCE_STOP)
-			check_operation(w, n, a);
+			check_resource_operation(w, n, a);
 		if (a->type == CORE_ACTION_FENCE)
-			fence_ordered(w, n, a);
+			sim_fence_check_request(w, n, a);
 		if (a->type != CORE_ACTION_EVENT)
 			continue;
-		count_event(w, &a->event);
+		update_event_stats(w, &a->event);
 		if (a->event.id == EVENT_FINAL_ACTION &&
 		    (a->event.arg[0] == FINAL_STOP_SERVICE || a->event.arg[0] == FINAL_REBOOT))
-			invariant_departs(w, n);
-		operate_event(w, n, &a->event);
-		told_event(w, n, &a->event);
+			invariant_on_departure(w, n);
+		ops_check_logged_event(w, n, &a->event);
+		invariant_record_placement(w, n, &a->event);
 		if (a->event.id == EVENT_LEASE_VALID)
-			fence_leased(n, &a->event);
+			sim_fence_on_lease_start(n, &a->event);
 		if (a->event.id == EVENT_DISK_NAME_TAKEN)
-			world_violate(w, "B3", "n%u does not know its own slot", n->id);
+			world_report_violation(w, "B3", "n%u does not know its own slot", n->id);
 		if (a->event.id == EVENT_GROUP_PLACED)
-			fence_placed(w, n, &a->event);
+			sim_fence_check_placement(w, n, &a->event);
 		if (a->event.id == EVENT_VOLUME_OLD_COPY)
-			volume_by_person(w, &a->event);
-		if (w->calm)
-			check_calm_event(w, n, &a->event);
+			sim_volume_on_forced_promote(w, &a->event);
+		if (w->steady)
+			check_steady_state_event(w, n, &a->event);
 	}
 }
 
 /* ---- after each step ---- */
 
-static void check_view(struct world *w, struct node *n, const struct view *v)
+static void check_installed_view(struct world *w, struct node *n, const struct view *v)
 {
 	const struct core_config *c = &n->config;
 	uint32_t total = 0, votes = 0;
-	node_mask gone = n->view.members & ~v->members;
+	node_mask removed = n->view.members & ~v->members;
 	unsigned int m;
 
 	for (unsigned int i = 0; i < c->n_nodes; i++) {
 		total += c->nodes[i].votes;
 		votes += node_mask_has(v->members, i) ? c->nodes[i].votes : 0;
 	}
-	if (!w->s->two)
-		fence_installed(w, n, v);
+	if (!w->s->arbiter)
+		sim_fence_on_view_installed(w, n, v);
 	if (votes * 2 < total)
-		world_violate(w, "I1", "n%u installs view %llu of %#x, which is no quorum", n->id,
+		world_report_violation(w, "I1", "n%u installs view %llu of %#x, which is no quorum", n->id,
 			      (unsigned long long)v->epoch, v->members);
 	if (!has_event(w->decided, EVENT_VIEW_INSTALLED, UINT16_MAX))
-		world_violate(w, "I6", "n%u installs a view without an event", n->id);
-	told_view(w, n, v);
-	if (!w->calm || !n->view.epoch)
+		world_report_violation(w, "I6", "n%u installs a view without an event", n->id);
+	invariant_check_view_history(w, n, v);
+	if (!w->steady || !n->view.epoch)
 		return;
-	node_mask_for_each (m, gone) {
+	node_mask_for_each (m, removed) {
 		const struct node *other = &w->node[m];
 
-		if (other->core && !is_leaving(w, other) &&
-		    w->now > other->booted_at + recovery_change(w))
-			world_violate(w, "I3", "n%u is removed from the view though it is well",
+		if (other->core && !is_node_leaving(w, other) &&
+		    w->now > other->booted_at + recovery_view_change_bound(w))
+			world_report_violation(w, "I3", "n%u is removed from the view though it is well",
 				      other->id);
 	}
 }
 
-void invariant_step(struct world *w, struct node *n)
+void invariant_check_view_change(struct world *w, struct node *n)
 {
 	struct core_self_info self;
 
-	core_self_info(n->core, (ha_time){node_local(n, w->now)}, &self);
+	core_get_self_info(n->core, (ha_time){node_local_time(n, w->now)}, &self);
 	if (self.view.epoch == n->view.epoch && self.view.members == n->view.members)
 		return;
-	cuts_view(w, n, self.view.members);
+	partitions_check_view_change(w, n, self.view.members);
 	if (self.view.epoch)
-		check_view(w, n, &self.view);
+		check_installed_view(w, n, &self.view);
 	n->view = self.view;
 }
 
-void invariant_restarted(struct world *w, const struct node *n)
+void invariant_on_daemon_start(struct world *w, const struct node *n)
 {
 	(void)n;
-	if (w->changing_until < w->now + recovery_change(w))
-		w->changing_until = w->now + recovery_change(w);
+	if (w->changing_until < w->now + recovery_view_change_bound(w))
+		w->changing_until = w->now + recovery_view_change_bound(w);
 }

@@ -57,15 +57,15 @@ struct options {
 
 /* What a worker shows its parent. */
 struct worker {
-	struct counts counts;
+	struct sim_stats stats;
 	uint64_t seed;
 	bool violated, finished;
-	char text[512];
+	char violation[512];
 	pid_t pid;
 };
 
 struct pool {
-	uint64_t taken; /* schedules that somebody has begun; atomic */
+	uint64_t next_run; /* schedules that somebody has begun; atomic */
 	struct worker workers[JOBS_MAX];
 };
 
@@ -78,7 +78,7 @@ static int parse_number(const char *text, uint64_t *ret)
 	return errno || end == text || *end || *text == '-' ? -EINVAL : 0;
 }
 
-static int parse_keep(const char *text, uint64_t *ret)
+static int parse_keep_list(const char *text, uint64_t *ret)
 {
 	uint64_t keep = 0;
 
@@ -162,21 +162,21 @@ static const struct option long_options[] = {
 	{0},
 };
 
-static bool *flag_of(struct options *o, int option)
+static bool *flag_for_option(struct options *o, int option)
 {
 	return option == OPTION_ENABLED	     ? &o->schedule.enabled
-	       : option == OPTION_EVERYWHERE ? &o->schedule.everywhere
+	       : option == OPTION_EVERYWHERE ? &o->schedule.clones
 	       : option == OPTION_ISOLATED   ? &o->schedule.isolated
-	       : option == OPTION_REACH	     ? &o->schedule.reach
-	       : option == OPTION_LULL	     ? &o->schedule.lull
-	       : option == OPTION_LYING	     ? &o->schedule.lying
-	       : option == OPTION_REGROUP    ? &o->schedule.regroups
+	       : option == OPTION_REACH	     ? &o->schedule.client_links
+	       : option == OPTION_LULL	     ? &o->schedule.offload
+	       : option == OPTION_LYING	     ? &o->schedule.miswired
+	       : option == OPTION_REGROUP    ? &o->schedule.member_changes
 					     : NULL;
 }
 
-static int take_option(struct options *o, int option)
+static int apply_option(struct options *o, int option)
 {
-	bool *flag = flag_of(o, option);
+	bool *flag = flag_for_option(o, option);
 	uint64_t number;
 
 	if (flag) {
@@ -212,7 +212,7 @@ static int take_option(struct options *o, int option)
 		o->schedule.cuts = true;
 		return 0;
 	case OPTION_TWO:
-		o->schedule.two = true;
+		o->schedule.arbiter = true;
 		return 0;
 	case OPTION_DISK:
 		o->schedule.disk = true;
@@ -226,7 +226,7 @@ static int take_option(struct options *o, int option)
 	case OPTION_UNTIL:
 		return parse_number(optarg, &o->schedule.until_us);
 	case OPTION_KEEP:
-		return parse_keep(optarg, &o->schedule.keep);
+		return parse_keep_list(optarg, &o->schedule.keep);
 	case OPTION_TRACE:
 		o->trace = true;
 		o->datagrams = optarg && strcmp(optarg, "all") == 0;
@@ -254,7 +254,7 @@ static int parse_options(int argc, char **argv, struct options *o)
 
 	optind = 0;
 	while ((option = getopt_long(argc, argv, "", long_options, NULL)) != -1) {
-		if (take_option(o, option) < 0)
+		if (apply_option(o, option) < 0)
 			return -EINVAL;
 	}
 	return optind == argc ? 0 : -EINVAL;
@@ -263,30 +263,30 @@ static int parse_options(int argc, char **argv, struct options *o)
 /* ---- many runs ---- */
 
 /* Some schedules take a thousand times as long as others: each takes the next one. */
-static void work(const struct options *o, struct pool *pool, struct worker *self)
+static void run_worker(const struct options *o, struct pool *pool, struct worker *self)
 {
 	static struct schedule schedule;
 	struct schedule_options options = o->schedule;
 	struct world *w = world_new();
 	uint64_t i;
 
-	while ((i = __atomic_fetch_add(&pool->taken, 1, __ATOMIC_RELAXED)) < o->runs) {
+	while ((i = __atomic_fetch_add(&pool->next_run, 1, __ATOMIC_RELAXED)) < o->runs) {
 		options.seed = o->schedule.seed + i;
 		self->seed = options.seed;
-		limit_run();
-		schedule_make(&options, &schedule);
-		if (!world_run(w, &schedule)) {
+		shrink_arm_cpu_limit();
+		schedule_generate(&options, &schedule);
+		if (!world_run_schedule(w, &schedule)) {
 			self->violated = true;
-			memcpy(self->text, w->violation, sizeof(self->text));
+			memcpy(self->violation, w->violation, sizeof(self->violation));
 			break;
 		}
-		self->counts = w->counts;
+		self->stats = w->stats;
 	}
 	self->finished = true;
 	world_free(w);
 }
 
-static struct pool *map_pool(void)
+static struct pool *map_shared_pool(void)
 {
 	void *p = mmap(NULL, sizeof(struct pool), PROT_READ | PROT_WRITE,
 		       MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -295,7 +295,7 @@ static struct pool *map_pool(void)
 }
 
 /* Waits for all; the first one that fails ends the others. The index of that one, or -1. */
-static int wait_workers(struct worker *workers, unsigned int jobs)
+static int wait_for_workers(struct worker *workers, unsigned int jobs)
 {
 	int failed = -1, status;
 	pid_t pid;
@@ -315,7 +315,7 @@ static int wait_workers(struct worker *workers, unsigned int jobs)
 	return failed;
 }
 
-static void add(struct counts *sum, const struct counts *c)
+static void accumulate_stats(struct sim_stats *sum, const struct sim_stats *c)
 {
 	sum->schedules += c->schedules;
 	sum->steps += c->steps;
@@ -335,28 +335,28 @@ static void add(struct counts *sum, const struct counts *c)
 	sum->quarantines += c->quarantines;
 	sum->overlaps += c->overlaps;
 	sum->probes += c->probes;
-	sum->answers += c->answers;
-	sum->splits += c->splits;
-	sum->alarms += c->alarms;
+	sum->probe_replies += c->probe_replies;
+	sum->interrupted_steps += c->interrupted_steps;
+	sum->wakeups += c->wakeups;
 	sum->stalls += c->stalls;
-	sum->fence_orders += c->fence_orders;
+	sum->fence_requests += c->fence_requests;
 	sum->fenced += c->fenced;
 	sum->fence_cancels += c->fence_cancels;
-	sum->roused += c->roused;
+	sum->powered_on += c->powered_on;
 	sum->confirms += c->confirms;
-	sum->halves += c->halves;
-	sum->duels += c->duels;
-	sum->resumed += c->resumed;
-	sum->replaced += c->replaced;
-	if (c->longest_double > sum->longest_double)
-		sum->longest_double = c->longest_double;
+	sum->even_split_views += c->even_split_views;
+	sum->fence_races += c->fence_races;
+	sum->hot_restarts += c->hot_restarts;
+	sum->disks_replaced += c->disks_replaced;
+	if (c->longest_double_us > sum->longest_double_us)
+		sum->longest_double_us = c->longest_double_us;
 	if (c->worst_recovery > sum->worst_recovery) {
 		sum->worst_recovery = c->worst_recovery;
 		sum->worst_seed = c->worst_seed;
 	}
 }
 
-static double cpu_seconds(void)
+static double children_cpu_seconds(void)
 {
 	struct rusage u = {0};
 
@@ -365,9 +365,9 @@ static double cpu_seconds(void)
 	       (double)u.ru_stime.tv_sec + (double)u.ru_stime.tv_usec / 1e6;
 }
 
-static void report(const struct options *o, const struct counts *c, unsigned int violations)
+static void print_summary(const struct options *o, const struct sim_stats *c, unsigned int violations)
 {
-	double hours = (double)c->simulated_us / HOUR_US, cpu = cpu_seconds();
+	double hours = (double)c->simulated_us / HOUR_US, cpu = children_cpu_seconds();
 
 	if (o->verbose)
 		printf("  %llu steps, %llu datagrams, %llu views, %llu starts, %llu stops (%llu "
@@ -388,16 +388,16 @@ static void report(const struct options *o, const struct counts *c, unsigned int
 		       (unsigned long long)c->commands, (unsigned long long)c->accepted,
 		       (unsigned long long)c->conflicts, (unsigned long long)c->quarantines,
 		       (unsigned long long)c->overlaps, (unsigned long long)c->probes,
-		       (unsigned long long)c->answers, (unsigned long long)c->stalls,
-		       (unsigned long long)c->splits, (unsigned long long)c->fence_orders,
+		       (unsigned long long)c->probe_replies, (unsigned long long)c->stalls,
+		       (unsigned long long)c->interrupted_steps, (unsigned long long)c->fence_requests,
 		       (unsigned long long)c->fenced, (unsigned long long)c->fence_cancels,
-		       (unsigned long long)c->confirms, (unsigned long long)c->halves,
-		       (unsigned long long)c->duels, (unsigned long long)c->resumed,
-		       (unsigned long long)c->replaced, (unsigned long long)c->roused,
-		       (unsigned long long)c->alarms);
-	if (o->schedule.two)
+		       (unsigned long long)c->confirms, (unsigned long long)c->even_split_views,
+		       (unsigned long long)c->fence_races, (unsigned long long)c->hot_restarts,
+		       (unsigned long long)c->disks_replaced, (unsigned long long)c->powered_on,
+		       (unsigned long long)c->wakeups);
+	if (o->schedule.arbiter)
 		printf("  two nodes answered on one segment for %.3f ms at most\n",
-		       (double)c->longest_double / 1e3);
+		       (double)c->longest_double_us / 1e3);
 	printf("sim: %llu schedules, %.0f h simulated, %.1f h per CPU s, %u violations, worst "
 	       "recovery %.2f of bound (seed %llu)\n",
 	       (unsigned long long)c->schedules, hours, cpu > 0 ? hours / cpu : 0, violations,
@@ -405,31 +405,31 @@ static void report(const struct options *o, const struct counts *c, unsigned int
 }
 
 /* Shows what failed, as small as it can be made. */
-static void show_failure(const struct options *o, uint64_t seed, const char *program)
+static void shrink_and_print_failure(const struct options *o, uint64_t seed, const char *program)
 {
 	struct schedule_options options = o->schedule;
-	struct outcome outcome;
+	struct run_outcome outcome;
 	char text[512];
 
 	options.seed = seed;
-	outcome_of(&options, &outcome);
+	shrink_run_in_child(&options, &outcome);
 	printf("VIOLATION with seed %llu: %s\n", (unsigned long long)seed, outcome.text);
 	if (!outcome.violated) {
 		printf("it does not come again when run alone\n");
 		return;
 	}
 	if (o->shrink)
-		shrink(&options, &outcome);
-	print_tail(&options, TAIL_LINES, false);
+		shrink_failing_schedule(&options, &outcome);
+	shrink_print_trace_tail(&options, TAIL_LINES, false);
 	printf("%s\nreproduce: %s %s --trace\n", outcome.text, program,
-	       options_format(&options, text, sizeof(text)));
+	       shrink_format_options(&options, text, sizeof(text)));
 }
 
-static int run_many(const struct options *o, const char *program)
+static int run_seeds_in_parallel(const struct options *o, const char *program)
 {
-	struct pool *pool = map_pool();
+	struct pool *pool = map_shared_pool();
 	struct worker *workers;
-	struct counts sum = {0};
+	struct sim_stats sum = {0};
 	int failed;
 
 	if (!pool)
@@ -442,70 +442,70 @@ static int run_many(const struct options *o, const char *program)
 		if (pid < 0)
 			return EXIT_FAILURE;
 		if (pid == 0) {
-			work(o, pool, &workers[j]);
+			run_worker(o, pool, &workers[j]);
 			_exit(0);
 		}
 		workers[j].pid = pid;
 	}
-	failed = wait_workers(workers, o->jobs);
+	failed = wait_for_workers(workers, o->jobs);
 	for (unsigned int j = 0; j < o->jobs; j++)
-		add(&sum, &workers[j].counts);
+		accumulate_stats(&sum, &workers[j].stats);
 	if (failed >= 0)
-		show_failure(o, workers[failed].seed, program);
-	report(o, &sum, failed >= 0);
+		shrink_and_print_failure(o, workers[failed].seed, program);
+	print_summary(o, &sum, failed >= 0);
 	return failed >= 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
 /* ---- one run, a list of runs, flaps ---- */
 
-static int run_one(const struct options *o, const char *program)
+static int run_single_seed(const struct options *o, const char *program)
 {
 	static struct schedule schedule;
 	struct world *w;
 	bool ok;
 
 	if (!o->trace)
-		return run_many(o, program);
+		return run_seeds_in_parallel(o, program);
 	w = world_new();
 	w->trace.file = stdout;
 	w->trace.datagrams = o->datagrams;
 	setlinebuf(stdout); /* a failed assertion must not swallow its cause */
-	schedule_make(&o->schedule, &schedule);
+	schedule_generate(&o->schedule, &schedule);
 	printf("seed %llu, theme %s, %u nodes, %u groups, timeout %.6f s, interval %.6f s\n",
 	       (unsigned long long)schedule.seed, theme_to_string(schedule.theme),
 	       schedule.config.n_nodes, schedule.config.n_groups,
 	       (double)schedule.config.timeout_us / 1e6, (double)schedule.config.interval_us / 1e6);
-	ok = world_run(w, &schedule);
+	ok = world_run_schedule(w, &schedule);
 	printf("%s\n", ok ? "no violation" : w->violation);
 	world_free(w);
 	return ok ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-static int run_line(const struct options *o, char *line, const char *program)
+static int run_seed_file_line(const struct options *o, char *line, const char *program)
 {
-	struct options one = {.runs = 1, .jobs = 1, .shrink = o->shrink};
-	char *words[32], *save = NULL;
+	struct options line_options = {.runs = 1, .jobs = 1, .shrink = o->shrink};
+	char *args[32], *save = NULL;
 	int n = 0, r = 0;
-	struct outcome outcome;
+	struct run_outcome outcome;
 
-	words[n++] = (char *)program;
-	for (char *word = strtok_r(line, " \t\n", &save); word && n < 31;
-	     word = strtok_r(NULL, " \t\n", &save))
-		words[n++] = word;
-	words[n] = NULL;
-	if (n == 1 || words[1][0] == '#')
+	args[n++] = (char *)program;
+	for (char *arg = strtok_r(line, " \t\n", &save); arg && n < 31;
+	     arg = strtok_r(NULL, " \t\n", &save))
+		args[n++] = arg;
+	args[n] = NULL;
+	if (n == 1 || args[1][0] == '#')
 		return 0;
-	one.schedule = (struct schedule_options){.theme = -1, .keep = ~0ULL};
-	r = parse_options(n, words, &one);
+	line_options.schedule = (struct schedule_options){.theme = -1, .keep = ~0ULL};
+	r = parse_options(n, args, &line_options);
 	if (r < 0)
 		return r;
-	outcome_of(&one.schedule, &outcome);
+	shrink_run_in_child(&line_options.schedule, &outcome);
 	if (outcome.violated)
-		show_failure(&one, one.schedule.seed, program);
+		shrink_and_print_failure(&line_options, line_options.schedule.seed, program);
 	return outcome.violated ? 2 : 1;
 }
 
-static int run_seeds(const struct options *o, const char *program)
+static int run_seed_file(const struct options *o, const char *program)
 {
 	FILE *file = fopen(o->seeds, "re");
 	unsigned int done = 0, failed = 0, number = 0;
@@ -518,7 +518,7 @@ static int run_seeds(const struct options *o, const char *program)
 	}
 	while (r >= 0 && fgets(line, sizeof(line), file)) {
 		number++;
-		r = run_line(o, line, program);
+		r = run_seed_file_line(o, line, program);
 		done += r > 0;
 		failed += r > 1;
 	}
@@ -531,7 +531,7 @@ static int run_seeds(const struct options *o, const char *program)
 	return failed ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
-static uint64_t flaps_wanted, rss_early;
+static uint64_t target_flaps, rss_early;
 
 static uint64_t resident_kib(void)
 {
@@ -545,68 +545,68 @@ static uint64_t resident_kib(void)
 	return (uint64_t)resident * (uint64_t)sysconf(_SC_PAGESIZE) / 1024;
 }
 
-static void watch_flaps(const struct world *w)
+static void sample_early_rss(const struct world *w)
 {
-	if (!rss_early && w->counts.views > flaps_wanted / 10)
+	if (!rss_early && w->stats.views > target_flaps / 10)
 		rss_early = resident_kib();
 }
 
-static int run_flaps(const struct options *o)
+static int run_flap_memory_test(const struct options *o)
 {
 	static struct schedule schedule;
 	struct world *w = world_new();
 	uint64_t rss;
 	bool ok;
 
-	flaps_wanted = o->flaps;
-	w->watch = watch_flaps;
-	schedule_make_flaps(o->flaps, &schedule);
-	ok = world_run(w, &schedule);
+	target_flaps = o->flaps;
+	w->on_check = sample_early_rss;
+	schedule_gen_flap_test(o->flaps, &schedule);
+	ok = world_run_schedule(w, &schedule);
 	rss = resident_kib();
 	printf("sim: %llu membership flaps, %llu views, "
 	       "resident %llu KiB early and %llu KiB late%s%s\n",
-	       (unsigned long long)o->flaps, (unsigned long long)w->counts.views,
+	       (unsigned long long)o->flaps, (unsigned long long)w->stats.views,
 	       (unsigned long long)rss_early, (unsigned long long)rss, ok ? "" : ", ",
 	       ok ? "" : w->violation);
-	ok = ok && w->counts.views >= o->flaps && rss_early && rss <= rss_early + 256;
+	ok = ok && w->stats.views >= o->flaps && rss_early && rss <= rss_early + 256;
 	world_free(w);
 	return ok ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-#define CROWD_LOOK_US	10000
-#define CROWD_AGREED_US (3 * USEC_PER_SEC)
+#define STARTUP_POLL_US	10000
+#define STARTUP_LIMIT_US (3 * USEC_PER_SEC)
 
 /* When all were in one view and ran every group, if processors cost no time. */
-static uint64_t watch_crowd(struct world *w, const struct schedule *schedule)
+static uint64_t measure_startup_time(struct world *w, const struct schedule *schedule)
 {
-	uint64_t next, agreed = NEVER, look = 0;
-	char why[200];
+	uint64_t next, converged_at = NEVER, poll_at = 0;
+	char reason[200];
 
-	world_begin(w, schedule);
-	while (!w->violated && (next = world_next(w)) != NEVER && next <= w->ends_at) {
-		world_advance(w);
-		if (agreed != NEVER || w->now < look)
+	world_start_schedule(w, schedule);
+	while (!w->violated && (next = world_next_event_time(w)) != NEVER && next <= w->ends_at) {
+		world_process_next_event(w);
+		if (converged_at != NEVER || w->now < poll_at)
 			continue;
-		look = w->now + CROWD_LOOK_US;
-		if (recovery_done(w, why, sizeof why))
-			agreed = w->now;
+		poll_at = w->now + STARTUP_POLL_US;
+		if (recovery_is_complete(w, reason, sizeof reason))
+			converged_at = w->now;
 	}
-	return agreed;
+	return converged_at;
 }
 
 /* Besides beats, until all is well, from each to each: it must not grow with their number. */
-static int run_crowd(uint64_t n)
+static int run_startup_scale_test(uint64_t n)
 {
 	static struct schedule schedule;
 	struct world *w = world_new();
-	schedule_make_crowd((uint8_t)n, &schedule);
-	uint64_t agreed = watch_crowd(w, &schedule);
+	schedule_gen_startup_test((uint8_t)n, &schedule);
+	uint64_t converged_at = measure_startup_time(w, &schedule);
 	uint64_t datagrams =
-		w->counts.datagrams / (n * (n - 1)) - w->now / schedule.config.interval_us;
-	bool ok = !w->violated && agreed <= CROWD_AGREED_US && datagrams <= 200;
+		w->stats.datagrams / (n * (n - 1)) - w->now / schedule.config.interval_us;
+	bool ok = !w->violated && converged_at <= STARTUP_LIMIT_US && datagrams <= 200;
 	printf("sim: %llu nodes start together: all serve after %llu ms, %llu datagrams from each "
 	       "to each besides beats%s\n",
-	       (unsigned long long)n, (unsigned long long)(agreed / USEC_PER_MSEC),
+	       (unsigned long long)n, (unsigned long long)(converged_at / USEC_PER_MSEC),
 	       (unsigned long long)datagrams, w->violation);
 	world_free(w);
 	return ok ? EXIT_SUCCESS : EXIT_FAILURE;
@@ -630,12 +630,12 @@ int main(int argc, char **argv)
 		return EXIT_USAGE;
 	}
 	if (o.flaps)
-		return run_flaps(&o);
+		return run_flap_memory_test(&o);
 	if (o.crowd > 1 && o.crowd <= NODES_MAX)
-		return run_crowd(o.crowd);
+		return run_startup_scale_test(o.crowd);
 	if (o.seeds)
-		return run_seeds(&o, argv[0]);
+		return run_seed_file(&o, argv[0]);
 	if (o.runs == 1)
-		return run_one(&o, argv[0]);
-	return run_many(&o, argv[0]);
+		return run_single_seed(&o, argv[0]);
+	return run_seeds_in_parallel(&o, argv[0]);
 }

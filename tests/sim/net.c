@@ -10,240 +10,240 @@
  * receivers share what was decoded. Links are independent; each way of a pair can be cut.
  */
 
-struct body *body_unref(struct body *body)
+struct sim_datagram *datagram_unref(struct sim_datagram *datagram)
 {
-	if (body && --body->references == 0)
-		free(body);
+	if (datagram && --datagram->references == 0)
+		free(datagram);
 	return NULL;
 }
 
-static void *copy_rows(uint8_t **at, const void *rows, size_t bytes)
+static void *copy_record_array(uint8_t **at, const void *records, size_t bytes)
 {
 	void *to = *at;
 
 	if (bytes)
-		memcpy(to, rows, bytes);
+		memcpy(to, records, bytes);
 	*at += (bytes + 15) & ~(size_t)15;
 	return to;
 }
 
 /* Keeps a decoded vector beyond the life of the scratch space. */
-static struct body *body_new(const struct vector *v)
+static struct sim_datagram *datagram_new(const struct heartbeat *v)
 {
-	size_t intents = v->n_groups * sizeof(*v->group_intents);
-	size_t actuals = v->n_groups * sizeof(*v->group_actuals);
-	size_t resources = v->n_resources * sizeof(*v->resource_actuals);
-	size_t nodes = v->n_nodes * sizeof(*v->node_intents);
-	size_t monitors = v->n_monitors * sizeof(*v->monitor_intents);
-	size_t monitor_actuals = v->n_monitors * sizeof(*v->monitor_actuals);
+	size_t intents = v->n_groups * sizeof(*v->desired_groups);
+	size_t actuals = v->n_groups * sizeof(*v->observed_groups);
+	size_t resources = v->n_resources * sizeof(*v->observed_resources);
+	size_t nodes = v->n_nodes * sizeof(*v->desired_nodes);
+	size_t monitors = v->n_monitors * sizeof(*v->desired_monitors);
+	size_t monitor_actuals = v->n_monitors * sizeof(*v->observed_monitors);
 	size_t fences = v->n_fences * sizeof(*v->fences);
-	size_t volumes = v->n_volumes * sizeof(*v->volume_intents);
-	size_t volume_actuals = v->n_volumes * sizeof(*v->volume_actuals);
-	size_t rows = intents + actuals + resources + nodes + monitors + monitor_actuals + fences +
+	size_t volumes = v->n_volumes * sizeof(*v->desired_volumes);
+	size_t volume_actuals = v->n_volumes * sizeof(*v->observed_volumes);
+	size_t records = intents + actuals + resources + nodes + monitors + monitor_actuals + fences +
 		      volumes + volume_actuals;
-	size_t room = (sizeof(struct body) + 15) & ~(size_t)15;
-	struct body *body = malloc(room + rows + (size_t)9 * 16);
+	size_t header_size = (sizeof(struct sim_datagram) + 15) & ~(size_t)15;
+	struct sim_datagram *datagram = malloc(header_size + records + (size_t)9 * 16);
 	uint8_t *at;
 
-	if (!body)
+	if (!datagram)
 		abort();
-	at = (uint8_t *)body + room;
-	body->references = 1;
-	body->from = v->head.node;
-	body->vector = *v;
-	body->vector.group_intents = copy_rows(&at, v->group_intents, intents);
-	body->vector.group_actuals = copy_rows(&at, v->group_actuals, actuals);
-	body->vector.resource_actuals = copy_rows(&at, v->resource_actuals, resources);
-	body->vector.node_intents = copy_rows(&at, v->node_intents, nodes);
-	body->vector.monitor_intents = copy_rows(&at, v->monitor_intents, monitors);
-	body->vector.monitor_actuals = copy_rows(&at, v->monitor_actuals, monitor_actuals);
-	body->vector.fences = copy_rows(&at, v->fences, fences);
-	body->vector.volume_intents = copy_rows(&at, v->volume_intents, volumes);
-	body->vector.volume_actuals = copy_rows(&at, v->volume_actuals, volume_actuals);
-	return body;
+	at = (uint8_t *)datagram + header_size;
+	datagram->references = 1;
+	datagram->from = v->header.node;
+	datagram->heartbeat = *v;
+	datagram->heartbeat.desired_groups = copy_record_array(&at, v->desired_groups, intents);
+	datagram->heartbeat.observed_groups = copy_record_array(&at, v->observed_groups, actuals);
+	datagram->heartbeat.observed_resources = copy_record_array(&at, v->observed_resources, resources);
+	datagram->heartbeat.desired_nodes = copy_record_array(&at, v->desired_nodes, nodes);
+	datagram->heartbeat.desired_monitors = copy_record_array(&at, v->desired_monitors, monitors);
+	datagram->heartbeat.observed_monitors = copy_record_array(&at, v->observed_monitors, monitor_actuals);
+	datagram->heartbeat.fences = copy_record_array(&at, v->fences, fences);
+	datagram->heartbeat.desired_volumes = copy_record_array(&at, v->desired_volumes, volumes);
+	datagram->heartbeat.observed_volumes = copy_record_array(&at, v->observed_volumes, volume_actuals);
+	return datagram;
 }
 
 /* ---- recordings ---- */
 
-static void record(struct world *w, struct body *body)
+static void record_for_replay(struct world *w, struct sim_datagram *datagram)
 {
-	struct net *net = &w->net;
-	uint8_t from = body->from;
-	struct body **slot;
+	struct sim_net *net = &w->net;
+	uint8_t from = datagram->from;
+	struct sim_datagram **slot;
 
 	if (w->s->theme != THEME_REPLAY && w->s->theme != THEME_LEAVE && w->s->theme != THEME_STORM)
 		return;
 	/* farewells are short, and worth recording */
-	if (w->now < net->record_at[from] && body->vector.head.mode != NODE_MODE_STOPPED)
+	if (w->now < net->record_at[from] && datagram->heartbeat.header.mode != NODE_MODE_STOPPED)
 		return;
 	net->record_at[from] = w->now + w->s->config.timeout_us / 2;
-	slot = &net->record[from][net->recorded[from]++ % RECORDS_MAX];
-	body_unref(*slot);
-	body->references++;
-	*slot = body;
+	slot = &net->recording[from][net->n_recorded[from]++ % RECORDINGS_MAX];
+	datagram_unref(*slot);
+	datagram->references++;
+	*slot = datagram;
 }
 
-void net_replay(struct world *w, uint8_t from, uint8_t to, struct rng *rng)
+void sim_net_replay_heartbeats(struct world *w, uint8_t from, uint8_t to, struct rng *rng)
 {
-	struct net *net = &w->net;
+	struct sim_net *net = &w->net;
 	uint64_t at = w->now;
 
-	for (unsigned int i = 0; i < RECORDS_MAX; i++) {
-		struct body *body = net->record[from][i];
+	for (unsigned int i = 0; i < RECORDINGS_MAX; i++) {
+		struct sim_datagram *datagram = net->recording[from][i];
 
-		if (!body || rng_chance(rng, 300))
+		if (!datagram || rng_chance(rng, 300))
 			continue;
 		at += rng_below(rng, w->s->config.interval_us / 2);
-		body->references++;
-		world_push(w, at,
-			   (struct happening_entry){
-				   .type = HAPPENS_DELIVER,
+		datagram->references++;
+		world_schedule_event(w, at,
+			   (struct sim_event){
+				   .type = SIM_EVENT_DELIVER,
 				   .node = to,
 				   .from = from,
 				   .link = (uint8_t)rng_below(rng, w->s->config.n_links),
-				   .body = body});
+				   .datagram = datagram});
 	}
 }
 
 /* ---- sending ---- */
 
-static void transmit(struct world *w, struct node *n, struct body *body, uint8_t to, uint8_t link)
+static void transmit_datagram(struct world *w, struct node *n, struct sim_datagram *datagram, uint8_t to, uint8_t link)
 {
 	const struct schedule *s = w->s;
-	uint32_t loss = w->repairing ? 0 : s->loss_permille + w->net.loss_permille;
-	uint32_t twice = s->duplicate_permille + w->net.duplicate_permille;
-	unsigned int copies = twice && rng_chance(&n->rng, twice) ? 2 : 1;
+	uint32_t loss = w->faults_over ? 0 : s->loss_permille + w->net.loss_permille;
+	uint32_t duplicate_permille = s->duplicate_permille + w->net.duplicate_permille;
+	unsigned int copies = duplicate_permille && rng_chance(&n->rng, duplicate_permille) ? 2 : 1;
 
-	if (w->net.cut[n->id][to][link] || w->net.cut_vectors[n->id][to][link] ||
+	if (w->net.cut[n->id][to][link] || w->net.cut_heartbeats[n->id][to][link] ||
 	    (loss && rng_chance(&n->rng, loss)))
 		return;
 	for (unsigned int i = 0; i < copies; i++) {
 		uint64_t delay = s->delay_us + rng_below(&n->rng, s->delay_jitter_us + 1);
-		uint64_t transit_us = two_transit_us(w, n->id, to);
+		uint64_t transit_us = sim_port_transit_us(w, n->id, to);
 
 		if (transit_us == NEVER)
 			continue;
 		delay += transit_us;
 		if (w->net.delay_us && rng_chance(&n->rng, 500))
 			delay += rng_below(&n->rng, w->net.delay_us);
-		body->references++;
-		world_push(w, w->now + delay,
-			   (struct happening_entry){.type = HAPPENS_DELIVER,
+		datagram->references++;
+		world_schedule_event(w, w->now + delay,
+			   (struct sim_event){.type = SIM_EVENT_DELIVER,
 						    .node = to,
 						    .from = n->id,
 						    .link = link,
-						    .body = body});
+						    .datagram = datagram});
 	}
 }
 
-static struct hb_limits limits_of(const struct world *w, const struct vector *v)
+static struct hb_limits heartbeat_limits(const struct world *w, const struct heartbeat *v)
 {
 	const struct core_config *c = &w->s->config;
 
-	return (struct hb_limits){.n_nodes = v->head.n_peers,
+	return (struct hb_limits){.n_nodes = v->header.n_peers,
 				  .n_groups = c->n_groups,
 				  .n_resources = c->n_resources,
 				  .n_monitors = c->n_monitors,
 				  .n_volumes = c->n_volumes,
-				  .objects_hash = v->head.objects_hash};
+				  .objects_hash = v->header.objects_hash};
 }
 
-static node_mask nodes_mask(uint8_t n)
+static node_mask all_nodes_mask(uint8_t n)
 {
 	return (node_mask)((1ULL << n) - 1);
 }
 
 /* The size of a datagram that has room for part_bytes of rows beside the head. */
-static size_t part_size(const struct world *w, const struct vector *v, struct hb_cursor cursor)
+static size_t fragment_size(const struct world *w, const struct heartbeat *v, struct hb_cursor cursor)
 {
 	uint8_t wire[HB_BODY_MAX];
 	struct hb_limits limits = {0};
-	static struct vector bare;
+	static struct heartbeat header_only;
 	size_t n;
 
-	if (!w->s->part_bytes)
+	if (!w->s->fragment_bytes)
 		return HB_BODY_MAX;
-	bare.head = v->head;
-	n = hb_wire_body_encode(&bare, &limits, &cursor, wire, sizeof(wire));
-	return n + w->s->part_bytes < HB_BODY_MAX ? n + w->s->part_bytes : HB_BODY_MAX;
+	header_only.header = v->header;
+	n = hb_wire_body_encode(&header_only, &limits, &cursor, wire, sizeof(wire));
+	return n + w->s->fragment_bytes < HB_BODY_MAX ? n + w->s->fragment_bytes : HB_BODY_MAX;
 }
 
-static struct body *encode_part(struct world *w, const struct vector *v, struct hb_cursor *cursor)
+static struct sim_datagram *round_trip_fragment(struct world *w, const struct heartbeat *v, struct hb_cursor *cursor)
 {
-	static struct vector_rows rows;
-	static struct vector decoded;
+	static struct heartbeat_records records;
+	static struct heartbeat decoded;
 	uint8_t wire[HB_BODY_MAX];
-	struct hb_limits limits = limits_of(w, v);
-	size_t size = part_size(w, v, *cursor);
+	struct hb_limits limits = heartbeat_limits(w, v);
+	size_t size = fragment_size(w, v, *cursor);
 	size_t n = hb_wire_body_encode(v, &limits, cursor, wire, size);
 
-	if (n == 0 || !hb_wire_body_decode(wire, n, &limits, &rows, &decoded)) {
-		world_violate(w, "wire", "n%u: its own vector cannot be %s", v->head.node,
+	if (n == 0 || !hb_wire_body_decode(wire, n, &limits, &records, &decoded)) {
+		world_report_violation(w, "wire", "n%u: its own vector cannot be %s", v->header.node,
 			      n ? "decoded" : "encoded");
 		return NULL;
 	}
-	return body_new(&decoded);
+	return datagram_new(&decoded);
 }
 
-const struct vector *net_read(const struct node *n, const struct body *body)
+const struct heartbeat *sim_net_decode_for_node(const struct node *n, const struct sim_datagram *datagram)
 {
-	static struct vector_rows rows;
-	static struct vector read, bare;
-	const struct hb_limits own = {.n_nodes = n->config.n_nodes};
-	const struct hb_limits theirs = {.n_nodes = body->vector.head.n_peers};
+	static struct heartbeat_records records;
+	static struct heartbeat decoded, header_only;
+	const struct hb_limits receiver_limits = {.n_nodes = n->config.n_nodes};
+	const struct hb_limits sender_limits = {.n_nodes = datagram->heartbeat.header.n_peers};
 	struct hb_cursor cursor = {0};
 	uint8_t wire[HB_BODY_MAX];
 	size_t length;
 
-	if (theirs.n_nodes == own.n_nodes)
-		return &body->vector;
-	bare.head = body->vector.head;
-	bare.head.request.kind = REQUEST_NONE; /* it would not count anyway */
-	bare.head.n_answers = 0;
-	length = hb_wire_body_encode(&bare, &theirs, &cursor, wire, sizeof(wire));
-	if (!hb_wire_body_decode(wire, length, &own, &rows, &read))
+	if (sender_limits.n_nodes == receiver_limits.n_nodes)
+		return &datagram->heartbeat;
+	header_only.header = datagram->heartbeat.header;
+	header_only.header.request.kind = REQUEST_NONE; /* it would not count anyway */
+	header_only.header.n_replies = 0;
+	length = hb_wire_body_encode(&header_only, &sender_limits, &cursor, wire, sizeof(wire));
+	if (!hb_wire_body_decode(wire, length, &receiver_limits, &records, &decoded))
 		abort();
-	return &read;
+	return &decoded;
 }
 
-void net_send(struct world *w, struct node *n, const struct core_action *action)
+void sim_net_send_heartbeat(struct world *w, struct node *n, const struct core_action *action)
 {
-	const struct vector *v = core_vector(n->core, (ha_time){node_local(n, w->now)});
-	const struct hb_limits limits = limits_of(w, v);
+	const struct heartbeat *v = core_build_heartbeat(n->core, (ha_time){node_local_time(n, w->now)});
+	const struct hb_limits limits = heartbeat_limits(w, v);
 	struct hb_cursor *cursor;
-	unsigned int parts = 0;
+	unsigned int fragments = 0;
 	node_mask to;
 
-	kernel_sent(w, n, v->head.sequence);
-	invariant_told(w, n, v);
-	hb_tell_begin(&n->teller, v, &limits,
-		      &(struct hb_telling){nodes_mask(n->config.n_nodes) & ~node_bit(n->id),
-					   action->send.whole, action->send.beat, false});
-	while ((cursor = hb_tell_next(&n->teller, &to)) && ++parts < HB_PARTS_MAX) {
-		struct body *body = encode_part(w, v, cursor);
+	datapath_on_heartbeat_sent(w, n, v->header.sequence);
+	invariant_check_heartbeat(w, n, v);
+	hb_tx_plan_heartbeat(&n->tx_state, v, &limits,
+		      &(struct hb_tx_targets){all_nodes_mask(n->config.n_nodes) & ~node_bit(n->id),
+					   action->send.full_sync, action->send.beat, false});
+	while ((cursor = hb_tx_next_part(&n->tx_state, &to)) && ++fragments < HB_PARTS_MAX) {
+		struct sim_datagram *datagram = round_trip_fragment(w, v, cursor);
 
-		if (!body)
+		if (!datagram)
 			return;
 		for (uint8_t k = 0; k < n->config.n_nodes; k++)
 			for (uint8_t link = 0; link < n->config.n_links; link++)
 				if (node_mask_has(to, k) && !n->config.nodes[k].removed)
-					transmit(w, n, body, k, link);
-		record(w, body);
-		body_unref(body);
+					transmit_datagram(w, n, datagram, k, link);
+		record_for_replay(w, datagram);
+		datagram_unref(datagram);
 	}
 }
 
-void net_cut(uint8_t cut[NODES_MAX][LINKS_MAX], uint8_t to, uint8_t link, int change)
+void sim_net_adjust_cut(uint8_t cut[NODES_MAX][LINKS_MAX], uint8_t to, uint8_t link, int delta)
 {
 	for (uint8_t k = 0; k < LINKS_MAX; k++)
 		if (link == LINKS_MAX || link == k)
-			cut[to][k] = (uint8_t)(cut[to][k] + change);
+			cut[to][k] = (uint8_t)(cut[to][k] + delta);
 }
 
-void net_reset(struct net *net)
+void sim_net_reset(struct sim_net *net)
 {
 	for (unsigned int i = 0; i < NODES_MAX; i++)
-		for (unsigned int k = 0; k < RECORDS_MAX; k++)
-			body_unref(net->record[i][k]);
+		for (unsigned int k = 0; k < RECORDINGS_MAX; k++)
+			datagram_unref(net->recording[i][k]);
 	memset(net, 0, sizeof(*net));
 }

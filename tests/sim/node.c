@@ -8,12 +8,12 @@
 
 /* ---- its clock ---- */
 
-static uint64_t rate(const struct world *w, const struct node *n)
+static uint64_t node_clock_rate(const struct world *w, const struct node *n)
 {
 	return (uint64_t)((int64_t)MILLION + w->s->rate_ppm[n->id]);
 }
 
-uint64_t node_local(const struct node *n, uint64_t true_us)
+uint64_t node_local_time(const struct node *n, uint64_t true_us)
 {
 	if (n->paused)
 		return n->paused_at_local;
@@ -21,7 +21,7 @@ uint64_t node_local(const struct node *n, uint64_t true_us)
 }
 
 /* The first true instant at which the clock shows `local_us` or later. */
-uint64_t node_true(const struct node *n, uint64_t local_us)
+uint64_t node_true_time(const struct node *n, uint64_t local_us)
 {
 	if (local_us <= n->base_local)
 		return n->base_true;
@@ -30,7 +30,7 @@ uint64_t node_true(const struct node *n, uint64_t local_us)
 	return n->base_true + ((local_us - n->base_local) * MILLION + n->rate - 1) / n->rate;
 }
 
-bool node_stalled(const struct node *n)
+bool node_is_stalled(const struct node *n)
 {
 	return n->frozen || n->paused;
 }
@@ -38,103 +38,103 @@ bool node_stalled(const struct node *n)
 /* ---- datagrams ---- */
 
 /* L6, from outside: does this tell the node that it was removed, in a way it must believe? */
-static bool is_refusal(const struct world *w, const struct node *n, const struct vector *v)
+static bool is_eviction_heartbeat(const struct world *w, const struct node *n, const struct heartbeat *v)
 {
-	const struct vector_head *head = &v->head;
+	const struct heartbeat_header *header = &v->header;
 	struct core_self_info self;
 
-	core_self_info(n->core, HA_TIME_ZERO, &self);
-	for (unsigned int g = 0; g < v->n_groups && head->safety_hash == n->config.safety_hash; g++)
-		if (v->group_intents[g].version.epoch > w->inv.told[n->id].promised)
-			return head->peer[n->id].incarnation == self.incarnation;
-	return head->peer[n->id].incarnation == self.incarnation && self.view.epoch &&
-	       head->installed.epoch > self.view.epoch &&
-	       !node_mask_has(head->installed.members, n->id);
+	core_get_self_info(n->core, HA_TIME_ZERO, &self);
+	for (unsigned int g = 0; g < v->n_groups && header->safety_hash == n->config.safety_hash; g++)
+		if (v->desired_groups[g].version.epoch > w->inv.history[n->id].promised)
+			return header->peer[n->id].incarnation == self.incarnation;
+	return header->peer[n->id].incarnation == self.incarnation && self.view.epoch &&
+	       header->installed.epoch > self.view.epoch &&
+	       !node_mask_has(header->installed.members, n->id);
 }
 
 /* R4: only what it sent to this run of this agent, and newest, is a promise. Who goes by other
  * nodes or votes makes none, and ends one: it is judged by our own timeout. */
-static void note_promise(struct node *n, const struct vector_head *head)
+static void record_promised_timeout(struct node *n, const struct heartbeat_header *header)
 {
-	uint64_t *promised = &n->promised_us[head->node];
+	uint64_t *promised = &n->promised_us[header->node];
 	struct core_self_info self;
 
-	core_self_info(n->core, HA_TIME_ZERO, &self);
-	if (head->peer[n->id].incarnation != self.incarnation ||
-	    head->incarnation != n->heard_incarnation[head->node] ||
-	    head->sequence != n->heard_sequence[head->node])
+	core_get_self_info(n->core, HA_TIME_ZERO, &self);
+	if (header->peer[n->id].incarnation != self.incarnation ||
+	    header->incarnation != n->seen_incarnation[header->node] ||
+	    header->sequence != n->seen_sequence[header->node])
 		return;
-	if (head->safety_hash == n->config.safety_hash)
-		*promised = head->timeout_us;
+	if (header->safety_hash == n->config.safety_hash)
+		*promised = header->timeout_us;
 	else if (*promised > n->config.timeout_us)
 		*promised = n->config.timeout_us;
 }
 
-static void hear(struct world *w, struct node *n, struct body *body, uint8_t link)
+static void receive_heartbeat(struct world *w, struct node *n, struct sim_datagram *datagram, uint8_t link)
 {
-	const struct vector_head *head = &body->vector.head;
-	uint64_t *incarnation = &n->heard_incarnation[body->from];
-	uint64_t *sequence = &n->heard_sequence[body->from];
-	struct core_event event = {.type = CORE_EVENT_VECTOR};
+	const struct heartbeat_header *header = &datagram->heartbeat.header;
+	uint64_t *incarnation = &n->seen_incarnation[datagram->from];
+	uint64_t *sequence = &n->seen_sequence[datagram->from];
+	struct core_event event = {.type = CORE_EVENT_HEARTBEAT};
 
-	if (body->from >= n->config.n_nodes)
+	if (datagram->from >= n->config.n_nodes)
 		return; /* hb_lan knows no such node */
 	/* one that is about to freeze in a step goes dark when it has done it, or by its kernel */
-	if (n->just_woke && !n->split.armed && is_refusal(w, n, &body->vector) &&
-	    (head->incarnation > *incarnation ||
-	     (head->incarnation == *incarnation && head->sequence > *sequence)))
+	if (n->just_woke && !n->interruption.armed && is_eviction_heartbeat(w, n, &datagram->heartbeat) &&
+	    (header->incarnation > *incarnation ||
+	     (header->incarnation == *incarnation && header->sequence > *sequence)))
 		n->just_woke = false;
-	if (head->incarnation > *incarnation) {
-		*incarnation = head->incarnation;
+	if (header->incarnation > *incarnation) {
+		*incarnation = header->incarnation;
 		*sequence = 0;
 	}
-	if (head->incarnation == *incarnation && head->sequence > *sequence)
-		*sequence = head->sequence;
-	note_promise(n, head);
+	if (header->incarnation == *incarnation && header->sequence > *sequence)
+		*sequence = header->sequence;
+	record_promised_timeout(n, header);
 	if (w->s->fencing)
-		fence_hear(w, n, head);
+		sim_fence_on_heartbeat(w, n, header);
 	if (w->trace.datagrams)
-		trace(w, n->id, "hear    n%u seq %llu link %u, which wants %#x%s and keeps out %#x",
-		      body->from, (unsigned long long)head->sequence, link, head->wanted,
-		      head->agreed ? " as all do" : "", head->quarantined);
-	event.vector.vector = net_read(n, body);
-	event.vector.link = link;
+		sim_trace(w, n->id, "hear    n%u seq %llu link %u, which wants %#x%s and keeps out %#x",
+		      datagram->from, (unsigned long long)header->sequence, link, header->proposed,
+		      header->agreed ? " as all do" : "", header->quarantined);
+	event.heartbeat.heartbeat = sim_net_decode_for_node(n, datagram);
+	event.heartbeat.link = link;
 	node_step(w, n, &event);
 }
 
-static void keep(struct world *w, struct node *n, struct body *body, uint8_t link)
+static void queue_heartbeat(struct world *w, struct node *n, struct sim_datagram *datagram, uint8_t link)
 {
-	struct inbox *inbox = &n->inbox[body->from];
-	const struct vector_head *head = &body->vector.head;
+	struct inbox *inbox = &n->inbox[datagram->from];
+	const struct heartbeat_header *header = &datagram->heartbeat.header;
 
-	if (inbox->count[link] >= w->s->inbox)
+	if (inbox->count[link] >= w->s->inbox_size)
 		return; /* the socket's buffer is full: what comes now is lost */
 	inbox->count[link]++;
-	if (inbox->newest && (inbox->newest->vector.head.incarnation > head->incarnation ||
-			      (inbox->newest->vector.head.incarnation == head->incarnation &&
-			       inbox->newest->vector.head.sequence > head->sequence)))
+	if (inbox->newest && (inbox->newest->heartbeat.header.incarnation > header->incarnation ||
+			      (inbox->newest->heartbeat.header.incarnation == header->incarnation &&
+			       inbox->newest->heartbeat.header.sequence > header->sequence)))
 		return;
-	body_unref(inbox->newest);
-	body->references++;
-	inbox->newest = body;
+	datagram_unref(inbox->newest);
+	datagram->references++;
+	inbox->newest = datagram;
 	inbox->link = link;
 }
 
-void node_deliver(struct world *w, struct node *n, struct body *body, uint8_t link)
+void node_deliver_datagram(struct world *w, struct node *n, struct sim_datagram *datagram, uint8_t link)
 {
-	w->counts.datagrams++;
+	w->stats.datagrams++;
 	if (!n->core)
 		return;
-	if (node_stalled(n))
-		keep(w, n, body, link);
+	if (node_is_stalled(n))
+		queue_heartbeat(w, n, datagram, link);
 	else
-		hear(w, n, body, link);
+		receive_heartbeat(w, n, datagram, link);
 }
 
-static void empty_inboxes(struct node *n)
+static void clear_inboxes(struct node *n)
 {
 	for (unsigned int i = 0; i < n->config.n_nodes; i++) {
-		body_unref(n->inbox[i].newest);
+		datagram_unref(n->inbox[i].newest);
 		memset(&n->inbox[i], 0, sizeof(n->inbox[i]));
 	}
 }
@@ -143,54 +143,54 @@ static void empty_inboxes(struct node *n)
 
 void node_freeze(struct world *w, struct node *n, bool pause)
 {
-	if (!n->core || node_stalled(n))
+	if (!n->core || node_is_stalled(n))
 		return;
-	n->paused_at_local = node_local(n, w->now);
+	n->paused_at_local = node_local_time(n, w->now);
 	n->frozen = !pause;
 	n->paused = pause;
 	if (pause)
-		volume_changed(w);
+		sim_volume_on_topology_change(w);
 }
 
-void node_release(struct node *n)
+void node_free_memory(struct node *n)
 {
 	n->core = core_free(n->core);
-	n->memory = core_free(n->memory);
-	empty_inboxes(n);
-	step_forget(n);
-	free(n->kernel.late);
-	n->kernel.late = NULL;
+	n->saved_core = core_free(n->saved_core);
+	clear_inboxes(n);
+	step_discard_interrupted(n);
+	free(n->bpf.queued);
+	n->bpf.queued = NULL;
 }
 
 static void drain_inboxes(struct world *w, struct node *n)
 {
 	for (unsigned int i = 0; i < n->config.n_nodes; i++) {
-		struct body *body = TAKE_PTR(n->inbox[i].newest);
+		struct sim_datagram *datagram = TAKE_PTR(n->inbox[i].newest);
 		uint8_t link = n->inbox[i].link;
 
 		memset(&n->inbox[i], 0, sizeof(n->inbox[i]));
-		if (body && n->core && !w->violated && !node_stalled(n))
-			hear(w, n, body, link);
-		body_unref(body);
+		if (datagram && n->core && !w->violated && !node_is_stalled(n))
+			receive_heartbeat(w, n, datagram, link);
+		datagram_unref(datagram);
 	}
-	kernel_read_answers(w, n); /* behind the vectors, as hb_lan does */
+	sim_bpf_drain_replies(w, n); /* behind the vectors, as hb_lan does */
 }
 
-static void drain_deferred(struct world *w, struct node *n)
+static void drain_deferred_events(struct world *w, struct node *n)
 {
 	size_t n_events = n->n_deferred;
 
 	n->n_deferred = 0; /* if it stalls again, what is left waits again, in its order */
 	for (size_t i = 0; i < n_events && n->core && !w->violated; i++)
-		node_event(w, n, &n->deferred[i].event);
+		node_post_event(w, n, &n->deferred[i].event);
 }
 
 /* The agent looks at its timer, its sockets and the answers that wait, in any order. */
-void node_wake(struct world *w, struct node *n)
+void node_resume(struct world *w, struct node *n)
 {
 	bool tick_first = rng_chance(&n->rng, 600), sockets_first = rng_chance(&n->rng, 500);
 
-	if (!node_stalled(n))
+	if (!node_is_stalled(n))
 		return;
 	if (n->paused) {
 		n->base_local = n->paused_at_local;
@@ -199,137 +199,137 @@ void node_wake(struct world *w, struct node *n)
 		n->just_woke = n->config.takeover == TAKEOVER_LEASE;
 	}
 	n->frozen = n->paused = false;
-	n->stalled_local = node_local(n, w->now);
-	trace(w, n->id, "awake");
+	n->stalled_local = node_local_time(n, w->now);
+	sim_trace(w, n->id, "awake");
 	node_set_timer(w, n);
 	if (n->just_woke)
-		service_arm_watchdog(w, n);
-	kernel_wake(w, n);
-	volume_changed(w);
-	invariant_owners(w);
-	step_resume(w, n);
+		sim_watchdog_arm(w, n);
+	sim_bpf_drain_probes(w, n);
+	sim_volume_on_topology_change(w);
+	invariant_check_single_owner(w);
+	step_resume_interrupted(w, n);
 	if (!tick_first)
-		instances_wake(w, n);
-	if (tick_first && n->core && !node_stalled(n) && n->timer <= w->now)
+		sim_clone_on_daemon_wake(w, n);
+	if (tick_first && n->core && !node_is_stalled(n) && n->next_tick_at <= w->now)
 		node_tick(w, n);
 	if (sockets_first)
 		drain_inboxes(w, n);
-	drain_deferred(w, n);
+	drain_deferred_events(w, n);
 	drain_inboxes(w, n);
-	instances_wake(w, n);
+	sim_clone_on_daemon_wake(w, n);
 }
 
 /* ---- coming and going ---- */
 
-static void power_on(struct world *w, struct node *n)
+static void power_on_machine(struct world *w, struct node *n)
 {
 	n->up = true;
 	n->base_true = w->now;
 	n->base_local = rng_range(&n->rng, 1000, 20 * USEC_PER_SEC); /* since its boot */
-	n->rate = rate(w, n);
+	n->rate = node_clock_rate(w, n);
 	n->lease_until = HA_TIME_ZERO;
 	n->lease_end_local = n->woke_local = n->stalled_local = n->resource_fault_local = 0;
 	n->just_woke = n->watchdog_armed = n->unpowered = false;
-	kernel_power_on(w, n);
-	fence_power_on(w, n);
+	sim_bpf_on_power_on(w, n);
+	sim_fence_on_power_on(w, n);
 	for (unsigned int r = 0; r < n->config.n_resources; r++)
 		n->resource[r] = (struct sim_resource){0};
 }
 
 void node_boot(struct world *w, struct node *n)
 {
-	bool leftovers[RESOURCES_MAX] = {false}, powered = n->up;
+	bool orphans[RESOURCES_MAX] = {false}, powered = n->up;
 	int r;
 
-	if (n->core || regroup_is_out(w, n))
+	if (n->core || sim_member_is_unused_spare(w, n))
 		return;
 	if (!n->up)
-		power_on(w, n);
-	if (kill_resume(w, n)) {
-		reach_tell(w, n);
-		volume_started(w, n);
+		power_on_machine(w, n);
+	if (sim_try_hot_restart(w, n)) {
+		client_link_report_state(w, n);
+		sim_volume_on_daemon_start(w, n);
 		return;
 	}
 	for (unsigned int i = 0; powered && i < n->config.n_resources; i++)
-		leftovers[i] = n->resource[i].running || rng_chance(&n->rng, 100) ||
-			       volume_is_promoted(w, n, i);
-	instances_boot(w, n, leftovers);
-	kernel_take_over(w, n);
-	n->config.kernel = n->kernel.works;
-	n->config.lease_us = rng_range(&n->rng, w->s->config.lease_us, w->s->lease_most_us);
-	n->teller = (struct hb_teller){0}; /* a new process */
-	r = core_new(&n->config, n->disk_any ? &n->disk : NULL, leftovers,
-		     (ha_time){node_local(n, w->now)}, &n->core);
+		orphans[i] = n->resource[i].running || rng_chance(&n->rng, 100) ||
+			       sim_volume_is_promoted(w, n, i);
+	sim_clone_restore_state(w, n, orphans);
+	sim_bpf_adopt_map(w, n);
+	n->config.kernel = n->bpf.enabled;
+	n->config.lease_us = rng_range(&n->rng, w->s->config.lease_us, w->s->max_lease_us);
+	n->tx_state = (struct hb_tx_state){0}; /* a new process */
+	r = core_new(&n->config, n->has_state_file ? &n->disk : NULL, orphans,
+		     (ha_time){node_local_time(n, w->now)}, &n->core);
 	if (r < 0) {
-		world_violate(w, "start", "n%u: core_new says %s", n->id, strerror(-r));
+		world_report_violation(w, "start", "n%u: core_new says %s", n->id, strerror(-r));
 		return;
 	}
-	n->run++;
-	replace_copy(n);
+	n->run_id++;
+	sim_back_up_node_disk(n);
 	n->booted_at = w->now;
-	n->stalled_local = node_local(n, w->now); /* what its predecessor left is late */
+	n->stalled_local = node_local_time(n, w->now); /* what its predecessor left is late */
 	n->view = (struct view){0};
-	n->frozen = n->paused = n->leave_asked = false;
-	memset(n->heard_incarnation, 0, sizeof(n->heard_incarnation));
-	memset(n->heard_sequence, 0, sizeof(n->heard_sequence));
+	n->frozen = n->paused = n->leave_requested = false;
+	memset(n->seen_incarnation, 0, sizeof(n->seen_incarnation));
+	memset(n->seen_sequence, 0, sizeof(n->seen_sequence));
 	memset(n->promised_us, 0, sizeof(n->promised_us));
-	n->pending = 0;
+	n->pending_config = 0;
 	n->monitor_failing = 0;
-	fence_booted(n);
-	w->counts.restarts += n->run > 1;
-	invariant_restarted(w, n);
-	trace(w, n->id, "boots%s", powered ? " the agent" : "");
-	two_changed(w);
-	quorum_changed(w);
+	sim_fence_on_daemon_start(n);
+	w->stats.restarts += n->run_id > 1;
+	invariant_on_daemon_start(w, n);
+	sim_trace(w, n->id, "boots%s", powered ? " the agent" : "");
+	sim_arbiter_on_topology_change(w);
+	sim_qdisk_on_topology_change(w);
 	node_set_timer(w, n);
-	if (w->s->enabled)
-		service_find(w, n, leftovers, !powered);
-	if (n->unreached)
-		reach_tell(w, n);
-	volume_started(w, n);
-	volume_changed(w);
+	if (w->s->started_at_boot)
+		sim_resource_probe_unmanaged(w, n, orphans, !powered);
+	if (n->client_link_faults)
+		client_link_report_state(w, n);
+	sim_volume_on_daemon_start(w, n);
+	sim_volume_on_topology_change(w);
 }
 
 /* A write that was under way is on disk or not: nobody was told. */
-static void crash_disk(struct world *w, struct node *n)
+static void resolve_interrupted_write(struct world *w, struct node *n)
 {
 	if (!n->disk_pending)
 		return;
 	n->disk_pending = false;
 	if (rng_chance(&n->rng, 500))
 		return;
-	invariant_durable(w, n, &n->disk_next);
+	invariant_check_state_write(w, n, &n->disk_next);
 	n->disk = n->disk_next;
-	n->disk_any = true;
+	n->has_state_file = true;
 }
 
-void node_agent_gone(struct world *w, struct node *n)
+void node_on_daemon_exit(struct world *w, struct node *n)
 {
-	crash_disk(w, n);
-	empty_inboxes(n);
-	step_forget(n);
-	kernel_agent_gone(n);
-	fence_agent_gone(w, n);
-	two_agent_gone(w, n);
-	quorum_agent_gone(w, n);
+	resolve_interrupted_write(w, n);
+	clear_inboxes(n);
+	step_discard_interrupted(n);
+	sim_bpf_on_daemon_exit(n);
+	sim_fence_on_daemon_exit(w, n);
+	sim_arbiter_on_daemon_exit(w, n);
+	sim_qdisk_on_daemon_exit(w, n);
 	n->n_deferred = 0;
-	n->timer = NEVER;
-	n->killed_local = node_local(n, w->now);
+	n->next_tick_at = NEVER;
+	n->killed_local = node_local_time(n, w->now);
 }
 
-void node_crash(struct world *w, struct node *n, bool agent_only)
+void node_crash(struct world *w, struct node *n, bool daemon_only)
 {
 	if (n->core)
-		node_agent_gone(w, n);
+		node_on_daemon_exit(w, n);
 	n->core = core_free(n->core);
-	n->memory = core_free(n->memory);
-	for (size_t i = 0; i < w->n_tokens; i++)
-		w->token[i].open = w->token[i].open && w->token[i].node != n->id;
+	n->saved_core = core_free(n->saved_core);
+	for (size_t i = 0; i < w->n_commands; i++)
+		w->command[i].awaiting_reply = w->command[i].awaiting_reply && w->command[i].node != n->id;
 	for (unsigned int r = 0; r < n->config.n_resources; r++) {
 		struct sim_resource *res = &n->resource[r];
 
 		res->pending = res->hangs = res->killed = false;
-		if (agent_only)
+		if (daemon_only)
 			continue;
 		res->running = res->online = false;
 		w->inv.running[r] &= ~node_bit(n->id);
@@ -339,22 +339,22 @@ void node_crash(struct world *w, struct node *n, bool agent_only)
 		n->base_true = w->now;
 	}
 	n->frozen = n->paused = false;
-	if (!agent_only) {
-		instances_power_off(n);
-		quorum_power_off(w, n);
+	if (!daemon_only) {
+		sim_clone_on_power_off(n);
+		sim_qdisk_on_power_off(w, n);
 		n->up = false;
-		volume_power_off(w, n);
-		volume_changed(w);
+		sim_volume_on_power_off(w, n);
+		sim_volume_on_topology_change(w);
 	}
-	quorum_changed(w);
-	invariant_owners(w);
+	sim_qdisk_on_topology_change(w);
+	invariant_check_single_owner(w);
 }
 
-void node_disk_done(struct world *w, struct node *n, uint64_t run)
+void node_complete_state_write(struct world *w, struct node *n, uint64_t run_id)
 {
 	struct core_event event = {.type = CORE_EVENT_PERSISTED};
 
-	if (n->run != run || !n->disk_pending)
+	if (n->run_id != run_id || !n->disk_pending)
 		return;
 	n->disk_pending = false;
 	event.persisted.generation = n->disk_next.generation;
@@ -362,9 +362,9 @@ void node_disk_done(struct world *w, struct node *n, uint64_t run)
 		event.persisted.result = rng_chance(&n->rng, 500) ? -EIO : -ENOSPC;
 	/* An error does not prove that nothing was written. */
 	if (!event.persisted.result || rng_chance(&n->rng, 300)) {
-		invariant_durable(w, n, &n->disk_next);
+		invariant_check_state_write(w, n, &n->disk_next);
 		n->disk = n->disk_next;
-		n->disk_any = true;
+		n->has_state_file = true;
 	}
-	node_event(w, n, &event);
+	node_post_event(w, n, &event);
 }

@@ -9,14 +9,14 @@
 #include <string.h>
 
 #define OPERATE_STREAM 5
-#define GATE_STREAM    8
+#define CONSTRAINT_STREAM    8
 #define PREFER_STREAM  18
 #define CONFIG_HASH    1000 /* of the first configuration; + 1 for each change */
-#define SCRIPT_NEVER   100  /* permille of programs that do not end */
+#define SCRIPT_HANG_PERMILLE   100  /* permille of programs that do not end */
 
 /* ---- drawing ---- */
 
-static void draw_monitor(struct schedule *s, unsigned int i, struct rng *rng)
+static void gen_monitor_config(struct schedule *s, unsigned int i, struct rng *rng)
 {
 	static const uint8_t finals[] = {FINAL_NONE,	   FINAL_NONE,	       FINAL_NONE,
 					 FINAL_STOP_GROUP, FINAL_STOP_SERVICE, FINAL_REBOOT};
@@ -45,15 +45,15 @@ static void draw_monitor(struct schedule *s, unsigned int i, struct rng *rng)
 }
 
 /* Rule M8, in some schedules: from a stream of their own, so that others stay as they are. */
-static void draw_gates(struct schedule *s)
+static void gen_location_constraints(struct schedule *s)
 {
-	struct rng rng = rng_make(s->seed, GATE_STREAM);
+	struct rng rng = rng_make(s->seed, CONSTRAINT_STREAM);
 
 	for (unsigned int i = 0; rng_chance(&rng, 250) && i < s->config.n_monitors; i++) {
 		struct core_monitor_config *m = &s->config.monitors[i];
 
 		m->gate = true;
-		m->gated = (uint16_t)(rng_chance(&rng, 300) ? UINT16_MAX
+		m->gated_group = (uint16_t)(rng_chance(&rng, 300) ? UINT16_MAX
 							    : rng_below(&rng, s->config.n_groups));
 		m->active_group = m->active_resource = UINT16_MAX;
 		m->recovery = RECOVER_NOTHING;
@@ -62,7 +62,7 @@ static void draw_gates(struct schedule *s)
 }
 
 /* Rule M9: some of these gates are preferences, and some of their checks never work. */
-static void draw_preferences(struct schedule *s)
+static void gen_location_preferences(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, PREFER_STREAM);
 	bool any = rng_chance(&rng, 500);
@@ -72,14 +72,14 @@ static void draw_preferences(struct schedule *s)
 
 		if (!m->gate || rng_chance(&rng, 200))
 			continue;
-		m->gate = GATE_PREFER;
+		m->gate = LOCATION_PREFERRED;
 		m->lag_us = s->config.timeout_us;
 		m->critical = false;
-		s->ill[i] = (node_mask)rng_next(&rng) & m->nodes;
+		s->always_failing[i] = (node_mask)rng_next(&rng) & m->nodes;
 	}
 }
 
-static void draw_command(const struct schedule *s, struct fault *f, struct rng *rng)
+static void gen_cluster_command(const struct schedule *s, struct fault *f, struct rng *rng)
 {
 	static const uint8_t kinds[] = {
 		REQUEST_CLUSTER_SUSPEND, REQUEST_CLUSTER_SUSPEND, REQUEST_CLUSTER_RESUME,
@@ -97,10 +97,10 @@ static void draw_command(const struct schedule *s, struct fault *f, struct rng *
 	if (f->kind >= REQUEST_MONITOR_SUSPEND && rng_chance(rng, 300))
 		f->target = NODE_NONE;
 	f->retries = (uint8_t)rng_below(rng, 4);
-	f->value = (uint32_t)rng_range(rng, 2, RATIO_MOST);
+	f->value = (uint32_t)rng_range(rng, 2, SIM_RATIO_MAX);
 }
 
-static void draw_one(const struct schedule *s, struct fault *f, struct rng *rng)
+static void gen_operations_fault(const struct schedule *s, struct fault *f, struct rng *rng)
 {
 	uint64_t t = s->config.timeout_us, pick = rng_below(rng, 10);
 
@@ -109,9 +109,9 @@ static void draw_one(const struct schedule *s, struct fault *f, struct rng *rng)
 	f->node = (uint8_t)rng_below(rng, s->config.n_nodes);
 	if (rng_chance(rng, 300))
 		f->node = ROLE_COORDINATOR;
-	f->for_us = rng_range_log(rng, t / 2, 12 * t);
+	f->duration_us = rng_range_log(rng, t / 2, 12 * t);
 	if (pick < 5) {
-		draw_command(s, f, rng);
+		gen_cluster_command(s, f, rng);
 	} else if (pick < 9) {
 		f->type = FAULT_MONITOR;
 		f->value = (uint32_t)rng_below(rng, s->config.n_monitors);
@@ -122,7 +122,7 @@ static void draw_one(const struct schedule *s, struct fault *f, struct rng *rng)
 	}
 }
 
-static void insert(struct schedule *s, const struct fault *f)
+static void insert_fault_sorted(struct schedule *s, const struct fault *f)
 {
 	size_t i = s->n_faults;
 
@@ -134,79 +134,79 @@ static void insert(struct schedule *s, const struct fault *f)
 	s->n_faults++;
 }
 
-void operate_draw(struct schedule *s)
+void schedule_add_operations(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, OPERATE_STREAM);
 	unsigned int n;
 
 	s->config.config_hash = CONFIG_HASH;
-	s->operate = rng_chance(&rng, 400);
-	if (!s->operate)
+	s->operations = rng_chance(&rng, 400);
+	if (!s->operations)
 		return;
-	s->config.n_monitors = (uint16_t)rng_range(&rng, 1, MONITORS_DRAWN);
+	s->config.n_monitors = (uint16_t)rng_range(&rng, 1, SIM_MONITORS_MAX);
 	for (unsigned int i = 0; i < s->config.n_monitors; i++)
-		draw_monitor(s, i, &rng);
-	draw_gates(s);
-	draw_preferences(s);
+		gen_monitor_config(s, i, &rng);
+	gen_location_constraints(s);
+	gen_location_preferences(s);
 	n = (unsigned int)rng_range(&rng, 1, 7);
 	for (unsigned int i = 0; i < n; i++) {
 		struct fault f;
 
-		draw_one(s, &f, &rng);
-		insert(s, &f);
+		gen_operations_fault(s, &f, &rng);
+		insert_fault_sorted(s, &f);
 	}
 }
 
 /* ---- monitors ---- */
 
-static uint64_t round_of(const struct node *n, unsigned int monitor)
+static uint64_t monitor_cycle_id(const struct node *n, unsigned int monitor)
 {
-	return n->run << 32 | n->monitor_round[monitor];
+	return n->run_id << 32 | n->monitor_cycle[monitor];
 }
 
-static void plan(struct world *w, struct node *n, unsigned int monitor)
+static void schedule_monitor_check(struct world *w, struct node *n, unsigned int monitor)
 {
 	uint64_t t = w->s->config.timeout_us;
 
-	world_push(w, w->now + rng_range(&n->rng, t / 8, t),
-		   (struct happening_entry){.type = HAPPENS_MONITOR,
+	world_schedule_event(w, w->now + rng_range(&n->rng, t / 8, t),
+		   (struct sim_event){.type = SIM_EVENT_MONITOR,
 					    .node = n->id,
 					    .a = monitor,
-					    .b = round_of(n, monitor)});
+					    .b = monitor_cycle_id(n, monitor)});
 }
 
-void operate_monitor(struct world *w, struct node *n, const struct core_action *action)
+void ops_control_monitor(struct world *w, struct node *n, const struct core_action *action)
 {
 	unsigned int i = action->monitor.monitor;
 
 	if (i >= n->config.n_monitors) {
-		world_violate(w, "bound", "n%u orders monitor %u", n->id, i);
+		world_report_violation(w, "bound", "n%u orders monitor %u", n->id, i);
 		return;
 	}
-	n->monitor_round[i]++;
+	n->monitor_cycle[i]++;
 	n->monitor_failing = action->monitor.failing ? n->monitor_failing | 1U << i
 						     : n->monitor_failing & ~(1U << i);
 	if (action->monitor.run)
-		plan(w, n, i);
+		schedule_monitor_check(w, n, i);
 }
 
 /* The verdict of one check; the next one is planned before, for the verdict may end it. */
-void operate_check(struct world *w, struct node *n, unsigned int monitor, uint64_t round)
+void ops_run_monitor_check(struct world *w, struct node *n, unsigned int monitor, uint64_t cycle)
 {
 	struct core_event event = {.type = CORE_EVENT_MONITOR};
 
-	if (!n->core || round != round_of(n, monitor))
+	if (!n->core || cycle != monitor_cycle_id(n, monitor))
 		return;
-	plan(w, n, monitor);
-	if (node_stalled(n))
+	schedule_monitor_check(w, n, monitor);
+	if (node_is_stalled(n))
 		return;
 	event.monitor.monitor = (uint16_t)monitor;
 	event.monitor.status = MONITOR_NORMAL;
 	if (n->monitor_broken[monitor] || (n->monitor_failing & 1U << monitor))
 		event.monitor.status = rng_chance(&n->rng, 300) ? MONITOR_CAUTION : MONITOR_ERROR;
-	if (node_mask_has(w->s->ill[monitor], n->id))
+	if (node_mask_has(w->s->always_failing[monitor], n->id))
 		event.monitor.status = MONITOR_ERROR;
-	node_event(w, n, &event);
+	node_post_event(w, n, &event);
 }
 
 /*
@@ -214,7 +214,7 @@ void operate_check(struct world *w, struct node *n, unsigned int monitor, uint64
  * suspended says nothing, and a new one not before it was once well where the group runs (M3): that
  * is no reason to come, and none to go.
  */
-static unsigned int against(const struct world *w, unsigned int group, unsigned int node, bool runs)
+static unsigned int count_failing_preferences(const struct world *w, unsigned int group, unsigned int node, bool is_owner)
 {
 	const struct node *n = &w->node[node];
 	unsigned int sum = 0;
@@ -223,106 +223,106 @@ static unsigned int against(const struct world *w, unsigned int group, unsigned 
 		const struct core_monitor_config *m = &n->config.monitors[i];
 		struct core_monitor_info info;
 
-		core_monitor_info(n->core, i, &info);
-		if (m->gate == GATE_PREFER && (m->gated == UINT16_MAX || m->gated == group))
-			sum += runs ? info.on[node].status == MONITOR_ERROR
-				    : node_mask_has(info.intent.suspended | w->s->ill[i], node);
+		core_get_monitor_info(n->core, i, &info);
+		if (m->gate == LOCATION_PREFERRED && (m->gated_group == UINT16_MAX || m->gated_group == group))
+			sum += is_owner ? info.on[node].status == MONITOR_ERROR
+				    : node_mask_has(info.desired.suspended | w->s->always_failing[i], node);
 	}
 	return sum;
 }
 
 /* Where other rules have a say (rules.c) it may be elsewhere. */
-bool operate_is_best(const struct world *w, unsigned int group, const struct core_group_info *info,
+bool ops_is_owner_preferred(const struct world *w, unsigned int group, const struct core_group_info *info,
 		     node_mask members)
 {
 	const struct core_group_config *g = &w->s->config.groups[group];
 
-	for (unsigned int i = 0; !w->s->rules && info->intent.owner < w->n_nodes && i < g->n_nodes;
+	for (unsigned int i = 0; !w->s->group_rules && info->desired.owner < w->n_nodes && i < g->n_nodes;
 	     i++) {
 		unsigned int n = g->nodes[i];
 
-		if (node_mask_has(members & ~info->failed_on & ~info->shut_out, n) &&
+		if (node_mask_has(members & ~info->failed_on & ~info->banned_on, n) &&
 		    w->s->config.nodes[n].hosts &&
-		    against(w, group, n, false) < against(w, group, info->intent.owner, true))
+		    count_failing_preferences(w, group, n, false) < count_failing_preferences(w, group, info->desired.owner, true))
 			return false;
 	}
 	return true;
 }
 
-void operate_script(struct world *w, struct node *n, const struct core_action *action)
+void ops_start_recovery_hook(struct world *w, struct node *n, const struct core_action *action)
 {
-	if (rng_chance(&n->rng, SCRIPT_NEVER))
+	if (rng_chance(&n->rng, SCRIPT_HANG_PERMILLE))
 		return;
-	world_push(w, w->now + rng_below(&n->rng, w->s->config.timeout_us / 2),
-		   (struct happening_entry){.type = HAPPENS_SCRIPT,
+	world_schedule_event(w, w->now + rng_below(&n->rng, w->s->config.timeout_us / 2),
+		   (struct sim_event){.type = SIM_EVENT_SCRIPT,
 					    .node = n->id,
 					    .a = action->script.operation,
-					    .b = n->run});
+					    .b = n->run_id});
 }
 
-void operate_script_done(struct world *w, struct node *n, uint32_t operation, uint64_t run)
+void ops_finish_recovery_hook(struct world *w, struct node *n, uint32_t operation, uint64_t run_id)
 {
 	struct core_event event = {.type = CORE_EVENT_SCRIPT_DONE};
 
-	if (!n->core || n->run != run)
+	if (!n->core || n->run_id != run_id)
 		return;
 	event.script_done.operation = operation;
 	event.script_done.ok = rng_chance(&n->rng, 700);
-	node_event(w, n, &event);
+	node_post_event(w, n, &event);
 }
 
 /* ---- power ---- */
 
-void operate_power(struct world *w, struct node *n)
+void ops_power_cycle_node(struct world *w, struct node *n)
 {
-	trace(w, n->id, "power: off, and on again later");
-	invariant_departs(w, n);
+	sim_trace(w, n->id, "power: off, and on again later");
+	invariant_on_departure(w, n);
 	node_crash(w, n, false);
-	world_push(
+	world_schedule_event(
 		w,
 		w->now + rng_range_log(&n->rng, n->config.timeout_us / 4, n->config.timeout_us * 6),
-		(struct happening_entry){.type = HAPPENS_BOOT, .node = n->id});
+		(struct sim_event){.type = SIM_EVENT_BOOT, .node = n->id});
 }
 
 /* ---- configurations ---- */
 
-#define SHRUNK_BIT  40
-#define SWAPPED_BIT 41
+#define NODE_REMOVED_BIT  40
+#define TAKEOVER_SWAPPED_BIT 41
 
 /*
  * All differ: every other one has a monitor less, and some other nodes or votes (regroup.c). Bit 0:
  * the monitor; above it the node with a vote more; bit 7: the spare node is in; above that a count;
  * bit 40: the leaver is out; bit 41: takeover is the other one.
  */
-static uint64_t hash_of(uint64_t count, const struct variant *v, bool shorter)
+static uint64_t encode_variant_hash(uint64_t count, const struct config_variant *v, bool drop_monitor)
 {
-	return CONFIG_HASH + ((uint64_t)v->swapped << SWAPPED_BIT |
-			      (uint64_t)v->shrunk << SHRUNK_BIT | count << 8 |
-			      (unsigned int)v->grown << 7 | v->voter << 1 | shorter);
+	return CONFIG_HASH + ((uint64_t)v->takeover_swapped << TAKEOVER_SWAPPED_BIT |
+			      (uint64_t)v->node_removed << NODE_REMOVED_BIT | count << 8 |
+			      (unsigned int)v->with_spare << 7 | v->extra_voter << 1 | drop_monitor);
 }
 
-static struct variant variant_of(uint64_t hash)
+static struct config_variant decode_variant_hash(uint64_t hash)
 {
 	hash -= CONFIG_HASH;
-	return (struct variant){.voter = (unsigned int)(hash >> 1 & 63),
-				.grown = hash >> 7 & 1,
-				.shrunk = hash >> SHRUNK_BIT & 1,
-				.swapped = hash >> SWAPPED_BIT & 1};
+	return (struct config_variant){.extra_voter = (unsigned int)(hash >> 1 & 63),
+				.with_spare = hash >> 7 & 1,
+				.node_removed = hash >> NODE_REMOVED_BIT & 1,
+				.takeover_swapped = hash >> TAKEOVER_SWAPPED_BIT & 1};
 }
 
-static void make_variant(const struct world *w, uint64_t hash, struct core_config *config)
+static void apply_config_variant(const struct world *w, uint64_t hash, struct core_config *config)
 {
-	const struct variant v = variant_of(hash);
-	bool shorter = (hash - CONFIG_HASH) & 1;
+	const struct config_variant v = decode_variant_hash(hash);
+	bool drop_monitor = (hash - CONFIG_HASH) & 1;
 
-	config->n_monitors = (uint16_t)(w->s->config.n_monitors - shorter);
+	config->n_monitors = (uint16_t)(w->s->config.n_monitors - drop_monitor);
 	config->config_hash = hash;
-	config->objects_hash = w->s->config.objects_hash + shorter;
-	regroup_vary(w, config, &v);
+	config->objects_hash = w->s->config.objects_hash + drop_monitor;
+	sim_member_apply_variant(w, config, &v);
 }
 
 /* Whoever applies one first sees to it that no other one is on its way (rule C1). */
-static bool is_free_to_change(const struct world *w)
+static bool is_config_converged(const struct world *w)
 {
 	struct core_cluster_info info;
 	uint64_t hash = 0;
@@ -330,12 +330,12 @@ static bool is_free_to_change(const struct world *w)
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
 		const struct node *n = &w->node[i];
 
-		if (!n->core || (w->s->spare && i + 1 == w->n_nodes) ||
-		    (w->s->shrinks && i == w->s->leaver))
+		if (!n->core || (w->s->has_spare && i + 1 == w->n_nodes) ||
+		    (w->s->removes_node && i == w->s->leaving_node))
 			continue;
-		core_cluster_info(n->core, (ha_time){node_local(n, w->now)}, &info);
+		core_get_cluster_info(n->core, (ha_time){node_local_time(n, w->now)}, &info);
 		if ((hash && hash != n->config.config_hash) ||
-		    (info.intent.config_hash && info.intent.config_hash != n->config.config_hash))
+		    (info.desired.config_hash && info.desired.config_hash != n->config.config_hash))
 			return false;
 		hash = n->config.config_hash;
 	}
@@ -343,250 +343,250 @@ static bool is_free_to_change(const struct world *w)
 }
 
 /* One of two with a vote more would be a majority alone, for good (J2). */
-static bool may_weigh(const struct world *w, const struct core_config *c, unsigned int voter)
+static bool may_get_extra_vote(const struct world *w, const struct core_config *c, unsigned int voter)
 {
-	unsigned int there = 0;
+	unsigned int n_present = 0;
 
 	for (unsigned int i = 0; i < c->n_nodes; i++)
-		there += !c->nodes[i].removed;
-	return there > 2 && voter < c->n_nodes && !c->nodes[voter].removed &&
+		n_present += !c->nodes[i].removed;
+	return n_present > 2 && voter < c->n_nodes && !c->nodes[voter].removed &&
 	       !node_mask_has(w->s->absent, voter);
 }
 
 /* Rule J2: one vote at a time. With an arbiter the cluster is stopped for it. */
-static struct variant draw_change(const struct world *w, struct node *n)
+static struct config_variant gen_next_variant(const struct world *w, struct node *n)
 {
 	const struct core_config *c = &w->s->config;
-	struct variant to = variant_of(n->config.config_hash);
+	struct config_variant to = decode_variant_hash(n->config.config_hash);
 	unsigned int voter = (unsigned int)rng_below(&n->rng, w->n_nodes);
 
-	if (c->arbiter || !is_free_to_change(w) || rng_chance(&n->rng, 300))
+	if (c->arbiter || !is_config_converged(w) || rng_chance(&n->rng, 300))
 		return to;
-	if (w->s->swaps && !w->repairing && rng_chance(&n->rng, 500))
-		to.swapped = !to.swapped;
-	else if (regroup_may_go(w) && !to.voter && !to.shrunk)
-		to.shrunk = true;
-	else if (w->s->spare && !to.grown && (w->repairing || rng_chance(&n->rng, 400)))
-		to.grown = true;
-	else if (to.voter || !may_weigh(w, &n->config, voter))
-		to.voter = 0;
+	if (w->s->takeover_changes && !w->faults_over && rng_chance(&n->rng, 500))
+		to.takeover_swapped = !to.takeover_swapped;
+	else if (sim_member_can_remove_node(w) && !to.extra_voter && !to.node_removed)
+		to.node_removed = true;
+	else if (w->s->has_spare && !to.with_spare && (w->faults_over || rng_chance(&n->rng, 400)))
+		to.with_spare = true;
+	else if (to.extra_voter || !may_get_extra_vote(w, &n->config, voter))
+		to.extra_voter = 0;
 	else
-		to.voter = voter + 1;
+		to.extra_voter = voter + 1;
 	return to;
 }
 
 /* Each node looks first: what is agreed on must be fit to be applied, or none could go back. */
-static int regroups(const struct world *w, const struct node *n, uint64_t hash)
+static int validate_member_change(const struct world *w, const struct node *n, uint64_t hash)
 {
 	static struct core_config config;
 
 	config = n->config;
-	make_variant(w, hash, &config);
-	return config.nodes[n->id].removed ? -EINVAL : core_regroups(n->core, &config);
+	apply_config_variant(w, hash, &config);
+	return config.nodes[n->id].removed ? -EINVAL : core_check_member_change(n->core, &config);
 }
 
-static void ready(struct world *w, struct node *n, uint64_t hash)
+static void report_config_ready(struct world *w, struct node *n, uint64_t hash)
 {
 	struct core_event event = {.type = CORE_EVENT_CONFIG_READY};
-	int r = !n->core || node_stalled(n) ? -EAGAIN : regroups(w, n, hash);
+	int r = !n->core || node_is_stalled(n) ? -EAGAIN : validate_member_change(w, n, hash);
 
 	if (r < 0)
 		return;
-	n->pending = hash;
-	n->dawdles = false;
+	n->pending_config = hash;
+	n->reload_delayed = false;
 	event.config_ready.hash = hash;
-	event.config_ready.regroups = r > 0;
-	event.config_ready.fences =
-		variant_of(hash).swapped != variant_of(n->config.config_hash).swapped;
-	if (variant_of(hash).shrunk && !variant_of(n->config.config_hash).shrunk)
-		event.config_ready.removes = node_bit(w->s->leaver);
-	node_event(w, n, &event);
+	event.config_ready.changes_members = r > 0;
+	event.config_ready.changes_takeover =
+		decode_variant_hash(hash).takeover_swapped != decode_variant_hash(n->config.config_hash).takeover_swapped;
+	if (decode_variant_hash(hash).node_removed && !decode_variant_hash(n->config.config_hash).node_removed)
+		event.config_ready.removes = node_bit(w->s->leaving_node);
+	node_post_event(w, n, &event);
 }
 
 /* Its machine was set up, and waits for the others. */
-static void bring_in(struct world *w, uint64_t hash)
+static void boot_spare_node(struct world *w, uint64_t hash)
 {
 	struct node *spare = &w->node[w->n_nodes - 1];
 
-	w->grown = true;
-	make_variant(w, hash, &spare->config);
-	world_push(w, w->now + rng_below(&spare->rng, 2 * w->s->config.timeout_us),
-		   (struct happening_entry){.type = HAPPENS_BOOT, .node = spare->id});
+	w->spare_added = true;
+	apply_config_variant(w, hash, &spare->config);
+	world_schedule_event(w, w->now + rng_below(&spare->rng, 2 * w->s->config.timeout_us),
+		   (struct sim_event){.type = SIM_EVENT_BOOT, .node = spare->id});
 }
 
 /* It stops in good order before it is removed, unless it is away already. */
-static bool send_away(struct world *w, struct node *n)
+static bool maybe_stop_leaving_node(struct world *w, struct node *n)
 {
-	const struct token token = {
-		.node = n->id, .kind = REQUEST_NODE_STOP, .target = w->s->leaver};
+	const struct sim_command cmd = {
+		.node = n->id, .kind = REQUEST_NODE_STOP, .target = w->s->leaving_node};
 
-	if (!w->s->shrinks || w->shrunk || w->repairing || regroup_may_go(w) ||
+	if (!w->s->removes_node || w->node_removed || w->faults_over || sim_member_can_remove_node(w) ||
 	    !rng_chance(&n->rng, 500))
 		return false;
-	request_issue(w, &token);
+	command_issue(w, &cmd);
 	return true;
 }
 
 /* Rule C7: a group stops for it. True: that was the last that was heard of whoever applies it. */
-static bool stop_for_it(struct world *w, const struct node *n)
+static bool maybe_pause_group(struct world *w, const struct node *n)
 {
-	uint64_t which = w->s->seed + w->variant;
-	const struct token token = {.node = n->id,
+	uint64_t which = w->s->seed + w->n_configs;
+	const struct sim_command cmd = {.node = n->id,
 				    .retries = 3,
 				    .kind = REQUEST_GROUP_PAUSE,
 				    .target = NODE_NONE,
 				    .group = (uint16_t)(which % w->s->config.n_groups)};
 
-	if (w->s->regroups || which % 3)
+	if (w->s->member_changes || which % 3)
 		return false;
-	request_issue(w, &token);
+	command_issue(w, &cmd);
 	return which % 2;
 }
 
-void operate_new_config(struct world *w, struct node *n)
+void ops_propose_new_config(struct world *w, struct node *n)
 {
-	struct variant to = w->s->regroups ? draw_change(w, n) : (struct variant){0};
-	uint64_t count = ++w->variant;
-	bool grows = to.grown && !variant_of(n->config.config_hash).grown;
-	const struct token token = {.node = n->id,
-				    .retries = w->s->regroups ? 3 : 0,
+	struct config_variant to = w->s->member_changes ? gen_next_variant(w, n) : (struct config_variant){0};
+	uint64_t count = ++w->n_configs;
+	bool grows = to.with_spare && !decode_variant_hash(n->config.config_hash).with_spare;
+	const struct sim_command cmd = {.node = n->id,
+				    .retries = w->s->member_changes ? 3 : 0,
 				    .kind = REQUEST_CONFIG,
-				    .value = hash_of(count, &to, count & 1)};
+				    .value = encode_variant_hash(count, &to, count & 1)};
 
-	if (w->s->regroups && send_away(w, n))
+	if (w->s->member_changes && maybe_stop_leaving_node(w, n))
 		return;
-	if (grows && !w->grown)
-		bring_in(w, token.value);
+	if (grows && !w->spare_added)
+		boot_spare_node(w, cmd.value);
 
 	for (unsigned int i = 0; i < w->n_nodes && !w->violated; i++)
-		ready(w, &w->node[i], token.value);
-	if (!w->violated && !stop_for_it(w, n))
-		request_issue(w, &token);
+		report_config_ready(w, &w->node[i], cmd.value);
+	if (!w->violated && !maybe_pause_group(w, n))
+		command_issue(w, &cmd);
 }
 
-static bool is_in(const struct world *w, const struct node *n, unsigned int node)
+static bool is_in_view_of(const struct world *w, const struct node *n, unsigned int node)
 {
 	struct core_self_info self;
 
-	core_self_info(n->core, (ha_time){node_local(n, w->now)}, &self);
+	core_get_self_info(n->core, (ha_time){node_local_time(n, w->now)}, &self);
 	return node_mask_has(self.view.members, node);
 }
 
 /* CORE_ACTION_CONFIG, when all other actions of the step are done. A node that is to be removed may
  * be there again, but in no view any more (J8). */
-void operate_apply(struct world *w, struct node *n, uint64_t hash)
+void ops_apply_config(struct world *w, struct node *n, uint64_t hash)
 {
 	struct core_config config = n->config;
 	struct core *core = NULL;
 	int r;
 
-	if (hash != n->pending)
-		world_violate(w, "C2", "n%u applies a configuration that it does not have", n->id);
-	make_variant(w, hash, &config);
+	if (hash != n->pending_config)
+		world_report_violation(w, "C2", "n%u applies a configuration that it does not have", n->id);
+	apply_config_variant(w, hash, &config);
 	/* so that much can happen while some go by the one and some by the other; not where a disk
 	 * is lost before the leaver has followed, which only he could make up for (P7) */
-	if (w->s->swaps && !w->s->shrinks && !w->repairing && rng_chance(&n->rng, 850)) {
-		trace(w, n->id, "takes its time to change over");
-		n->dawdles = true; /* told again soon */
+	if (w->s->takeover_changes && !w->s->removes_node && !w->faults_over && rng_chance(&n->rng, 850)) {
+		sim_trace(w, n->id, "takes its time to change over");
+		n->reload_delayed = true; /* told again soon */
 		return;
 	}
 	r = core_reconfigure(n->core, &config, &core);
-	if ((r == -EBUSY || (r == -EADDRINUSE && (w->s->swaps || !is_in(w, n, w->s->leaver)))) &&
+	if ((r == -EBUSY || (r == -EADDRINUSE && (w->s->takeover_changes || !is_in_view_of(w, n, w->s->leaving_node)))) &&
 	    config.safety_hash != n->config.safety_hash) {
-		trace(w, n->id, "cannot change over yet");
-		n->pending = 0; /* told again soon */
+		sim_trace(w, n->id, "cannot change over yet");
+		n->pending_config = 0; /* told again soon */
 		return;
 	}
 	if (r < 0) {
-		world_violate(w, "C4", "n%u cannot apply: %s", n->id, strerror(-r));
+		world_report_violation(w, "C4", "n%u cannot apply: %s", n->id, strerror(-r));
 		return;
 	}
 	n->core = (core_free(n->core), core);
 	n->config = config;
-	service_arm_watchdog(w, n); /* what nobody had to end before, it has to now */
-	w->shrunk |= variant_of(hash).shrunk;
-	kernel_regrouped(n);
-	n->pending = 0;
-	n->teller = (struct hb_teller){0}; /* it counts objects */
-	for (unsigned int i = 0; i < MONITORS_DRAWN; i++)
-		n->monitor_round[i]++; /* a new process, without orders */
-	trace(w, n->id, "applies configuration %llu", (unsigned long long)hash);
-	core_check(n->core);
+	sim_watchdog_arm(w, n); /* what nobody had to end before, it has to now */
+	w->node_removed |= decode_variant_hash(hash).node_removed;
+	sim_bpf_update_votes(n);
+	n->pending_config = 0;
+	n->tx_state = (struct hb_tx_state){0}; /* it counts objects */
+	for (unsigned int i = 0; i < SIM_MONITORS_MAX; i++)
+		n->monitor_cycle[i]++; /* a new process, without orders */
+	sim_trace(w, n->id, "applies configuration %llu", (unsigned long long)hash);
+	core_assert_invariants(n->core);
 }
 
 /* Which one of all it is. */
-static uint32_t count_of(uint64_t hash)
+static uint32_t config_serial_from_hash(uint64_t hash)
 {
 	return (uint32_t)((hash - CONFIG_HASH) >> 8);
 }
 
 /* The newest that anybody has. */
-void operate_copy_config(const struct world *w, struct node *n)
+void ops_copy_newest_config(const struct world *w, struct node *n)
 {
 	const struct node *from = NULL;
 
-	for (unsigned int i = 0; w->s->regroups && i < w->n_nodes; i++) {
+	for (unsigned int i = 0; w->s->member_changes && i < w->n_nodes; i++) {
 		const struct node *other = &w->node[i];
 
 		if (other == n || !other->core || other->config.n_nodes <= n->id ||
 		    other->config.nodes[n->id].removed)
 			continue;
 		if (!from ||
-		    count_of(other->config.config_hash) > count_of(from->config.config_hash))
+		    config_serial_from_hash(other->config.config_hash) > config_serial_from_hash(from->config.config_hash))
 			from = other;
 	}
 	if (from)
-		make_variant(w, from->config.config_hash, &n->config);
+		apply_config_variant(w, from->config.config_hash, &n->config);
 }
 
 /* Rule C7: the connection by which it came has ended. */
-static void give_up(struct world *w, struct node *n)
+static void abandon_pending_config(struct world *w, struct node *n)
 {
 	struct core_event event = {.type = CORE_EVENT_CONFIG_READY,
-				   .config_ready = {.hash = n->pending, .given_up = true}};
+				   .config_ready = {.hash = n->pending_config, .abandoned = true}};
 
-	node_event(w, n, &event);
+	node_post_event(w, n, &event);
 }
 
 /* Rule C2: what a node lacks it fetches, sooner or later. */
-void operate_look(struct world *w)
+void ops_fetch_missing_configs(struct world *w)
 {
 	for (unsigned int i = 0; i < w->n_nodes && !w->violated; i++) {
 		struct node *n = &w->node[i];
 		struct core_cluster_info info;
 
-		if (!n->core || node_stalled(n))
+		if (!n->core || node_is_stalled(n))
 			continue;
-		core_cluster_info(n->core, (ha_time){node_local(n, w->now)}, &info);
-		if (info.intent.config_hash && info.intent.config_hash != n->config.config_hash &&
-		    (n->pending != info.intent.config_hash || n->dawdles))
-			ready(w, n, info.intent.config_hash);
-		else if (n->pending && !w->s->regroups)
-			give_up(w, n);
+		core_get_cluster_info(n->core, (ha_time){node_local_time(n, w->now)}, &info);
+		if (info.desired.config_hash && info.desired.config_hash != n->config.config_hash &&
+		    (n->pending_config != info.desired.config_hash || n->reload_delayed))
+			report_config_ready(w, n, info.desired.config_hash);
+		else if (n->pending_config && !w->s->member_changes)
+			abandon_pending_config(w, n);
 	}
 }
 
 /* ---- the person ---- */
 
 /* What a command began, a command ends: which, at the coordinator. */
-bool operate_left(const struct world *w, struct token *ret)
+bool ops_find_undo_command(const struct world *w, struct sim_command *ret)
 {
-	uint8_t id = world_coordinator(w);
+	uint8_t id = world_find_coordinator(w);
 	struct core_cluster_info info;
 
-	*ret = (struct token){.node = id, .target = NODE_NONE};
-	if (id >= w->n_nodes || !w->node[id].core || node_stalled(&w->node[id]))
+	*ret = (struct sim_command){.node = id, .target = NODE_NONE};
+	if (id >= w->n_nodes || !w->node[id].core || node_is_stalled(&w->node[id]))
 		return false;
-	core_cluster_info(w->node[id].core, (ha_time){node_local(&w->node[id], w->now)}, &info);
-	if (info.intent.mode == CLUSTER_SUSPENDED)
+	core_get_cluster_info(w->node[id].core, (ha_time){node_local_time(&w->node[id], w->now)}, &info);
+	if (info.desired.mode == CLUSTER_SUSPENDED)
 		ret->kind = REQUEST_CLUSTER_RESUME;
-	else if (info.intent.ratio > 1)
+	else if (info.desired.ratio > 1)
 		ret->kind = REQUEST_RATIO_RESET;
 	for (uint16_t m = 0; !ret->kind && m < w->node[id].config.n_monitors; m++) {
 		struct core_monitor_info monitor;
 
-		core_monitor_info(w->node[id].core, m, &monitor);
-		if (!monitor.intent.failing)
+		core_get_monitor_info(w->node[id].core, m, &monitor);
+		if (!monitor.desired.failing)
 			continue;
 		ret->kind = REQUEST_MONITOR_UNFAIL;
 		ret->object = m;
@@ -595,47 +595,47 @@ bool operate_left(const struct world *w, struct token *ret)
 }
 
 /* Who has it ready is asked again until all others are known to have it, too. */
-static void grow(struct world *w, struct node *n)
+static void propose_adding_spare(struct world *w, struct node *n)
 {
-	const struct token token = {.node = n->id, .kind = REQUEST_CONFIG, .value = n->pending};
+	const struct sim_command cmd = {.node = n->id, .kind = REQUEST_CONFIG, .value = n->pending_config};
 
-	if (!n->pending || !variant_of(n->pending).grown || !is_free_to_change(w)) {
-		operate_new_config(w, n);
+	if (!n->pending_config || !decode_variant_hash(n->pending_config).with_spare || !is_config_converged(w)) {
+		ops_propose_new_config(w, n);
 		return;
 	}
 	for (unsigned int i = 0; i < w->n_nodes && !w->violated; i++)
-		if (w->node[i].pending != token.value)
-			ready(w, &w->node[i], token.value);
+		if (w->node[i].pending_config != cmd.value)
+			report_config_ready(w, &w->node[i], cmd.value);
 	if (!w->violated)
-		request_issue(w, &token);
+		command_issue(w, &cmd);
 }
 
-static bool is_spare_left(const struct world *w)
+static bool is_spare_still_outside(const struct world *w)
 {
-	uint8_t id = world_coordinator(w);
+	uint8_t id = world_find_coordinator(w);
 
-	return w->s->spare && id < w->n_nodes && w->node[id].core &&
-	       !variant_of(w->node[id].config.config_hash).grown;
+	return w->s->has_spare && id < w->n_nodes && w->node[id].core &&
+	       !decode_variant_hash(w->node[id].config.config_hash).with_spare;
 }
 
 /* True if there was something. A test failure that reboots nodes would keep the spare one out. */
-bool operate_repair(struct world *w)
+bool ops_admin_repair(struct world *w)
 {
-	struct token token;
+	struct sim_command cmd;
 
-	if (operate_left(w, &token)) {
-		request_issue(w, &token);
+	if (ops_find_undo_command(w, &cmd)) {
+		command_issue(w, &cmd);
 		return true;
 	}
-	if (!is_spare_left(w))
+	if (!is_spare_still_outside(w))
 		return false;
-	grow(w, &w->node[world_coordinator(w)]);
+	propose_adding_spare(w, &w->node[world_find_coordinator(w)]);
 	return true;
 }
 
 /* ---- invariants ---- */
 
-static bool moves_well(uint8_t cause)
+static bool is_planned_move(uint8_t cause)
 {
 	return cause != CAUSE_START && cause != CAUSE_FAILOVER && cause != CAUSE_FAILURE;
 }
@@ -644,40 +644,40 @@ static bool moves_well(uint8_t cause)
  * R4: no peer is given up on before the time that it was promised itself. O1: nothing is placed
  * while suspended, but for what was well and on its way to another node.
  */
-void operate_event(struct world *w, const struct node *n, const struct event *e)
+void ops_check_logged_event(struct world *w, const struct node *n, const struct event *e)
 {
 	struct core_cluster_info info;
 
 	if (e->id == EVENT_NODE_SILENT && e->node < w->n_nodes &&
 	    e->arg[0] < n->promised_us[e->node])
-		world_violate(w, "R4", "n%u gives up on n%u after %llu us, promised were %llu",
+		world_report_violation(w, "R4", "n%u gives up on n%u after %llu us, promised were %llu",
 			      n->id, e->node, (unsigned long long)e->arg[0],
 			      (unsigned long long)n->promised_us[e->node]);
 	/* a step may also begin or end a suspension */
-	if (e->id != EVENT_GROUP_PLACED || !n->suspended || moves_well((uint8_t)e->arg[0]))
+	if (e->id != EVENT_GROUP_PLACED || !n->suspended || is_planned_move((uint8_t)e->arg[0]))
 		return;
-	core_cluster_info(n->core, HA_TIME_ZERO, &info);
-	if (info.intent.mode == CLUSTER_SUSPENDED)
-		world_violate(w, "O1", "n%u places g%u while suspended", n->id, e->group);
+	core_get_cluster_info(n->core, HA_TIME_ZERO, &info);
+	if (info.desired.mode == CLUSTER_SUSPENDED)
+		world_report_violation(w, "O1", "n%u places g%u while suspended", n->id, e->group);
 }
 
 /* As it is after a step: what the next one begins with. */
-void operate_stepped(struct node *n)
+void ops_record_maintenance_mode(struct node *n)
 {
 	struct core_cluster_info info;
 
-	core_cluster_info(n->core, HA_TIME_ZERO, &info);
-	n->suspended = info.intent.mode == CLUSTER_SUSPENDED;
+	core_get_cluster_info(n->core, HA_TIME_ZERO, &info);
+	n->suspended = info.desired.mode == CLUSTER_SUSPENDED;
 }
 
 /* P4, R5: nothing is granted for longer than the disk says. */
-void operate_told(struct world *w, const struct node *n, const struct vector_head *h)
+void ops_check_heartbeat_lease(struct world *w, const struct node *n, const struct heartbeat_header *h)
 {
-	if (n->disk_any && h->lease_us > n->disk.lease_max_us)
-		world_violate(w, "P4", "n%u grants %llu us, on disk are %llu", n->id,
+	if (n->has_state_file && h->lease_us > n->disk.lease_max_us)
+		world_report_violation(w, "P4", "n%u grants %llu us, on disk are %llu", n->id,
 			      (unsigned long long)h->lease_us,
 			      (unsigned long long)n->disk.lease_max_us);
 	if (h->timeout_us > h->lease_us)
-		world_violate(w, "R5", "n%u waits for %llu us and grants %llu", n->id,
+		world_report_violation(w, "R5", "n%u waits for %llu us and grants %llu", n->id,
 			      (unsigned long long)h->timeout_us, (unsigned long long)h->lease_us);
 }

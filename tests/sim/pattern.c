@@ -7,15 +7,15 @@ enum actor { A, B, C, LOWEST };
 #define STEPS_MAX 8
 
 /* Times in thousandths of the timeout; both vary by a third. */
-struct step {
+struct pattern_step {
 	uint8_t type; /* enum fault_type */
 	uint8_t node, peer;
-	uint16_t gap, lasts, value;
+	uint16_t gap, duration, value;
 };
 
 struct pattern {
 	uint8_t theme;
-	struct step step[STEPS_MAX]; /* `lasts` 0 ends the list */
+	struct pattern_step step[STEPS_MAX]; /* `lasts` 0 ends the list */
 };
 
 static const struct pattern patterns[] = {
@@ -23,12 +23,12 @@ static const struct pattern patterns[] = {
 	{THEME_CRASH, {{FAULT_PARTITION, A, A, 1000, 8000, 0}, {FAULT_BLACKOUT, A, A, 60, 60, 0}}},
 	{THEME_CRASH,
 	 {{FAULT_PARTITION, A, A, 1000, 8000, 0},
-	  {FAULT_CRASH_AGENT, B, B, 60, 60, 0},
-	  {FAULT_CRASH_AGENT, C, C, 30, 60, 0}}},
+	  {FAULT_CRASH_DAEMON, B, B, 60, 60, 0},
+	  {FAULT_CRASH_DAEMON, C, C, 30, 60, 0}}},
 	/* L8: a holder is excluded, its excluder restarts and takes it back without the third */
 	{THEME_CRASH,
 	 {{FAULT_PARTITION, A, A, 1000, 1400, 0},
-	  {FAULT_CRASH_AGENT, B, B, 1350, 60, 0},
+	  {FAULT_CRASH_DAEMON, B, B, 1350, 60, 0},
 	  {FAULT_PARTITION, C, C, 60, 8000, 0}}},
 	/* D1, Q3: a node leaves, returns, holds a group, and is cut off from one that restarts and
 	 * then hears recordings of the farewell */
@@ -36,13 +36,13 @@ static const struct pattern patterns[] = {
 	 {{FAULT_LEAVE, A, A, 1000, 500, 0},
 	  {FAULT_REQUEST, B, A, 5000, 500, 0},
 	  {FAULT_PARTITION, A, A, 3000, 8000, 0},
-	  {FAULT_CRASH_AGENT, B, B, 100, 200, 0},
+	  {FAULT_CRASH_DAEMON, B, B, 100, 200, 0},
 	  {FAULT_REPLAY, B, A, 600, 100, 0},
 	  {FAULT_REPLAY, B, A, 800, 100, 0}}},
 	/* T3: an order reaches a node that is no longer scheduled */
 	{THEME_STALL, {{FAULT_REQUEST, B, A, 1000, 500, 0}, {FAULT_FREEZE, A, A, 60, 8000, 0}}},
 	/* L6: a machine stops just before it would propose a view, and goes on in another time */
-	{THEME_STALL, {{FAULT_MUTE, LOWEST, A, 1000, 1300, 0}, {FAULT_PAUSE, A, A, 1150, 8000, 0}}},
+	{THEME_STALL, {{FAULT_CUT_OUTBOUND, LOWEST, A, 1000, 1300, 0}, {FAULT_PAUSE, A, A, 1150, 8000, 0}}},
 	/* G1: an order of the former view comes late */
 	{THEME_NETWORK,
 	 {{FAULT_DELAY, A, A, 1000, 3000, 4000},
@@ -58,12 +58,12 @@ static const struct pattern patterns[] = {
 
 #define N_PATTERNS (sizeof(patterns) / sizeof(*patterns))
 
-static uint64_t vary(struct rng *rng, const struct schedule *s, uint64_t thousandths)
+static uint64_t jitter_duration(struct rng *rng, const struct schedule *s, uint64_t thousandths)
 {
 	return s->config.timeout_us * thousandths / 1000 * rng_range(rng, 667, 1333) / 1000;
 }
 
-static void cast(const struct schedule *s, struct rng *rng, uint8_t actors[LOWEST + 1])
+static void assign_actors(const struct schedule *s, struct rng *rng, uint8_t actors[LOWEST + 1])
 {
 	uint8_t n = s->config.n_nodes;
 
@@ -76,7 +76,7 @@ static void cast(const struct schedule *s, struct rng *rng, uint8_t actors[LOWES
 	actors[LOWEST] = 0;
 }
 
-static void fill(const struct schedule *s, const struct step *step, const uint8_t actors[],
+static void init_fault_from_step(const struct schedule *s, const struct pattern_step *step, const uint8_t actors[],
 		 struct rng *rng, struct fault *f)
 {
 	node_mask all = (node_mask)((1ULL << s->config.n_nodes) - 1);
@@ -85,11 +85,11 @@ static void fill(const struct schedule *s, const struct step *step, const uint8_
 	f->node = actors[step->node];
 	f->peer = actors[step->peer];
 	f->link = LINKS_MAX;
-	f->for_us = vary(rng, s, step->lasts);
+	f->duration_us = jitter_duration(rng, s, step->duration);
 	f->mask = node_bit(f->node);
 	if (f->type == FAULT_BLACKOUT)
 		f->mask = all & ~f->mask;
-	f->value = (uint32_t)vary(rng, s, step->value);
+	f->value = (uint32_t)jitter_duration(rng, s, step->value);
 	if (f->type == FAULT_LOSS)
 		f->value = (uint32_t)rng_range(rng, 200, 700);
 	f->kind = REQUEST_GROUP_MOVE;
@@ -98,7 +98,7 @@ static void fill(const struct schedule *s, const struct step *step, const uint8_
 	f->retries = 4;
 }
 
-uint64_t pattern_draw(struct schedule *s, uint64_t at, struct rng *rng)
+uint64_t pattern_append_faults(struct schedule *s, uint64_t at, struct rng *rng)
 {
 	size_t start = rng_below(rng, N_PATTERNS), which = start;
 	uint8_t actors[LOWEST + 1];
@@ -108,15 +108,15 @@ uint64_t pattern_draw(struct schedule *s, uint64_t at, struct rng *rng)
 	while (which != start && patterns[which].theme != s->theme);
 	if (patterns[which].theme != s->theme || s->config.n_nodes < 2)
 		return at;
-	cast(s, rng, actors);
-	for (unsigned int i = 0; i < STEPS_MAX && patterns[which].step[i].lasts; i++) {
-		const struct step *step = &patterns[which].step[i];
+	assign_actors(s, rng, actors);
+	for (unsigned int i = 0; i < STEPS_MAX && patterns[which].step[i].duration; i++) {
+		const struct pattern_step *step = &patterns[which].step[i];
 
 		if (s->n_faults == FAULTS_MAX)
 			break;
-		at += vary(rng, s, step->gap);
+		at += jitter_duration(rng, s, step->gap);
 		s->faults[s->n_faults] = (struct fault){.at_us = at};
-		fill(s, step, actors, rng, &s->faults[s->n_faults++]);
+		init_fault_from_step(s, step, actors, rng, &s->faults[s->n_faults++]);
 	}
 	return at;
 }

@@ -9,6 +9,6 @@
  * one that suits the schedule's theme from `at` on, with times of its own; returns when its last
  * fault begins, or `at` if there is none.
  */
-uint64_t pattern_draw(struct schedule *s, uint64_t at, struct rng *rng);
+uint64_t pattern_append_faults(struct schedule *s, uint64_t at, struct rng *rng);
 
 #endif

@@ -8,104 +8,104 @@
 
 #include <errno.h>
 
-enum round_step { ROUND_STATE, ROUND_ORDER, ROUND_SLOT, ROUND_READ, ROUND_ROWS, ROUND_END };
+enum cycle_step { CYCLE_WRITE_STATE, CYCLE_WRITE_REQUEST, CYCLE_WRITE_SLOT, CYCLE_READ_SLOTS, CYCLE_READ_RECORDS, CYCLE_END };
 
-static uint64_t step_us(const struct world *w, struct node *n)
+static uint64_t random_io_latency_us(const struct world *w, struct node *n)
 {
-	const struct quorum_program *p = &w->quorum.program[n->id];
-	uint64_t us = w->s->quorum_us / 2 + rng_below(&n->rng, w->s->quorum_us + 1);
+	const struct sim_qdisk_helper *p = &w->qdisk.helper[n->id];
+	uint64_t us = w->s->qdisk_io_us / 2 + rng_below(&n->rng, w->s->qdisk_io_us + 1);
 
 	return us + (p->slow ? rng_below(&n->rng, p->slow_us + 1ULL) : 0);
 }
 
-uint64_t quorum_round_us(const struct schedule *s)
+uint64_t sim_qdisk_max_cycle_us(const struct schedule *s)
 {
 	uint64_t steps = 4 + 2ULL * s->config.n_nodes;
 
-	return steps * (s->quorum_us * 3 / 2 + 1);
+	return steps * (s->qdisk_io_us * 3 / 2 + 1);
 }
 
-static void come_back(struct world *w, const struct node *n, uint64_t us)
+static void schedule_cycle_step(struct world *w, const struct node *n, uint64_t us)
 {
-	world_push(w, w->now + us,
-		   (struct happening_entry){.type = HAPPENS_ROUND,
+	world_schedule_event(w, w->now + us,
+		   (struct sim_event){.type = SIM_EVENT_QDISK,
 					    .node = n->id,
-					    .b = w->quorum.program[n->id].round.number});
+					    .b = w->qdisk.helper[n->id].cycle.serial});
 }
 
 /* ---- one step ---- */
 
-static bool is_due(const struct node *n, const struct quorum_round *r)
+static bool is_step_needed(const struct node *n, const struct sim_qdisk_cycle *r)
 {
 	uint8_t nodes = n->config.n_nodes; /* whom it knows */
 
-	switch ((enum round_step)r->step) {
-	case ROUND_STATE:
+	switch ((enum cycle_step)r->step) {
+	case CYCLE_WRITE_STATE:
 		return r->task.state;
-	case ROUND_ORDER:
-		return r->task.order_to != NODE_NONE;
-	case ROUND_SLOT:
+	case CYCLE_WRITE_REQUEST:
+		return r->task.pill_target != NODE_NONE;
+	case CYCLE_WRITE_SLOT:
 		return r->task.write;
-	case ROUND_READ:
+	case CYCLE_READ_SLOTS:
 		return r->peer < nodes;
-	case ROUND_ROWS:
-		return r->task.rows && r->peer < nodes;
-	case ROUND_END:
+	case CYCLE_READ_RECORDS:
+		return r->task.read_records && r->peer < nodes;
+	case CYCLE_END:
 	default:
 		return true;
 	}
 }
 
-static void begin_step(struct world *w, struct node *n)
+static void submit_next_step(struct world *w, struct node *n)
 {
-	struct quorum_round *r = &w->quorum.program[n->id].round;
+	struct sim_qdisk_cycle *r = &w->qdisk.helper[n->id].cycle;
 
-	while (!is_due(n, r)) {
+	while (!is_step_needed(n, r)) {
 		r->step++;
 		r->peer = 0;
 	}
-	r->sent = w->now;
-	come_back(w, n, r->step == ROUND_END ? 0 : step_us(w, n));
+	r->submitted_at = w->now;
+	schedule_cycle_step(w, n, r->step == CYCLE_END ? 0 : random_io_latency_us(w, n));
 }
 
-static void read_rows(struct world *w, struct node *n, unsigned int of)
+static void read_peer_records(struct world *w, struct node *n, unsigned int peer)
 {
-	struct quorum *q = &w->quorum;
-	struct core_event event = {.type = CORE_EVENT_DISK_ROWS,
-				   .disk_rows = {&q->rows[n->id][of]}};
+	struct sim_qdisk *q = &w->qdisk;
+	struct core_event event = {.type = CORE_EVENT_DISK_RECORDS,
+				   .disk_records = {&q->state_read[n->id][peer]}};
 
-	if (of == n->id || !q->written[of] || q->program[n->id].round.left)
+	if (peer == n->id || !q->has_state[peer] || q->helper[n->id].cycle.orphaned)
 		return;
-	q->rows[n->id][of] = q->state[of];
-	node_event(w, n, &event);
+	q->state_read[n->id][peer] = q->state[peer];
+	node_post_event(w, n, &event);
 }
 
-static void take_effect(struct world *w, struct node *n)
+static void apply_step_io(struct world *w, struct node *n)
 {
-	struct quorum *q = &w->quorum;
-	struct quorum_program *p = &q->program[n->id];
-	struct quorum_round *r = &p->round;
+	struct sim_qdisk *q = &w->qdisk;
+	struct sim_qdisk_helper *p = &q->helper[n->id];
+	struct sim_qdisk_cycle *r = &p->cycle;
 
-	switch ((enum round_step)r->step) {
-	case ROUND_STATE:
-		q->state[n->id] = q->ordered[n->id][r->turn];
-		q->written[n->id] = true;
+	switch ((enum cycle_step)r->step) {
+	case CYCLE_WRITE_STATE:
+		q->state[n->id] = q->state_to_write[n->id][r->buffer];
+		q->has_state[n->id] = true;
 		break;
-	case ROUND_ORDER:
-		q->order[r->task.order_to] = r->task.order;
+	case CYCLE_WRITE_REQUEST:
+		q->request[r->task.pill_target] = r->task.pill;
 		break;
-	case ROUND_SLOT:
-		q->slot[n->id] = r->task.beat;
+	case CYCLE_WRITE_SLOT:
+		q->slot[n->id] = r->task.heartbeat;
 		break;
-	case ROUND_READ:
-		p->beats[r->peer] = q->slot[r->peer];
+	case CYCLE_READ_SLOTS:
+		p->slots[r->peer] = q->slot[r->peer];
 		if (r->peer == n->id)
-			p->order = q->order[n->id];
+			p->request = q->request[n->id];
 		break;
-	case ROUND_ROWS:
-		read_rows(w, n, r->peer);
+	case CYCLE_READ_RECORDS:
+		read_peer_records(w, n, r->peer);
 		break;
-	case ROUND_END:
+	case CYCLE_END:
 	default:
 		break;
 	}
@@ -113,150 +113,150 @@ static void take_effect(struct world *w, struct node *n)
 
 /* ---- rounds ---- */
 
-static void end_round(struct world *w, struct node *n, int result)
+static void finish_cycle(struct world *w, struct node *n, int result)
 {
-	struct quorum_program *p = &w->quorum.program[n->id];
+	struct sim_qdisk_helper *p = &w->qdisk.helper[n->id];
 	struct core_event event = {.type = CORE_EVENT_DISK,
-				   .disk = {.round = p->round.task.round,
+				   .disk = {.round = p->cycle.task.cycle,
 					    .result = result,
-					    .beats = p->beats,
-					    .order = p->order,
+					    .slots = p->slots,
+					    .poison_pill = p->request,
 					    .text = result < 0 ? "simulated" : NULL}};
-	bool left = p->round.left;
+	bool orphaned = p->cycle.orphaned;
 
-	p->round.busy = false;
+	p->cycle.busy = false;
 	if (result < 0)
-		trace(w, n->id, "disk    round %u failed%s", p->round.task.round,
-		      left ? ", and nobody hears it" : "");
+		sim_trace(w, n->id, "disk    round %u failed%s", p->cycle.task.cycle,
+		      orphaned ? ", and nobody hears it" : "");
 	if (p->next.busy) {
-		p->round = p->next;
+		p->cycle = p->next;
 		p->next.busy = false;
-		begin_step(w, n);
+		submit_next_step(w, n);
 	}
-	if (!left)
-		node_event(w, n, &event);
-	quorum_holds(w);
+	if (!orphaned)
+		node_post_event(w, n, &event);
+	sim_qdisk_check_single_holder(w);
 }
 
 /* What was under way when the disk went away may have reached it. The error may take long. */
-static bool is_cut_off(struct world *w, struct node *n)
+static bool handle_disk_unreachable(struct world *w, struct node *n)
 {
-	const struct quorum_program *p = &w->quorum.program[n->id];
-	struct quorum_round *r = &w->quorum.program[n->id].round;
+	const struct sim_qdisk_helper *p = &w->qdisk.helper[n->id];
+	struct sim_qdisk_cycle *r = &w->qdisk.helper[n->id].cycle;
 
-	if (!p->cut || r->doomed || r->step == ROUND_END)
+	if (!p->cut || r->will_fail || r->step == CYCLE_END)
 		return false;
-	if (r->sent < p->cut_at && rng_chance(&n->rng, 500))
-		take_effect(w, n);
-	r->doomed = true;
-	come_back(w, n,
-		  rng_range_log(&n->rng, w->s->quorum_us + 1, 2 * w->s->config.disk_timeout_us));
+	if (r->submitted_at < p->cut_at && rng_chance(&n->rng, 500))
+		apply_step_io(w, n);
+	r->will_fail = true;
+	schedule_cycle_step(w, n,
+		  rng_range_log(&n->rng, w->s->qdisk_io_us + 1, 2 * w->s->config.disk_timeout_us));
 	return true;
 }
 
-static bool fails(struct world *w, struct node *n)
+static bool inject_io_error(struct world *w, struct node *n)
 {
-	const struct quorum_program *p = &w->quorum.program[n->id];
+	const struct sim_qdisk_helper *p = &w->qdisk.helper[n->id];
 
-	if (p->round.doomed)
+	if (p->cycle.will_fail)
 		return true;
 	if (!p->fails || !rng_chance(&n->rng, 150))
 		return false;
 	if (rng_chance(&n->rng, 500))
-		take_effect(w, n);
+		apply_step_io(w, n);
 	return true;
 }
 
-void quorum_step(struct world *w, struct node *n, uint64_t number)
+void sim_qdisk_advance_cycle(struct world *w, struct node *n, uint64_t serial)
 {
-	struct quorum_program *p = &w->quorum.program[n->id];
-	struct quorum_round *r = &p->round;
+	struct sim_qdisk_helper *p = &w->qdisk.helper[n->id];
+	struct sim_qdisk_cycle *r = &p->cycle;
 
-	if (!r->busy || r->number != number)
+	if (!r->busy || r->serial != serial)
 		return;
 	if (n->paused || p->hangs) {
-		come_back(w, n, n->config.interval_us / 2);
+		schedule_cycle_step(w, n, n->config.interval_us / 2);
 		return;
 	}
-	if (is_cut_off(w, n))
+	if (handle_disk_unreachable(w, n))
 		return;
-	if (fails(w, n)) {
-		end_round(w, n, -EIO);
-		return;
-	}
-	take_effect(w, n);
-	if (!r->busy || r->number != number) /* what it read has ended this node */
-		return;
-	if (r->step == ROUND_END || (r->left && rng_chance(&n->rng, 500))) {
-		end_round(w, n, 0);
+	if (inject_io_error(w, n)) {
+		finish_cycle(w, n, -EIO);
 		return;
 	}
-	if (r->step == ROUND_READ || r->step == ROUND_ROWS)
+	apply_step_io(w, n);
+	if (!r->busy || r->serial != serial) /* what it read has ended this node */
+		return;
+	if (r->step == CYCLE_END || (r->orphaned && rng_chance(&n->rng, 500))) {
+		finish_cycle(w, n, 0);
+		return;
+	}
+	if (r->step == CYCLE_READ_SLOTS || r->step == CYCLE_READ_RECORDS)
 		r->peer++;
 	else
 		r->step++;
-	begin_step(w, n);
+	submit_next_step(w, n);
 }
 
-void quorum_order(struct world *w, struct node *n, const struct core_action *a)
+void sim_qdisk_start_cycle(struct world *w, struct node *n, const struct core_action *a)
 {
-	struct quorum_program *p = &w->quorum.program[n->id];
-	struct quorum_round r = {
-		.task = {.round = a->disk.round,
+	struct sim_qdisk_helper *p = &w->qdisk.helper[n->id];
+	struct sim_qdisk_cycle r = {
+		.task = {.cycle = a->disk.round,
 			 .state = a->disk.state,
 			 .write = a->disk.write,
-			 .rows = a->disk.rows,
-			 .order_to = a->disk.order_to,
-			 .order = a->disk.order,
-			 .beat = a->disk.beat},
-		.number = ++w->quorum.number,
-		.turn = !p->round.turn,
+			 .read_records = a->disk.read_records,
+			 .pill_target = a->disk.command_to,
+			 .pill = a->disk.command,
+			 .heartbeat = a->disk.beat},
+		.serial = ++w->qdisk.last_serial,
+		.buffer = !p->cycle.buffer,
 		.busy = true,
 	};
 
-	if ((p->round.busy && !p->round.left) || p->next.busy) {
-		world_violate(w, "P", "n%u: two rounds on the disk at once", n->id);
+	if ((p->cycle.busy && !p->cycle.orphaned) || p->next.busy) {
+		world_report_violation(w, "P", "n%u: two rounds on the disk at once", n->id);
 		return;
 	}
 	if (r.task.state)
-		w->quorum.ordered[n->id][r.turn] = n->disk;
-	if (p->round.busy) {
+		w->qdisk.state_to_write[n->id][r.buffer] = n->disk;
+	if (p->cycle.busy) {
 		p->next = r;
 		return;
 	}
-	p->round = r;
-	begin_step(w, n);
+	p->cycle = r;
+	submit_next_step(w, n);
 }
 
 /* ---- what ends or breaks ---- */
 
-void quorum_agent_gone(struct world *w, const struct node *n)
+void sim_qdisk_on_daemon_exit(struct world *w, const struct node *n)
 {
 	if (!w->s->config.disk_timeout_us)
 		return;
-	w->quorum.program[n->id].round.left = true;
-	w->quorum.program[n->id].next.busy = false;
+	w->qdisk.helper[n->id].cycle.orphaned = true;
+	w->qdisk.helper[n->id].next.busy = false;
 }
 
-void quorum_power_off(struct world *w, struct node *n)
+void sim_qdisk_on_power_off(struct world *w, struct node *n)
 {
-	struct quorum_program *p;
+	struct sim_qdisk_helper *p;
 
 	if (!w->s->config.disk_timeout_us)
 		return;
-	p = &w->quorum.program[n->id];
-	p->round.left = true;
-	if (p->round.busy && !p->cut && rng_chance(&n->rng, 500))
-		take_effect(w, n);
-	p->round.busy = p->next.busy = false;
+	p = &w->qdisk.helper[n->id];
+	p->cycle.orphaned = true;
+	if (p->cycle.busy && !p->cut && rng_chance(&n->rng, 500))
+		apply_step_io(w, n);
+	p->cycle.busy = p->next.busy = false;
 }
 
-static void change(uint8_t *count, int by)
+static void adjust_fault_count(uint8_t *count, int delta)
 {
-	*count = (uint8_t)(*count + by);
+	*count = (uint8_t)(*count + delta);
 }
 
-void quorum_fault(struct world *w, const struct fault *f, int by)
+void sim_qdisk_apply_fault(struct world *w, const struct fault *f, int delta)
 {
 	node_mask all = (node_mask)((1ULL << w->n_nodes) - 1);
 	unsigned int n;
@@ -264,34 +264,34 @@ void quorum_fault(struct world *w, const struct fault *f, int by)
 	if (!w->s->config.disk_timeout_us)
 		return;
 	node_mask_for_each (n, f->mask & all) {
-		struct quorum_program *p = &w->quorum.program[n];
+		struct sim_qdisk_helper *p = &w->qdisk.helper[n];
 
-		if (f->type == FAULT_QUORUM_HANG)
-			change(&p->hangs, by);
-		if (f->type == FAULT_QUORUM_FAIL)
-			change(&p->fails, by);
-		if (f->type == FAULT_QUORUM_SLOW) {
-			change(&p->slow, by);
+		if (f->type == FAULT_QDISK_HANG)
+			adjust_fault_count(&p->hangs, delta);
+		if (f->type == FAULT_QDISK_FAIL)
+			adjust_fault_count(&p->fails, delta);
+		if (f->type == FAULT_QDISK_SLOW) {
+			adjust_fault_count(&p->slow, delta);
 			p->slow_us = f->value;
 		}
-		if (f->type == FAULT_QUORUM_CUT) {
-			change(&p->cut, by);
+		if (f->type == FAULT_QDISK_CUT) {
+			adjust_fault_count(&p->cut, delta);
 			p->cut_at = w->now;
 		}
 	}
-	quorum_changed(w);
+	sim_qdisk_on_topology_change(w);
 }
 
-void quorum_cut_off(struct world *w, const struct node *n)
+void sim_qdisk_disconnect_node(struct world *w, const struct node *n)
 {
-	const struct fault cut = {.type = FAULT_QUORUM_CUT, .mask = node_bit(n->id)};
+	const struct fault cut = {.type = FAULT_QDISK_CUT, .mask = node_bit(n->id)};
 
-	quorum_fault(w, &cut, 1);
+	sim_qdisk_apply_fault(w, &cut, 1);
 }
 
-bool quorum_is_reached(const struct world *w, unsigned int node)
+bool sim_qdisk_is_accessible(const struct world *w, unsigned int node)
 {
-	const struct quorum_program *p = &w->quorum.program[node];
+	const struct sim_qdisk_helper *p = &w->qdisk.helper[node];
 
 	return !p->hangs && !p->slow && !p->fails && !p->cut;
 }

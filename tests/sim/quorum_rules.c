@@ -16,72 +16,72 @@
 #include <string.h>
 
 /* How a node may serve. */
-enum way { BY_MAJORITY = 1, BY_DISK = 2 };
+enum quorum_kind { BY_MAJORITY = 1, BY_DISK = 2 };
 
 /* ---- the hold ---- */
 
 /* One that was paused takes it for its own for a while: its clock stood still (L6). */
-static node_mask held_against(const struct world *w, const struct node *n)
+static node_mask lock_excluded_nodes(const struct world *w, const struct node *n)
 {
-	const struct core *core = n->core ? n->core : n->memory;
-	uint64_t now = node_local(n, w->now);
+	const struct core *core = n->core ? n->core : n->saved_core;
+	uint64_t now = node_local_time(n, w->now);
 	struct core_disk_info info;
 
 	if (!core || !n->up || n->paused ||
-	    (n->woke_local && now < n->woke_local + 2 * w->s->config.disk_timeout_us * RATIO_MOST))
+	    (n->woke_local && now < n->woke_local + 2 * w->s->config.disk_timeout_us * SIM_RATIO_MAX))
 		return 0;
-	core_disk_info(core, (ha_time){now}, &info);
-	return info.held ? info.against : 0;
+	core_get_disk_info(core, (ha_time){now}, &info);
+	return info.locked ? info.against : 0;
 }
 
-void quorum_holds(struct world *w)
+void sim_qdisk_check_single_holder(struct world *w)
 {
-	node_mask against[QUORUM_NODES];
+	node_mask against[SIM_QDISK_NODES];
 
 	for (unsigned int i = 0; i < w->n_nodes; i++)
-		against[i] = held_against(w, &w->node[i]);
+		against[i] = lock_excluded_nodes(w, &w->node[i]);
 	for (unsigned int i = 0; i < w->n_nodes; i++)
 		for (unsigned int j = 0; j < i; j++)
 			if (node_mask_has(against[i], j) && node_mask_has(against[j], i))
-				world_violate(w, "B5", "n%u and n%u have the hold", j, i);
+				world_report_violation(w, "B5", "n%u and n%u have the hold", j, i);
 }
 
-void quorum_stepped(struct world *w, const struct node *n)
+void sim_qdisk_check_view_has_lock(struct world *w, const struct node *n)
 {
-	ha_time now = {node_local(n, w->now)};
+	ha_time now = {node_local_time(n, w->now)};
 	struct core_self_info self;
 	struct core_cluster_info cluster;
 	struct core_disk_info disk;
 	uint32_t total = 0, votes = 0;
 
-	core_self_info(n->core, now, &self);
-	core_cluster_info(n->core, now, &cluster);
+	core_get_self_info(n->core, now, &self);
+	core_get_cluster_info(n->core, now, &cluster);
 	for (unsigned int i = 0; i < n->config.n_nodes; i++) {
 		total += n->config.nodes[i].votes;
 		votes += node_mask_has(self.view.members, i) ? n->config.nodes[i].votes : 0;
 	}
 	/* rule J6: by the former votes it was a majority, and it ends with its lease */
 	if (!self.view.epoch || self.view.coordinator != n->id || 2 * votes > total ||
-	    cluster.intent.regroups)
+	    cluster.desired.changes_members)
 		return;
-	core_disk_info(n->core, now, &disk);
-	if (!disk.held)
-		world_violate(w, "B11", "n%u has a view of half the votes, and no hold", n->id);
+	core_get_disk_info(n->core, now, &disk);
+	if (!disk.locked)
+		world_report_violation(w, "B11", "n%u has a view of half the votes, and no hold", n->id);
 }
 
 /* ---- who can serve ---- */
 
-static bool is_up(const struct world *w, unsigned int n)
+static bool is_node_active(const struct world *w, unsigned int n)
 {
-	return w->node[n].core && !node_stalled(&w->node[n]) && !w->node[n].leave_asked;
+	return w->node[n].core && !node_is_stalled(&w->node[n]) && !w->node[n].leave_requested;
 }
 
-static bool hear_each_other(const struct world *w, node_mask set)
+static bool is_fully_connected(const struct world *w, node_mask set)
 {
 	unsigned int n;
 
 	node_mask_for_each (n, set) {
-		if (!is_up(w, n))
+		if (!is_node_active(w, n))
 			return false;
 		for (unsigned int m = 0; m < w->n_nodes; m++)
 			if (n != m && node_mask_has(set, m) && w->net.cut[n][m][0])
@@ -90,28 +90,28 @@ static bool hear_each_other(const struct world *w, node_mask set)
 	return true;
 }
 
-static bool any_reaches(const struct world *w, node_mask set)
+static bool any_node_reaches_disk(const struct world *w, node_mask set)
 {
 	unsigned int n;
 
 	node_mask_for_each (n, set) {
-		if (quorum_is_reached(w, n))
+		if (sim_qdisk_is_accessible(w, n))
 			return true;
 	}
 	return false;
 }
 
 /* It works now and then: who has the hold may lose it at any time. */
-static bool is_shaky(const struct world *w)
+static bool is_disk_unreliable(const struct world *w)
 {
 	for (unsigned int n = 0; n < w->n_nodes; n++)
-		if (w->quorum.program[n].slow || w->quorum.program[n].fails)
+		if (w->qdisk.helper[n].slow || w->qdisk.helper[n].fails)
 			return true;
 	return false;
 }
 
 /* Of any set of nodes that has these: one, or none. */
-static uint8_t ways(const struct world *w, node_mask with)
+static uint8_t possible_quorum_kinds(const struct world *w, node_mask required)
 {
 	node_mask all = (node_mask)((1ULL << w->n_nodes) - 1);
 	uint8_t found = 0;
@@ -119,15 +119,15 @@ static uint8_t ways(const struct world *w, node_mask with)
 	for (node_mask set = 1; set <= all; set++) {
 		unsigned int n = node_mask_count(set);
 
-		if ((with & ~set) || !hear_each_other(w, set))
+		if ((required & ~set) || !is_fully_connected(w, set))
 			continue;
 		found |= 2 * n > w->n_nodes ? BY_MAJORITY : 0;
-		found |= 2 * n >= w->n_nodes && any_reaches(w, with ? with : set) ? BY_DISK : 0;
+		found |= 2 * n >= w->n_nodes && any_node_reaches_disk(w, required ? required : set) ? BY_DISK : 0;
 	}
 	return found;
 }
 
-static node_mask servers(const struct world *w)
+static node_mask serving_nodes(const struct world *w)
 {
 	node_mask mask = 0;
 
@@ -136,47 +136,47 @@ static node_mask servers(const struct world *w)
 	return mask;
 }
 
-bool quorum_is_needed(const struct world *w)
+bool sim_qdisk_is_needed(const struct world *w)
 {
 	node_mask all = (node_mask)((1ULL << w->n_nodes) - 1);
 
 	return w->s->config.disk_timeout_us &&
-	       (!hear_each_other(w, all) || w->now < w->changing_until);
+	       (!is_fully_connected(w, all) || w->now < w->changing_until);
 }
 
-void quorum_changed(struct world *w)
+void sim_qdisk_on_topology_change(struct world *w)
 {
-	struct quorum_watch *k = &w->quorum.watch;
+	struct sim_qdisk_checker *k = &w->qdisk.checker;
 
-	if (!w->s->quorum)
+	if (!w->s->qdisk_checks)
 		return;
 	if (w->now != k->changed_at) { /* several changes of one instant are one */
-		memcpy(k->before, k->ways, sizeof(k->before));
-		k->held = k->serving;
+		memcpy(k->previous_kinds, k->quorum_kinds, sizeof(k->previous_kinds));
+		k->previously_serving = k->serving;
 		k->serving = 0;
 		k->changed_at = w->now;
 	}
 	for (unsigned int n = 0; n < w->n_nodes; n++)
-		k->ways[n] = ways(w, node_bit(n));
+		k->quorum_kinds[n] = possible_quorum_kinds(w, node_bit(n));
 }
 
 /* The one node that served, and is to go on. */
-static bool goes_on(const struct world *w)
+static bool must_owner_continue(const struct world *w)
 {
-	const struct quorum_watch *k = &w->quorum.watch;
-	unsigned int n = k->held ? node_mask_first(k->held) : 0;
+	const struct sim_qdisk_checker *k = &w->qdisk.checker;
+	unsigned int n = k->previously_serving ? node_mask_first(k->previously_serving) : 0;
 
-	return node_mask_count(k->held) == 1 && (k->before[n] & k->ways[n]);
+	return node_mask_count(k->previously_serving) == 1 && (k->previous_kinds[n] & k->quorum_kinds[n]);
 }
 
-void quorum_stops(struct world *w, const struct node *n, unsigned int resource)
+void sim_qdisk_check_stop(struct world *w, const struct node *n, unsigned int resource)
 {
-	if (w->s->quorum && goes_on(w) && node_mask_has(w->quorum.watch.held, n->id))
-		world_violate(w, "I3", "n%u gives up %s, and can serve as before", n->id,
+	if (w->s->qdisk_checks && must_owner_continue(w) && node_mask_has(w->qdisk.checker.previously_serving, n->id))
+		world_report_violation(w, "I3", "n%u gives up %s, and can serve as before", n->id,
 			      w->s->config.resources[resource].name);
 }
 
-static bool anybody_is_warm(const struct world *w)
+static bool any_node_past_startup(const struct world *w)
 {
 	struct core_self_info self;
 
@@ -185,60 +185,60 @@ static bool anybody_is_warm(const struct world *w)
 
 		if (!n->core)
 			continue;
-		core_self_info(n->core, (ha_time){node_local(n, w->now)}, &self);
-		if (self.warm)
+		core_get_self_info(n->core, (ha_time){node_local_time(n, w->now)}, &self);
+		if (self.startup_done)
 			return true;
 	}
 	return false;
 }
 
-void quorum_look(struct world *w)
+void sim_qdisk_check_service(struct world *w)
 {
-	struct quorum_watch *k = &w->quorum.watch;
+	struct sim_qdisk_checker *k = &w->qdisk.checker;
 	uint64_t since = w->now - k->changed_at;
 
-	if (!w->s->quorum || since < quorum_bound(w->s) || !ways(w, 0) ||
-	    (is_shaky(w) && !(ways(w, 0) & BY_MAJORITY)) ||
-	    (!anybody_is_warm(w) && since < quorum_bound(w->s) + w->s->config.startup_wait_us))
+	if (!w->s->qdisk_checks || since < sim_qdisk_recovery_bound(w->s) || !possible_quorum_kinds(w, 0) ||
+	    (is_disk_unreliable(w) && !(possible_quorum_kinds(w, 0) & BY_MAJORITY)) ||
+	    (!any_node_past_startup(w) && since < sim_qdisk_recovery_bound(w->s) + w->s->config.startup_wait_us))
 		return;
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++) {
 		node_mask on = w->inv.running[g];
 
 		if (node_mask_count(on) != 1 || !w->node[node_mask_first(on)].resource[g].online)
-			world_violate(w, "I2", "g%u runs on %#x, %.6f s after the last change", g,
+			world_report_violation(w, "I2", "g%u runs on %#x, %.6f s after the last change", g,
 				      on, (double)since / 1e6);
-		else if (goes_on(w) && on != k->held)
-			world_violate(w, "I3", "g%u has moved from %#x to %#x", g, k->held, on);
+		else if (must_owner_continue(w) && on != k->previously_serving)
+			world_report_violation(w, "I3", "g%u has moved from %#x to %#x", g, k->previously_serving, on);
 	}
-	k->serving = servers(w);
+	k->serving = serving_nodes(w);
 }
 
 /* ---- bounds ---- */
 
-static uint64_t clear_us(const struct core_config *c, uint64_t us)
+static uint64_t grant_expiry_us(const struct core_config *c, uint64_t us)
 {
 	return us + us * c->drift_ppm / 1000000 + c->lease_margin_us + 1;
 }
 
-uint64_t quorum_wait(const struct schedule *s)
+uint64_t sim_qdisk_extra_recovery_us(const struct schedule *s)
 {
 	const struct core_config *c = &s->config;
 
 	/* a holder that is gone; claims that meet; a round that hangs or fails, and the next one */
-	return clear_us(c, c->disk_timeout_us) + 3 * c->disk_timeout_us + 4 * c->timeout_us +
-	       16 * quorum_round_us(s);
+	return grant_expiry_us(c, c->disk_timeout_us) + 3 * c->disk_timeout_us + 4 * c->timeout_us +
+	       16 * sim_qdisk_max_cycle_us(s);
 }
 
-uint64_t quorum_bound(const struct schedule *s)
+uint64_t sim_qdisk_recovery_bound(const struct schedule *s)
 {
 	const struct core_config *c = &s->config;
-	uint64_t way = s->delay_us + s->delay_jitter_us + s->step_jitter_us;
+	uint64_t latency_us = s->delay_us + s->delay_jitter_us + s->step_jitter_us;
 	/* silence, the claim of the half that is not first, its rounds */
-	uint64_t bound = c->timeout_us + 3 * c->interval_us + 4 * quorum_round_us(s);
+	uint64_t bound = c->timeout_us + 3 * c->interval_us + 4 * sim_qdisk_max_cycle_us(s);
 
-	bound += clear_us(c, c->disk_timeout_us) + c->disk_timeout_us / 5; /* of who had the hold */
+	bound += grant_expiry_us(c, c->disk_timeout_us) + c->disk_timeout_us / 5; /* of who had the hold */
 	bound += 2 * c->timeout_us + 3 * c->interval_us;		   /* who comes back (V3) */
-	bound += clear_us(c, c->lease_us) + 8 * way + 4 * s->disk_us;
+	bound += grant_expiry_us(c, c->lease_us) + 8 * latency_us + 4 * s->disk_us;
 	bound += 2 * (s->start_us + s->stop_us);
 	if (s->fencing) /* also one that says that it stops first; then it boots */
 		bound += 2 * c->nodes[0].fence_timeout_us[0] + 6 * c->timeout_us +

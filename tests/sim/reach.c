@@ -6,9 +6,9 @@
  */
 #include "tests/sim/world.h"
 
-#define REACH_STREAM 11
+#define CLIENT_LINK_STREAM 11
 
-static bool has_address(const struct core_config *c, unsigned int group)
+static bool group_has_address(const struct core_config *c, unsigned int group)
 {
 	for (unsigned int r = 0; r < c->n_resources; r++)
 		if (c->resources[r].group == group && c->resources[r].address)
@@ -17,46 +17,46 @@ static bool has_address(const struct core_config *c, unsigned int group)
 }
 
 /* After a change, and when an agent has started. */
-void reach_tell(struct world *w, struct node *n)
+void client_link_report_state(struct world *w, struct node *n)
 {
-	struct core_event event = {.type = CORE_EVENT_OBSTACLE};
+	struct core_event event = {.type = CORE_EVENT_PREREQ};
 
-	for (uint16_t g = 0; w->s->reach && n->core && g < w->s->config.n_groups; g++) {
-		if (!has_address(&w->s->config, g))
+	for (uint16_t g = 0; w->s->client_links && n->core && g < w->s->config.n_groups; g++) {
+		if (!group_has_address(&w->s->config, g))
 			continue;
-		event.obstacle.group = g;
-		event.obstacle.obstacle = n->unreached ? OBSTACLE_LINK : OBSTACLE_NONE;
-		event.obstacle.text = "simulated";
-		node_event(w, n, &event);
+		event.prereq.group = g;
+		event.prereq.prereq = n->client_link_faults ? PREREQ_NO_LINK : PREREQ_OK;
+		event.prereq.text = "simulated";
+		node_post_event(w, n, &event);
 	}
 }
 
-void reach_change(struct world *w, node_mask nodes, int change)
+void client_link_apply_fault(struct world *w, node_mask nodes, int delta)
 {
 	unsigned int i;
 
 	node_mask_for_each (i, nodes) {
 		struct node *n = &w->node[i];
-		bool was = n->unreached;
+		bool was_down = n->client_link_faults;
 
-		n->unreached = (uint8_t)(n->unreached + change);
-		if (was != (n->unreached > 0))
-			reach_tell(w, n);
+		n->client_link_faults = (uint8_t)(n->client_link_faults + delta);
+		if (was_down != (n->client_link_faults > 0))
+			client_link_report_state(w, n);
 	}
 }
 
-bool reach_is_best(const struct world *w, unsigned int group, const struct core_group_info *info,
+bool client_link_is_owner_best(const struct world *w, unsigned int group, const struct core_group_info *info,
 		   node_mask members)
 {
 	const struct core_group_config *g = &w->s->config.groups[group];
 
-	if (!w->s->reach || !has_address(&w->s->config, group) ||
-	    info->intent.owner >= w->n_nodes || !w->node[info->intent.owner].unreached)
+	if (!w->s->client_links || !group_has_address(&w->s->config, group) ||
+	    info->desired.owner >= w->n_nodes || !w->node[info->desired.owner].client_link_faults)
 		return true;
 	for (unsigned int i = 0; i < g->n_nodes; i++) {
 		unsigned int n = g->nodes[i];
 
-		if (node_mask_has(members & ~info->failed_on, n) && !w->node[n].unreached &&
+		if (node_mask_has(members & ~info->failed_on, n) && !w->node[n].client_link_faults &&
 		    w->s->config.nodes[n].hosts)
 			return false;
 	}
@@ -64,26 +64,26 @@ bool reach_is_best(const struct world *w, unsigned int group, const struct core_
 }
 
 /* Half of the time all nodes are concerned, as behind one switch. */
-static node_mask draw_mask(const struct schedule *s, struct rng *rng)
+static node_mask gen_affected_nodes(const struct schedule *s, struct rng *rng)
 {
 	node_mask all = (node_mask)((1ULL << s->config.n_nodes) - 1);
 
 	return rng_chance(rng, 500) ? all : (node_mask)rng_next(rng) & all;
 }
 
-void reach_draw(struct schedule *s)
+void schedule_add_client_link_faults(struct schedule *s)
 {
-	struct rng rng = rng_make(s->seed, REACH_STREAM);
+	struct rng rng = rng_make(s->seed, CLIENT_LINK_STREAM);
 	unsigned int n = (unsigned int)rng_range(&rng, 1, 6);
 	uint64_t t = s->config.timeout_us;
 
-	s->reach = true;
-	s->unreached = rng_chance(&rng, 500) ? draw_mask(s, &rng) : 0;
+	s->client_links = true;
+	s->client_link_down = rng_chance(&rng, 500) ? gen_affected_nodes(s, &rng) : 0;
 	for (unsigned int i = 0; i < n && s->n_faults < FAULTS_MAX; i++)
 		s->faults[s->n_faults++] =
 			(struct fault){.at_us = rng_below(&rng, s->faults_end_us),
-				       .for_us = rng_range_log(&rng, t / 50, 8 * t),
-				       .type = FAULT_REACH,
+				       .duration_us = rng_range_log(&rng, t / 50, 8 * t),
+				       .type = FAULT_CLIENT_LINK,
 				       .link = LINKS_MAX,
-				       .mask = draw_mask(s, &rng)};
+				       .mask = gen_affected_nodes(s, &rng)};
 }

@@ -8,73 +8,73 @@
 
 #include <string.h>
 
-#define REGROUP_STREAM 16
+#define MEMBER_CHANGE_STREAM 16
 #define REMOVE_STREAM  17
-#define SWAP_STREAM    35 /* so that seeds that caught mutants before still do */
+#define TAKEOVER_STREAM    35 /* so that seeds that caught mutants before still do */
 
 /* From a stream of its own, so that others stay as they are. */
-static void draw_leaver(struct schedule *s)
+static void gen_leaving_node(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, REMOVE_STREAM);
-	unsigned int there = s->config.n_nodes - s->spare;
+	unsigned int n_present = s->config.n_nodes - s->has_spare;
 
-	s->shrinks = there > 2 && !s->absent && rng_chance(&rng, 400);
-	s->leaver = (uint8_t)rng_below(&rng, there);
-	for (unsigned int i = 0; s->shrinks && i < s->config.n_nodes; i++)
+	s->removes_node = n_present > 2 && !s->absent && rng_chance(&rng, 400);
+	s->leaving_node = (uint8_t)rng_below(&rng, n_present);
+	for (unsigned int i = 0; s->removes_node && i < s->config.n_nodes; i++)
 		s->config.nodes[i].votes = 1; /* rule J2 */
 }
 
 /* Rule J9. Each configuration then has the devices that only one of the takeovers needs. */
-static void draw_takeover(struct schedule *s)
+static void gen_takeover_changes(struct schedule *s)
 {
-	struct rng rng = rng_make(s->seed, SWAP_STREAM);
+	struct rng rng = rng_make(s->seed, TAKEOVER_STREAM);
 
-	s->swaps = rng_chance(&rng, 500);
-	if (s->swaps)
+	s->takeover_changes = rng_chance(&rng, 500);
+	if (s->takeover_changes)
 		s->config.takeover = rng_chance(&rng, 500) ? TAKEOVER_FENCE : TAKEOVER_LEASE;
 }
 
-void regroup_check(struct schedule *s)
+void schedule_limit_takeover_changes(struct schedule *s)
 {
-	uint32_t total = 0, left = 0;
+	uint32_t total = 0, remaining = 0;
 
 	for (unsigned int i = 0; i < s->config.n_nodes; i++) {
 		total += s->config.nodes[i].votes;
-		left += node_mask_has(s->absent, i) ? 0 : s->config.nodes[i].votes;
+		remaining += node_mask_has(s->absent, i) ? 0 : s->config.nodes[i].votes;
 	}
-	s->swaps = s->swaps && s->fencing && left * 2 > total; /* by leases no half can go on */
-	if (s->swaps && s->absence == ABSENCE_MUTE)
+	s->takeover_changes = s->takeover_changes && s->fencing && remaining * 2 > total; /* by leases no half can go on */
+	if (s->takeover_changes && s->absence == ABSENCE_PROBES_ONLY)
 		s->absence = ABSENCE_FROZEN;
 	/* those who could tell it what it has forgotten (P6) may not go by the same yet */
-	for (size_t i = 0; s->swaps && i < s->n_faults; i++)
-		s->faults[i].dropped |= s->faults[i].type == FAULT_REPLACE;
+	for (size_t i = 0; s->takeover_changes && i < s->n_faults; i++)
+		s->faults[i].dropped |= s->faults[i].type == FAULT_REPLACE_DISK;
 }
 
-void regroup_draw(struct schedule *s)
+void schedule_add_member_changes(struct schedule *s)
 {
-	struct rng rng = rng_make(s->seed, REGROUP_STREAM);
+	struct rng rng = rng_make(s->seed, MEMBER_CHANGE_STREAM);
 	unsigned int n = (unsigned int)rng_range(&rng, 3, 12);
 
-	s->operate = s->regroups = true;
+	s->operations = s->member_changes = true;
 	if (!s->config.n_monitors)
 		s->config.n_monitors = 1;
 	/* alone, the one that is left could not go on by the votes of two */
-	s->spare = s->config.n_nodes > 2 && !s->absent && rng_chance(&rng, 600);
-	for (unsigned int i = 0; s->spare && i < s->config.n_nodes; i++)
+	s->has_spare = s->config.n_nodes > 2 && !s->absent && rng_chance(&rng, 600);
+	for (unsigned int i = 0; s->has_spare && i < s->config.n_nodes; i++)
 		s->config.nodes[i].votes = 1; /* rule J2 */
-	draw_leaver(s);
-	draw_takeover(s);
+	gen_leaving_node(s);
+	gen_takeover_changes(s);
 	for (unsigned int i = 0; i < n && s->n_faults < FAULTS_MAX; i++)
 		s->faults[s->n_faults++] =
 			(struct fault){.at_us = rng_below(&rng, s->faults_end_us),
-				       .for_us = s->config.timeout_us,
+				       .duration_us = s->config.timeout_us,
 				       .type = FAULT_CONFIG,
 				       .node = (uint8_t)rng_below(&rng, s->config.n_nodes),
 				       .link = LINKS_MAX};
 }
 
 /* Nobody's group can run on it. */
-static void leave_out(struct core_config *config, unsigned int node)
+static void remove_node_from_objects(struct core_config *config, unsigned int node)
 {
 	for (uint16_t g = 0; g < config->n_groups; g++) {
 		struct core_group_config *group = &config->groups[g];
@@ -89,7 +89,7 @@ static void leave_out(struct core_config *config, unsigned int node)
 		config->monitors[m].nodes &= ~node_bit(node);
 }
 
-static bool all_fenced(const struct core_config *c)
+static bool all_nodes_fenceable(const struct core_config *c)
 {
 	for (unsigned int i = 0; i < c->n_nodes; i++)
 		if (!c->nodes[i].removed && (!c->nodes[i].votes || !c->nodes[i].n_fence_levels))
@@ -98,80 +98,80 @@ static bool all_fenced(const struct core_config *c)
 }
 
 /* Only where leases are a proof they have to leave time for a watchdog (rule W3). */
-static void swap(const struct schedule *s, struct core_config *config, bool swapped)
+static void set_takeover_mode(const struct schedule *s, struct core_config *config, bool swapped)
 {
 	bool fence = (s->config.takeover == TAKEOVER_FENCE) != swapped;
 
 	config->takeover = fence ? TAKEOVER_FENCE : TAKEOVER_LEASE;
 	config->fence_tie = fence && !config->disk_timeout_us &&
-			    (swapped ? all_fenced(config) : s->config.fence_tie);
+			    (swapped ? all_nodes_fenceable(config) : s->config.fence_tie);
 	config->lease_margin_us = s->config.lease_margin_us / (fence ? 4 : 1);
 	if (swapped)
 		config->safety_hash += 4 * (NODES_MAX + 1);
 }
 
-bool regroup_ties(const struct world *w)
+bool sim_may_fence_even_split(const struct world *w)
 {
-	return w->s->swaps || w->s->config.fence_tie;
+	return w->s->takeover_changes || w->s->config.fence_tie;
 }
 
-bool regroup_fences(const struct world *w)
+bool sim_may_require_fencing(const struct world *w)
 {
-	return w->s->swaps || w->s->config.takeover == TAKEOVER_FENCE;
+	return w->s->takeover_changes || w->s->config.takeover == TAKEOVER_FENCE;
 }
 
-void regroup_vary(const struct world *w, struct core_config *config, const struct variant *v)
+void sim_member_apply_variant(const struct world *w, struct core_config *config, const struct config_variant *v)
 {
 	uint8_t self = config->self;
 
 	config->n_nodes = w->s->config.n_nodes;
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
-		config->nodes[i].votes = w->s->config.nodes[i].votes + (i + 1 == v->voter);
-		config->nodes[i].removed = v->shrunk && i == w->s->leaver;
+		config->nodes[i].votes = w->s->config.nodes[i].votes + (i + 1 == v->extra_voter);
+		config->nodes[i].removed = v->node_removed && i == w->s->leaving_node;
 		if (config->nodes[i].removed)
 			config->nodes[i].votes = 0;
 	}
 	memcpy(config->groups, w->s->config.groups, sizeof config->groups);
 	memcpy(config->monitors, w->s->config.monitors, sizeof config->monitors);
-	config->safety_hash = w->s->config.safety_hash + v->voter;
-	if (v->shrunk) {
-		leave_out(config, w->s->leaver);
+	config->safety_hash = w->s->config.safety_hash + v->extra_voter;
+	if (v->node_removed) {
+		remove_node_from_objects(config, w->s->leaving_node);
 		config->safety_hash += 2 * (NODES_MAX + 1);
 	}
-	if (w->s->swaps)
-		swap(w->s, config, v->swapped);
-	if (!w->s->spare || v->grown || self + 1U == config->n_nodes)
+	if (w->s->takeover_changes)
+		set_takeover_mode(w->s, config, v->takeover_swapped);
+	if (!w->s->has_spare || v->with_spare || self + 1U == config->n_nodes)
 		return;
 	config->n_nodes--; /* it is not there yet */
-	leave_out(config, config->n_nodes);
+	remove_node_from_objects(config, config->n_nodes);
 	config->safety_hash += NODES_MAX + 1;
 }
 
-bool regroup_is_out(const struct world *w, const struct node *n)
+bool sim_member_is_unused_spare(const struct world *w, const struct node *n)
 {
-	return w->s->spare && !w->grown && n->id + 1U == w->n_nodes;
+	return w->s->has_spare && !w->spare_added && n->id + 1U == w->n_nodes;
 }
 
-bool regroup_waits(const struct world *w, const struct node *n)
+bool sim_member_is_unknown_spare(const struct world *w, const struct node *n)
 {
 	for (unsigned int i = 0; i < n->id; i++)
 		if (w->node[i].config.n_nodes > n->id)
 			return false;
-	return w->s->spare && n->id + 1U == w->n_nodes;
+	return w->s->has_spare && n->id + 1U == w->n_nodes;
 }
 
-bool regroup_is_gone(const struct world *w, unsigned int node)
+bool sim_member_is_removed(const struct world *w, unsigned int node)
 {
-	return w->shrunk && node == w->s->leaver;
+	return w->node_removed && node == w->s->leaving_node;
 }
 
-bool regroup_may_go(const struct world *w)
+bool sim_member_can_remove_node(const struct world *w)
 {
-	const struct node *n = &w->node[w->s->leaver];
+	const struct node *n = &w->node[w->s->leaving_node];
 	struct core_self_info self;
 
-	if (!w->s->shrinks || w->shrunk || !n->core)
-		return w->s->shrinks && !w->shrunk;
-	core_self_info(n->core, (ha_time){node_local(n, w->now)}, &self);
+	if (!w->s->removes_node || w->node_removed || !n->core)
+		return w->s->removes_node && !w->node_removed;
+	core_get_self_info(n->core, (ha_time){node_local_time(n, w->now)}, &self);
 	return self.mode == NODE_MODE_STOPPED;
 }

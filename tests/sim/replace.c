@@ -5,86 +5,86 @@
  */
 #include "tests/sim/world.h"
 
-#define REPLACE_STREAM 7
+#define STATE_LOSS_STREAM 7
 
 /* It has told the disk, which may be late, whom it has heard, and that he was in a view. */
-static bool remembers(const struct world *w, const struct node *other, const struct node *n)
+static bool peer_remembers_node(const struct world *w, const struct node *other, const struct node *n)
 {
-	if (w->inv.told[n->id].installed && other->disk.known_blank[n->id])
+	if (w->inv.history[n->id].installed && other->disk.last_seen_never_joined[n->id])
 		return false;
-	return other->disk_any && !other->disk.forgetful && !w->inv.told[other->id].replaced &&
-	       other->disk.known[n->id] >= w->inv.told[n->id].incarnation;
+	return other->has_state_file && !other->disk.lost_state && !w->inv.history[other->id].state_lost &&
+	       other->disk.last_seen[n->id] >= w->inv.history[n->id].incarnation;
 }
 
 /*
  * Twice within a round: the quorum disk, which it reads first, does not tell of the last view. Or a
  * half that remembers waits for who is just being removed (P7, J8).
  */
-static bool quorum_disk_allows(const struct world *w, const struct node *n)
+static bool qdisk_allows_replacement(const struct world *w, const struct node *n)
 {
-	const struct disk_beat *slot = &w->quorum.slot[n->id];
-	const struct told *told = &w->inv.told[n->id];
+	const struct qdisk_heartbeat *slot = &w->qdisk.slot[n->id];
+	const struct node_history *history = &w->inv.history[n->id];
 
 	return !w->s->config.disk_timeout_us ||
-	       (!w->s->shrinks && slot->incarnation >= told->incarnation &&
-		slot->installed >= told->installed);
+	       (!w->s->removes_node && slot->incarnation >= history->incarnation &&
+		slot->installed >= history->installed);
 }
 
-static bool can_be_replaced(const struct world *w, const struct node *n)
+static bool can_replace_disk(const struct world *w, const struct node *n)
 {
 	uint32_t total = 0;
 
-	if (!n->disk_any || n->disk.forgetful || w->s->absent || w->inv.told[n->id].replaced ||
-	    !quorum_disk_allows(w, n))
+	if (!n->has_state_file || n->disk.lost_state || w->s->absent || w->inv.history[n->id].state_lost ||
+	    !qdisk_allows_replacement(w, n))
 		return false;
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
-		total += world_votes(w, i);
-		if (i != n->id && !remembers(w, &w->node[i], n))
+		total += world_node_votes(w, i);
+		if (i != n->id && !peer_remembers_node(w, &w->node[i], n))
 			return false;
 	}
 	return w->s->config.nodes[n->id].votes * 2 < total;
 }
 
-static bool has_rows(const struct world *w)
+static bool any_node_has_records(const struct world *w)
 {
 	for (unsigned int i = 0; i < w->n_nodes; i++)
 		for (unsigned int g = 0; g < w->s->config.n_groups; g++)
-			if (w->node[i].disk.group_intents[g].version.epoch)
+			if (w->node[i].disk.desired_groups[g].version.epoch)
 				return true;
 	return false;
 }
 
 /* The node is off. */
-void replace_disk(struct world *w, struct node *n, const struct fault *f)
+void sim_replace_node_disk(struct world *w, struct node *n, const struct fault *f)
 {
-	if (!can_be_replaced(w, n))
+	if (!can_replace_disk(w, n))
 		return;
-	w->inv.told[n->id].replaced = true;
-	w->counts.replaced++;
+	w->inv.history[n->id].state_lost = true;
+	w->stats.disks_replaced++;
 	/* one of its last life cannot be told from what it had: nobody may restore that */
-	n->disk_any =
-		f->value && n->copy_any && n->copy.incarnation < w->inv.told[n->id].incarnation;
-	if (n->disk_any)
-		n->disk = n->copy;
-	w->inv.told[n->id].copied = n->disk_any;
+	n->has_state_file =
+		f->value && n->has_backup && n->backup.incarnation < w->inv.history[n->id].incarnation;
+	if (n->has_state_file)
+		n->disk = n->backup;
+	w->inv.history[n->id].restored_backup = n->has_state_file;
 	/* who was in no view yet had promised nothing, and was blank too */
-	w->inv.told[n->id].had_rows = w->inv.told[n->id].installed && has_rows(w);
-	operate_copy_config(w, n);
-	trace(w, n->id, "has %s", n->disk_any ? "an old copy of its disk" : "a new disk");
+	w->inv.history[n->id].had_records = w->inv.history[n->id].installed && any_node_has_records(w);
+	ops_copy_newest_config(w, n);
+	sim_trace(w, n->id, "has %s", n->has_state_file ? "an old copy of its disk" : "a new disk");
 }
 
 /* A copy is made now and then, while the node boots. */
-void replace_copy(struct node *n)
+void sim_back_up_node_disk(struct node *n)
 {
-	if (!n->disk_any || n->run % 3)
+	if (!n->has_state_file || n->run_id % 3)
 		return;
-	n->copy = n->disk;
-	n->copy_any = true;
+	n->backup = n->disk;
+	n->has_backup = true;
 }
 
-void replace_draw(struct schedule *s)
+void schedule_add_disk_replacements(struct schedule *s)
 {
-	struct rng rng = rng_make(s->seed, REPLACE_STREAM);
+	struct rng rng = rng_make(s->seed, STATE_LOSS_STREAM);
 
 	if (!rng_chance(&rng, 250))
 		return;
@@ -93,7 +93,7 @@ void replace_draw(struct schedule *s)
 
 		if (f->type != FAULT_CRASH_NODE || !rng_chance(&rng, 600))
 			continue;
-		f->type = FAULT_REPLACE;
+		f->type = FAULT_REPLACE_DISK;
 		f->value = rng_chance(&rng, 400);
 	}
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "rng.h"
 
-static uint64_t mix(uint64_t z)
+static uint64_t splitmix64_mix(uint64_t z)
 {
 	z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9ULL;
 	z = (z ^ (z >> 27)) * 0x94d049bb133111ebULL;
@@ -10,14 +10,14 @@ static uint64_t mix(uint64_t z)
 
 struct rng rng_make(uint64_t seed, uint64_t purpose)
 {
-	return (struct rng){mix(seed + 0x9e3779b97f4a7c15ULL) ^
-			    mix(purpose * 0x632be59bd9b4e019ULL)};
+	return (struct rng){splitmix64_mix(seed + 0x9e3779b97f4a7c15ULL) ^
+			    splitmix64_mix(purpose * 0x632be59bd9b4e019ULL)};
 }
 
 uint64_t rng_next(struct rng *rng)
 {
 	rng->state += 0x9e3779b97f4a7c15ULL;
-	return mix(rng->state);
+	return splitmix64_mix(rng->state);
 }
 
 uint64_t rng_below(struct rng *rng, uint64_t n)

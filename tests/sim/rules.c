@@ -6,9 +6,9 @@
 #include "tests/sim/schedule.h"
 
 #define RULES_STREAM 4
-#define TEAM_STREAM  9
+#define COLOCATION_STREAM  9
 
-static void draw_waits(struct schedule *s, unsigned int group, struct rng *rng)
+static void gen_ordering_rules(struct schedule *s, unsigned int group, struct rng *rng)
 {
 	struct core_config *c = &s->config;
 	struct core_group_config *g = &c->groups[group];
@@ -30,7 +30,7 @@ static void draw_waits(struct schedule *s, unsigned int group, struct rng *rng)
 	}
 }
 
-static void draw_group(struct schedule *s, unsigned int group, struct rng *rng)
+static void gen_group_policy(struct schedule *s, unsigned int group, struct rng *rng)
 {
 	struct core_group_config *g = &s->config.groups[group];
 
@@ -38,10 +38,10 @@ static void draw_group(struct schedule *s, unsigned int group, struct rng *rng)
 	g->failback = rng_chance(rng, 300);
 	g->failover_limit = (uint8_t)(rng_chance(rng, 500) ? 0 : rng_range(rng, 1, 5));
 	g->failover_window_us = s->config.timeout_us * rng_range(rng, 5, 60);
-	draw_waits(s, group, rng);
+	gen_ordering_rules(s, group, rng);
 }
 
-static void draw_resource(struct core_resource_config *r, struct rng *rng)
+static void gen_resource_policy(struct core_resource_config *r, struct rng *rng)
 {
 	static const uint8_t starts[] = {FINAL_NONE, FINAL_NONE, FINAL_CONTINUE, FINAL_STOP_GROUP,
 					 FINAL_STOP_SERVICE};
@@ -55,7 +55,7 @@ static void draw_resource(struct core_resource_config *r, struct rng *rng)
 	r->final_alone = rng_chance(rng, 300);
 }
 
-static void draw_exclusions(struct schedule *s, struct rng *rng)
+static void gen_exclusion_rules(struct schedule *s, struct rng *rng)
 {
 	struct core_config *c = &s->config;
 
@@ -69,9 +69,9 @@ static void draw_exclusions(struct schedule *s, struct rng *rng)
 }
 
 /* Groups that share their node (G21), from a stream of their own: others stay as they are. */
-static void draw_team(struct schedule *s)
+static void gen_colocation_rules(struct schedule *s)
 {
-	struct rng rng = rng_make(s->seed, TEAM_STREAM);
+	struct rng rng = rng_make(s->seed, COLOCATION_STREAM);
 	struct core_config *c = &s->config;
 
 	for (unsigned int i = 1; rng_chance(&rng, 300) && i < c->n_groups; i++) {
@@ -86,20 +86,20 @@ static void draw_team(struct schedule *s)
 	}
 }
 
-void rules_draw(struct schedule *s)
+void schedule_add_group_rules(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, RULES_STREAM);
 	struct core_config *c = &s->config;
 
-	s->rules = rng_chance(&rng, 350);
-	if (!s->rules)
+	s->group_rules = rng_chance(&rng, 350);
+	if (!s->group_rules)
 		return;
 	for (unsigned int g = 0; g < c->n_groups; g++)
-		draw_group(s, g, &rng);
-	draw_team(s);
+		gen_group_policy(s, g, &rng);
+	gen_colocation_rules(s);
 	for (unsigned int r = 0; r < c->n_resources; r++)
-		draw_resource(&c->resources[r], &rng);
-	draw_exclusions(s, &rng);
+		gen_resource_policy(&c->resources[r], &rng);
+	gen_exclusion_rules(s, &rng);
 	for (size_t i = 0; i < s->n_faults; i++) {
 		struct fault *f = &s->faults[i];
 		uint16_t object = (uint16_t)rng_below(&rng, c->n_resources);

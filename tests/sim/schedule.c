@@ -9,7 +9,7 @@
 #include <string.h>
 
 /* How often a theme draws a fault. The rows are enum theme, the columns enum fault_type. */
-static const uint8_t weights[THEME_COUNT_][FAULT_TYPE_COUNT_] = {
+static const uint8_t theme_weights[THEME_COUNT_][FAULT_TYPE_COUNT_] = {
 	[THEME_STORM] = {6, 4, 5, 4, 6, 6, 3, 3, 3, 2, 4, 4, 2,
 			 3, 2, 2, 2, 2, 1, 1, 2, 3, 8, 2, 2, 2},
 	[THEME_NETWORK] = {1, 0, 1, 0, 12, 12, 6, 6, 6, 4, 8, 8, 4,
@@ -69,7 +69,7 @@ int theme_from_string(const char *name)
 	return -1;
 }
 
-static const char *role_format(uint8_t node, char buf[24])
+static const char *format_node_or_role(uint8_t node, char buf[24])
 {
 	if (node == ROLE_COORDINATOR)
 		return "coordinator";
@@ -85,32 +85,32 @@ char *fault_format(const struct fault *fault, char *buf, size_t size)
 	char node[24], peer[24], target[24];
 
 	(void)snprintf(buf, size, "%-11s %s peer=%s link=%d mask=%#x value=%u for=%.6f",
-		       fault_to_string(fault->type), role_format(fault->node, node),
-		       role_format(fault->peer, peer),
+		       fault_to_string(fault->type), format_node_or_role(fault->node, node),
+		       format_node_or_role(fault->peer, peer),
 		       fault->link == LINKS_MAX ? -1 : (int)fault->link, fault->mask, fault->value,
-		       (double)fault->for_us / 1e6);
+		       (double)fault->duration_us / 1e6);
 	if (fault->type == FAULT_REQUEST)
 		(void)snprintf(buf, size, "%-11s at %s: %s g%u peer=%s target=%s retries=%u",
-			       "request", role_format(fault->node, node),
-			       event_command(fault->kind), fault->group,
-			       role_format(fault->peer, peer), role_format(fault->target, target),
+			       "request", format_node_or_role(fault->node, node),
+			       event_request_command_name(fault->kind), fault->group,
+			       format_node_or_role(fault->peer, peer), format_node_or_role(fault->target, target),
 			       fault->retries);
 	return buf;
 }
 
 /* ---- the cluster ---- */
 
-static uint8_t draw_n_nodes(struct rng *rng, const struct schedule_options *options)
+static uint8_t gen_node_count(struct rng *rng, const struct schedule_options *options)
 {
 	static const uint8_t fenced[] = {2, 2, 2, 2, 3, 3, 4, 4};
 	static const uint8_t sizes[] = {2, 2, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 6, 7};
 
 	if (options->sites)
 		return 3;
-	if (options->disk && options->regroups)
-		return (uint8_t)rng_range(rng, 2, QUORUM_NODES);
+	if (options->disk && options->member_changes)
+		return (uint8_t)rng_range(rng, 2, SIM_QDISK_NODES);
 	if (options->disk)
-		return rng_chance(rng, 700) ? 2 : QUORUM_NODES;
+		return rng_chance(rng, 700) ? 2 : SIM_QDISK_NODES;
 	if (options->fence || options->volumes)
 		return fenced[rng_below(rng, sizeof(fenced))];
 	if (rng_below(rng, 4000) == 0)
@@ -118,13 +118,13 @@ static uint8_t draw_n_nodes(struct rng *rng, const struct schedule_options *opti
 	return sizes[rng_below(rng, sizeof(sizes))];
 }
 
-static void draw_nodes(struct schedule *s, struct rng *rng, const struct schedule_options *options)
+static void gen_nodes(struct schedule *s, struct rng *rng, const struct schedule_options *options)
 {
 	struct core_config *c = &s->config;
 	bool weighted = rng_chance(rng, 150);
 	unsigned int witnesses = 0;
 
-	c->n_nodes = draw_n_nodes(rng, options);
+	c->n_nodes = gen_node_count(rng, options);
 	if (c->n_nodes > 2 && rng_chance(rng, 300))
 		witnesses = 1 + (unsigned int)rng_below(rng, (c->n_nodes - 1U) / 2);
 	for (unsigned int i = 0; i < c->n_nodes; i++) {
@@ -141,7 +141,7 @@ static void draw_nodes(struct schedule *s, struct rng *rng, const struct schedul
 	}
 }
 
-static void draw_timing(struct schedule *s, struct rng *rng)
+static void gen_timing(struct schedule *s, struct rng *rng)
 {
 	struct core_config *c = &s->config;
 	bool address_only = true;
@@ -158,9 +158,9 @@ static void draw_timing(struct schedule *s, struct rng *rng)
 	c->timeout_us = t;
 	c->interval_us = t / (rng_chance(rng, 700) ? 3 : rng_range(rng, 4, 6));
 	c->lease_us = t * rng_range(rng, 1000, rng_chance(rng, 250) ? 6000 : 1700) / 1000;
-	s->lease_most_us = c->lease_us;
+	s->max_lease_us = c->lease_us;
 	if (rng_chance(rng, 200))
-		s->lease_most_us += t * rng_range(rng, 200, 4000) / 1000;
+		s->max_lease_us += t * rng_range(rng, 200, 4000) / 1000;
 	c->lease_margin_us = t * rng_range(rng, 50, 300) / 1000;
 	if (address_only && rng_chance(rng, 500))
 		c->lease_margin_us = 0;
@@ -178,7 +178,7 @@ static void draw_timing(struct schedule *s, struct rng *rng)
 	c->n_links = (uint8_t)(rng_chance(rng, 750) ? 1 : rng_range(rng, 2, 3));
 }
 
-static void draw_resources(struct schedule *s, unsigned int group, unsigned int kind,
+static void gen_group_resources(struct schedule *s, unsigned int group, unsigned int kind,
 			   struct rng *rng)
 {
 	struct core_config *c = &s->config;
@@ -200,7 +200,7 @@ static void draw_resources(struct schedule *s, unsigned int group, unsigned int 
 	c->n_resources = (uint16_t)(first + n);
 }
 
-static void draw_groups(struct schedule *s, struct rng *rng)
+static void gen_groups(struct schedule *s, struct rng *rng)
 {
 	struct core_config *c = &s->config;
 	uint64_t kinds = rng_below(rng, 4); /* addresses, processes, both, each its own */
@@ -221,11 +221,11 @@ static void draw_groups(struct schedule *s, struct rng *rng)
 			    (all || group->n_nodes == 0 || rng_chance(rng, 600)))
 				group->nodes[group->n_nodes++] = (uint8_t)node;
 		}
-		draw_resources(s, g, (unsigned int)(kinds == 3 ? rng_below(rng, 3) : kinds), rng);
+		gen_group_resources(s, g, (unsigned int)(kinds == 3 ? rng_below(rng, 3) : kinds), rng);
 	}
 }
 
-static void draw_resource_times(struct schedule *s, struct rng *rng)
+static void gen_resource_times(struct schedule *s, struct rng *rng)
 {
 	struct core_config *c = &s->config;
 	uint64_t t = c->timeout_us;
@@ -239,16 +239,16 @@ static void draw_resource_times(struct schedule *s, struct rng *rng)
 }
 
 /* Rates that differ by at most drift_ppm, the extremes often. */
-static void draw_clocks(struct schedule *s, struct rng *rng)
+static void gen_clocks_and_boot_times(struct schedule *s, struct rng *rng)
 {
 	uint64_t ppm = s->config.drift_ppm;
-	int64_t most = (int64_t)(ppm * 1000000 / (2000000 + ppm));
+	int64_t max_ppm = (int64_t)(ppm * 1000000 / (2000000 + ppm));
 
 	for (unsigned int i = 0; i < s->config.n_nodes; i++) {
-		int64_t rate = (int64_t)rng_range(rng, 0, (uint64_t)(2 * most)) - most;
+		int64_t rate = (int64_t)rng_range(rng, 0, (uint64_t)(2 * max_ppm)) - max_ppm;
 
 		if (rng_chance(rng, 600))
-			rate = rng_chance(rng, 500) ? most : -most;
+			rate = rng_chance(rng, 500) ? max_ppm : -max_ppm;
 		s->rate_ppm[i] = (int32_t)rate;
 		s->boot_us[i] = rng_below(rng, s->config.timeout_us / 4);
 		if (rng_chance(rng, 200))
@@ -256,7 +256,7 @@ static void draw_clocks(struct schedule *s, struct rng *rng)
 	}
 }
 
-static void draw_background(struct schedule *s, struct rng *rng, bool calm)
+static void gen_background_noise(struct schedule *s, struct rng *rng, bool calm)
 {
 	const struct core_config *c = &s->config;
 	uint64_t interval = c->interval_us;
@@ -269,8 +269,8 @@ static void draw_background(struct schedule *s, struct rng *rng, bool calm)
 	s->duplicate_permille = rng_chance(rng, 700) ? 0 : (uint32_t)rng_range(rng, 1, 30);
 	s->step_jitter_us = rng_chance(rng, 500) ? 0 : rng_below(rng, c->lease_margin_us / 16 + 1);
 	s->disk_us = rng_range_log(rng, 100, interval > 200 ? interval : 200);
-	s->part_bytes = (uint16_t)(rng_chance(rng, 700) ? 0 : rng_range(rng, 60, 200));
-	s->inbox = (uint16_t)rng_range_log(rng, 1, 200);
+	s->fragment_bytes = (uint16_t)(rng_chance(rng, 700) ? 0 : rng_range(rng, 60, 200));
+	s->inbox_size = (uint16_t)rng_range_log(rng, 1, 200);
 	if (calm) {
 		s->delay_jitter_us = s->step_jitter_us = 0;
 		s->loss_permille = s->duplicate_permille = 0;
@@ -279,7 +279,7 @@ static void draw_background(struct schedule *s, struct rng *rng, bool calm)
 
 /* ---- the faults ---- */
 
-static uint8_t draw_node(const struct schedule *s, struct rng *rng)
+static uint8_t pick_node_or_role(const struct schedule *s, struct rng *rng)
 {
 	if (rng_chance(rng, 250))
 		return (uint8_t)(ROLE_OWNER | rng_below(rng, s->config.n_groups));
@@ -288,9 +288,9 @@ static uint8_t draw_node(const struct schedule *s, struct rng *rng)
 	return (uint8_t)rng_below(rng, s->config.n_nodes);
 }
 
-static uint8_t draw_type(const struct schedule *s, struct rng *rng)
+static uint8_t pick_fault_type(const struct schedule *s, struct rng *rng)
 {
-	const uint8_t *w = weights[s->theme];
+	const uint8_t *w = theme_weights[s->theme];
 	uint64_t sum = 0, pick;
 
 	for (int i = 0; i < FAULT_TYPE_COUNT_; i++)
@@ -303,7 +303,7 @@ static uint8_t draw_type(const struct schedule *s, struct rng *rng)
 	}
 }
 
-static void draw_request(const struct schedule *s, struct fault *f, struct rng *rng)
+static void gen_admin_request(const struct schedule *s, struct fault *f, struct rng *rng)
 {
 	static const uint8_t kinds[] = {
 		REQUEST_GROUP_START, REQUEST_GROUP_START, REQUEST_GROUP_STOP,
@@ -319,7 +319,7 @@ static void draw_request(const struct schedule *s, struct fault *f, struct rng *
 	f->retries = (uint8_t)(rng_chance(rng, 500) ? 0 : rng_range(rng, 1, 6));
 }
 
-static uint32_t draw_value(const struct schedule *s, uint8_t type, struct rng *rng)
+static uint32_t gen_fault_value(const struct schedule *s, uint8_t type, struct rng *rng)
 {
 	const struct core_config *c = &s->config;
 	uint64_t t = c->timeout_us;
@@ -345,22 +345,22 @@ static uint32_t draw_value(const struct schedule *s, uint8_t type, struct rng *r
 	}
 }
 
-static void draw_fault(const struct schedule *s, uint64_t at_us, struct rng *rng, struct fault *f)
+static void gen_random_fault(const struct schedule *s, uint64_t at_us, struct rng *rng, struct fault *f)
 {
 	const struct core_config *c = &s->config;
 	uint64_t t = c->timeout_us;
 
-	*f = (struct fault){.at_us = at_us, .type = draw_type(s, rng), .link = LINKS_MAX};
-	f->node = draw_node(s, rng);
-	f->peer = draw_node(s, rng);
-	f->for_us = rng_range_log(rng, t / 10, 8 * t);
+	*f = (struct fault){.at_us = at_us, .type = pick_fault_type(s, rng), .link = LINKS_MAX};
+	f->node = pick_node_or_role(s, rng);
+	f->peer = pick_node_or_role(s, rng);
+	f->duration_us = rng_range_log(rng, t / 10, 8 * t);
 	f->mask = (node_mask)rng_next(rng) & (node_mask)((1ULL << c->n_nodes) - 1);
 	if (rng_chance(rng, 300) || f->type == FAULT_LINK)
 		f->link = (uint8_t)rng_below(rng, c->n_links);
 	if (f->type == FAULT_BLACKOUT && rng_chance(rng, 600))
 		f->mask = (node_mask)((1ULL << c->n_nodes) - 1);
-	f->value = draw_value(s, f->type, rng);
-	draw_request(s, f, rng);
+	f->value = gen_fault_value(s, f->type, rng);
+	gen_admin_request(s, f, rng);
 }
 
 /*
@@ -368,7 +368,7 @@ static void draw_fault(const struct schedule *s, uint64_t at_us, struct rng *rng
  * cluster may come to rest, so that I3 has something to say; the last one is still going on, or
  * has just ended, when all faults end.
  */
-static void draw_faults(struct schedule *s, struct rng *rng)
+static void gen_fault_bursts(struct schedule *s, struct rng *rng)
 {
 	uint64_t t = s->config.timeout_us, at = 0;
 	bool calm = s->theme == THEME_CALM, large = s->config.n_nodes > 7;
@@ -379,44 +379,44 @@ static void draw_faults(struct schedule *s, struct rng *rng)
 
 		at += rng_range_log(rng, 2 * t, calm ? 60 * t : 16 * t);
 		if (rng_chance(rng, 300))
-			at = pattern_draw(s, at, rng);
+			at = pattern_append_faults(s, at, rng);
 		for (unsigned int i = 0; i < n && s->n_faults < FAULTS_MAX; i++) {
-			draw_fault(s, at, rng, &s->faults[s->n_faults++]);
+			gen_random_fault(s, at, rng, &s->faults[s->n_faults++]);
 			at += rng_range_log(rng, t / 50, 3 * t);
 		}
 	}
 	s->faults_end_us = at + rng_range_log(rng, t / 50, 6 * t);
 }
 
-static void draw_absent(struct schedule *s, struct rng *rng)
+static void gen_absent_node(struct schedule *s, struct rng *rng)
 {
 	const struct core_config *c = &s->config;
-	uint32_t total = 0, left = 0;
+	uint32_t total = 0, remaining = 0;
 	unsigned int node = (unsigned int)rng_below(rng, c->n_nodes);
 
 	if (!rng_chance(rng, 150))
 		return;
 	for (unsigned int i = 0; i < c->n_nodes; i++) {
 		total += c->nodes[i].votes;
-		left += i == node ? 0 : c->nodes[i].votes;
+		remaining += i == node ? 0 : c->nodes[i].votes;
 	}
-	if (left * 2 > total)
+	if (remaining * 2 > total)
 		s->absent = node_bit(node);
 }
 
-static void make(const struct schedule_options *options, struct schedule *ret)
+static void gen_base_schedule(const struct schedule_options *options, struct schedule *ret)
 {
 	struct rng rng = rng_make(options->seed, 1);
 
 	if (options->cuts) {
-		schedule_make_cuts(options, ret);
+		partitions_gen_schedule(options, ret);
 		return;
 	}
-	if (options->two) {
-		schedule_make_two(options, ret);
+	if (options->arbiter) {
+		sim_arbiter_gen_schedule(options, ret);
 		return;
 	}
-	if (options->disk && !options->regroups && schedule_make_quorum(options, ret))
+	if (options->disk && !options->member_changes && sim_qdisk_gen_schedule(options, ret))
 		return;
 	memset(ret, 0, sizeof(*ret));
 	ret->seed = options->seed;
@@ -424,45 +424,45 @@ static void make(const struct schedule_options *options, struct schedule *ret)
 	if (options->theme >= 0)
 		ret->theme = (uint8_t)options->theme;
 	ret->sites = options->sites;
-	draw_nodes(ret, &rng, options);
-	draw_groups(ret, &rng);
-	ret->enabled = options->enabled;
-	draw_timing(ret, &rng);
-	draw_resource_times(ret, &rng);
-	draw_clocks(ret, &rng);
-	draw_background(ret, &rng, options->calm);
+	gen_nodes(ret, &rng, options);
+	gen_groups(ret, &rng);
+	ret->started_at_boot = options->enabled;
+	gen_timing(ret, &rng);
+	gen_resource_times(ret, &rng);
+	gen_clocks_and_boot_times(ret, &rng);
+	gen_background_noise(ret, &rng, options->calm);
 	ret->watchdog = rng_chance(&rng, 700);
 	ret->isolated = options->isolated;
-	draw_absent(ret, &rng);
+	gen_absent_node(ret, &rng);
 	ret->quiet_us = ret->config.timeout_us * rng_range(&rng, 5, 10);
 	rng = rng_make(options->seed, 2);
-	draw_faults(ret, &rng);
-	if (options->reach) {
-		reach_draw(ret);
+	gen_fault_bursts(ret, &rng);
+	if (options->client_links) {
+		schedule_add_client_link_faults(ret);
 	} else if (!options->volumes && !options->sites) {
-		rules_draw(ret);
-		operate_draw(ret);
+		schedule_add_group_rules(ret);
+		schedule_add_operations(ret);
 	}
-	if (options->regroups)
-		regroup_draw(ret);
+	if (options->member_changes)
+		schedule_add_member_changes(ret);
 	ret->config.stall_timeout_us = ret->config.timeout_us;
 	if (!options->no_kernel)
-		stall_draw(ret, options->kernel);
+		schedule_add_bpf_faults(ret, options->kernel);
 	if (ret->probes)
-		kill_draw(ret);
+		schedule_add_daemon_kills(ret);
 	if (!options->sites)
-		replace_draw(ret);
+		schedule_add_disk_replacements(ret);
 	if (!options->kernel && !options->sites)
-		fence_draw(ret, options->fence);
-	fence_draw_lies(ret, options->lying);
+		schedule_add_fencing(ret, options->fence);
+	schedule_add_miswired_devices(ret, options->miswired);
 	if (options->disk ||
 	    (options->volumes && ret->config.n_nodes % 2 == 0 && options->seed % 4 == 0))
-		quorum_draw(ret);
+		schedule_add_qdisk(ret);
 	if (options->volumes)
-		volume_draw(ret);
+		schedule_add_volumes(ret);
 	ret->watchdog &= !options->isolated;
-	if (options->everywhere)
-		instances_draw(ret);
+	if (options->clones)
+		schedule_add_clones(ret);
 	for (size_t i = 0; i < ret->n_faults; i++) {
 		struct fault *f = &ret->faults[i];
 
@@ -470,41 +470,41 @@ static void make(const struct schedule_options *options, struct schedule *ret)
 			     (options->until_us && f->at_us > options->until_us);
 	}
 	if (options->sites)
-		sites_draw(ret);
-	regroup_check(ret);
-	ret->spare = ret->spare && !ret->absent; /* where halves count, all have to agree (J3) */
-	ret->shrinks = ret->shrinks && !ret->absent;
+		schedule_make_site(ret);
+	schedule_limit_takeover_changes(ret);
+	ret->has_spare = ret->has_spare && !ret->absent; /* where halves count, all have to agree (J3) */
+	ret->removes_node = ret->removes_node && !ret->absent;
 	if (options->until_us && options->until_us < ret->faults_end_us)
 		ret->faults_end_us = options->until_us;
 }
 
-void schedule_make(const struct schedule_options *options, struct schedule *ret)
+void schedule_generate(const struct schedule_options *options, struct schedule *ret)
 {
-	make(options, ret);
-	if (options->lull)
-		lull_draw(ret);
+	gen_base_schedule(options, ret);
+	if (options->offload)
+		schedule_add_offload(ret);
 }
 
-void schedule_make_flaps(uint64_t flaps, struct schedule *ret)
+void schedule_gen_flap_test(uint64_t flaps, struct schedule *ret)
 {
 	static const struct schedule_options options = {.theme = THEME_CALM, .calm = true};
 	struct core_config *c = &ret->config;
 	uint64_t t = 300 * USEC_PER_MSEC, half = 4 * t;
 	struct rng rng = rng_make(1, 3);
 
-	schedule_make(&options, ret);
+	schedule_generate(&options, ret);
 	memset(c, 0, sizeof(*c));
-	ret->rules = ret->operate = ret->fencing = false;
+	ret->group_rules = ret->operations = ret->fencing = false;
 	c->n_nodes = 3;
 	for (unsigned int i = 0; i < c->n_nodes; i++) {
 		c->nodes[i] = (struct core_node_config){.votes = 1, .hosts = true};
 		(void)snprintf(c->nodes[i].name, NAME_SIZE, "n%u", i);
 	}
-	draw_groups(ret, &rng);
-	draw_timing(ret, &rng);
+	gen_groups(ret, &rng);
+	gen_timing(ret, &rng);
 	c->timeout_us = t;
 	c->interval_us = t / 3;
-	c->lease_us = ret->lease_most_us = t;
+	c->lease_us = ret->max_lease_us = t;
 	c->stall_timeout_us = 2 * t;
 	c->lease_margin_us = t / 10;
 	c->startup_wait_us = t;
@@ -512,7 +512,7 @@ void schedule_make_flaps(uint64_t flaps, struct schedule *ret)
 	c->n_links = 1;
 	c->flap_limit = 0;
 	c->takeover = TAKEOVER_LEASE;
-	draw_resource_times(ret, &rng);
+	gen_resource_times(ret, &rng);
 	ret->delay_us = 200;
 	ret->disk_us = 500;
 	ret->absent = 0;
@@ -521,18 +521,18 @@ void schedule_make_flaps(uint64_t flaps, struct schedule *ret)
 	ret->n_faults = 1;
 	ret->faults_end_us = flaps * 2 * half + 2 * t;
 	ret->faults[0] = (struct fault){.at_us = 2 * t,
-					.for_us = flaps * 2 * half,
+					.duration_us = flaps * 2 * half,
 					.type = FAULT_FLAP,
 					.node = ROLE_OWNER,
 					.link = LINKS_MAX,
 					.value = (uint32_t)half};
 }
 
-void schedule_make_crowd(uint8_t nodes, struct schedule *ret)
+void schedule_gen_startup_test(uint8_t nodes, struct schedule *ret)
 {
 	struct core_config *c = &ret->config;
 
-	schedule_make_flaps(0, ret);
+	schedule_gen_flap_test(0, ret);
 	c->n_nodes = nodes;
 	c->n_groups = c->n_resources = 50;
 	for (uint8_t i = 0; i < nodes; i++) {
@@ -554,7 +554,7 @@ void schedule_make_crowd(uint8_t nodes, struct schedule *ret)
 	}
 	c->timeout_us = USEC_PER_SEC;
 	c->interval_us = 100 * USEC_PER_MSEC;
-	c->lease_us = ret->lease_most_us = 1200 * USEC_PER_MSEC;
+	c->lease_us = ret->max_lease_us = 1200 * USEC_PER_MSEC;
 	c->stall_timeout_us = 5 * USEC_PER_SEC;
 	c->lease_margin_us = 60 * USEC_PER_MSEC;
 	c->startup_wait_us = 10 * USEC_PER_SEC;

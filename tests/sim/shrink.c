@@ -11,26 +11,26 @@
 
 static unsigned int tries_left;
 
-void limit_run(void)
+void shrink_arm_cpu_limit(void)
 {
 	const struct itimerval limit = {.it_value.tv_sec = RUN_LIMIT_S};
 
 	(void)setitimer(ITIMER_PROF, &limit, NULL);
 }
 
-static void run_child(const struct schedule_options *options, int fd)
+static void run_schedule_and_exit(const struct schedule_options *options, int fd)
 {
 	static struct schedule schedule;
 	struct world *w = world_new();
 
-	limit_run();
-	schedule_make(options, &schedule);
-	if (!world_run(w, &schedule))
+	shrink_arm_cpu_limit();
+	schedule_generate(options, &schedule);
+	if (!world_run_schedule(w, &schedule))
 		(void)!write(fd, w->violation, strlen(w->violation));
 	_exit(0);
 }
 
-static void describe_death(int status, struct outcome *ret)
+static void describe_abnormal_exit(int status, struct run_outcome *ret)
 {
 	ret->violated = true;
 	if (WIFSIGNALED(status))
@@ -42,7 +42,7 @@ static void describe_death(int status, struct outcome *ret)
 			       WEXITSTATUS(status));
 }
 
-void outcome_of(const struct schedule_options *options, struct outcome *ret)
+void shrink_run_in_child(const struct schedule_options *options, struct run_outcome *ret)
 {
 	int fds[2], status = 0;
 	ssize_t n;
@@ -56,7 +56,7 @@ void outcome_of(const struct schedule_options *options, struct outcome *ret)
 		(void)close(fds[0]);
 		if (!freopen("/dev/null", "w", stderr))
 			_exit(1);
-		run_child(options, fds[1]);
+		run_schedule_and_exit(options, fds[1]);
 	}
 	(void)close(fds[1]);
 	n = read(fds[0], ret->text, sizeof(ret->text) - 1);
@@ -66,39 +66,39 @@ void outcome_of(const struct schedule_options *options, struct outcome *ret)
 	if (n > 0)
 		ret->violated = true;
 	else if (status != 0)
-		describe_death(status, ret);
+		describe_abnormal_exit(status, ret);
 }
 
 /* The invariant's name leads the text. */
-static bool same_kind(const struct outcome *a, const struct outcome *b)
+static bool is_same_violation(const struct run_outcome *a, const struct run_outcome *b)
 {
 	size_t n = strcspn(a->text, " :");
 
 	return n == strcspn(b->text, " :") && strncmp(a->text, b->text, n) == 0;
 }
 
-static bool try(struct schedule_options *options, const struct schedule_options *smaller,
-		struct outcome *outcome)
+static bool try_smaller_schedule(struct schedule_options *options, const struct schedule_options *smaller,
+		struct run_outcome *outcome)
 {
-	struct outcome next;
+	struct run_outcome next;
 
 	if (tries_left == 0)
 		return false;
 	tries_left--;
-	outcome_of(smaller, &next);
-	if (!next.violated || !same_kind(&next, outcome))
+	shrink_run_in_child(smaller, &next);
+	if (!next.violated || !is_same_violation(&next, outcome))
 		return false;
 	*options = *smaller;
 	*outcome = next;
 	return true;
 }
 
-static bool drop_faults(struct schedule_options *options, struct outcome *outcome)
+static bool try_dropping_faults(struct schedule_options *options, struct run_outcome *outcome)
 {
 	static struct schedule schedule;
 	bool any = false;
 
-	schedule_make(options, &schedule);
+	schedule_generate(options, &schedule);
 	for (size_t size = schedule.n_faults; size > 0; size /= 2) {
 		for (size_t i = 0; i < schedule.n_faults; i += size) {
 			struct schedule_options smaller = *options;
@@ -106,13 +106,13 @@ static bool drop_faults(struct schedule_options *options, struct outcome *outcom
 			for (size_t k = i; k < i + size && k < FAULTS_MAX; k++)
 				smaller.keep &= ~(1ULL << k);
 			if (smaller.keep != options->keep)
-				any = try(options, &smaller, outcome) || any;
+				any = try_smaller_schedule(options, &smaller, outcome) || any;
 		}
 	}
 	return any;
 }
 
-static bool end_earlier(struct schedule_options *options, struct outcome *outcome)
+static bool try_ending_earlier(struct schedule_options *options, struct run_outcome *outcome)
 {
 	static struct schedule schedule;
 	bool any = false;
@@ -120,10 +120,10 @@ static bool end_earlier(struct schedule_options *options, struct outcome *outcom
 	for (unsigned int eighths = 4; eighths < 8; eighths++) {
 		struct schedule_options smaller = *options;
 
-		schedule_make(options, &schedule);
+		schedule_generate(options, &schedule);
 		smaller.until_us = schedule.faults_end_us * eighths / 8;
 		while (smaller.until_us > schedule.config.interval_us &&
-		       try(options, &smaller, outcome)) {
+		       try_smaller_schedule(options, &smaller, outcome)) {
 			any = true;
 			smaller.until_us = smaller.until_us * eighths / 8;
 		}
@@ -131,22 +131,22 @@ static bool end_earlier(struct schedule_options *options, struct outcome *outcom
 	return any;
 }
 
-void shrink(struct schedule_options *options, struct outcome *outcome)
+void shrink_failing_schedule(struct schedule_options *options, struct run_outcome *outcome)
 {
 	static struct schedule schedule;
 	struct schedule_options calm = *options;
 
 	tries_left = TRIES_MAX;
-	schedule_make(options, &schedule);
+	schedule_generate(options, &schedule);
 	options->keep &= schedule.n_faults < 64 ? (1ULL << schedule.n_faults) - 1 : ~0ULL;
 	calm = *options;
 	calm.calm = true;
-	(void)try(options, &calm, outcome);
-	while (drop_faults(options, outcome) || end_earlier(options, outcome))
+	(void)try_smaller_schedule(options, &calm, outcome);
+	while (try_dropping_faults(options, outcome) || try_ending_earlier(options, outcome))
 		;
 }
 
-char *options_format(const struct schedule_options *options, char *buf, size_t size)
+char *shrink_format_options(const struct schedule_options *options, char *buf, size_t size)
 {
 	const struct {
 		const char *name;
@@ -155,17 +155,17 @@ char *options_format(const struct schedule_options *options, char *buf, size_t s
 		{"kernel", options->kernel},
 		{"no-kernel", options->no_kernel},
 		{"fence", options->fence},
-		{"lying", options->lying},
+		{"lying", options->miswired},
 		{"enabled", options->enabled},
 		{"isolated", options->isolated},
-		{"reach", options->reach},
-		{"lull", options->lull},
-		{"everywhere", options->everywhere},
+		{"reach", options->client_links},
+		{"lull", options->offload},
+		{"everywhere", options->clones},
 		{"cuts", options->cuts},
-		{"two", options->two},
+		{"two", options->arbiter},
 		{"disk", options->disk},
 		{"volumes", options->volumes},
-		{"regroup", options->regroups},
+		{"regroup", options->member_changes},
 		{"sites", options->sites},
 		{"calm", options->calm},
 	};
@@ -199,14 +199,14 @@ char *options_format(const struct schedule_options *options, char *buf, size_t s
 static struct world *tail_world;
 static size_t tail_lines;
 
-static void print_and_die(int signal_number)
+static void print_trace_and_exit(int signal_number)
 {
-	trace_tail(tail_world, stdout, tail_lines);
+	sim_trace_print_tail(tail_world, stdout, tail_lines);
 	(void)fflush(stdout);
 	_exit(128 + signal_number);
 }
 
-void print_tail(const struct schedule_options *options, size_t lines, bool datagrams)
+void shrink_print_trace_tail(const struct schedule_options *options, size_t lines, bool datagrams)
 {
 	static struct schedule schedule;
 	struct world *w;
@@ -219,15 +219,15 @@ void print_tail(const struct schedule_options *options, size_t lines, bool datag
 		w = tail_world = world_new();
 		tail_lines = lines;
 		w->trace.datagrams = datagrams;
-		w->trace.ring_room = TRACE_LINES;
+		w->trace.ring_capacity = TRACE_LINES;
 		w->trace.ring = calloc(TRACE_LINES, sizeof(*w->trace.ring));
-		(void)signal(SIGABRT, print_and_die);
-		(void)signal(SIGPROF, print_and_die);
-		(void)signal(SIGSEGV, print_and_die);
-		limit_run();
-		schedule_make(options, &schedule);
-		(void)world_run(w, &schedule);
-		print_and_die(0);
+		(void)signal(SIGABRT, print_trace_and_exit);
+		(void)signal(SIGPROF, print_trace_and_exit);
+		(void)signal(SIGSEGV, print_trace_and_exit);
+		shrink_arm_cpu_limit();
+		schedule_generate(options, &schedule);
+		(void)world_run_schedule(w, &schedule);
+		print_trace_and_exit(0);
 	}
 	while (pid > 0 && waitpid(pid, &status, 0) < 0)
 		;

@@ -6,42 +6,42 @@
 #include <string.h>
 
 #define SITES_STREAM 15
-#define ORDERS	     256
-#define WORD_US	     USEC_PER_SEC
-#define PERSONS	     4 /* who may be needed until a site serves */
-#define PATIENCE_US  (90 * USEC_PER_SEC)
+#define REQUESTS_MAX	     256
+#define STATUS_INTERVAL_US	     USEC_PER_SEC
+#define ADMIN_ACTIONS_MAX	     4 /* who may be needed until a site serves */
+#define GRACE_PERIOD_US  (90 * USEC_PER_SEC)
 
-enum what {
-	SITES_ARRIVES, /* an order, at etcd */
-	SITES_ANSWERS, /* etcd */
-	SITES_LIMIT,   /* the agent waits no longer for that */
-	SITES_WORD,    /* a site says what it is */
-	SITES_HEARD,   /* the other one hears it */
-	SITES_NEED,    /* a node that needs the other site's word asks for it */
-	SITES_ASKED,   /* a node there answers */
-	SITES_PLEDGED, /* that is heard */
+enum site_event_kind {
+	SITES_ETCD_REQUEST, /* an order, at etcd */
+	SITES_ETCD_REPLY, /* etcd */
+	SITES_ETCD_TIMEOUT,   /* the agent waits no longer for that */
+	SITES_SEND_STATUS,    /* a site says what it is */
+	SITES_RECEIVE_STATUS,   /* the other one hears it */
+	SITES_LEASE_POLL,    /* a node that needs the other site's word asks for it */
+	SITES_LEASE_REQUEST,   /* a node there answers */
+	SITES_LEASE_REPLY, /* that is heard */
 	SITES_FAULT,
 	SITES_COMMAND,
-	SITES_LOOK,
+	SITES_CHECK,
 };
 
-struct etcd_order {
+struct sim_etcd_request {
 	struct core_action action;
 	uint8_t site, node;
-	uint64_t run; /* of the agent that waits; 0: nobody does */
+	uint64_t run_id; /* of the agent that waits; 0: nobody does */
 	bool written;
 	struct site_record seen;
 };
 
 /* Asked and answered on one connection (rule Z12). */
-struct question {
-	struct site_word word;
-	ha_time asked; /* on the clock of who asked */
+struct peer_lease_request {
+	struct peer_site_report message;
+	ha_time sent_at; /* on the clock of who asked */
 	uint8_t node;
-	uint64_t run;
+	uint64_t run_id;
 };
 
-struct sites {
+struct sim_sites {
 	struct world *w[2];
 	struct schedule second;
 	struct rng rng;
@@ -49,289 +49,289 @@ struct sites {
 	struct site_record record;
 	int active; /* site that the record names; -1: none */
 	uint64_t writer;
-	struct etcd_order order[ORDERS];
-	uint32_t n_orders;
-	struct question question[ORDERS];
-	uint32_t n_questions;
+	struct sim_etcd_request etcd_requests[REQUESTS_MAX];
+	uint32_t n_etcd_requests;
+	struct peer_lease_request lease_requests[REQUESTS_MAX];
+	uint32_t n_lease_requests;
 	/* faults that hold now */
-	bool down, apart, automatic;
-	node_mask cut[2];
-	uint32_t lost_permille;
+	bool etcd_down, partitioned, auto_failover;
+	node_mask etcd_cut[2];
+	uint32_t loss_permille;
 	uint64_t delay_us;
 	/* the end */
-	struct site_word word[2];
-	uint64_t asked_at, healed_at;
-	unsigned int persons;
+	struct peer_site_report status[2];
+	uint64_t waiting_since, healed_at;
+	unsigned int admin_actions;
 	bool done;
 };
 
-static void later(struct world *w, uint64_t after_us, struct happening_entry entry)
+static void schedule_site_event(struct world *w, uint64_t after_us, struct sim_event entry)
 {
-	entry.type = HAPPENS_SITE;
-	world_push(w, w->now + after_us, entry);
+	entry.type = SIM_EVENT_SITE;
+	world_schedule_event(w, w->now + after_us, entry);
 }
 
-static struct core_site_info look(const struct world *w, const struct node *n)
+static struct core_site_info query_site_info(const struct world *w, const struct node *n)
 {
 	struct core_site_info info;
 
-	core_site_info(n->core, (ha_time){node_local(n, w->now)}, &info);
+	core_get_site_info(n->core, (ha_time){node_local_time(n, w->now)}, &info);
 	return info;
 }
 
 /* ---- etcd ---- */
 
-static uint64_t life_of(const struct etcd_order *o)
+static uint64_t request_writer_id(const struct sim_etcd_request *o)
 {
-	return o->run << 8 | (uint64_t)o->site << 7 | o->node;
+	return o->run_id << 8 | (uint64_t)o->site << 7 | o->node;
 }
 
-void sites_order(struct world *w, struct node *n, const struct core_action *action)
+void sim_sites_send_etcd_request(struct world *w, struct node *n, const struct core_action *action)
 {
-	struct sites *x = w->sites;
-	uint32_t i = x->n_orders++ % ORDERS;
+	struct sim_sites *x = w->sites;
+	uint32_t i = x->n_etcd_requests++ % REQUESTS_MAX;
 
-	x->order[i] = (struct etcd_order){
-		.action = *action, .site = w->site, .node = n->id, .run = n->run};
-	later(w, 100 + rng_below(&x->rng, x->delay_us), (struct happening_entry){.a = i});
-	later(w, w->s->config.site_lease_us / 5,
-	      (struct happening_entry){.a = i, .b = n->run, .link = SITES_LIMIT});
+	x->etcd_requests[i] = (struct sim_etcd_request){
+		.action = *action, .site = w->site, .node = n->id, .run_id = n->run_id};
+	schedule_site_event(w, 100 + rng_below(&x->rng, x->delay_us), (struct sim_event){.a = i});
+	schedule_site_event(w, w->s->config.site_lease_us / 5,
+	      (struct sim_event){.a = i, .b = n->run_id, .link = SITES_ETCD_TIMEOUT});
 }
 
 /* It is done, whoever still waits for it. */
-static void arrive(struct world *w, uint32_t i)
+static void execute_etcd_request(struct world *w, uint32_t i)
 {
-	struct sites *x = w->sites;
-	struct etcd_order *o = &x->order[i];
-	const struct site_record *wanted = &o->action.site.record;
+	struct sim_sites *x = w->sites;
+	struct sim_etcd_request *o = &x->etcd_requests[i];
+	const struct site_record *proposed = &o->action.site.record;
 
-	if (x->down || node_mask_has(x->cut[o->site], o->node)) {
+	if (x->etcd_down || node_mask_has(x->etcd_cut[o->site], o->node)) {
 		if (rng_chance(&x->rng, 300)) /* it waits somewhere on its way */
-			later(w, rng_below(&x->rng, 20 * x->delay_us),
-			      (struct happening_entry){.a = i});
+			schedule_site_event(w, rng_below(&x->rng, 20 * x->delay_us),
+			      (struct sim_event){.a = i});
 		return;
 	}
-	if (o->action.site.write && wanted->revision == x->record.revision) {
-		x->record = *wanted;
+	if (o->action.site.write && proposed->revision == x->record.revision) {
+		x->record = *proposed;
 		x->record.revision++;
-		x->active = wanted->ours ? o->site : 1 - o->site;
-		x->writer = life_of(o);
+		x->active = proposed->ours ? o->site : 1 - o->site;
+		x->writer = request_writer_id(o);
 		o->written = true;
-		trace(w, o->node, "etcd    term %u, site %d, held %d", wanted->term, x->active,
-		      wanted->held);
+		sim_trace(w, o->node, "etcd    term %u, site %d, held %d", proposed->term, x->active,
+		      proposed->held);
 	}
 	o->seen = x->record;
 	o->seen.ours = x->active == o->site;
-	o->seen.mine = x->writer == life_of(o);
-	if (!rng_chance(&x->rng, x->lost_permille))
-		later(w, 100 + rng_below(&x->rng, x->delay_us),
-		      (struct happening_entry){.a = i, .b = o->run, .link = SITES_ANSWERS});
+	o->seen.written_locally = x->writer == request_writer_id(o);
+	if (!rng_chance(&x->rng, x->loss_permille))
+		schedule_site_event(w, 100 + rng_below(&x->rng, x->delay_us),
+		      (struct sim_event){.a = i, .b = o->run_id, .link = SITES_ETCD_REPLY});
 }
 
-static void answer(struct world *w, const struct happening_entry *e, int result)
+static void deliver_etcd_reply(struct world *w, const struct sim_event *e, int result)
 {
-	struct sites *x = w->sites;
-	struct etcd_order *o = &x->order[e->a];
+	struct sim_sites *x = w->sites;
+	struct sim_etcd_request *o = &x->etcd_requests[e->a];
 	struct node *n = &w->node[o->node];
 	struct core_event event = {.type = CORE_EVENT_SITE_RECORD};
 
-	if (!o->run || o->run != e->b || n->run != o->run)
+	if (!o->run_id || o->run_id != e->b || n->run_id != o->run_id)
 		return;
-	event.site_record = (struct site_answer){.round = o->action.site.round,
+	event.site_record = (struct site_record_reply){.round = o->action.site.round,
 						 .result = result,
 						 .written = result >= 0 && o->written,
-						 .fails_over = x->automatic};
+						 .auto_failover = x->auto_failover};
 	if (result >= 0)
 		event.site_record.record = o->seen;
-	o->run = 0;
-	node_event(w, n, &event);
+	o->run_id = 0;
+	node_post_event(w, n, &event);
 }
 
 /* ---- what sites say to each other ---- */
 
-static void say_word(struct world *w)
+static void send_site_status(struct world *w)
 {
-	struct sites *x = w->sites;
+	struct sim_sites *x = w->sites;
 
-	later(w, WORD_US, (struct happening_entry){.link = SITES_WORD});
-	for (unsigned int i = 0; !x->apart && i < w->n_nodes; i++) {
+	schedule_site_event(w, STATUS_INTERVAL_US, (struct sim_event){.link = SITES_SEND_STATUS});
+	for (unsigned int i = 0; !x->partitioned && i < w->n_nodes; i++) {
 		const struct node *n = &w->node[i];
 		struct core_site_info info;
 
-		if (!n->core || node_stalled(n) || node_mask_has(w->lost, i))
+		if (!n->core || node_is_stalled(n) || node_mask_has(w->lost, i))
 			continue;
-		info = look(w, n);
-		if (!info.settled)
+		info = query_site_info(w, n);
+		if (!info.durable)
 			continue;
-		x->word[w->site] = (struct site_word){.term = info.term,
+		x->status[w->site] = (struct peer_site_report){.term = info.term,
 						      .role = info.role,
-						      .complete = true,
-						      .serves = info.serves && !info.needs};
-		later(x->w[1 - w->site], 100 + rng_below(&x->rng, x->delay_us),
-		      (struct happening_entry){.link = SITES_HEARD});
+						      .has_all_data = true,
+						      .has_etcd_lease = info.serves && !info.needs_peer_lease};
+		schedule_site_event(x->w[1 - w->site], 100 + rng_below(&x->rng, x->delay_us),
+		      (struct sim_event){.link = SITES_RECEIVE_STATUS});
 		return;
 	}
 }
 
-static void hear_word(struct world *w)
+static void receive_site_status(struct world *w)
 {
-	struct core_event event = {.type = CORE_EVENT_SITE_WORD,
-				   .site_word = w->sites->word[1 - w->site]};
+	struct core_event event = {.type = CORE_EVENT_SITE_REPORT,
+				   .site_report = w->sites->status[1 - w->site]};
 
 	for (unsigned int i = 0; i < w->n_nodes && !w->violated; i++)
-		if (!node_stalled(&w->node[i])) /* then the next word is as good */
-			node_event(w, &w->node[i], &event);
+		if (!node_is_stalled(&w->node[i])) /* then the next word is as good */
+			node_post_event(w, &w->node[i], &event);
 }
 
 /* Any node asks any node. */
-static void ask_word(struct world *w)
+static void request_peer_lease(struct world *w)
 {
-	struct sites *x = w->sites;
+	struct sim_sites *x = w->sites;
 	const struct node *n = &w->node[rng_below(&x->rng, w->n_nodes)];
-	uint32_t i = x->n_questions % ORDERS;
+	uint32_t i = x->n_lease_requests % REQUESTS_MAX;
 	struct core_site_info info;
 
-	later(w, w->s->config.site_lease_us / 20, (struct happening_entry){.link = SITES_NEED});
-	if (x->apart || !n->core || node_stalled(n))
+	schedule_site_event(w, w->s->config.site_lease_us / 20, (struct sim_event){.link = SITES_LEASE_POLL});
+	if (x->partitioned || !n->core || node_is_stalled(n))
 		return;
-	info = look(w, n);
-	if (!info.needs || !info.settled)
+	info = query_site_info(w, n);
+	if (!info.needs_peer_lease || !info.durable)
 		return;
-	x->n_questions++;
-	x->question[i] = (struct question){
-		.word = {.term = info.term, .role = info.role, .complete = true, .needs = true},
-		.asked = {node_local(n, w->now)},
+	x->n_lease_requests++;
+	x->lease_requests[i] = (struct peer_lease_request){
+		.message = {.term = info.term, .role = info.role, .has_all_data = true, .needs_peer_lease = true},
+		.sent_at = {node_local_time(n, w->now)},
 		.node = n->id,
-		.run = n->run};
-	later(x->w[1 - w->site], 100 + rng_below(&x->rng, x->delay_us),
-	      (struct happening_entry){.a = i, .link = SITES_ASKED});
+		.run_id = n->run_id};
+	schedule_site_event(x->w[1 - w->site], 100 + rng_below(&x->rng, x->delay_us),
+	      (struct sim_event){.a = i, .link = SITES_LEASE_REQUEST});
 }
 
-static void answer_word(struct world *w, uint32_t i)
+static void reply_to_lease_request(struct world *w, uint32_t i)
 {
-	struct sites *x = w->sites;
-	struct question *q = &x->question[i];
+	struct sim_sites *x = w->sites;
+	struct peer_lease_request *q = &x->lease_requests[i];
 	struct node *n = &w->node[rng_below(&x->rng, w->n_nodes)];
-	struct core_event event = {.type = CORE_EVENT_SITE_WORD, .site_word = q->word};
+	struct core_event event = {.type = CORE_EVENT_SITE_REPORT, .site_report = q->message};
 	struct core_site_info info;
 
-	if (!n->core || node_stalled(n))
+	if (!n->core || node_is_stalled(n))
 		return;
-	node_event(w, n, &event);
+	node_post_event(w, n, &event);
 	if (!n->core)
 		return;
-	info = look(w, n);
-	if (!info.settled)
+	info = query_site_info(w, n);
+	if (!info.durable)
 		return;
-	q->word = (struct site_word){.term = info.term,
+	q->message = (struct peer_site_report){.term = info.term,
 				     .role = info.role,
-				     .complete = true,
-				     .pledged_us = info.pledged_us,
-				     .asked = q->asked};
-	later(x->w[1 - w->site], 100 + rng_below(&x->rng, x->delay_us),
-	      (struct happening_entry){.a = i, .link = SITES_PLEDGED});
+				     .has_all_data = true,
+				     .peer_lease_us = info.peer_lease_us,
+				     .requested_at = q->sent_at};
+	schedule_site_event(x->w[1 - w->site], 100 + rng_below(&x->rng, x->delay_us),
+	      (struct sim_event){.a = i, .link = SITES_LEASE_REPLY});
 }
 
-static void hear_pledge(struct world *w, uint32_t i)
+static void receive_peer_lease(struct world *w, uint32_t i)
 {
-	const struct question *q = &w->sites->question[i];
+	const struct peer_lease_request *q = &w->sites->lease_requests[i];
 	struct node *n = &w->node[q->node];
-	const struct core_event event = {.type = CORE_EVENT_SITE_WORD, .site_word = q->word};
+	const struct core_event event = {.type = CORE_EVENT_SITE_REPORT, .site_report = q->message};
 
-	if (n->core && n->run == q->run) /* also if it stood still since */
-		node_event(w, n, &event);
+	if (n->core && n->run_id == q->run_id) /* also if it stood still since */
+		node_post_event(w, n, &event);
 }
 
 /* ---- faults, and people ---- */
 
-static void heal(struct sites *x)
+static void clear_site_faults(struct sim_sites *x)
 {
-	x->down = x->apart = false;
-	x->cut[0] = x->cut[1] = 0;
-	x->lost_permille = 0;
+	x->etcd_down = x->partitioned = false;
+	x->etcd_cut[0] = x->etcd_cut[1] = 0;
+	x->loss_permille = 0;
 	x->delay_us = x->w[0]->s->config.site_lease_us / 50;
 	if (x->second.config.site_lease_us / 50 < x->delay_us)
 		x->delay_us = x->second.config.site_lease_us / 50;
 }
 
-static void change_fault(struct world *w)
+static void gen_next_site_faults(struct world *w)
 {
-	struct sites *x = w->sites;
+	struct sim_sites *x = w->sites;
 	uint64_t lease = w->s->config.site_lease_us;
 
-	heal(x);
+	clear_site_faults(x);
 	if (w->now >= w->s->faults_end_us)
 		return;
-	later(w, rng_range_log(&x->rng, lease / 10, 8 * lease),
-	      (struct happening_entry){.link = SITES_FAULT});
+	schedule_site_event(w, rng_range_log(&x->rng, lease / 10, 8 * lease),
+	      (struct sim_event){.link = SITES_FAULT});
 	if (rng_chance(&x->rng, 400))
 		return;
-	x->down = rng_chance(&x->rng, 150);
-	x->apart = rng_chance(&x->rng, 300);
+	x->etcd_down = rng_chance(&x->rng, 150);
+	x->partitioned = rng_chance(&x->rng, 300);
 	for (unsigned int i = 0; i < 2; i++)
 		if (rng_chance(&x->rng, 300)) /* a whole site, or some of its nodes */
-			x->cut[i] = rng_chance(&x->rng, 500) ? 7 : (node_mask)rng_below(&x->rng, 8);
+			x->etcd_cut[i] = rng_chance(&x->rng, 500) ? 7 : (node_mask)rng_below(&x->rng, 8);
 	if (x->active >= 0 && rng_chance(&x->rng, 300)) { /* it goes on by the other one's word */
-		x->cut[x->active] = 7;
-		x->apart = false;
+		x->etcd_cut[x->active] = 7;
+		x->partitioned = false;
 	}
-	x->lost_permille = rng_chance(&x->rng, 300) ? (uint32_t)rng_range(&x->rng, 100, 800) : 0;
+	x->loss_permille = rng_chance(&x->rng, 300) ? (uint32_t)rng_range(&x->rng, 100, 800) : 0;
 	if (rng_chance(&x->rng, 300))
 		x->delay_us = lease / 4;
 }
 
-static void command(struct sites *x, struct world *w, uint8_t kind, bool force)
+static void issue_site_command(struct sim_sites *x, struct world *w, uint8_t kind, bool force)
 {
-	struct token token = {.node = (uint8_t)rng_below(&x->rng, w->n_nodes),
+	struct sim_command cmd = {.node = (uint8_t)rng_below(&x->rng, w->n_nodes),
 			      .kind = kind,
 			      .target = NODE_NONE,
 			      .group = UINT16_MAX,
 			      .ratio = force};
 
-	while (node_mask_has(w->lost, token.node)) /* nobody asks that one again and again */
-		token.node = (uint8_t)((token.node + 1) % w->n_nodes);
-	if (w->node[token.node].core)
-		request_issue(w, &token);
+	while (node_mask_has(w->lost, cmd.node)) /* nobody asks that one again and again */
+		cmd.node = (uint8_t)((cmd.node + 1) % w->n_nodes);
+	if (w->node[cmd.node].core)
+		command_issue(w, &cmd);
 }
 
 /* Mostly such that the sites change their roles. */
-static void give_command(struct world *w)
+static void issue_random_role_change(struct world *w)
 {
-	struct sites *x = w->sites;
+	struct sim_sites *x = w->sites;
 	int active = x->active < 0 ? (int)rng_below(&x->rng, 2) : x->active;
 	uint64_t pick = rng_below(&x->rng, 10);
 
 	if (w->now >= w->s->faults_end_us)
 		return;
 	if (x->active >= 0 && pick < 7)
-		command(x, x->w[active], REQUEST_SITE_DEMOTE, false);
+		issue_site_command(x, x->w[active], REQUEST_SITE_DEMOTE, false);
 	else
-		command(x, x->w[pick < 9 ? active : 1 - active], REQUEST_SITE_PROMOTE, pick == 9);
-	later(w, rng_range_log(&x->rng, w->s->config.timeout_us, 3 * w->s->config.site_lease_us),
-	      (struct happening_entry){.link = SITES_COMMAND});
+		issue_site_command(x, x->w[pick < 9 ? active : 1 - active], REQUEST_SITE_PROMOTE, pick == 9);
+	schedule_site_event(w, rng_range_log(&x->rng, w->s->config.timeout_us, 3 * w->s->config.site_lease_us),
+	      (struct sim_event){.link = SITES_COMMAND});
 }
 
 /* ---- never two, and never none for good ---- */
 
-static bool is_served(const struct world *w, uint16_t group)
+static bool is_group_served(const struct world *w, uint16_t group)
 {
 	for (unsigned int r = 0; r < w->s->config.n_resources; r++)
 		for (unsigned int i = 0; w->s->config.resources[r].group == group && i < w->n_nodes;
 		     i++)
-			if (service_answers(w, &w->node[i], r))
+			if (sim_resource_is_serving(w, &w->node[i], r))
 				return true;
 	return false;
 }
 
-void sites_owners(struct world *w)
+void sim_sites_check_single_owner(struct world *w)
 {
 	for (uint16_t g = 0; g < w->s->config.n_groups; g++)
-		if (is_served(w->sites->w[0], g) && is_served(w->sites->w[1], g))
-			world_violate(w, "Z", "both sites answer for g%u", g);
+		if (is_group_served(w->sites->w[0], g) && is_group_served(w->sites->w[1], g))
+			world_report_violation(w, "Z", "both sites answer for g%u", g);
 }
 
 /* One is active for all of its nodes, and the other one passive. */
-static bool is_settled(const struct sites *x)
+static bool are_site_roles_stable(const struct sim_sites *x)
 {
 	unsigned int roles[2] = {0}, n = 0;
 
@@ -342,7 +342,7 @@ static bool is_settled(const struct sites *x)
 
 			if (!node->core || node_mask_has(x->w[i]->lost, k))
 				continue;
-			info = look(x->w[i], node);
+			info = query_site_info(x->w[i], node);
 			if (info.role != SITE_PASSIVE && !info.serves)
 				return false;
 			roles[i] |= 1U << info.role;
@@ -352,74 +352,74 @@ static bool is_settled(const struct sites *x)
 	       (roles[0] | roles[1]) == (1U << SITE_PASSIVE | 1U << SITE_ACTIVE);
 }
 
-static void look_at_all(struct world *w)
+static void check_site_recovery(struct world *w)
 {
-	struct sites *x = w->sites;
-	bool settled = is_settled(x);
-	uint64_t patience = PATIENCE_US + 4 * w->s->config.site_lease_us +
+	struct sim_sites *x = w->sites;
+	bool stable = are_site_roles_stable(x);
+	uint64_t grace_us = GRACE_PERIOD_US + 4 * w->s->config.site_lease_us +
 			    2 * (recovery_bound(x->w[0]) + recovery_bound(x->w[1]));
 
-	later(w, w->s->config.timeout_us, (struct happening_entry){.link = SITES_LOOK});
-	if (!settled || !w->repairing || !x->w[1]->repairing) {
+	schedule_site_event(w, w->s->config.timeout_us, (struct sim_event){.link = SITES_CHECK});
+	if (!stable || !w->faults_over || !x->w[1]->faults_over) {
 		for (unsigned int i = 0; i < 2; i++) { /* groups come and go with the role */
 			x->w[i]->recovered = false;
 			x->w[i]->repair_at = w->now;
 			x->w[i]->done_since = x->w[i]->broken_at = NEVER;
 		}
 	}
-	if (w->repairing && x->w[1]->repairing)
-		heal(x);
-	x->done = settled && x->w[0]->recovered && x->w[1]->recovered;
-	if (!w->repairing || !x->w[1]->repairing)
+	if (w->faults_over && x->w[1]->faults_over)
+		clear_site_faults(x);
+	x->done = stable && x->w[0]->recovered && x->w[1]->recovered;
+	if (!w->faults_over || !x->w[1]->faults_over)
 		x->healed_at = w->now;
-	if (w->now > x->healed_at + (PERSONS + 1) * patience)
-		world_violate(w, "Z", "the sites do not come to rest");
-	if (!w->repairing || settled) {
-		x->asked_at = w->now;
-	} else if (w->now > x->asked_at + patience) {
-		x->asked_at = w->now;
-		if (++x->persons > PERSONS)
-			world_violate(w, "Z", "no site becomes active");
-		command(x, x->w[x->persons % 2], REQUEST_SITE_PROMOTE, true);
+	if (w->now > x->healed_at + (ADMIN_ACTIONS_MAX + 1) * grace_us)
+		world_report_violation(w, "Z", "the sites do not come to rest");
+	if (!w->faults_over || stable) {
+		x->waiting_since = w->now;
+	} else if (w->now > x->waiting_since + grace_us) {
+		x->waiting_since = w->now;
+		if (++x->admin_actions > ADMIN_ACTIONS_MAX)
+			world_report_violation(w, "Z", "no site becomes active");
+		issue_site_command(x, x->w[x->admin_actions % 2], REQUEST_SITE_PROMOTE, true);
 	}
 }
 
-void sites_happen(struct world *w, const struct happening_entry *e)
+void sim_sites_handle_event(struct world *w, const struct sim_event *e)
 {
-	switch ((enum what)e->link) {
-	case SITES_ARRIVES:
-		arrive(w, e->a);
+	switch ((enum site_event_kind)e->link) {
+	case SITES_ETCD_REQUEST:
+		execute_etcd_request(w, e->a);
 		break;
-	case SITES_ANSWERS:
-		answer(w, e, 0);
+	case SITES_ETCD_REPLY:
+		deliver_etcd_reply(w, e, 0);
 		break;
-	case SITES_LIMIT:
-		answer(w, e, -ETIMEDOUT);
+	case SITES_ETCD_TIMEOUT:
+		deliver_etcd_reply(w, e, -ETIMEDOUT);
 		break;
-	case SITES_WORD:
-		say_word(w);
+	case SITES_SEND_STATUS:
+		send_site_status(w);
 		break;
-	case SITES_HEARD:
-		hear_word(w);
+	case SITES_RECEIVE_STATUS:
+		receive_site_status(w);
 		break;
-	case SITES_NEED:
-		ask_word(w);
+	case SITES_LEASE_POLL:
+		request_peer_lease(w);
 		break;
-	case SITES_ASKED:
-		answer_word(w, e->a);
+	case SITES_LEASE_REQUEST:
+		reply_to_lease_request(w, e->a);
 		break;
-	case SITES_PLEDGED:
-		hear_pledge(w, e->a);
+	case SITES_LEASE_REPLY:
+		receive_peer_lease(w, e->a);
 		break;
 	case SITES_FAULT:
-		change_fault(w);
+		gen_next_site_faults(w);
 		break;
 	case SITES_COMMAND:
-		give_command(w);
+		issue_random_role_change(w);
 		break;
-	case SITES_LOOK:
+	case SITES_CHECK:
 	default:
-		look_at_all(w);
+		check_site_recovery(w);
 		break;
 	}
 }
@@ -427,20 +427,20 @@ void sites_happen(struct world *w, const struct happening_entry *e)
 /* ---- both ---- */
 
 /* Addresses only, which a node gives up at once, and nothing but crashes, stalls and networks. */
-static bool is_drawn(const struct fault *f)
+static bool is_supported_fault(const struct fault *f)
 {
 	return f->type != FAULT_PAUSE && f->type != FAULT_REQUEST && f->type != FAULT_FENCE &&
-	       f->type != FAULT_REPLACE &&
+	       f->type != FAULT_REPLACE_DISK &&
 	       (f->type < FAULT_START_SLOW || f->type > FAULT_RESOURCE_LOST);
 }
 
-void sites_draw(struct schedule *s)
+void schedule_make_site(struct schedule *s)
 {
 	struct core_config *c = &s->config;
 	struct rng rng = rng_make(s->seed, SITES_STREAM);
 
 	for (size_t i = 0; i < s->n_faults; i++)
-		s->faults[i].dropped = s->faults[i].dropped || !is_drawn(&s->faults[i]);
+		s->faults[i].dropped = s->faults[i].dropped || !is_supported_fault(&s->faults[i]);
 	for (unsigned int r = 0; r < c->n_resources; r++)
 		c->resources[r].address = true;
 	for (unsigned int g = 0; g < c->n_groups; g++)
@@ -454,13 +454,13 @@ void sites_draw(struct schedule *s)
 }
 
 /* Its own cluster, of the same timing and groups, since both were told so. */
-static void draw_second(const struct schedule *s, struct schedule *ret)
+static void gen_second_site_schedule(const struct schedule *s, struct schedule *ret)
 {
 	const struct schedule_options options = {
 		.seed = s->seed + (1ULL << 40), .theme = -1, .keep = ~0ULL, .sites = true};
 	struct core_config *c = &ret->config;
 
-	schedule_make(&options, ret);
+	schedule_generate(&options, ret);
 	c->site_odd = true;
 	c->drift_ppm = s->config.drift_ppm;
 	for (unsigned int i = 0; i < c->n_nodes; i++)
@@ -469,29 +469,29 @@ static void draw_second(const struct schedule *s, struct schedule *ret)
 		ret->faults_end_us = s->faults_end_us;
 }
 
-static void begin(struct sites *x, const struct schedule *s)
+static void init_site_pair(struct sim_sites *x, const struct schedule *s)
 {
 	x->w[0]->s = s;
 	x->rng = rng_make(s->seed, SITES_STREAM + 1);
 	x->active = -1;
-	x->automatic = rng_chance(&x->rng, 500);
-	heal(x);
+	x->auto_failover = rng_chance(&x->rng, 500);
+	clear_site_faults(x);
 	for (unsigned int i = 0; i < 2; i++) {
 		x->w[i]->sites = x;
 		x->w[i]->site = (uint8_t)i;
-		later(x->w[i], rng_below(&x->rng, WORD_US),
-		      (struct happening_entry){.link = SITES_WORD});
-		later(x->w[i], rng_below(&x->rng, WORD_US),
-		      (struct happening_entry){.link = SITES_NEED});
+		schedule_site_event(x->w[i], rng_below(&x->rng, STATUS_INTERVAL_US),
+		      (struct sim_event){.link = SITES_SEND_STATUS});
+		schedule_site_event(x->w[i], rng_below(&x->rng, STATUS_INTERVAL_US),
+		      (struct sim_event){.link = SITES_LEASE_POLL});
 	}
-	later(x->w[0], 4 * s->config.timeout_us, (struct happening_entry){.link = SITES_FAULT});
-	later(x->w[0], 2 * s->config.timeout_us, (struct happening_entry){.link = SITES_COMMAND});
-	later(x->w[0], s->config.timeout_us, (struct happening_entry){.link = SITES_LOOK});
+	schedule_site_event(x->w[0], 4 * s->config.timeout_us, (struct sim_event){.link = SITES_FAULT});
+	schedule_site_event(x->w[0], 2 * s->config.timeout_us, (struct sim_event){.link = SITES_COMMAND});
+	schedule_site_event(x->w[0], s->config.timeout_us, (struct sim_event){.link = SITES_CHECK});
 }
 
-bool sites_run(struct world *w, const struct schedule *s)
+bool sim_sites_run(struct world *w, const struct schedule *s)
 {
-	struct sites *x = calloc(1, sizeof *x);
+	struct sim_sites *x = calloc(1, sizeof *x);
 	struct world *other = world_new();
 
 	if (!x)
@@ -499,25 +499,25 @@ bool sites_run(struct world *w, const struct schedule *s)
 	x->w[0] = w;
 	x->w[1] = other;
 	other->trace = w->trace;
-	draw_second(s, &x->second);
-	world_begin(w, s);
-	world_begin(other, &x->second);
-	begin(x, s);
+	gen_second_site_schedule(s, &x->second);
+	world_start_schedule(w, s);
+	world_start_schedule(other, &x->second);
+	init_site_pair(x, s);
 	while (!w->violated && !other->violated && !x->done) {
-		struct world *next = world_next(w) <= world_next(other) ? w : other;
+		struct world *next = world_next_event_time(w) <= world_next_event_time(other) ? w : other;
 
-		w->now = other->now = world_next(next);
+		w->now = other->now = world_next_event_time(next);
 		other->trace.ring_n = w->trace.ring_n; /* one story */
-		world_advance(next);
+		world_process_next_event(next);
 		if (next == other)
 			w->trace.ring_n = other->trace.ring_n;
 	}
 	if (other->violated)
-		world_violate(w, "site 1", "%s", other->violation);
-	w->counts.starts += other->counts.starts;
-	w->counts.stops += other->counts.stops;
+		world_report_violation(w, "site 1", "%s", other->violation);
+	w->stats.starts += other->stats.starts;
+	w->stats.stops += other->stats.stops;
 	w->sites = other->sites = NULL;
-	other->trace = (struct trace){0};
+	other->trace = (struct trace_output){0};
 	(void)world_free(other);
 	free(x);
 	return !w->violated;

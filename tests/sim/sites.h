@@ -11,18 +11,18 @@
 #include <stdint.h>
 
 struct core_action;
-struct happening_entry;
+struct sim_event;
 struct node;
 struct schedule;
 struct world;
 
 /* What makes a cluster one of the two. */
-void sites_draw(struct schedule *s);
+void schedule_make_site(struct schedule *s);
 /* As world_run(), of the first one; the other one follows from the same seed. */
-bool sites_run(struct world *w, const struct schedule *s);
-void sites_order(struct world *w, struct node *n, const struct core_action *action);
-void sites_happen(struct world *w, const struct happening_entry *e);
+bool sim_sites_run(struct world *w, const struct schedule *s);
+void sim_sites_send_etcd_request(struct world *w, struct node *n, const struct core_action *action);
+void sim_sites_handle_event(struct world *w, const struct sim_event *e);
 /* Never do both answer for a group. */
-void sites_owners(struct world *w);
+void sim_sites_check_single_owner(struct world *w);
 
 #endif

@@ -9,32 +9,32 @@
 #include <string.h>
 
 #define STALL_STREAM 5
-#define LULL_STREAM  31
+#define OFFLOAD_STREAM  31
 #define STEPS_MAX    8
 
 enum actor { A, B, C, COORDINATOR, OWNER, ACTORS };
 
 /* Times in thousandths of the timeout, both vary; `lasts` 0 ends the list. */
-struct step {
+struct pattern_step {
 	uint8_t type; /* enum fault_type */
 	uint8_t node, peer, kind;
-	uint16_t gap, lasts;
+	uint16_t gap, duration;
 };
 
-static const struct step patterns[][STEPS_MAX] = {
+static const struct pattern_step patterns[][STEPS_MAX] = {
 	/* K9: the holder is left out, and who tells so freezes just then; its kernel is reached */
-	{{FAULT_CUT_VECTORS, OWNER, A, CUT_AROUND, 1000, 9000},
-	 {FAULT_SPLIT, COORDINATOR, A, SPLIT_DELEGATE | SPLIT_CHOOSY, 100, 9000}},
-	{{FAULT_CUT_VECTORS, OWNER, A, CUT_AROUND, 1000, 9000},
+	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 9000},
+	 {FAULT_FREEZE_IN_STEP, COORDINATOR, A, INTERRUPT_AT_DELEGATE | INTERRUPT_KEY_ACTIONS, 100, 9000}},
+	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 9000},
 	 {FAULT_CUT_PROBES, C, OWNER, CUT_ONE_WAY, 100, 9000},
-	 {FAULT_SPLIT, A, A, SPLIT_DELEGATE | SPLIT_CHOOSY, 100, 9000}},
-	{{FAULT_CUT_VECTORS, OWNER, A, CUT_AROUND, 1000, 9000},
-	 {FAULT_SPLIT, A, A, SPLIT_DELEGATE | SPLIT_HALF, 100, 5000}},
+	 {FAULT_FREEZE_IN_STEP, A, A, INTERRUPT_AT_DELEGATE | INTERRUPT_KEY_ACTIONS, 100, 9000}},
+	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 9000},
+	 {FAULT_FREEZE_IN_STEP, A, A, INTERRUPT_AT_DELEGATE | INTERRUPT_MID_ACTION, 100, 5000}},
 	/* K6, K9: grants by the kernel path only, then none, and nobody can tell the holder */
-	{{FAULT_CUT_VECTORS, OWNER, A, CUT_AROUND, 1000, 9000},
+	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 9000},
 	 {FAULT_PARTITION, OWNER, A, CUT_AROUND, 800, 9000}},
 	/* L2: the token grows old while it is granted again and again */
-	{{FAULT_MUTE, OWNER, A, 0, 1000, 9000}, {FAULT_PARTITION, OWNER, A, CUT_AROUND, 800, 9000}},
+	{{FAULT_CUT_OUTBOUND, OWNER, A, 0, 1000, 9000}, {FAULT_PARTITION, OWNER, A, CUT_AROUND, 800, 9000}},
 	/* K7, K8, K11: a stall that harms nobody */
 	{{FAULT_FREEZE, OWNER, A, 0, 9000, 3000}},
 	{{FAULT_FREEZE, A, A, 0, 9000, 3000},
@@ -45,12 +45,12 @@ static const struct step patterns[][STEPS_MAX] = {
 	 {FAULT_FREEZE, A, A, 0, 5000, 2000},
 	 {FAULT_FREEZE, C, A, 0, 5000, 2000}},
 	/* K4, K5: only the kernel path tells the holder that it was left out */
-	{{FAULT_CUT_VECTORS, OWNER, A, CUT_AROUND, 1000, 6000},
+	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 6000},
 	 {FAULT_FREEZE, OWNER, A, 0, 300, 3000}},
 	{{FAULT_FREEZE, OWNER, A, 0, 1000, 5000},
 	 {FAULT_CUT_PROBES, OWNER, A, CUT_AROUND, 100, 2500}},
 	{{FAULT_PAUSE, OWNER, A, 0, 1000, 5000},
-	 {FAULT_CUT_VECTORS, OWNER, A, CUT_AROUND, 300, 9000}},
+	 {FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 300, 9000}},
 	/* K4: all grants cease for a while, but no view can do without the holder */
 	{{FAULT_FREEZE, OWNER, A, 0, 1000, 5000},
 	 {FAULT_FREEZE, COORDINATOR, A, 0, 10, 5000},
@@ -58,22 +58,22 @@ static const struct step patterns[][STEPS_MAX] = {
 	 {FAULT_FREEZE, C, A, 0, 10, 2500}},
 	/* K8: one that is stalled keeps a holder alive that the others cannot hear */
 	{{FAULT_FREEZE, A, A, 0, 1000, 6000}, {FAULT_PARTITION, C, C, CUT_AROUND, 500, 6000}},
-	{{FAULT_SPLIT, A, A, SPLIT_CHOOSY | SPLIT_HALF, 1000, 6000},
+	{{FAULT_FREEZE_IN_STEP, A, A, INTERRUPT_KEY_ACTIONS | INTERRUPT_MID_ACTION, 1000, 6000},
 	 {FAULT_PARTITION, C, C, CUT_AROUND, 500, 6000},
-	 {FAULT_CRASH_AGENT, A, A, 0, 3000, 100}},
+	 {FAULT_CRASH_DAEMON, A, A, 0, 3000, 100}},
 	/* K10: back at once, with the maps of before */
-	{{FAULT_CRASH_AGENT, A, A, 0, 1000, 30},
+	{{FAULT_CRASH_DAEMON, A, A, 0, 1000, 30},
 	 {FAULT_CUT, OWNER, C, 0, 500, 9000},
 	 {FAULT_CUT, C, OWNER, 0, 10, 9000},
-	 {FAULT_CUT_VECTORS, OWNER, A, CUT_AROUND, 10, 9000},
+	 {FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 10, 9000},
 	 {FAULT_PARTITION, OWNER, A, CUT_AROUND, 700, 9000}},
 	{{FAULT_PARTITION, B, B, CUT_AROUND, 1000, 6000},
-	 {FAULT_CRASH_AGENT, A, A, 0, 300, 50},
-	 {FAULT_CRASH_AGENT, OWNER, A, 0, 700, 50}},
+	 {FAULT_CRASH_DAEMON, A, A, 0, 300, 50},
+	 {FAULT_CRASH_DAEMON, OWNER, A, 0, 700, 50}},
 	/* K6, L8: a holder is left out and taken in again while it stands still */
 	{{FAULT_FREEZE, OWNER, B, 0, 1000, 4000},
 	 {FAULT_CUT_PROBES, OWNER, B, CUT_OUT_OF, 300, 1300},
-	 {FAULT_CRASH_AGENT, A, A, 0, 1000, 60},
+	 {FAULT_CRASH_DAEMON, A, A, 0, 1000, 60},
 	 {FAULT_PARTITION, C, C, CUT_AROUND, 100, 6000}},
 	/* K1, K5: refused, back in the view, and old grants come again */
 	{{FAULT_PARTITION, OWNER, A, CUT_AROUND, 1000, 1500},
@@ -84,75 +84,75 @@ static const struct step patterns[][STEPS_MAX] = {
 
 #define N_PATTERNS (sizeof(patterns) / sizeof(patterns[0]))
 
-static uint64_t vary(struct rng *rng, uint64_t us)
+static uint64_t jitter_duration(struct rng *rng, uint64_t us)
 {
 	return us * rng_range(rng, 667, 1333) / 1000;
 }
 
 /* A length at which something may be decided. */
-static uint64_t draw_length(const struct schedule *s, struct rng *rng)
+static uint64_t pick_critical_duration(const struct schedule *s, struct rng *rng)
 {
 	const struct core_config *c = &s->config;
-	const uint64_t about[] = {c->timeout_us, c->timeout_us, c->lease_us, c->stall_timeout_us,
+	const uint64_t thresholds[] = {c->timeout_us, c->timeout_us, c->lease_us, c->stall_timeout_us,
 				  c->stall_timeout_us + c->lease_us};
 
-	return vary(rng, about[rng_below(rng, sizeof(about) / sizeof(about[0]))]);
+	return jitter_duration(rng, thresholds[rng_below(rng, sizeof(thresholds) / sizeof(thresholds[0]))]);
 }
 
-static void draw_kernels(struct schedule *s, bool only, struct rng *rng)
+static void gen_bpf_nodes(struct schedule *s, bool focused, struct rng *rng)
 {
 	node_mask all = (node_mask)((1ULL << s->config.n_nodes) - 1);
 	uint64_t pick = rng_below(rng, 100), t = s->config.timeout_us;
 
-	if (pick < 25 && !only)
+	if (pick < 25 && !focused)
 		return;
 	s->probes = true;
-	s->kernels = pick < 40 && !only ? all & (node_mask)rng_next(rng) : all;
+	s->bpf_nodes = pick < 40 && !focused ? all & (node_mask)rng_next(rng) : all;
 	s->config.stall_timeout_us = rng_range_log(rng, t, 16 * t);
 }
 
-static void draw_split(struct fault *f, struct rng *rng)
+static void gen_step_interruption(struct fault *f, struct rng *rng)
 {
 	f->kind = (uint8_t)rng_below(rng, 4);
 	if (rng_chance(rng, 500))
-		f->kind |= SPLIT_CHOOSY;
+		f->kind |= INTERRUPT_KEY_ACTIONS;
 	f->value =
-		(uint32_t)(f->kind & SPLIT_CHOOSY ? rng_below(rng, 4) : rng_range_log(rng, 1, 40));
+		(uint32_t)(f->kind & INTERRUPT_KEY_ACTIONS ? rng_below(rng, 4) : rng_range_log(rng, 1, 40));
 }
 
 /* What it was becomes a fault of the kernel path, at the same place and time. */
-static void convert(const struct schedule *s, struct fault *f, struct rng *rng)
+static void convert_to_bpf_fault(const struct schedule *s, struct fault *f, struct rng *rng)
 {
 	uint64_t pick = rng_below(rng, 100);
 
 	if (pick < 40) {
-		f->type = FAULT_SPLIT;
-		f->for_us = draw_length(s, rng);
-		draw_split(f, rng);
+		f->type = FAULT_FREEZE_IN_STEP;
+		f->duration_us = pick_critical_duration(s, rng);
+		gen_step_interruption(f, rng);
 	} else if (pick < 55) {
 		f->type = FAULT_OVERLOAD;
 		f->value = (uint32_t)rng_range_log(rng, s->config.interval_us, s->config.lease_us);
-		f->for_us = f->value * rng_range(rng, 2, 6);
+		f->duration_us = f->value * rng_range(rng, 2, 6);
 	} else {
-		f->type = pick < 80 ? FAULT_CUT_PROBES : FAULT_CUT_VECTORS;
+		f->type = pick < 80 ? FAULT_CUT_PROBES : FAULT_CUT_HEARTBEATS;
 		f->kind = (uint8_t)rng_below(rng, CUT_SHAPE_COUNT_);
 	}
 }
 
-static void change(const struct schedule *s, struct fault *f, struct rng *rng)
+static void adapt_fault_for_bpf(const struct schedule *s, struct fault *f, struct rng *rng)
 {
 	bool stall = f->type == FAULT_FREEZE || f->type == FAULT_PAUSE;
 	bool net = f->type >= FAULT_CUT && f->type <= FAULT_DUPLICATE;
 
 	if ((stall || net) && rng_chance(rng, 200))
-		convert(s, f, rng);
+		convert_to_bpf_fault(s, f, rng);
 	else if (stall && rng_chance(rng, 600))
-		f->for_us = draw_length(s, rng);
-	else if (f->type == FAULT_CRASH_AGENT && rng_chance(rng, 300))
-		f->for_us = rng_range_log(rng, 100, s->config.timeout_us / 2);
+		f->duration_us = pick_critical_duration(s, rng);
+	else if (f->type == FAULT_CRASH_DAEMON && rng_chance(rng, 300))
+		f->duration_us = rng_range_log(rng, 100, s->config.timeout_us / 2);
 }
 
-static void cast(const struct schedule *s, struct rng *rng, uint8_t actors[ACTORS])
+static void assign_actors(const struct schedule *s, struct rng *rng, uint8_t actors[ACTORS])
 {
 	uint8_t n = s->config.n_nodes;
 
@@ -167,61 +167,61 @@ static void cast(const struct schedule *s, struct rng *rng, uint8_t actors[ACTOR
 }
 
 /* Behind all other faults: the cluster may have come to rest by then. */
-static void draw_pattern(struct schedule *s, struct rng *rng)
+static void append_fault_pattern(struct schedule *s, struct rng *rng)
 {
-	const struct step *steps = patterns[rng_below(rng, N_PATTERNS)];
+	const struct pattern_step *steps = patterns[rng_below(rng, N_PATTERNS)];
 	uint64_t at = s->faults_end_us, t = s->config.timeout_us;
 	uint8_t actors[ACTORS];
 
 	if (s->config.n_nodes < 2)
 		return;
-	cast(s, rng, actors);
+	assign_actors(s, rng, actors);
 	at += rng_range_log(rng, t / 10, 8 * t);
-	for (unsigned int i = 0; i < STEPS_MAX && steps[i].lasts && s->n_faults < FAULTS_MAX; i++) {
+	for (unsigned int i = 0; i < STEPS_MAX && steps[i].duration && s->n_faults < FAULTS_MAX; i++) {
 		struct fault *f = &s->faults[s->n_faults++];
 
-		at += vary(rng, t * steps[i].gap / 1000);
+		at += jitter_duration(rng, t * steps[i].gap / 1000);
 		*f = (struct fault){.at_us = at,
-				    .for_us = vary(rng, t * steps[i].lasts / 1000),
+				    .duration_us = jitter_duration(rng, t * steps[i].duration / 1000),
 				    .type = steps[i].type,
 				    .node = actors[steps[i].node],
 				    .peer = actors[steps[i].peer],
 				    .kind = steps[i].kind,
 				    .mask = node_bit(actors[A]),
 				    .link = LINKS_MAX};
-		if (f->type == FAULT_SPLIT)
+		if (f->type == FAULT_FREEZE_IN_STEP)
 			f->value = (uint32_t)rng_below(rng, 4);
 	}
 	s->faults_end_us = at + rng_range_log(rng, t / 2, 6 * t);
 }
 
-void stall_draw(struct schedule *s, bool only)
+void schedule_add_bpf_faults(struct schedule *s, bool focused)
 {
 	struct rng rng = rng_make(s->seed, STALL_STREAM);
 
-	draw_kernels(s, only, &rng);
+	gen_bpf_nodes(s, focused, &rng);
 	if (!s->probes)
 		return;
 	for (size_t i = 0; i < s->n_faults; i++)
-		change(s, &s->faults[i], &rng);
+		adapt_fault_for_bpf(s, &s->faults[i], &rng);
 	if (s->absent && s->config.takeover == TAKEOVER_LEASE)
 		s->absence = (uint8_t)rng_below(&rng, ABSENCE_COUNT_);
-	if (only) {
+	if (focused) {
 		s->n_faults = 0;
 		s->loss_permille = rng_chance(&rng, 700) ? 0 : s->loss_permille;
 		s->faults_end_us = 20 * s->config.timeout_us;
 	}
-	if (s->config.n_nodes < 8 && (only || (s->theme != THEME_CALM && rng_chance(&rng, 250))))
-		draw_pattern(s, &rng);
+	if (s->config.n_nodes < 8 && (focused || (s->theme != THEME_CALM && rng_chance(&rng, 250))))
+		append_fault_pattern(s, &rng);
 }
 
 /* Mostly on a network on which they do have lulls. */
-void lull_draw(struct schedule *s)
+void schedule_add_offload(struct schedule *s)
 {
-	struct rng rng = rng_make(s->seed, LULL_STREAM);
+	struct rng rng = rng_make(s->seed, OFFLOAD_STREAM);
 	struct core_config *c = &s->config;
 
-	c->lull_us = c->timeout_us * rng_range(&rng, 1000, 4000) / 1000;
+	c->offload_interval_us = c->timeout_us * rng_range(&rng, 1000, 4000) / 1000;
 	if (rng_chance(&rng, 800))
 		s->delay_jitter_us = s->delay_jitter_us > c->interval_us / 100
 					     ? c->interval_us / 100

@@ -8,41 +8,41 @@
 #include <string.h>
 
 /* What is left to do when all actions are carried out. */
-struct tail {
-	bool left, power;
-	uint64_t config;
+struct post_step_actions {
+	bool exit_daemon, power;
+	uint64_t config_hash;
 };
 
 static ha_time local_now(const struct world *w, const struct node *n)
 {
-	return (ha_time){node_local(n, w->now)};
+	return (ha_time){node_local_time(n, w->now)};
 }
 
 /* ---- carrying out what the core decided ---- */
 
-static void persist(struct world *w, struct node *n)
+static void start_state_write(struct world *w, struct node *n)
 {
 	uint64_t delay = w->s->disk_us / 2 + rng_below(&n->rng, w->s->disk_us);
 
 	if (n->disk_pending) {
-		world_violate(w, "P", "n%u: two state writes at once", n->id);
+		world_report_violation(w, "P", "n%u: two state writes at once", n->id);
 		return;
 	}
 	if (n->disk_slow)
 		delay += rng_below(&n->rng, n->disk_slow_us);
-	core_durable(n->core, &n->disk_next);
+	core_get_durable_state(n->core, &n->disk_next);
 	n->disk_pending = true;
-	world_push(w, w->now + delay,
-		   (struct happening_entry){.type = HAPPENS_DISK_DONE, .node = n->id, .b = n->run});
+	world_schedule_event(w, w->now + delay,
+		   (struct sim_event){.type = SIM_EVENT_DISK_DONE, .node = n->id, .b = n->run_id});
 }
 
-static void set_lease(struct world *w, struct node *n, const struct core_action *action)
+static void apply_lease_action(struct world *w, struct node *n, const struct core_action *action)
 {
-	uint64_t now = node_local(n, w->now), until = action->lease.until.us;
+	uint64_t now = node_local_time(n, w->now), until = action->lease.until.us;
 
 	n->lease_until = action->lease.until;
-	if (n->kernel.works) {
-		kernel_lease(w, n, action);
+	if (n->bpf.enabled) {
+		datapath_set_lease(w, n, action);
 	} else {
 		/* one that ended while there was no agent has ended then */
 		if (until > now || n->lease_end_local > now)
@@ -50,10 +50,10 @@ static void set_lease(struct world *w, struct node *n, const struct core_action 
 		if (until <= now)
 			n->just_woke = false;
 	}
-	service_arm_watchdog(w, n);
+	sim_watchdog_arm(w, n);
 }
 
-static void send_now(struct world *w, struct node *n, const struct core_action *action)
+static void send_heartbeat_and_probes(struct world *w, struct node *n, const struct core_action *action)
 {
 	uint64_t interval = n->config.interval_us;
 
@@ -62,113 +62,113 @@ static void send_now(struct world *w, struct node *n, const struct core_action *
 		n->sends_in_interval = 0;
 	}
 	if (++n->sends_in_interval > 64U + 8U * n->config.n_nodes + 4U * n->config.n_resources)
-		world_violate(w, "bound", "n%u: %u sendings within one interval", n->id,
+		world_report_violation(w, "bound", "n%u: %u sendings within one interval", n->id,
 			      n->sends_in_interval);
-	net_send(w, n, action);
-	probe_send(w, n);
+	sim_net_send_heartbeat(w, n, action);
+	dad_send_probe(w, n);
 }
 
 /* ---- steps ---- */
 
 /* One step of the core, with all that is to be said of it. What it decided is in *ret. */
-static void decide(struct world *w, struct node *n, const struct core_event *event,
+static void step_core_and_check(struct world *w, struct node *n, const struct core_event *event,
 		   struct core_actions *ret)
 {
-	w->counts.steps++;
+	w->stats.steps++;
 	core_step(n->core, event, local_now(w, n), ret);
-	core_check(n->core);
+	core_assert_invariants(n->core);
 	if (ret->n > CORE_ACTIONS_MAX)
-		world_violate(w, "bound", "n%u: %zu actions", n->id, ret->n);
-	trace_actions(w, n, ret);
+		world_report_violation(w, "bound", "n%u: %zu actions", n->id, ret->n);
+	sim_trace_actions(w, n, ret);
 	w->decided = ret;
-	invariant_actions(w, n);
-	invariant_step(w, n);
+	invariant_check_actions(w, n);
+	invariant_check_view_change(w, n);
 	if (w->s->fencing)
-		fence_stepped(w, n);
+		sim_fence_check_cancellation(w, n);
 	if (w->s->config.disk_timeout_us)
-		quorum_stepped(w, n);
+		sim_qdisk_check_view_has_lock(w, n);
 }
 
 /*
  * What was taken back is told to the core at once, so that what it sends next counts it; what it
  * decides then comes behind what it decided before.
  */
-static void delegate(struct world *w, struct node *n)
+static void apply_delegation(struct world *w, struct node *n)
 {
 	struct core_event event;
 
-	if (!n->kernel.works) {
-		world_violate(w, "K8", "n%u delegates without a kernel path", n->id);
+	if (!n->bpf.enabled) {
+		world_report_violation(w, "K8", "n%u delegates without a kernel path", n->id);
 		return;
 	}
-	kernel_delegate(w, n, &event);
-	decide(w, n, &event, &w->answered);
-	if (w->actions.n + w->answered.n > CORE_ACTIONS_MAX)
-		world_violate(w, "bound", "n%u: %zu actions", n->id, w->actions.n + w->answered.n);
-	for (size_t i = 0; i < w->answered.n && !w->violated; i++)
-		w->actions.action[w->actions.n++] = w->answered.action[i];
+	datapath_update_delegations(w, n, &event);
+	step_core_and_check(w, n, &event, &w->nested_actions);
+	if (w->actions.n + w->nested_actions.n > CORE_ACTIONS_MAX)
+		world_report_violation(w, "bound", "n%u: %zu actions", n->id, w->actions.n + w->nested_actions.n);
+	for (size_t i = 0; i < w->nested_actions.n && !w->violated; i++)
+		w->actions.action[w->actions.n++] = w->nested_actions.action[i];
 }
 
-static void carry_out(struct world *w, struct node *n, const struct core_action *a)
+static void execute_action(struct world *w, struct node *n, const struct core_action *a)
 {
 	switch (a->type) {
 	case CORE_ACTION_SEND:
-		send_now(w, n, a);
+		send_heartbeat_and_probes(w, n, a);
 		break;
 	case CORE_ACTION_PROBE:
-		probe_send(w, n);
+		dad_send_probe(w, n);
 		if (a->send.beat)
-			kernel_beat(w, n);
+			datapath_record_progress(w, n);
 		break;
 	case CORE_ACTION_PERSIST:
-		persist(w, n);
+		start_state_write(w, n);
 		break;
 	case CORE_ACTION_RESOURCE_START:
 	case CORE_ACTION_RESOURCE_STOP:
-		service_begin(w, n, a);
+		sim_resource_start_op(w, n, a);
 		break;
 	case CORE_ACTION_RESOURCE_KILL:
-		service_kill(w, n, a->resource.operation);
+		sim_resource_kill_op(w, n, a->resource.operation);
 		break;
 	case CORE_ACTION_LEASE:
-		set_lease(w, n, a);
+		apply_lease_action(w, n, a);
 		break;
 	case CORE_ACTION_DELEGATE:
-		delegate(w, n);
+		apply_delegation(w, n);
 		break;
-	case CORE_ACTION_ANSWER:
-		request_answered(w, n, a);
+	case CORE_ACTION_REPLY:
+		command_on_reply(w, n, a);
 		break;
 	case CORE_ACTION_MONITOR:
-		operate_monitor(w, n, a);
+		ops_control_monitor(w, n, a);
 		break;
 	case CORE_ACTION_SCRIPT:
-		operate_script(w, n, a);
+		ops_start_recovery_hook(w, n, a);
 		break;
 	case CORE_ACTION_RATIO:
-		if (a->ratio.ratio < 1 || a->ratio.ratio > RATIO_MOST)
-			world_violate(w, "bound", "n%u: ratio %u", n->id, a->ratio.ratio);
+		if (a->ratio.ratio < 1 || a->ratio.ratio > SIM_RATIO_MAX)
+			world_report_violation(w, "bound", "n%u: ratio %u", n->id, a->ratio.ratio);
 		break;
 	case CORE_ACTION_FENCE:
-		fence_begin(w, n, a);
+		sim_fence_start_op(w, n, a);
 		break;
 	case CORE_ACTION_FENCE_CANCEL:
-		fence_cancel(w, n, a->fence.operation);
+		sim_fence_cancel_op(w, n, a->fence.operation);
 		break;
-	case CORE_ACTION_ASK:
-		two_ask(w, n, a);
+	case CORE_ACTION_PROBE_ADDRESS:
+		sim_arbiter_start_probe(w, n, a);
 		break;
 	case CORE_ACTION_PING:
-		two_ping(w, n, a->ping.operation);
+		sim_arbiter_send_ping(w, n, a->ping.operation);
 		break;
 	case CORE_ACTION_DISK:
-		quorum_order(w, n, a);
+		sim_qdisk_start_cycle(w, n, a);
 		break;
 	case CORE_ACTION_VOLUME:
-		volume_clearance(w, n, &a->volume);
+		sim_volume_queue_directive(w, n, &a->volume);
 		break;
 	case CORE_ACTION_SITE:
-		sites_order(w, n, a);
+		sim_sites_send_etcd_request(w, n, a);
 		break;
 	case CORE_ACTION_EVENT:
 	case CORE_ACTION_LEFT:
@@ -177,161 +177,161 @@ static void carry_out(struct world *w, struct node *n, const struct core_action 
 		break; /* when the step is over */
 	case CORE_ACTION_TYPE_COUNT_:
 	default:
-		world_violate(w, "bound", "n%u: unknown action %d", n->id, (int)a->type);
+		world_report_violation(w, "bound", "n%u: unknown action %d", n->id, (int)a->type);
 		break;
 	}
 }
 
 /* A leave is complete: nothing may run any more, and the agent goes. */
-static void leave(struct world *w, struct node *n)
+static void exit_after_leave(struct world *w, struct node *n)
 {
 	for (unsigned int r = 0; r < n->config.n_resources; r++)
 		if (n->resource[r].running || n->resource[r].pending)
-			world_violate(w, "I1", "n%u left, but %s may run", n->id,
+			world_report_violation(w, "I1", "n%u left, but %s may run", n->id,
 				      n->config.resources[r].name);
 	node_crash(w, n, true);
-	world_push(w,
+	world_schedule_event(w,
 		   w->now + rng_range_log(&n->rng, n->config.interval_us, n->config.timeout_us * 6),
-		   (struct happening_entry){.type = HAPPENS_BOOT, .node = n->id});
+		   (struct sim_event){.type = SIM_EVENT_BOOT, .node = n->id});
 }
 
 void node_set_timer(struct world *w, struct node *n)
 {
-	uint64_t at = node_true(n, core_deadline(n->core).us);
+	uint64_t at = node_true_time(n, core_next_deadline(n->core).us);
 
-	if (n->kernel.rings && core_sleeps(n->core))
+	if (n->bpf.wakeup_pending && core_is_offload_idle(n->core))
 		at = w->now;
 	if (at != NEVER)
 		at += rng_below(&n->rng, w->s->step_jitter_us + 1);
-	n->timer = at < w->now ? w->now : at;
+	n->next_tick_at = at < w->now ? w->now : at;
 }
 
 /* ---- a step that is interrupted ---- */
 
-struct rest {
-	struct tail tail;
+struct interrupted_step {
+	struct post_step_actions post;
 	size_t n;
 	struct core_action action[];
 };
 
-void step_forget(struct node *n)
+void step_discard_interrupted(struct node *n)
 {
-	free(n->rest);
-	n->rest = NULL;
-	n->split = (struct split){0};
+	free(n->interrupted);
+	n->interrupted = NULL;
+	n->interruption = (struct step_interruption){0};
 }
 
 /* The agent is not scheduled from here on: actions from `first` on wait. */
-static void interrupt(struct world *w, struct node *n, size_t first, const struct tail *tail)
+static void freeze_in_mid_step(struct world *w, struct node *n, size_t first, const struct post_step_actions *post)
 {
-	size_t left = w->actions.n - first;
-	struct rest *rest = malloc(sizeof(*rest) + left * sizeof(rest->action[0]));
+	size_t remaining = w->actions.n - first;
+	struct interrupted_step *rest = malloc(sizeof(*rest) + remaining * sizeof(rest->action[0]));
 
 	if (!rest)
 		abort();
-	rest->tail = *tail;
-	rest->n = left;
-	memcpy(rest->action, &w->actions.action[first], left * sizeof(rest->action[0]));
-	step_forget(n);
-	n->rest = rest;
+	rest->post = *post;
+	rest->n = remaining;
+	memcpy(rest->action, &w->actions.action[first], remaining * sizeof(rest->action[0]));
+	step_discard_interrupted(n);
+	n->interrupted = rest;
 	node_freeze(w, n, false);
-	trace(w, n->id, "frozen  before %zu of %zu actions", left, w->actions.n);
-	w->counts.splits++;
+	sim_trace(w, n->id, "frozen  before %zu of %zu actions", remaining, w->actions.n);
+	w->stats.interrupted_steps++;
 }
 
-static bool matters(const struct core_action *a)
+static bool is_key_action(const struct core_action *a)
 {
 	return a->type == CORE_ACTION_LEASE || a->type == CORE_ACTION_DELEGATE ||
 	       a->type == CORE_ACTION_SEND;
 }
 
 /* Whether the fault of the schedule strikes just before this action. */
-static bool strikes(struct node *n, const struct core_action *a)
+static bool should_interrupt_before(struct node *n, const struct core_action *a)
 {
-	struct split *split = &n->split;
+	struct step_interruption *plan = &n->interruption;
 
-	if (!split->armed || node_stalled(n))
+	if (!plan->armed || node_is_stalled(n))
 		return false;
-	if (split->delegate && a->type != CORE_ACTION_DELEGATE)
+	if (plan->from_delegate && a->type != CORE_ACTION_DELEGATE)
 		return false;
-	split->delegate = false;
-	if (split->choosy && !matters(a))
+	plan->from_delegate = false;
+	if (plan->key_actions_only && !is_key_action(a))
 		return false;
-	return split->after == 0 || split->after-- == 0;
+	return plan->skip_actions == 0 || plan->skip_actions-- == 0;
 }
 
 /* The half of it that comes first, if it has two. The whole of it follows later, and repeats it. */
-static void carry_out_half(struct world *w, struct node *n, const struct core_action *a)
+static void execute_first_half(struct world *w, struct node *n, const struct core_action *a)
 {
 	struct core_event unread;
 
-	if (!n->kernel.works)
+	if (!n->bpf.enabled)
 		return;
 	if (a->type == CORE_ACTION_DELEGATE)
-		kernel_delegate(w, n, &unread);
+		datapath_update_delegations(w, n, &unread);
 	if (a->type == CORE_ACTION_LEASE) {
-		n->kernel.map.lease_epoch = a->lease.epoch;
-		n->kernel.map.installed = a->lease.installed;
+		n->bpf.map.lease_epoch = a->lease.epoch;
+		n->bpf.map.installed = a->lease.installed;
 	}
 }
 
-static void finish(struct world *w, struct node *n, struct tail tail)
+static void execute_step_actions(struct world *w, struct node *n, struct post_step_actions post)
 {
 	for (size_t i = 0; i < w->actions.n && !w->violated; i++) {
 		const struct core_action *a = &w->actions.action[i];
 
-		if (strikes(n, a)) {
-			if (n->split.kill) {
-				kill_agent(w, n);
+		if (should_interrupt_before(n, a)) {
+			if (n->interruption.kill) {
+				sim_kill_daemon(w, n);
 				return;
 			}
-			if (n->split.half)
-				carry_out_half(w, n, a);
-			interrupt(w, n, i, &tail);
+			if (n->interruption.mid_action)
+				execute_first_half(w, n, a);
+			freeze_in_mid_step(w, n, i, &post);
 			return;
 		}
-		tail.left = tail.left || a->type == CORE_ACTION_LEFT;
-		tail.power = tail.power || a->type == CORE_ACTION_POWER;
+		post.exit_daemon = post.exit_daemon || a->type == CORE_ACTION_LEFT;
+		post.power = post.power || a->type == CORE_ACTION_POWER;
 		if (a->type == CORE_ACTION_CONFIG)
-			tail.config = a->config.hash;
-		carry_out(w, n, a);
+			post.config_hash = a->config.hash;
+		execute_action(w, n, a);
 	}
-	operate_stepped(n);
-	if (tail.config && !w->violated)
-		operate_apply(w, n, tail.config);
+	ops_record_maintenance_mode(n);
+	if (post.config_hash && !w->violated)
+		ops_apply_config(w, n, post.config_hash);
 	node_set_timer(w, n);
-	instances_soon(w, n);
-	if (tail.power && !w->violated)
-		operate_power(w, n);
-	else if (tail.left && !w->violated)
-		leave(w, n);
+	sim_clone_queue_reconcile(w, n);
+	if (post.power && !w->violated)
+		ops_power_cycle_node(w, n);
+	else if (post.exit_daemon && !w->violated)
+		exit_after_leave(w, n);
 }
 
 /* The agent goes on in the middle of a step, in another time. */
-void step_resume(struct world *w, struct node *n)
+void step_resume_interrupted(struct world *w, struct node *n)
 {
-	struct rest *rest = n->rest;
+	struct interrupted_step *rest = n->interrupted;
 
 	if (!rest)
 		return;
-	n->rest = NULL;
+	n->interrupted = NULL;
 	w->actions.n = rest->n;
 	memcpy(w->actions.action, rest->action, rest->n * sizeof(rest->action[0]));
-	n->resumed = true;
-	finish(w, n, rest->tail);
-	n->resumed = false;
+	n->resuming_step = true;
+	execute_step_actions(w, n, rest->post);
+	n->resuming_step = false;
 	free(rest);
 }
 
-static void step(struct world *w, struct node *n, const struct core_event *event)
+static void run_core_step(struct world *w, struct node *n, const struct core_event *event)
 {
 	if (n->last_step_at != w->now)
 		n->steps_at_once = 0;
 	n->last_step_at = w->now;
 	if (++n->steps_at_once > 400U + 64U * n->config.n_nodes + 4U * n->config.n_resources)
-		world_violate(w, "bound", "n%u does not come to rest", n->id);
-	decide(w, n, event, &w->actions);
-	finish(w, n, (struct tail){0});
+		world_report_violation(w, "bound", "n%u does not come to rest", n->id);
+	step_core_and_check(w, n, event, &w->actions);
+	execute_step_actions(w, n, (struct post_step_actions){0});
 }
 
 /* Rule K7: what the kernel was granted comes first. */
@@ -339,17 +339,17 @@ void node_step(struct world *w, struct node *n, const struct core_event *event)
 {
 	struct core_event kernel;
 
-	n->kernel.rings = false;
-	if (kernel_due(w, n)) {
-		kernel_read(w, n, &kernel);
-		step(w, n, &kernel);
+	n->bpf.wakeup_pending = false;
+	if (sim_bpf_must_read_grants(w, n)) {
+		sim_bpf_read_grants(w, n, &kernel);
+		run_core_step(w, n, &kernel);
 	}
 	if (!n->core || w->violated)
 		return;
-	if (!node_stalled(n))
-		step(w, n, event);
-	else if (event->type != CORE_EVENT_VECTOR && event->type != CORE_EVENT_TICK)
-		node_event(w, n, event); /* it comes when the agent goes on */
+	if (!node_is_stalled(n))
+		run_core_step(w, n, event);
+	else if (event->type != CORE_EVENT_HEARTBEAT && event->type != CORE_EVENT_TICK)
+		node_post_event(w, n, event); /* it comes when the agent goes on */
 }
 
 void node_tick(struct world *w, struct node *n)
@@ -359,16 +359,16 @@ void node_tick(struct world *w, struct node *n)
 	node_step(w, n, &tick);
 }
 
-void node_event(struct world *w, struct node *n, const struct core_event *event)
+void node_post_event(struct world *w, struct node *n, const struct core_event *event)
 {
 	if (!n->core)
 		return;
-	if (!node_stalled(n)) {
+	if (!node_is_stalled(n)) {
 		node_step(w, n, event);
 		return;
 	}
 	if (n->n_deferred == DEFERRED_MAX)
-		world_violate(w, "bound", "n%u: too much waits for a stalled agent", n->id);
+		world_report_violation(w, "bound", "n%u: too much waits for a stalled agent", n->id);
 	else
 		n->deferred[n->n_deferred++].event = *event;
 }

@@ -7,170 +7,170 @@
 
 /* I4 and I5: what nodes tell, install and write, against all that was told before. */
 
-static int compare(const struct version *a, const struct version *b)
+static int compare_versions(const struct record_version *a, const struct record_version *b)
 {
 	if (a->epoch != b->epoch)
 		return a->epoch < b->epoch ? -1 : 1;
 	return a->counter < b->counter ? -1 : a->counter > b->counter;
 }
 
-static bool same_id(const struct request_id *a, const struct request_id *b)
+static bool is_same_request_id(const struct request_id *a, const struct request_id *b)
 {
 	return a->number == b->number && a->node == b->node && a->incarnation == b->incarnation;
 }
 
-#define EPOCH(e) ((unsigned long long)(e))
+#define AS_ULL(e) ((unsigned long long)(e))
 
 /* ---- one epoch is one view: two may propose the same, but one only can be installed ---- */
 
-static void record_view(struct world *w, const struct node *n, const struct view *v)
+static void check_view_unique(struct world *w, const struct node *n, const struct view *v)
 {
 	struct view_seen *seen = &w->inv.view[v->epoch % VIEW_SLOTS];
 
 	if (seen->epoch == v->epoch &&
 	    (seen->members != v->members || seen->coordinator != v->coordinator))
-		world_violate(w, "I4", "n%u: view %llu is %#x of n%u, but was %#x of n%u", n->id,
-			      EPOCH(v->epoch), v->members, v->coordinator, seen->members,
+		world_report_violation(w, "I4", "n%u: view %llu is %#x of n%u, but was %#x of n%u", n->id,
+			      AS_ULL(v->epoch), v->members, v->coordinator, seen->members,
 			      seen->coordinator);
 	*seen = (struct view_seen){v->epoch, v->members, v->coordinator};
 }
 
-void told_view(struct world *w, const struct node *n, const struct view *v)
+void invariant_check_view_history(struct world *w, const struct node *n, const struct view *v)
 {
-	struct told *told = &w->inv.told[n->id];
+	struct node_history *history = &w->inv.history[n->id];
 
-	record_view(w, n, v);
-	if (told->replaced && !told->had_rows)
-		told->replaced = false; /* there was nothing to forget */
-	if (told->replaced && told->copied) {
+	check_view_unique(w, n, v);
+	if (history->state_lost && !history->had_records)
+		history->state_lost = false; /* there was nothing to forget */
+	if (history->state_lost && history->restored_backup) {
 		/* alone it has started as often as its predecessor, and as long after a boot */
 		w->ends_at = w->now;
 		return;
 	}
-	if (told->replaced)
-		world_violate(w, "P6", "n%u joins and does not know what it has forgotten", n->id);
-	if (v->epoch <= told->installed)
-		world_violate(w, "I4", "n%u installs view %llu after %llu", n->id, EPOCH(v->epoch),
-			      EPOCH(told->installed));
-	told->installed = v->epoch;
+	if (history->state_lost)
+		world_report_violation(w, "P6", "n%u joins and does not know what it has forgotten", n->id);
+	if (v->epoch <= history->installed)
+		world_report_violation(w, "I4", "n%u installs view %llu after %llu", n->id, AS_ULL(v->epoch),
+			      AS_ULL(history->installed));
+	history->installed = v->epoch;
 }
 
 /* Its lowest member; of half of the votes any that has the quorum disk (V2, B11). */
-static bool may_propose(const struct world *w, const struct view *v)
+static bool has_valid_coordinator(const struct world *w, const struct view *v)
 {
 	unsigned int members = node_mask_count(v->members);
 	bool half = w->s->config.disk_timeout_us &&
-		    (w->s->regroups ? members < w->n_nodes : 2 * members == w->n_nodes);
+		    (w->s->member_changes ? members < w->n_nodes : 2 * members == w->n_nodes);
 
 	return half ? node_mask_has(v->members, v->coordinator)
 		    : v->coordinator == node_mask_first(v->members);
 }
 
-static void check_accepted(struct world *w, const struct node *n, const struct vector_head *h)
+static void check_accepted_view(struct world *w, const struct node *n, const struct heartbeat_header *h)
 {
-	struct told *told = &w->inv.told[n->id];
+	struct node_history *history = &w->inv.history[n->id];
 	const struct view *v = &h->accepted;
 
 	if (!v->members ||
-	    (v->epoch == told->accepted.epoch && v->members == told->accepted.members))
+	    (v->epoch == history->accepted.epoch && v->members == history->accepted.members))
 		return;
-	if (v->epoch <= told->accepted.epoch || v->epoch <= told->accepted_before)
-		world_violate(w, "I4", "n%u accepts view %llu after %llu", n->id, EPOCH(v->epoch),
-			      EPOCH(told->accepted.epoch > told->accepted_before
-					    ? told->accepted.epoch
-					    : told->accepted_before));
-	if (!may_propose(w, v) || !node_mask_has(v->members, n->id))
-		world_violate(w, "V4", "n%u accepts view %llu of %#x from n%u", n->id,
-			      EPOCH(v->epoch), v->members, v->coordinator);
-	told->accepted = *v;
+	if (v->epoch <= history->accepted.epoch || v->epoch <= history->accepted_before)
+		world_report_violation(w, "I4", "n%u accepts view %llu after %llu", n->id, AS_ULL(v->epoch),
+			      AS_ULL(history->accepted.epoch > history->accepted_before
+					    ? history->accepted.epoch
+					    : history->accepted_before));
+	if (!has_valid_coordinator(w, v) || !node_mask_has(v->members, n->id))
+		world_report_violation(w, "V4", "n%u accepts view %llu of %#x from n%u", n->id,
+			      AS_ULL(v->epoch), v->members, v->coordinator);
+	history->accepted = *v;
 }
 
-static void new_incarnation(struct world *w, struct node *n)
+static void reset_incarnation_history(struct world *w, struct node *n)
 {
-	struct told *told = &w->inv.told[n->id];
+	struct node_history *history = &w->inv.history[n->id];
 
-	if (told->accepted.epoch > told->accepted_before)
-		told->accepted_before = told->accepted.epoch;
-	told->accepted = (struct view){0};
-	told->digest = 0;
+	if (history->accepted.epoch > history->accepted_before)
+		history->accepted_before = history->accepted.epoch;
+	history->accepted = (struct view){0};
+	history->digest = 0;
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++)
-		told->group[g] = (struct version){0};
+		history->group[g] = (struct record_version){0};
 	for (unsigned int m = 0; m < w->n_nodes; m++)
-		told->member[m] = (struct version){0};
-	told->cluster = (struct version){0};
+		history->member[m] = (struct record_version){0};
+	history->cluster = (struct record_version){0};
 	n->booted_at = w->now; /* also when a stopped agent was told to start */
 	memset(n->promised_us, 0, sizeof(n->promised_us));
 }
 
-static void check_head(struct world *w, struct node *n, const struct vector_head *h)
+static void check_heartbeat_header(struct world *w, struct node *n, const struct heartbeat_header *h)
 {
-	struct told *told = &w->inv.told[n->id];
+	struct node_history *history = &w->inv.history[n->id];
 
-	if (h->incarnation < told->incarnation)
-		world_violate(w, "I4", "n%u is incarnation %llu after %llu", n->id,
-			      EPOCH(h->incarnation), EPOCH(told->incarnation));
-	if (h->incarnation > told->incarnation)
-		new_incarnation(w, n);
-	told->incarnation = h->incarnation;
+	if (h->incarnation < history->incarnation)
+		world_report_violation(w, "I4", "n%u is incarnation %llu after %llu", n->id,
+			      AS_ULL(h->incarnation), AS_ULL(history->incarnation));
+	if (h->incarnation > history->incarnation)
+		reset_incarnation_history(w, n);
+	history->incarnation = h->incarnation;
 	if (h->mode == NODE_MODE_STOPPED)
-		fence_over(w, n->id, h->incarnation);
+		sim_fence_record_down(w, n->id, h->incarnation);
 	/* what told it of its former life may have been a recording (P6) */
-	if (h->promised < told->promised && (!h->forgetful || h->accepted.members))
-		world_violate(w, "I4", "n%u promises %llu after %llu", n->id, EPOCH(h->promised),
-			      EPOCH(told->promised));
-	if (h->promised > told->promised)
-		told->promised = h->promised;
+	if (h->promised < history->promised && (!h->lost_state || h->accepted.members))
+		world_report_violation(w, "I4", "n%u promises %llu after %llu", n->id, AS_ULL(h->promised),
+			      AS_ULL(history->promised));
+	if (h->promised > history->promised)
+		history->promised = h->promised;
 	if (h->promised < h->accepted.epoch)
-		world_violate(w, "I4", "n%u accepts %llu, beyond its promise", n->id,
-			      EPOCH(h->accepted.epoch));
-	check_accepted(w, n, h);
+		world_report_violation(w, "I4", "n%u accepts %llu, beyond its promise", n->id,
+			      AS_ULL(h->accepted.epoch));
+	check_accepted_view(w, n, h);
 }
 
 /* ---- one version is one content ---- */
 
-static void record_row(struct world *w, const struct node *n, uint32_t object,
-		       const struct version *version, uint64_t content)
+static void check_record_unique(struct world *w, const struct node *n, uint32_t object,
+		       const struct record_version *version, uint64_t content)
 {
 	uint64_t slot =
 		hash64_u64(hash64_u64(HASH64_INIT, version->epoch * 64 + object), version->counter);
-	struct row_seen *seen = &w->inv.row[slot % ROW_SLOTS];
+	struct record_seen *seen = &w->inv.record[slot % RECORD_SLOTS];
 
-	if (seen->object == object && compare(&seen->version, version) == 0 && version->epoch &&
+	if (seen->object == object && compare_versions(&seen->version, version) == 0 && version->epoch &&
 	    seen->content != content)
-		world_violate(w, "I4",
+		world_report_violation(w, "I4",
 			      "n%u: row %u version %llu.%u has another content than before", n->id,
-			      object, EPOCH(version->epoch), version->counter);
-	*seen = (struct row_seen){*version, content, object};
+			      object, AS_ULL(version->epoch), version->counter);
+	*seen = (struct record_seen){*version, content, object};
 }
 
-static uint64_t hash_id(uint64_t h, const struct request_id *id)
+static uint64_t hash_request_id(uint64_t h, const struct request_id *id)
 {
 	return hash64_u64(hash64_u64(h, id->incarnation), (uint64_t)id->number << 8 | id->node);
 }
 
-static uint64_t hash_group(const struct group_intent *row)
+static uint64_t hash_group_record(const struct group_desired *record)
 {
-	uint64_t h = hash_id(HASH64_INIT, &row->request);
+	uint64_t h = hash_request_id(HASH64_INIT, &record->request);
 
-	h = hash64(hash64_u64(h, row->failovers), row->stopped, sizeof(row->stopped));
-	return hash64_u64(h, (uint64_t)row->wanted << 32 | (uint64_t)row->owner << 24 |
-				     (uint64_t)row->target << 16 | (uint64_t)row->cause << 8 |
-				     row->attempt);
+	h = hash64(hash64_u64(h, record->failovers), record->stopped, sizeof(record->stopped));
+	return hash64_u64(h, (uint64_t)record->target_state << 32 | (uint64_t)record->owner << 24 |
+				     (uint64_t)record->target << 16 | (uint64_t)record->cause << 8 |
+				     record->attempt);
 }
 
 /* ---- commands ---- */
 
-static struct command_seen *find_command(struct world *w, const struct request_id *id)
+static struct command_seen *find_seen_command(struct world *w, const struct request_id *id)
 {
 	for (size_t i = w->inv.n_commands; i-- > 0;)
-		if (same_id(&w->inv.command[i].id, id))
+		if (is_same_request_id(&w->inv.command[i].id, id))
 			return &w->inv.command[i];
 	return NULL;
 }
 
-static struct command_seen *know_command(struct world *w, const struct request_id *id)
+static struct command_seen *find_or_add_command(struct world *w, const struct request_id *id)
 {
-	struct command_seen *c = find_command(w, id);
+	struct command_seen *c = find_seen_command(w, id);
 
 	if (c || w->inv.n_commands == COMMANDS_MAX)
 		return c;
@@ -180,307 +180,307 @@ static struct command_seen *know_command(struct world *w, const struct request_i
 }
 
 /* A coordinator that does not know the row carries out a command again: it is newer then. */
-static bool may_be_carried_out_again(const struct world *w, const struct command_seen *c)
+static bool may_be_reexecuted(const struct world *w, const struct command_seen *c)
 {
-	return c->carried_at && w->now < c->carried_at + 8 * w->s->config.timeout_us;
+	return c->forwarded_at && w->now < c->forwarded_at + 8 * w->s->config.timeout_us;
 }
 
-static void set_first(struct world *w, struct command_seen *c, const struct version *version)
+static void set_first_version(struct world *w, struct command_seen *c, const struct record_version *version)
 {
 	c->first = *version;
 	c->first_at = w->now;
 }
 
-static void row_of_command(struct world *w, const struct node *n, const struct row *row)
+static void link_record_to_command(struct world *w, const struct node *n, const struct desired_record *record)
 {
 	struct command_seen *c;
 
-	if (!row->request.number)
+	if (!record->request.number)
 		return;
-	c = know_command(w, &row->request);
+	c = find_or_add_command(w, &record->request);
 	if (!c)
 		return;
-	if (c->first.epoch && c->wanted != row->wanted)
-		world_violate(w, "I5", "n%u: object %u has a command's id, not its effect", n->id,
-			      row->object);
-	if (!c->first.epoch || (row->id_changed && compare(&row->version, &c->first) > 0 &&
-				may_be_carried_out_again(w, c)))
-		set_first(w, c, &row->version);
-	c->wanted = row->wanted;
-	c->incarnation = row->incarnation;
+	if (c->first.epoch && c->target_state != record->target_state)
+		world_report_violation(w, "I5", "n%u: object %u has a command's id, not its effect", n->id,
+			      record->object);
+	if (!c->first.epoch || (record->id_changed && compare_versions(&record->version, &c->first) > 0 &&
+				may_be_reexecuted(w, c)))
+		set_first_version(w, c, &record->version);
+	c->target_state = record->target_state;
+	c->incarnation = record->incarnation;
 }
 
-static void check_floor(struct world *w, const struct node *n, const struct row *row,
+static void check_command_not_lost(struct world *w, const struct node *n, const struct desired_record *record,
 			const struct command_floor *floor)
 {
 	const struct command_seen *c;
 
-	if (!floor->valid || compare(&row->version, &floor->first) <= 0 ||
-	    row->incarnation != floor->incarnation)
+	if (!floor->valid || compare_versions(&record->version, &floor->first) <= 0 ||
+	    record->incarnation != floor->incarnation)
 		return;
-	c = row->request.number ? find_command(w, &row->request) : NULL;
-	if (!c || compare(&c->first, &floor->first) < 0)
-		world_violate(w, "I5",
+	c = record->request.number ? find_seen_command(w, &record->request) : NULL;
+	if (!c || compare_versions(&c->first, &floor->first) < 0)
+		world_report_violation(w, "I5",
 			      "n%u: object %u version %llu.%u has forgotten command %u of n%u",
-			      n->id, row->object, EPOCH(row->version.epoch), row->version.counter,
+			      n->id, record->object, AS_ULL(record->version.epoch), record->version.counter,
 			      floor->id.number, floor->id.node);
 }
 
 /* ---- I6: placements ---- */
 
-void told_event(struct world *w, const struct node *n, const struct event *e)
+void invariant_record_placement(struct world *w, const struct node *n, const struct event *e)
 {
 	if (e->id == EVENT_GROUP_PLACED && e->group < w->s->config.n_groups)
-		w->inv.told[n->id].placed[e->group] = (struct placed){e->epoch, e->node};
+		w->inv.history[n->id].last_placement[e->group] = (struct placement_event){e->epoch, e->node};
 }
 
 /* By the coordinator of that epoch, or by this node before it wrote the row anew. */
-static bool is_said(const struct world *w, const struct node *n, unsigned int group,
-		    const struct group_intent *row)
+static bool was_placement_logged(const struct world *w, const struct node *n, unsigned int group,
+		    const struct group_desired *record)
 {
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
-		const struct placed *p = &w->inv.told[i].placed[group];
+		const struct placement_event *p = &w->inv.history[i].last_placement[group];
 
-		if (p->epoch && p->owner == row->owner &&
-		    (p->epoch == row->version.epoch || i == n->id))
+		if (p->epoch && p->owner == record->owner &&
+		    (p->epoch == record->version.epoch || i == n->id))
 			return true;
 	}
 	return false;
 }
 
 /* A coordinator that re-affirms may know less than the newest row: that is no placement either. */
-static void check_placed(struct world *w, const struct node *n, unsigned int group,
-			 const struct group_intent *row)
+static void check_placement_logged(struct world *w, const struct node *n, unsigned int group,
+			 const struct group_desired *record)
 {
-	struct group_intent *newest = &w->inv.newest[group];
-	uint8_t *owner = &w->inv.told[n->id].owner[group];
-	bool given = row->owner != NODE_NONE && row->owner != newest->owner && row->owner != *owner;
+	struct group_desired *newest = &w->inv.newest[group];
+	uint8_t *owner = &w->inv.history[n->id].owner[group];
+	bool assigned = record->owner != NODE_NONE && record->owner != newest->owner && record->owner != *owner;
 
-	*owner = row->owner;
-	if (compare(&row->version, &newest->version) <= 0)
+	*owner = record->owner;
+	if (compare_versions(&record->version, &newest->version) <= 0)
 		return;
 	/* of two with an arbiter each may give it to itself at once, with an event each */
-	if (given && row->cause != CAUSE_CONFLICT && !w->s->two && !is_said(w, n, group, row))
-		world_violate(w, "I6", "n%u gives g%u to n%u without an event", n->id, group,
-			      row->owner);
-	*newest = *row;
+	if (assigned && record->cause != CAUSE_CONFLICT && !w->s->arbiter && !was_placement_logged(w, n, group, record))
+		world_report_violation(w, "I6", "n%u gives g%u to n%u without an event", n->id, group,
+			      record->owner);
+	*newest = *record;
 }
 
 /* ---- all rows of a vector ---- */
 
-static void check_group(struct world *w, const struct node *n, unsigned int group,
-			const struct group_intent *row)
+static void check_group_record(struct world *w, const struct node *n, unsigned int group,
+			const struct group_desired *record)
 {
-	struct told *told = &w->inv.told[n->id];
-	struct row r = {
-		.version = row->version,
-		.request = row->request,
+	struct node_history *history = &w->inv.history[n->id];
+	struct desired_record r = {
+		.version = record->version,
+		.request = record->request,
 		.object = group,
-		.wanted = row->wanted,
-		.id_changed = !same_id(&told->group_id[group], &row->request),
+		.target_state = record->target_state,
+		.id_changed = !is_same_request_id(&history->group_id[group], &record->request),
 	};
-	int order = compare(&row->version, &told->group[group]);
+	int cmp = compare_versions(&record->version, &history->group[group]);
 
-	if (order < 0)
-		world_violate(w, "I4", "n%u: row of g%u goes back to %llu.%u", n->id, group,
-			      EPOCH(row->version.epoch), row->version.counter);
-	if (order == 0 && row->version.epoch == 0)
+	if (cmp < 0)
+		world_report_violation(w, "I4", "n%u: row of g%u goes back to %llu.%u", n->id, group,
+			      AS_ULL(record->version.epoch), record->version.counter);
+	if (cmp == 0 && record->version.epoch == 0)
 		return;
-	record_row(w, n, group, &row->version, hash_group(row));
-	if (order <= 0)
+	check_record_unique(w, n, group, &record->version, hash_group_record(record));
+	if (cmp <= 0)
 		return;
-	told->group[group] = row->version;
-	told->group_id[group] = row->request;
-	row_of_command(w, n, &r);
-	check_floor(w, n, &r, &w->inv.floor_group[group]);
-	check_placed(w, n, group, row);
+	history->group[group] = record->version;
+	history->group_id[group] = record->request;
+	link_record_to_command(w, n, &r);
+	check_command_not_lost(w, n, &r, &w->inv.floor_group[group]);
+	check_placement_logged(w, n, group, record);
 }
 
-static void check_member(struct world *w, const struct node *n, unsigned int member,
-			 const struct node_intent *row)
+static void check_node_record(struct world *w, const struct node *n, unsigned int member,
+			 const struct node_desired *record)
 {
-	struct told *told = &w->inv.told[n->id];
-	struct row r = {
-		.version = row->version,
-		.request = row->request,
+	struct node_history *history = &w->inv.history[n->id];
+	struct desired_record r = {
+		.version = record->version,
+		.request = record->request,
 		.object = GROUPS_MAX + member,
-		.wanted = row->wanted,
-		.incarnation = row->incarnation,
-		.id_changed = !same_id(&told->member_id[member], &row->request),
+		.target_state = record->target_state,
+		.incarnation = record->incarnation,
+		.id_changed = !is_same_request_id(&history->member_id[member], &record->request),
 	};
-	int order = compare(&row->version, &told->member[member]);
+	int cmp = compare_versions(&record->version, &history->member[member]);
 
-	if (order < 0)
-		world_violate(w, "I4", "n%u: row of n%u goes back to %llu.%u", n->id, member,
-			      EPOCH(row->version.epoch), row->version.counter);
-	if (order == 0 && row->version.epoch == 0)
+	if (cmp < 0)
+		world_report_violation(w, "I4", "n%u: row of n%u goes back to %llu.%u", n->id, member,
+			      AS_ULL(record->version.epoch), record->version.counter);
+	if (cmp == 0 && record->version.epoch == 0)
 		return;
-	record_row(w, n, r.object, &row->version,
-		   hash64_u64(hash64_u64(hash_id(HASH64_INIT, &row->request), row->incarnation),
-			      (uint64_t)row->power << 8 | row->wanted));
-	if (order <= 0)
+	check_record_unique(w, n, r.object, &record->version,
+		   hash64_u64(hash64_u64(hash_request_id(HASH64_INIT, &record->request), record->incarnation),
+			      (uint64_t)record->power << 8 | record->target_state));
+	if (cmp <= 0)
 		return;
-	told->member[member] = row->version;
-	told->member_id[member] = row->request;
-	row_of_command(w, n, &r);
-	check_floor(w, n, &r, &w->inv.floor_node[member]);
+	history->member[member] = record->version;
+	history->member_id[member] = record->request;
+	link_record_to_command(w, n, &r);
+	check_command_not_lost(w, n, &r, &w->inv.floor_node[member]);
 }
 
 /*
  * Commands of several kinds write this row, and its ratio may end by itself (R3): what one of them
  * left is not the effect of the last one alone.
  */
-static void check_cluster(struct world *w, const struct node *n, const struct cluster_intent *row)
+static void check_cluster_record(struct world *w, const struct node *n, const struct cluster_desired *record)
 {
-	struct told *told = &w->inv.told[n->id];
-	struct row r = {
-		.version = row->version,
-		.request = row->request,
+	struct node_history *history = &w->inv.history[n->id];
+	struct desired_record r = {
+		.version = record->version,
+		.request = record->request,
 		.object = OBJECT_CLUSTER,
-		.id_changed = !same_id(&told->cluster_id, &row->request),
+		.id_changed = !is_same_request_id(&history->cluster_id, &record->request),
 	};
-	int order = compare(&row->version, &told->cluster);
-	uint64_t content = hash_id(HASH64_INIT, &row->request);
+	int cmp = compare_versions(&record->version, &history->cluster);
+	uint64_t content = hash_request_id(HASH64_INIT, &record->request);
 
-	if (order < 0)
-		world_violate(w, "I4", "n%u: the row of the cluster goes back to %llu.%u", n->id,
-			      EPOCH(row->version.epoch), row->version.counter);
-	if (order == 0 && row->version.epoch == 0)
+	if (cmp < 0)
+		world_report_violation(w, "I4", "n%u: the row of the cluster goes back to %llu.%u", n->id,
+			      AS_ULL(record->version.epoch), record->version.counter);
+	if (cmp == 0 && record->version.epoch == 0)
 		return;
-	content = hash64_u64(content, (uint64_t)row->mode << 16 | row->ratio);
-	content = hash64_u64(hash64_u64(content, row->config_generation), row->config_hash);
-	content = hash64_u64(content, (uint64_t)row->site_term << 8 | row->site);
-	record_row(w, n, r.object, &row->version, content);
-	if (order <= 0)
+	content = hash64_u64(content, (uint64_t)record->mode << 16 | record->ratio);
+	content = hash64_u64(hash64_u64(content, record->config_generation), record->config_hash);
+	content = hash64_u64(content, (uint64_t)record->site_term << 8 | record->site);
+	check_record_unique(w, n, r.object, &record->version, content);
+	if (cmp <= 0)
 		return;
-	told->cluster = row->version;
-	told->cluster_id = row->request;
-	row_of_command(w, n, &r);
-	check_floor(w, n, &r, &w->inv.floor_cluster);
+	history->cluster = record->version;
+	history->cluster_id = record->request;
+	link_record_to_command(w, n, &r);
+	check_command_not_lost(w, n, &r, &w->inv.floor_cluster);
 }
 
 /* Commands that write the row of the cluster. */
-static bool is_about_the_cluster(const struct token *token)
+static bool is_cluster_command(const struct sim_command *cmd)
 {
-	return token->kind == REQUEST_CLUSTER_SUSPEND || token->kind == REQUEST_CLUSTER_RESUME ||
-	       token->kind == REQUEST_RATIO_SET || token->kind == REQUEST_RATIO_RESET ||
-	       token->kind == REQUEST_CONFIG;
+	return cmd->kind == REQUEST_CLUSTER_SUSPEND || cmd->kind == REQUEST_CLUSTER_RESUME ||
+	       cmd->kind == REQUEST_RATIO_SET || cmd->kind == REQUEST_RATIO_RESET ||
+	       cmd->kind == REQUEST_CONFIG;
 }
 
-static bool is_about_a_node(const struct token *token)
+static bool is_node_command(const struct sim_command *cmd)
 {
-	return token->kind == REQUEST_NODE_STOP || token->kind == REQUEST_NODE_SHUTDOWN ||
-	       token->kind == REQUEST_NODE_REBOOT;
+	return cmd->kind == REQUEST_NODE_STOP || cmd->kind == REQUEST_NODE_SHUTDOWN ||
+	       cmd->kind == REQUEST_NODE_REBOOT;
 }
 
-static bool is_about_a_group(const struct token *token)
+static bool is_group_command(const struct sim_command *cmd)
 {
-	return token->kind <= REQUEST_GROUP_MOVE || token->kind == REQUEST_GROUP_PAUSE ||
-	       token->kind == REQUEST_RESOURCE_START || token->kind == REQUEST_RESOURCE_STOP;
+	return cmd->kind <= REQUEST_GROUP_MOVE || cmd->kind == REQUEST_GROUP_PAUSE ||
+	       cmd->kind == REQUEST_RESOURCE_START || cmd->kind == REQUEST_RESOURCE_STOP;
 }
 
 /* Another command, of the same time, changed the object in the step that carried this one out. */
-static bool is_superseded(struct world *w, const struct durable_state *rows,
-			  const struct token *token)
+static bool is_command_superseded(struct world *w, const struct durable_state *records,
+			  const struct sim_command *cmd)
 {
-	bool group = is_about_a_group(token);
-	const struct command_seen *c = find_command(
-		w, group			 ? &rows->group_intents[token->group].request
-		   : is_about_the_cluster(token) ? &rows->cluster.request
-						 : &rows->node_intents[token->target].request);
+	bool group = is_group_command(cmd);
+	const struct command_seen *c = find_seen_command(
+		w, group			 ? &records->desired_groups[cmd->group].request
+		   : is_cluster_command(cmd) ? &records->cluster.request
+						 : &records->desired_nodes[cmd->target].request);
 
 	return c && c->first.epoch &&
-	       (c->first_at >= token->issued_at || c->carried_at >= token->issued_at);
+	       (c->first_at >= cmd->issued_at || c->forwarded_at >= cmd->issued_at);
 }
 
 /* Two clients looked, and both gave an order: one of them did not know what it does. */
-static void check_after(struct world *w, const struct node *n, const struct token *token)
+static void check_precondition_unique(struct world *w, const struct node *n, const struct sim_command *cmd)
 {
-	uint64_t *last = &w->inv.after_group[token->group];
+	uint64_t *last = &w->inv.last_precondition[cmd->group];
 
-	if (token->kind > REQUEST_GROUP_MOVE || !token->after)
+	if (cmd->kind > REQUEST_GROUP_MOVE || !cmd->precondition)
 		return;
-	if (token->after == *last)
-		world_violate(w, "N4", "n%u: a second command after order %llu of group %u", n->id,
-			      (unsigned long long)*last, token->group);
-	*last = token->after;
+	if (cmd->precondition == *last)
+		world_report_violation(w, "N4", "n%u: a second command after order %llu of group %u", n->id,
+			      (unsigned long long)*last, cmd->group);
+	*last = cmd->precondition;
 }
 
-void invariant_accepted(struct world *w, const struct node *n, const struct request_id *id,
-			const struct token *token)
+void invariant_check_accepted(struct world *w, const struct node *n, const struct request_id *id,
+			const struct sim_command *cmd)
 {
-	bool group = is_about_a_group(token);
-	bool cluster = is_about_the_cluster(token);
-	struct command_floor *floor = group	? &w->inv.floor_group[token->group]
+	bool group = is_group_command(cmd);
+	bool cluster = is_cluster_command(cmd);
+	struct command_floor *floor = group	? &w->inv.floor_group[cmd->group]
 				      : cluster ? &w->inv.floor_cluster
-						: &w->inv.floor_node[token->target % NODES_MAX];
-	static struct durable_state rows;
+						: &w->inv.floor_node[cmd->target % NODES_MAX];
+	static struct durable_state records;
 	const struct command_seen *c;
 
-	check_after(w, n, token);
+	check_precondition_unique(w, n, cmd);
 	/* a start that a stopped agent carries out itself needs no row; others have many rows */
-	if (!group && !cluster && !is_about_a_node(token))
+	if (!group && !cluster && !is_node_command(cmd))
 		return;
-	core_durable(n->core, &rows); /* a view of one need not have told it to anybody */
+	core_get_durable_state(n->core, &records); /* a view of one need not have told it to anybody */
 	if (group)
-		check_group(w, n, token->group, &rows.group_intents[token->group]);
+		check_group_record(w, n, cmd->group, &records.desired_groups[cmd->group]);
 	else if (cluster)
-		check_cluster(w, n, &rows.cluster);
+		check_cluster_record(w, n, &records.cluster);
 	else
-		check_member(w, n, token->target, &rows.node_intents[token->target]);
-	c = find_command(w, id);
-	if ((!c || !c->first.epoch) && is_superseded(w, &rows, token))
+		check_node_record(w, n, cmd->target, &records.desired_nodes[cmd->target]);
+	c = find_seen_command(w, id);
+	if ((!c || !c->first.epoch) && is_command_superseded(w, &records, cmd))
 		return;
 	if (!c || !c->first.epoch) {
-		world_violate(w, "I5", "n%u: accepted command %u of n%u is in no row", n->id,
+		world_report_violation(w, "I5", "n%u: accepted command %u of n%u is in no row", n->id,
 			      id->number, id->node);
 		return;
 	}
-	if (floor->valid && compare(&c->first, &floor->first) <= 0)
+	if (floor->valid && compare_versions(&c->first, &floor->first) <= 0)
 		return;
 	*floor = (struct command_floor){*id, c->first, c->incarnation, true};
 }
 
-void invariant_told(struct world *w, struct node *n, const struct vector *v)
+void invariant_check_heartbeat(struct world *w, struct node *n, const struct heartbeat *v)
 {
-	struct told *told = &w->inv.told[n->id];
+	struct node_history *history = &w->inv.history[n->id];
 	struct command_seen *c;
 
-	if (told->replaced && (!v->head.forgetful || v->head.incarnation <= told->incarnation))
+	if (history->state_lost && (!v->header.lost_state || v->header.incarnation <= history->incarnation))
 		return;
-	told->replaced = false;
-	check_head(w, n, &v->head);
-	operate_told(w, n, &v->head);
-	check_cluster(w, n, &v->head.cluster);
-	if (v->head.request.kind != REQUEST_NONE) {
-		c = know_command(w, &v->head.request.id);
+	history->state_lost = false;
+	check_heartbeat_header(w, n, &v->header);
+	ops_check_heartbeat_lease(w, n, &v->header);
+	check_cluster_record(w, n, &v->header.cluster);
+	if (v->header.request.kind != REQUEST_NONE) {
+		c = find_or_add_command(w, &v->header.request.id);
 		if (c)
-			c->carried_at = w->now;
+			c->forwarded_at = w->now;
 	}
-	if (told->digest == v->head.intent_digest)
+	if (history->digest == v->header.desired_digest)
 		return;
-	told->digest = v->head.intent_digest;
+	history->digest = v->header.desired_digest;
 	for (unsigned int g = 0; g < v->n_groups; g++)
-		check_group(w, n, v->first_group + g, &v->group_intents[g]);
+		check_group_record(w, n, v->first_group + g, &v->desired_groups[g]);
 	for (unsigned int m = 0; m < v->n_nodes; m++)
-		check_member(w, n, v->first_node + m, &v->node_intents[m]);
+		check_node_record(w, n, v->first_node + m, &v->desired_nodes[m]);
 }
 
 /* ---- the disk ---- */
 
-void invariant_durable(struct world *w, const struct node *n, const struct durable_state *next)
+void invariant_check_state_write(struct world *w, const struct node *n, const struct durable_state *next)
 {
 	const struct durable_state *disk = &n->disk;
 
-	if (!n->disk_any)
+	if (!n->has_state_file)
 		return;
 	if (next->incarnation < disk->incarnation || next->epoch_reserve < disk->epoch_reserve ||
 	    next->generation <= disk->generation)
-		world_violate(w, "I4", "n%u writes an older state", n->id);
+		world_report_violation(w, "I4", "n%u writes an older state", n->id);
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++)
-		if (compare(&next->group_intents[g].version, &disk->group_intents[g].version) < 0)
-			world_violate(w, "I4", "n%u writes an older row of g%u", n->id, g);
+		if (compare_versions(&next->desired_groups[g].version, &disk->desired_groups[g].version) < 0)
+			world_report_violation(w, "I4", "n%u writes an older row of g%u", n->id, g);
 	for (unsigned int m = 0; m < w->n_nodes; m++)
-		if (compare(&next->node_intents[m].version, &disk->node_intents[m].version) < 0)
-			world_violate(w, "I4", "n%u writes an older row of n%u", n->id, m);
+		if (compare_versions(&next->desired_nodes[m].version, &disk->desired_nodes[m].version) < 0)
+			world_report_violation(w, "I4", "n%u writes an older row of n%u", n->id, m);
 }

@@ -11,12 +11,12 @@
 
 #include <string.h>
 
-#define SETS	   64
-#define HELD	   (SETS * 2 * 2) /* while a group is served: owner, kernel path */
-#define STARTED	   (SETS * 3)	  /* from the beginning: who starts */
+#define CUT_SETS	   64
+#define SEEDS_WHILE_SERVING	   (CUT_SETS * 2 * 2) /* while a group is served: owner, kernel path */
+#define SEEDS_AT_STARTUP	   (CUT_SETS * 3)	  /* from the beginning: who starts */
 #define PHASES_MAX 6
 
-enum cut {
+enum cut_bit {
 	HEARTBEATS_01 = 1,
 	HEARTBEATS_10 = 2,
 	FRAMES_01 = 4,
@@ -30,12 +30,12 @@ enum cut {
 
 static const struct {
 	uint8_t type, node, peer;
-} cuts[] = {
+} cut_faults[] = {
 	{FAULT_CUT, 0, 1},    {FAULT_CUT, 1, 0},     {FAULT_FRAMES, 0, 1},
 	{FAULT_FRAMES, 1, 0}, {FAULT_ARBITER, 0, 0}, {FAULT_ARBITER, 1, 1},
 };
 
-static void add(struct schedule *s, struct fault fault)
+static void append_fault(struct schedule *s, struct fault fault)
 {
 	if (s->n_faults == FAULTS_MAX)
 		return;
@@ -43,19 +43,19 @@ static void add(struct schedule *s, struct fault fault)
 	s->faults[s->n_faults++] = fault;
 }
 
-static void cut(struct schedule *s, uint64_t at, unsigned int set, uint64_t for_us)
+static void add_cut_set_faults(struct schedule *s, uint64_t at, unsigned int set, uint64_t for_us)
 {
-	for (unsigned int i = 0; i < sizeof(cuts) / sizeof(cuts[0]); i++)
+	for (unsigned int i = 0; i < sizeof(cut_faults) / sizeof(cut_faults[0]); i++)
 		if (set >> i & 1)
-			add(s, (struct fault){.at_us = at,
-					      .for_us = for_us,
-					      .type = cuts[i].type,
-					      .node = cuts[i].node,
-					      .peer = cuts[i].peer});
+			append_fault(s, (struct fault){.at_us = at,
+					      .duration_us = for_us,
+					      .type = cut_faults[i].type,
+					      .node = cut_faults[i].node,
+					      .peer = cut_faults[i].peer});
 }
 
 /* What breaks in the world, mostly: a cable, a switch, the gateway, a filter. */
-static unsigned int draw_set(struct rng *rng)
+static unsigned int gen_cut_set(struct rng *rng)
 {
 	static const uint8_t usual[] = {
 		HEARTBEATS | FRAMES | ARBITER_0,
@@ -75,109 +75,109 @@ static unsigned int draw_set(struct rng *rng)
 	};
 
 	return rng_chance(rng, 750) ? usual[rng_below(rng, sizeof(usual))]
-				    : (unsigned int)rng_below(rng, SETS);
+				    : (unsigned int)rng_below(rng, CUT_SETS);
 }
 
 /* Of a node, or of both at once. */
-static void hurt(struct schedule *s, uint64_t at, struct rng *rng)
+static void add_random_node_fault(struct schedule *s, uint64_t at, struct rng *rng)
 {
-	static const uint8_t types[] = {FAULT_CRASH_NODE, FAULT_CRASH_NODE, FAULT_CRASH_AGENT,
+	static const uint8_t types[] = {FAULT_CRASH_NODE, FAULT_CRASH_NODE, FAULT_CRASH_DAEMON,
 					FAULT_FREEZE,	  FAULT_FREEZE,	    FAULT_OVERLOAD,
 					FAULT_PAUSE,	  FAULT_KILL,	    FAULT_LEAVE,
-					FAULT_BLACKOUT,	  FAULT_SPLIT};
+					FAULT_BLACKOUT,	  FAULT_FREEZE_IN_STEP};
 	uint64_t t = s->config.timeout_us;
 	struct fault f = {.at_us = at,
-			  .for_us = rng_range_log(rng, t / 4, 40 * t),
+			  .duration_us = rng_range_log(rng, t / 4, 40 * t),
 			  .type = types[rng_below(rng, sizeof(types))],
-			  .node = (uint8_t)rng_below(rng, TWO),
+			  .node = (uint8_t)rng_below(rng, PAIR_SIZE),
 			  .mask = 3};
 
 	if (f.type == FAULT_KILL && !s->probes)
-		f.type = FAULT_CRASH_AGENT;
+		f.type = FAULT_CRASH_DAEMON;
 	if (f.type == FAULT_OVERLOAD)
 		f.value = (uint32_t)rng_range_log(rng, s->config.interval_us, 8 * t);
-	if (f.type == FAULT_SPLIT || f.type == FAULT_KILL)
+	if (f.type == FAULT_FREEZE_IN_STEP || f.type == FAULT_KILL)
 		f.value = (uint32_t)rng_below(rng, 5);
-	add(s, f);
+	append_fault(s, f);
 }
 
 /* Until all that is to come of a set has surely come. */
-static uint64_t phase_us(const struct schedule *s)
+static uint64_t phase_duration_us(const struct schedule *s)
 {
-	return 3 * two_outage(s) / 2 + 4 * s->config.timeout_us;
+	return 3 * sim_arbiter_max_outage_us(s) / 2 + 4 * s->config.timeout_us;
 }
 
-static void draw_phases(struct schedule *s, uint64_t at, struct rng *rng)
+static void gen_fault_phases(struct schedule *s, uint64_t at, struct rng *rng)
 {
 	unsigned int n = (unsigned int)rng_range(rng, 1, PHASES_MAX);
 
 	for (unsigned int p = 0; p < n; p++) {
 		bool quick = rng_chance(rng, 300);
 		uint64_t t = s->config.timeout_us;
-		uint64_t for_us = quick ? rng_range_log(rng, t / 10, 6 * t) : phase_us(s);
+		uint64_t for_us = quick ? rng_range_log(rng, t / 10, 6 * t) : phase_duration_us(s);
 
 		at += rng_below(rng, s->config.interval_us);
 		if (rng_chance(rng, 800))
-			cut(s, at, draw_set(rng), for_us);
+			add_cut_set_faults(s, at, gen_cut_set(rng), for_us);
 		for (unsigned int i = (unsigned int)rng_below(rng, 3); i > 0; i--)
-			hurt(s, at + rng_below(rng, for_us), rng);
+			add_random_node_fault(s, at + rng_below(rng, for_us), rng);
 		at += rng_chance(rng, 300) ? for_us / 2 : for_us;
-		at += rng_chance(rng, 500) ? rng_below(rng, phase_us(s)) : 0;
+		at += rng_chance(rng, 500) ? rng_below(rng, phase_duration_us(s)) : 0;
 	}
 	s->faults_end_us = at;
 }
 
 /* With a shorter timeout, the limit on the rate of pings would not sustain a lease. */
-static void draw_nodes(struct schedule *s, struct rng *rng)
+static void gen_node_pair(struct schedule *s, struct rng *rng)
 {
 	do
-		schedule_small_nodes(s, rng);
+		schedule_init_small_cluster(s, rng);
 	while (s->config.timeout_us < 6 * PAIR_ROUND_MIN_US);
-	s->two_macs = rng_chance(rng, 700);
+	s->exchange_macs = rng_chance(rng, 700);
 }
 
-static void draw_cluster(struct schedule *s, struct rng *rng)
+static void gen_arbiter_cluster(struct schedule *s, struct rng *rng)
 {
 	struct core_config *c = &s->config;
 
-	c->n_groups = (uint16_t)rng_range(rng, 1, TWO_GROUPS_USUAL);
-	draw_nodes(s, rng);
-	c->lease_us = s->lease_most_us = c->timeout_us * rng_range(rng, 1000, 1700) / 1000;
-	schedule_small_groups(s, (unsigned int)rng_below(rng, TWO), rng);
+	c->n_groups = (uint16_t)rng_range(rng, 1, ARBITER_GROUPS_USUAL);
+	gen_node_pair(s, rng);
+	c->lease_us = s->max_lease_us = c->timeout_us * rng_range(rng, 1000, 1700) / 1000;
+	schedule_init_small_groups(s, (unsigned int)rng_below(rng, PAIR_SIZE), rng);
 	for (unsigned int g = 1; g < c->n_groups; g++) /* only with consent: no address to ask */
 		c->resources[g].address = rng_chance(rng, 800);
 	s->probes = rng_chance(rng, 600);
 	if (rng_chance(rng, 300))
-		s->boot_us[rng_below(rng, TWO)] = rng_below(rng, 30 * c->timeout_us);
+		s->boot_us[rng_below(rng, PAIR_SIZE)] = rng_below(rng, 30 * c->timeout_us);
 	s->loss_permille = rng_chance(rng, 700) ? 0 : (uint32_t)rng_range(rng, 1, 20);
 	if (rng_chance(rng, 200))
-		s->absent = node_bit((unsigned int)rng_below(rng, TWO));
+		s->absent = node_bit((unsigned int)rng_below(rng, PAIR_SIZE));
 }
 
-static void make_listed(struct schedule *s, uint64_t i, struct rng *rng)
+static void make_enumerated_schedule(struct schedule *s, uint64_t i, struct rng *rng)
 {
 	struct core_config *c = &s->config;
-	bool held = i < HELD;
-	uint64_t who = (i - HELD) / SETS, settled;
+	bool while_serving = i < SEEDS_WHILE_SERVING;
+	uint64_t first_node = (i - SEEDS_WHILE_SERVING) / CUT_SETS, stable_at;
 
 	c->n_groups = 1;
-	draw_nodes(s, rng);
-	schedule_small_groups(s, held ? (unsigned int)(i / SETS % 2) : 0, rng);
-	s->probes = held && i / SETS / 2;
-	settled = c->startup_wait_us + phase_us(s);
-	s->faults_end_us = held ? settled + phase_us(s) : settled;
-	cut(s, held ? settled : 0, i % SETS, s->faults_end_us);
-	if (!held && who < TWO) /* the other one comes when the faults have ended */
-		s->boot_us[1 - who] = s->faults_end_us + c->timeout_us;
+	gen_node_pair(s, rng);
+	schedule_init_small_groups(s, while_serving ? (unsigned int)(i / CUT_SETS % 2) : 0, rng);
+	s->probes = while_serving && i / CUT_SETS / 2;
+	stable_at = c->startup_wait_us + phase_duration_us(s);
+	s->faults_end_us = while_serving ? stable_at + phase_duration_us(s) : stable_at;
+	add_cut_set_faults(s, while_serving ? stable_at : 0, i % CUT_SETS, s->faults_end_us);
+	if (!while_serving && first_node < PAIR_SIZE) /* the other one comes when the faults have ended */
+		s->boot_us[1 - first_node] = s->faults_end_us + c->timeout_us;
 }
 
 /* ---- scenarios with a healthy node (schedule.healthy) ---- */
 
-static void impair(struct schedule *s, struct fault f, struct rng *rng)
+static void add_port_impairment(struct schedule *s, struct fault f, struct rng *rng)
 {
 	uint64_t t = s->config.timeout_us;
 
-	f.kind = (uint8_t)(rng_chance(rng, 500) ? TWO_INBOUND : rng_range(rng, 2, 3));
+	f.kind = (uint8_t)(rng_chance(rng, 500) ? PORT_INBOUND : rng_range(rng, 2, 3));
 	f.type = rng_chance(rng, 700)	? FAULT_LOSSY
 		 : rng_chance(rng, 500) ? FAULT_LAG
 					: FAULT_QUEUE;
@@ -190,116 +190,116 @@ static void impair(struct schedule *s, struct fault f, struct rng *rng)
 		f.value = (uint32_t)rng_range_log(rng, t / 100, t / 2);
 		f.object = (uint16_t)rng_range_log(rng, 1, 100);
 	}
-	add(s, f);
+	append_fault(s, f);
 }
 
 /* The port of the other node is impaired, suddenly and repeatedly. That node may also restart. */
-static void draw_impaired(struct schedule *s, uint64_t at, struct rng *rng)
+static void gen_impaired_port_scenario(struct schedule *s, uint64_t at, struct rng *rng)
 {
-	uint8_t other = (uint8_t)(1 - s->healthy);
+	uint8_t other = (uint8_t)(1 - s->healthy_node);
 	uint64_t t = s->config.timeout_us, begin = at;
 
 	for (uint64_t i = rng_range(rng, 1, 4); i > 0; i--) {
 		uint64_t for_us = rng_range_log(rng, 2 * t, 60 * t);
 
-		impair(s, (struct fault){.at_us = at, .for_us = for_us, .node = other}, rng);
+		add_port_impairment(s, (struct fault){.at_us = at, .duration_us = for_us, .node = other}, rng);
 		if (rng_chance(rng, 200))
-			add(s, (struct fault){.at_us = at + rng_below(rng, for_us),
-					      .for_us = rng_range(rng, t, 4 * t),
+			append_fault(s, (struct fault){.at_us = at + rng_below(rng, for_us),
+					      .duration_us = rng_range(rng, t, 4 * t),
 					      .type = rng_chance(rng, 500) ? FAULT_LEAVE
 									   : FAULT_CRASH_NODE,
 					      .node = other});
 		at += for_us + rng_below(rng, 6 * t);
 	}
 	if (rng_chance(rng, 300))
-		cut(s, begin, HEARTBEATS, at - begin);
+		add_cut_set_faults(s, begin, HEARTBEATS, at - begin);
 	s->faults_end_us = at;
 }
 
 /* Heartbeats are filtered, and the switch limits broadcasts. A limit below the budgets of both
  * nodes can starve one of them, which then depends on its unicast probes. */
-static void draw_storm(struct schedule *s, uint64_t at, struct rng *rng)
+static void gen_broadcast_limit_scenario(struct schedule *s, uint64_t at, struct rng *rng)
 {
 	uint64_t for_us = 25 * s->config.timeout_us;
 
-	cut(s, at, HEARTBEATS, for_us);
-	add(s, (struct fault){.at_us = at,
-			      .for_us = for_us,
+	add_cut_set_faults(s, at, HEARTBEATS, for_us);
+	append_fault(s, (struct fault){.at_us = at,
+			      .duration_us = for_us,
 			      .type = FAULT_STORM,
-			      .value = (uint32_t)rng_range_log(rng, s->two_macs ? 1 : 80, 100)});
+			      .value = (uint32_t)rng_range_log(rng, s->exchange_macs ? 1 : 80, 100)});
 	s->faults_end_us = at + for_us;
 }
 
 /* The other node stops cleanly, this one loses its uplink, and the other node boots. */
-static void draw_maintenance(struct schedule *s, uint64_t at, struct rng *rng)
+static void gen_maintenance_scenario(struct schedule *s, uint64_t at, struct rng *rng)
 {
-	uint8_t other = (uint8_t)(1 - s->healthy);
+	uint8_t other = (uint8_t)(1 - s->healthy_node);
 	uint64_t t = s->config.timeout_us, away_us = rng_range(rng, 8 * t, 12 * t);
-	uint64_t for_us = away_us + s->config.startup_wait_us + phase_us(s);
+	uint64_t for_us = away_us + s->config.startup_wait_us + phase_duration_us(s);
 
-	add(s, (struct fault){.at_us = at, .for_us = away_us, .type = FAULT_LEAVE, .node = other});
+	append_fault(s, (struct fault){.at_us = at, .duration_us = away_us, .type = FAULT_LEAVE, .node = other});
 	if (rng_chance(rng, 300))
-		add(s,
+		append_fault(s,
 		    (struct fault){.at_us = at,
-				   .for_us = away_us,
+				   .duration_us = away_us,
 				   .type = rng_chance(rng, 500) ? FAULT_DISK_FAIL : FAULT_DISK_SLOW,
 				   .value = (uint32_t)rng_range(rng, t, 20 * t),
 				   .node = other});
-	cut(s, at + rng_below(rng, away_us), HEARTBEATS | FRAMES | ARBITER_0 << s->healthy, for_us);
+	add_cut_set_faults(s, at + rng_below(rng, away_us), HEARTBEATS | FRAMES | ARBITER_0 << s->healthy_node, for_us);
 	s->faults_end_us = at + away_us + for_us;
 	s->healthy_from_us = NEVER; /* check_lost() applies instead */
 }
 
 /* The other node's port holds back its first packets until this node has taken over. */
-static void draw_delayed(struct schedule *s, uint64_t at, struct rng *rng)
+static void gen_delayed_packet_scenario(struct schedule *s, uint64_t at, struct rng *rng)
 {
-	uint8_t other = (uint8_t)(1 - s->healthy);
+	uint8_t other = (uint8_t)(1 - s->healthy_node);
 	uint64_t t = s->config.timeout_us, apart_us = rng_range(rng, 0, 6 * t);
-	uint64_t release = at + apart_us + two_outage(s);
+	uint64_t release = at + apart_us + sim_arbiter_max_outage_us(s);
 
-	cut(s, at, HEARTBEATS, apart_us);
-	add(s, (struct fault){.at_us = at + apart_us,
-			      .for_us = two_outage(s),
+	add_cut_set_faults(s, at, HEARTBEATS, apart_us);
+	append_fault(s, (struct fault){.at_us = at + apart_us,
+			      .duration_us = sim_arbiter_max_outage_us(s),
 			      .type = FAULT_QUEUE,
-			      .kind = TWO_OUTBOUND,
+			      .kind = PORT_OUTBOUND,
 			      .node = other,
 			      .object = (uint16_t)rng_range(rng, 1, 10)});
-	cut(s, at + apart_us, (HEARTBEATS_01 | FRAMES_01) << s->healthy, two_outage(s));
-	cut(s, release, HEARTBEATS, rng_below(rng, 3 * t));
+	add_cut_set_faults(s, at + apart_us, (HEARTBEATS_01 | FRAMES_01) << s->healthy_node, sim_arbiter_max_outage_us(s));
+	add_cut_set_faults(s, release, HEARTBEATS, rng_below(rng, 3 * t));
 	s->healthy_from_us = release - t;
 	s->faults_end_us = release + 6 * t;
 }
 
-static void draw_scenario(struct schedule *s, uint64_t number, struct rng *rng)
+static void gen_healthy_node_scenario(struct schedule *s, uint64_t number, struct rng *rng)
 {
 	static void (*const scenarios[])(struct schedule *, uint64_t, struct rng *) = {
-		draw_impaired, draw_storm,    draw_maintenance, draw_delayed,
-		draw_impaired, draw_impaired, draw_impaired,	draw_impaired};
+		gen_impaired_port_scenario, gen_broadcast_limit_scenario,    gen_maintenance_scenario, gen_delayed_packet_scenario,
+		gen_impaired_port_scenario, gen_impaired_port_scenario, gen_impaired_port_scenario,	gen_impaired_port_scenario};
 	struct core_config *c = &s->config;
 	uint64_t which = number % (sizeof scenarios / sizeof *scenarios), at;
 
 	c->n_groups =
-		(uint16_t)(scenarios[which] == draw_storm ? rng_range_log(rng, 2, TWO_GROUPS_DRAWN)
-							  : rng_range(rng, 1, TWO_GROUPS_USUAL));
-	draw_nodes(s, rng);
+		(uint16_t)(scenarios[which] == gen_broadcast_limit_scenario ? rng_range_log(rng, 2, ARBITER_GROUPS_MAX)
+							  : rng_range(rng, 1, ARBITER_GROUPS_USUAL));
+	gen_node_pair(s, rng);
 	if (rng_chance(rng, 500)) { /* as `holdfast setup` writes it */
 		c->timeout_us = 240 * USEC_PER_MSEC;
 		c->interval_us = c->timeout_us / 5;
-		c->lease_us = s->lease_most_us = c->timeout_us + c->interval_us;
+		c->lease_us = s->max_lease_us = c->timeout_us + c->interval_us;
 		c->lease_margin_us = c->lease_us / 20;
 		s->delay_jitter_us = USEC_PER_MSEC;
 	}
-	s->healthy = (uint8_t)rng_below(rng, TWO);
-	schedule_small_groups(s, scenarios[which] == draw_delayed ? 1U - s->healthy : s->healthy,
+	s->healthy_node = (uint8_t)rng_below(rng, PAIR_SIZE);
+	schedule_init_small_groups(s, scenarios[which] == gen_delayed_packet_scenario ? 1U - s->healthy_node : s->healthy_node,
 			      rng);
 	s->probes = rng_chance(rng, 600);
-	s->two_impaired = scenarios[which] != draw_maintenance;
+	s->impaired_ports = scenarios[which] != gen_maintenance_scenario;
 	at = s->healthy_from_us = c->startup_wait_us + 4 * c->timeout_us;
 	scenarios[which](s, at + rng_below(rng, c->interval_us), rng);
 	s->healthy_until_us = s->faults_end_us + 4 * c->timeout_us;
 }
 
-void schedule_make_two(const struct schedule_options *options, struct schedule *s)
+void sim_arbiter_gen_schedule(const struct schedule_options *options, struct schedule *s)
 {
 	struct rng rng = rng_make(options->seed, 5100);
 	uint64_t i = options->seed - 1;
@@ -308,20 +308,20 @@ void schedule_make_two(const struct schedule_options *options, struct schedule *
 	memset(s, 0, sizeof(*s));
 	s->seed = options->seed;
 	s->theme = THEME_NETWORK;
-	s->two = true;
-	c->n_nodes = TWO;
+	s->arbiter = true;
+	c->n_nodes = PAIR_SIZE;
 	c->takeover = TAKEOVER_LEASE;
 	c->arbiter = true;
-	if (i < HELD + STARTED) {
-		make_listed(s, i, &rng);
+	if (i < SEEDS_WHILE_SERVING + SEEDS_AT_STARTUP) {
+		make_enumerated_schedule(s, i, &rng);
 	} else if (i % 4 == 0) {
-		draw_scenario(s, i / 4, &rng);
+		gen_healthy_node_scenario(s, i / 4, &rng);
 	} else {
-		draw_cluster(s, &rng);
-		draw_phases(s, c->startup_wait_us + phase_us(s), &rng);
+		gen_arbiter_cluster(s, &rng);
+		gen_fault_phases(s, c->startup_wait_us + phase_duration_us(s), &rng);
 	}
 	s->probes = s->probes && !options->no_kernel;
-	s->kernels = s->probes ? 3 : 0;
+	s->bpf_nodes = s->probes ? 3 : 0;
 	for (size_t f = 0; f < s->n_faults; f++)
 		s->faults[f].dropped = !(options->keep >> f & 1);
 }

@@ -16,20 +16,20 @@
 
 #include <string.h>
 
-enum step { STEP_REPORT, STEP_LEAVE, STEP_MEET, STEP_SYNCED };
+enum replica_event { REPLICA_SEND_REPORT, REPLICA_APPLY_DIRECTIVE, REPLICA_CONNECT, REPLICA_RESYNC_DONE };
 
-static struct sim_copy *other_of(struct sim_volume *v, const struct sim_copy *x)
+static struct sim_replica *peer_replica(struct sim_volume *v, const struct sim_replica *x)
 {
-	return &v->copy[x == &v->copy[0]];
+	return &v->replica[x == &v->replica[0]];
 }
 
-static struct sim_copy *copy_on(struct sim_volume *v, unsigned int node)
+static struct sim_replica *replica_on_node(struct sim_volume *v, unsigned int node)
 {
-	return v->copy[0].node == node ? &v->copy[0] : v->copy[1].node == node ? &v->copy[1] : NULL;
+	return v->replica[0].node == node ? &v->replica[0] : v->replica[1].node == node ? &v->replica[1] : NULL;
 }
 
 /* NULL: it promotes none. */
-static struct sim_volume *volume_of(struct world *w, unsigned int resource)
+static struct sim_volume *volume_for_resource(struct world *w, unsigned int resource)
 {
 	const struct core_config *c = &w->s->config;
 
@@ -40,19 +40,19 @@ static struct sim_volume *volume_of(struct world *w, unsigned int resource)
 }
 
 /* A clearance and a connection are known by their numbers: a newer one may have come by then. */
-static void later(struct world *w, const struct sim_volume *v, const struct sim_copy *x,
-		  enum step step, uint64_t us)
+static void schedule_replica_event(struct world *w, const struct sim_volume *v, const struct sim_replica *x,
+		  enum replica_event kind, uint64_t us)
 {
-	world_push(
+	world_schedule_event(
 		w, w->now + us,
-		(struct happening_entry){.type = HAPPENS_COPY,
+		(struct sim_event){.type = SIM_EVENT_REPLICA,
 					 .node = x->node,
 					 .a = (uint32_t)(v - w->volumes.volume),
-					 .link = (uint8_t)step,
-					 .b = step == STEP_LEAVE ? x->clearance.number : v->met});
+					 .link = (uint8_t)kind,
+					 .b = kind == REPLICA_APPLY_DIRECTIVE ? x->directive.number : v->n_connects});
 }
 
-static uint64_t late_us(struct world *w)
+static uint64_t random_helper_delay_us(struct world *w)
 {
 	uint64_t us = rng_range_log(&w->net.rng, 10, w->s->config.interval_us / 8 + 11);
 
@@ -63,387 +63,387 @@ static uint64_t late_us(struct world *w)
 
 /* ---- what must hold ---- */
 
-static bool acknowledges(const struct world *w, const struct sim_volume *v,
-			 const struct sim_copy *x)
+static bool acknowledges_writes(const struct world *w, const struct sim_volume *v,
+			 const struct sim_replica *x)
 {
 	const struct node *n = &w->node[x->node];
 
-	return x->primary && n->up && !n->paused && (x->alone || v->link == SIM_SAME);
+	return x->primary && n->up && !n->paused && (x->standalone || v->link == SIM_IN_SYNC);
 }
 
-static void settle(struct world *w, struct sim_volume *v)
+static void apply_writes_and_check(struct world *w, struct sim_volume *v)
 {
 	unsigned int id = (unsigned int)(v - w->volumes.volume);
 
-	if (acknowledges(w, v, &v->copy[0]) && acknowledges(w, v, &v->copy[1]))
-		world_violate(w, "U2", "n%u and n%u acknowledge writes to v%u", v->copy[0].node,
-			      v->copy[1].node, id);
-	for (struct sim_copy *x = v->copy; x < v->copy + 2; x++) {
-		if (!acknowledges(w, v, x))
+	if (acknowledges_writes(w, v, &v->replica[0]) && acknowledges_writes(w, v, &v->replica[1]))
+		world_report_violation(w, "U2", "n%u and n%u acknowledge writes to v%u", v->replica[0].node,
+			      v->replica[1].node, id);
+	for (struct sim_replica *x = v->replica; x < v->replica + 2; x++) {
+		if (!acknowledges_writes(w, v, x))
 			continue;
-		if (!x->has)
-			world_violate(w, "U5", "n%u uses old data of v%u", x->node, id);
-		if (v->link != SIM_SAME)
-			other_of(v, x)->has = false;
+		if (!x->has_all_writes)
+			world_report_violation(w, "U5", "n%u uses old data of v%u", x->node, id);
+		if (v->link != SIM_IN_SYNC)
+			peer_replica(v, x)->has_all_writes = false;
 	}
 }
 
 /* Its kernel has news. */
-static void changed(struct world *w, struct sim_volume *v, struct sim_copy *x)
+static void notify_replica_change(struct world *w, struct sim_volume *v, struct sim_replica *x)
 {
 	x->change++;
-	later(w, v, x, STEP_REPORT, late_us(w));
+	schedule_replica_event(w, v, x, REPLICA_SEND_REPORT, random_helper_delay_us(w));
 }
 
-static void both_changed(struct world *w, struct sim_volume *v)
+static void notify_both_replicas(struct world *w, struct sim_volume *v)
 {
-	changed(w, v, &v->copy[0]);
-	changed(w, v, &v->copy[1]);
-	settle(w, v);
+	notify_replica_change(w, v, &v->replica[0]);
+	notify_replica_change(w, v, &v->replica[1]);
+	apply_writes_and_check(w, v);
 }
 
 /* ---- the link ---- */
 
-static bool is_reached(const struct world *w, const struct sim_volume *v)
+static bool can_replicas_communicate(const struct world *w, const struct sim_volume *v)
 {
-	const struct node *a = &w->node[v->copy[0].node], *b = &w->node[v->copy[1].node];
+	const struct node *a = &w->node[v->replica[0].node], *b = &w->node[v->replica[1].node];
 	bool shared =
-		w->s->copies_share && (w->net.cut[a->id][b->id][0] || w->net.cut[b->id][a->id][0]);
+		w->s->replicas_share_link && (w->net.cut[a->id][b->id][0] || w->net.cut[b->id][a->id][0]);
 
 	return a->up && b->up && !a->paused && !b->paused && !w->volumes.cut && !shared;
 }
 
-static void cut(struct world *w, struct sim_volume *v)
+static void disconnect_replicas(struct world *w, struct sim_volume *v)
 {
-	trace(w, -1, "volume  v%td: its copies lose each other", v - w->volumes.volume);
-	v->link = SIM_CUT;
-	both_changed(w, v);
+	sim_trace(w, -1, "volume  v%td: its copies lose each other", v - w->volumes.volume);
+	v->link = SIM_DISCONNECTED;
+	notify_both_replicas(w, v);
 }
 
-static void try_to_meet(struct world *w, struct sim_volume *v, uint64_t us)
+static void schedule_connect_attempt(struct world *w, struct sim_volume *v, uint64_t us)
 {
-	if (v->link == SIM_CUT && v->copy[0].links && v->copy[1].links && is_reached(w, v))
-		later(w, v, v->copy, STEP_MEET, us);
+	if (v->link == SIM_DISCONNECTED && v->replica[0].may_connect && v->replica[1].may_connect && can_replicas_communicate(w, v))
+		schedule_replica_event(w, v, v->replica, REPLICA_CONNECT, us);
 }
 
-void volume_changed(struct world *w)
+void sim_volume_on_topology_change(struct world *w)
 {
 	for (unsigned int i = 0; i < w->s->config.n_volumes; i++) {
 		struct sim_volume *v = &w->volumes.volume[i];
 
-		if (v->link != SIM_CUT && !is_reached(w, v))
-			cut(w, v);
-		settle(w, v);
-		try_to_meet(w, v, late_us(w));
+		if (v->link != SIM_DISCONNECTED && !can_replicas_communicate(w, v))
+			disconnect_replicas(w, v);
+		apply_writes_and_check(w, v);
+		schedule_connect_attempt(w, v, random_helper_delay_us(w));
 	}
 }
 
 /* The one that the other is overwritten from; NULL: both are the same. */
-static struct sim_copy *find_source(struct sim_volume *v)
+static struct sim_replica *find_resync_source(struct sim_volume *v)
 {
-	struct sim_copy *a = &v->copy[0], *b = &v->copy[1];
+	struct sim_replica *a = &v->replica[0], *b = &v->replica[1];
 
 	if (a->ahead != b->ahead)
 		return a->ahead ? a : b;
-	if (a->whole != b->whole)
-		return a->whole ? a : b;
+	if (a->consistent != b->consistent)
+		return a->consistent ? a : b;
 	if (a->primary != b->primary)
 		return a->primary ? a : b;
-	return a->last == b->last ? NULL : a->last ? a : b;
+	return a->last_primary == b->last_primary ? NULL : a->last_primary ? a : b;
 }
 
-static void overwrite(struct world *w, struct sim_volume *v, struct sim_copy *source)
+static void start_resync(struct world *w, struct sim_volume *v, struct sim_replica *source)
 {
-	struct sim_copy *x = other_of(v, source);
+	struct sim_replica *x = peer_replica(v, source);
 
-	if (x->has && !source->has)
-		world_violate(w, "U8", "n%u overwrites the newest data of v%td with old ones",
+	if (x->has_all_writes && !source->has_all_writes)
+		world_report_violation(w, "U8", "n%u overwrites the newest data of v%td with old ones",
 			      source->node, v - w->volumes.volume);
-	x->whole = x->has = false;
+	x->consistent = x->has_all_writes = false;
 	source->ahead = true;
-	source->alone = source->primary;
+	source->standalone = source->primary;
 	v->link = SIM_RESYNC;
-	v->source = (uint8_t)(source - v->copy);
-	later(w, v, x, STEP_SYNCED, rng_range_log(&w->net.rng, 10, 4 * w->s->config.timeout_us));
+	v->source = (uint8_t)(source - v->replica);
+	schedule_replica_event(w, v, x, REPLICA_RESYNC_DONE, rng_range_log(&w->net.rng, 10, 4 * w->s->config.timeout_us));
 }
 
 /*
  * It thaws a frozen one, if the other was attached anew, before it asks anybody. Only if their
  * numbers are the same: else they would not simply connect.
  */
-static bool thaws(struct world *w, struct sim_volume *v)
+static bool maybe_resume_suspended_io(struct world *w, struct sim_volume *v)
 {
-	for (struct sim_copy *x = v->copy; x < v->copy + 2; x++) {
-		const struct sim_copy *o = other_of(v, x);
+	for (struct sim_replica *x = v->replica; x < v->replica + 2; x++) {
+		const struct sim_replica *o = peer_replica(v, x);
 
-		if (!x->primary || x->alone || x->ahead || !o->anew || !o->whole || o->ahead)
+		if (!x->primary || x->standalone || x->ahead || !o->reattached || !o->consistent || o->ahead)
 			continue;
-		trace(w, x->node, "volume  v%td: goes on since the other one is back",
+		sim_trace(w, x->node, "volume  v%td: goes on since the other one is back",
 		      v - w->volumes.volume);
-		x->alone = x->ahead = true;
+		x->standalone = x->ahead = true;
 		return true;
 	}
 	return false;
 }
 
-static void meet(struct world *w, struct sim_volume *v)
+static void connect_replicas(struct world *w, struct sim_volume *v)
 {
-	struct sim_copy *a = &v->copy[0], *b = &v->copy[1], *source = find_source(v);
+	struct sim_replica *a = &v->replica[0], *b = &v->replica[1], *source = find_resync_source(v);
 
-	if (v->link != SIM_CUT || !a->links || !b->links || !is_reached(w, v))
+	if (v->link != SIM_DISCONNECTED || !a->may_connect || !b->may_connect || !can_replicas_communicate(w, v))
 		return;
 	/* who is promoted is not overwritten: it refuses, and they try again */
-	if ((a->primary && b->primary) || (source && other_of(v, source)->primary)) {
-		later(w, v, a, STEP_MEET, w->s->config.timeout_us);
+	if ((a->primary && b->primary) || (source && peer_replica(v, source)->primary)) {
+		schedule_replica_event(w, v, a, REPLICA_CONNECT, w->s->config.timeout_us);
 		return;
 	}
-	if (thaws(w, v)) {
-		later(w, v, a, STEP_MEET, late_us(w));
-		both_changed(w, v);
+	if (maybe_resume_suspended_io(w, v)) {
+		schedule_replica_event(w, v, a, REPLICA_CONNECT, random_helper_delay_us(w));
+		notify_both_replicas(w, v);
 		return;
 	}
-	if ((a->ahead && b->ahead) || (!a->whole && !b->whole)) {
-		if (!a->split && a->whole && b->whole) {
-			trace(w, -1, "volume  v%td: split", v - w->volumes.volume);
-			a->split = b->split = true;
-			both_changed(w, v);
+	if ((a->ahead && b->ahead) || (!a->consistent && !b->consistent)) {
+		if (!a->split_brain && a->consistent && b->consistent) {
+			sim_trace(w, -1, "volume  v%td: split", v - w->volumes.volume);
+			a->split_brain = b->split_brain = true;
+			notify_both_replicas(w, v);
 		}
 		return;
 	}
-	v->met++;
-	trace(w, -1, "volume  v%td: n%u and n%u meet%s%s", v - w->volumes.volume, a->node, b->node,
+	v->n_connects++;
+	sim_trace(w, -1, "volume  v%td: n%u and n%u meet%s%s", v - w->volumes.volume, a->node, b->node,
 	      source == a ? ", the first is newer" : "",
 	      source == b ? ", the second is newer" : "");
 	if (source)
-		overwrite(w, v, source);
+		start_resync(w, v, source);
 	else
-		v->link = SIM_SAME;
-	a->anew = b->anew = false;
-	both_changed(w, v);
+		v->link = SIM_IN_SYNC;
+	a->reattached = b->reattached = false;
+	notify_both_replicas(w, v);
 }
 
-static void synced(struct world *w, struct sim_volume *v, uint64_t met)
+static void finish_resync(struct world *w, struct sim_volume *v, uint64_t n_connects)
 {
-	struct sim_copy *source = &v->copy[v->source], *x = other_of(v, source);
+	struct sim_replica *source = &v->replica[v->source], *x = peer_replica(v, source);
 
-	if (v->link != SIM_RESYNC || v->met != met)
+	if (v->link != SIM_RESYNC || v->n_connects != n_connects)
 		return;
-	v->link = SIM_SAME;
-	x->whole = true;
-	x->has = source->has;
-	source->alone = source->ahead = x->ahead = false;
-	source->last = x->last = source->primary;
-	trace(w, -1, "volume  v%td: in sync", v - w->volumes.volume);
-	both_changed(w, v);
+	v->link = SIM_IN_SYNC;
+	x->consistent = true;
+	x->has_all_writes = source->has_all_writes;
+	source->standalone = source->ahead = x->ahead = false;
+	source->last_primary = x->last_primary = source->primary;
+	sim_trace(w, -1, "volume  v%td: in sync", v - w->volumes.volume);
+	notify_both_replicas(w, v);
 }
 
 /* ---- the program beside the agent ---- */
 
-static node_mask who_is_promoted(struct sim_volume *v, const struct sim_copy *x)
+static node_mask visible_primaries(struct sim_volume *v, const struct sim_replica *x)
 {
-	const struct sim_copy *o = other_of(v, x);
+	const struct sim_replica *o = peer_replica(v, x);
 
 	return (x->primary ? node_bit(x->node) : 0) |
-	       (v->link != SIM_CUT && o->primary ? node_bit(o->node) : 0);
+	       (v->link != SIM_DISCONNECTED && o->primary ? node_bit(o->node) : 0);
 }
 
-static void report(struct world *w, struct sim_volume *v, struct sim_copy *x)
+static void report_replica_state(struct world *w, struct sim_volume *v, struct sim_replica *x)
 {
 	struct node *n = &w->node[x->node];
-	node_mask other = node_bit(other_of(v, x)->node);
+	node_mask other = node_bit(peer_replica(v, x)->node);
 	struct core_event event = {.type = CORE_EVENT_VOLUME};
 
-	if (!n->core || (x->change == x->reported && x->left == x->left_told))
+	if (!n->core || (x->change == x->reported && x->applied_directive == x->reported_directive))
 		return;
 	if (n->paused) { /* so is the program: it tells later */
-		later(w, v, x, STEP_REPORT, w->s->config.interval_us);
+		schedule_replica_event(w, v, x, REPLICA_SEND_REPORT, w->s->config.interval_us);
 		return;
 	}
-	event.volume = (struct copy_report){
+	event.volume = (struct replica_report){
 		.volume = (uint8_t)(v - w->volumes.volume),
-		.copy = x->split   ? COPY_SPLIT
-			: x->whole ? COPY_WHOLE
-				   : COPY_PARTIAL,
-		.frozen = x->primary && !x->alone && v->link == SIM_CUT,
+		.state = x->split_brain   ? REPLICA_SPLIT_BRAIN
+			: x->consistent ? REPLICA_CONSISTENT
+				   : REPLICA_PARTIAL,
+		.frozen = x->primary && !x->standalone && v->link == SIM_DISCONNECTED,
 		.ahead = x->ahead,
-		.change = x->change,
-		.clearance = x->left,
-		.connected = v->link != SIM_CUT ? other : 0,
-		.in_sync = v->link == SIM_SAME ? other : 0,
-		.promoted = who_is_promoted(v, x),
+		.seq = x->change,
+		.applied_directive = x->applied_directive,
+		.connected = v->link != SIM_DISCONNECTED ? other : 0,
+		.in_sync = v->link == SIM_IN_SYNC ? other : 0,
+		.promoted = visible_primaries(v, x),
 		.wall_s = 1 + w->now / USEC_PER_SEC,
 	};
 	x->reported = x->change;
-	x->left_told = x->left;
-	node_event(w, n, &event);
+	x->reported_directive = x->applied_directive;
+	node_post_event(w, n, &event);
 }
 
-void volume_clearance(struct world *w, const struct node *n, const struct copy_clearance *clearance)
+void sim_volume_queue_directive(struct world *w, const struct node *n, const struct replica_directive *directive)
 {
-	struct sim_volume *v = &w->volumes.volume[clearance->volume];
-	struct sim_copy *x = copy_on(v, n->id);
+	struct sim_volume *v = &w->volumes.volume[directive->volume];
+	struct sim_replica *x = replica_on_node(v, n->id);
 
 	if (!x) {
-		world_violate(w, "bound", "n%u has no copy of v%u", n->id, clearance->volume);
+		world_report_violation(w, "bound", "n%u has no copy of v%u", n->id, directive->volume);
 		return;
 	}
-	x->clearance = *clearance;
-	later(w, v, x, STEP_LEAVE, late_us(w));
+	x->directive = *directive;
+	schedule_replica_event(w, v, x, REPLICA_APPLY_DIRECTIVE, random_helper_delay_us(w));
 }
 
 /* In good order the other one is asked, and goes on; a copy says of itself that it is old. */
-static void disconnect(struct world *w, struct sim_volume *v, struct sim_copy *x)
+static void disconnect_on_directive(struct world *w, struct sim_volume *v, struct sim_replica *x)
 {
-	struct sim_copy *o = other_of(v, x);
+	struct sim_replica *o = peer_replica(v, x);
 
-	if (x->clearance.leaves && v->link == SIM_SAME && o->primary) {
-		x->whole = false;
-		o->alone = o->ahead = true;
+	if (x->directive.leaving && v->link == SIM_IN_SYNC && o->primary) {
+		x->consistent = false;
+		o->standalone = o->ahead = true;
 	}
-	cut(w, v);
+	disconnect_replicas(w, v);
 }
 
-static void carry_out(struct world *w, struct sim_volume *v, struct sim_copy *x, uint64_t number)
+static void apply_replica_directive(struct world *w, struct sim_volume *v, struct sim_replica *x, uint64_t number)
 {
-	const struct copy_clearance *clearance = &x->clearance;
+	const struct replica_directive *directive = &x->directive;
 
-	if (!w->node[x->node].core || clearance->number != number || x->left == number)
+	if (!w->node[x->node].core || directive->number != number || x->applied_directive == number)
 		return;
-	x->links = clearance->link != 0;
-	if (!x->links && v->link != SIM_CUT)
-		disconnect(w, v, x);
-	if (clearance->go_on && x->primary && !x->alone && v->link == SIM_CUT &&
-	    clearance->change == x->change) {
-		trace(w, x->node, "volume  v%td: goes on alone", v - w->volumes.volume);
-		x->alone = x->ahead = true;
+	x->may_connect = directive->may_connect != 0;
+	if (!x->may_connect && v->link != SIM_DISCONNECTED)
+		disconnect_on_directive(w, v, x);
+	if (directive->resume_io && x->primary && !x->standalone && v->link == SIM_DISCONNECTED &&
+	    directive->report_seq == x->change) {
+		sim_trace(w, x->node, "volume  v%td: goes on alone", v - w->volumes.volume);
+		x->standalone = x->ahead = true;
 		x->change++;
-		settle(w, v);
+		apply_writes_and_check(w, v);
 	}
-	x->left = (uint32_t)number;
-	later(w, v, x, STEP_REPORT, late_us(w));
-	try_to_meet(w, v, late_us(w));
+	x->applied_directive = (uint32_t)number;
+	schedule_replica_event(w, v, x, REPLICA_SEND_REPORT, random_helper_delay_us(w));
+	schedule_connect_attempt(w, v, random_helper_delay_us(w));
 }
 
-void volume_started(struct world *w, const struct node *n)
+void sim_volume_on_daemon_start(struct world *w, const struct node *n)
 {
 	for (unsigned int i = 0; i < w->s->config.n_volumes; i++) {
 		struct sim_volume *v = &w->volumes.volume[i];
-		struct sim_copy *x = copy_on(v, n->id);
+		struct sim_replica *x = replica_on_node(v, n->id);
 
 		if (!x)
 			continue;
-		x->links = x->links && v->link != SIM_CUT;
-		x->left = x->left_told = 0;
-		x->clearance = (struct copy_clearance){0};
-		changed(w, v, x);
+		x->may_connect = x->may_connect && v->link != SIM_DISCONNECTED;
+		x->applied_directive = x->reported_directive = 0;
+		x->directive = (struct replica_directive){0};
+		notify_replica_change(w, v, x);
 	}
 }
 
-void volume_happen(struct world *w, const struct happening_entry *e)
+void sim_volume_handle_event(struct world *w, const struct sim_event *e)
 {
 	struct sim_volume *v = &w->volumes.volume[e->a];
-	struct sim_copy *x = copy_on(v, e->node);
+	struct sim_replica *x = replica_on_node(v, e->node);
 
-	switch ((enum step)e->link) {
-	case STEP_REPORT:
-		report(w, v, x);
+	switch ((enum replica_event)e->link) {
+	case REPLICA_SEND_REPORT:
+		report_replica_state(w, v, x);
 		break;
-	case STEP_LEAVE:
-		carry_out(w, v, x, e->b);
+	case REPLICA_APPLY_DIRECTIVE:
+		apply_replica_directive(w, v, x, e->b);
 		break;
-	case STEP_MEET:
-		if (v->met == e->b)
-			meet(w, v);
+	case REPLICA_CONNECT:
+		if (v->n_connects == e->b)
+			connect_replicas(w, v);
 		break;
-	case STEP_SYNCED:
+	case REPLICA_RESYNC_DONE:
 	default:
-		synced(w, v, e->b);
+		finish_resync(w, v, e->b);
 	}
 }
 
 /* ---- resources ---- */
 
-bool volume_start(struct world *w, const struct node *n, unsigned int resource)
+bool sim_volume_promote(struct world *w, const struct node *options, unsigned int resource)
 {
-	const struct sim_resource *r = &n->resource[resource];
-	struct sim_volume *v = volume_of(w, resource);
-	struct sim_copy *x = v ? copy_on(v, n->id) : NULL, *o;
+	const struct sim_resource *r = &options->resource[resource];
+	struct sim_volume *v = volume_for_resource(w, resource);
+	struct sim_replica *x = v ? replica_on_node(v, options->id) : NULL, *o;
 
 	if (!v)
 		return true;
 	if (!x)
 		return false;
-	o = other_of(v, x);
-	if (r->alone && (x->links || v->link != SIM_CUT))
-		world_violate(w, "U6", "n%u is promoted alone, and not cut off", n->id);
-	if ((v->link != SIM_CUT && o->primary) || (!x->whole && !r->force) ||
-	    (v->link == SIM_CUT && !r->alone)) {
-		trace(w, n->id, "volume  v%td cannot be promoted", v - w->volumes.volume);
+	o = peer_replica(v, x);
+	if (r->standalone && (x->may_connect || v->link != SIM_DISCONNECTED))
+		world_report_violation(w, "U6", "n%u is promoted alone, and not cut off", options->id);
+	if ((v->link != SIM_DISCONNECTED && o->primary) || (!x->consistent && !r->force) ||
+	    (v->link == SIM_DISCONNECTED && !r->standalone)) {
+		sim_trace(w, options->id, "volume  v%td cannot be promoted", v - w->volumes.volume);
 		return false;
 	}
-	if (v->chosen == n->id) {
-		x->has = true;
-		o->has = false;
+	if (v->forced_node == options->id) {
+		x->has_all_writes = true;
+		o->has_all_writes = false;
 	}
-	v->chosen = NODE_NONE;
-	x->primary = x->whole = x->last = true;
-	o->last = false;
-	x->alone = v->link != SIM_SAME;
-	x->ahead = x->ahead || x->alone;
-	changed(w, v, x);
-	if (v->link != SIM_CUT)
-		changed(w, v, o);
-	settle(w, v);
+	v->forced_node = NODE_NONE;
+	x->primary = x->consistent = x->last_primary = true;
+	o->last_primary = false;
+	x->standalone = v->link != SIM_IN_SYNC;
+	x->ahead = x->ahead || x->standalone;
+	notify_replica_change(w, v, x);
+	if (v->link != SIM_DISCONNECTED)
+		notify_replica_change(w, v, o);
+	apply_writes_and_check(w, v);
 	return true;
 }
 
 /* What still waits is told to nobody: whoever did has been ended before (rule U7). */
-void volume_stop(struct world *w, const struct node *n, unsigned int resource)
+void sim_volume_demote(struct world *w, const struct node *options, unsigned int resource)
 {
-	struct sim_volume *v = volume_of(w, resource);
-	struct sim_copy *x = v ? copy_on(v, n->id) : NULL;
+	struct sim_volume *v = volume_for_resource(w, resource);
+	struct sim_replica *x = v ? replica_on_node(v, options->id) : NULL;
 
 	if (!x || !x->primary)
 		return;
-	x->anew = x->anew || (v->link == SIM_CUT && !x->alone);
-	x->primary = x->alone = false;
-	both_changed(w, v);
+	x->reattached = x->reattached || (v->link == SIM_DISCONNECTED && !x->standalone);
+	x->primary = x->standalone = false;
+	notify_both_replicas(w, v);
 }
 
-bool volume_is_promoted(struct world *w, const struct node *n, unsigned int resource)
+bool sim_volume_is_promoted(struct world *w, const struct node *n, unsigned int resource)
 {
-	struct sim_volume *v = volume_of(w, resource);
-	const struct sim_copy *x = v ? copy_on(v, n->id) : NULL;
+	struct sim_volume *v = volume_for_resource(w, resource);
+	const struct sim_replica *x = v ? replica_on_node(v, n->id) : NULL;
 
 	return x && x->primary;
 }
 
-void volume_power_off(struct world *w, const struct node *n)
+void sim_volume_on_power_off(struct world *w, const struct node *n)
 {
 	for (unsigned int i = 0; i < w->s->config.n_volumes; i++) {
-		struct sim_copy *x = copy_on(&w->volumes.volume[i], n->id);
+		struct sim_replica *x = replica_on_node(&w->volumes.volume[i], n->id);
 
 		if (!x)
 			continue;
-		x->primary = x->alone = x->links = false;
-		x->anew = true;
+		x->primary = x->standalone = x->may_connect = false;
+		x->reattached = true;
 	}
 }
 
-void volume_fault(struct world *w, const struct fault *f, int change)
+void sim_volume_apply_fault(struct world *w, const struct fault *f, int delta)
 {
-	if (f->type == FAULT_COPY_CUT)
-		w->volumes.cut = (uint8_t)(w->volumes.cut + change);
-	if (f->type == FAULT_COPY_SLOW) {
-		w->volumes.slow = (uint8_t)(w->volumes.slow + change);
+	if (f->type == FAULT_REPLICA_CUT)
+		w->volumes.cut = (uint8_t)(w->volumes.cut + delta);
+	if (f->type == FAULT_REPLICA_SLOW) {
+		w->volumes.slow = (uint8_t)(w->volumes.slow + delta);
 		w->volumes.slow_us = f->value;
 	}
-	volume_changed(w);
+	sim_volume_on_topology_change(w);
 }
 
 /* ---- groups ---- */
 
-static int volume_in(const struct world *w, unsigned int group)
+static int find_group_volume(const struct world *w, unsigned int group)
 {
 	const struct core_config *c = &w->s->config;
 
@@ -454,135 +454,135 @@ static int volume_in(const struct world *w, unsigned int group)
 }
 
 /* One of them has all data of the group, or it needs none. */
-static bool has_data(const struct world *w, unsigned int group, node_mask nodes)
+static bool nodes_have_group_data(const struct world *w, unsigned int group, node_mask nodes)
 {
-	int i = volume_in(w, group);
+	int i = find_group_volume(w, group);
 	const struct sim_volume *v = &w->volumes.volume[i < 0 ? 0 : i];
 
-	if (i < 0 || node_mask_has(nodes, v->chosen))
+	if (i < 0 || node_mask_has(nodes, v->forced_node))
 		return true;
-	for (const struct sim_copy *x = v->copy; x < v->copy + 2; x++)
-		if (x->has && x->whole && node_mask_has(nodes, x->node))
+	for (const struct sim_replica *x = v->replica; x < v->replica + 2; x++)
+		if (x->has_all_writes && x->consistent && node_mask_has(nodes, x->node))
 			return true;
 	return false;
 }
 
-void volume_fences(struct world *w, const struct node *n)
+void sim_volume_check_fencing(struct world *w, const struct node *n)
 {
 	struct core_self_info self;
 	struct core_group_info info;
-	ha_time now = {node_local(n, w->now)};
+	ha_time now = {node_local_time(n, w->now)};
 
 	if (!w->s->config.n_volumes)
 		return;
-	core_self_info(n->core, now, &self);
+	core_get_self_info(n->core, now, &self);
 	for (uint16_t g = 0; g < w->s->config.n_groups; g++) {
-		core_group_info(n->core, g, now, &info);
-		if (info.intent.wanted == WANTED_ONLINE &&
-		    has_data(w, g, self.wanted | self.view.members))
+		core_get_group_info(n->core, g, now, &info);
+		if (info.desired.target_state == TARGET_ONLINE &&
+		    nodes_have_group_data(w, g, self.proposed | self.view.members))
 			return;
 	}
-	world_violate(w, "X1", "n%u has somebody switched off for data that are not there", n->id);
+	world_report_violation(w, "X1", "n%u has somebody switched off for data that are not there", n->id);
 }
 
-bool volume_lets_live(const struct world *w, const struct node *n, const struct node *dead)
+bool sim_volume_prevents_fencing(const struct world *w, const struct node *n, const struct node *dead)
 {
 	struct core_volume_info volume;
 	struct core_group_info info;
 
 	for (uint16_t g = 0; g < w->s->config.n_groups; g++) {
-		int v = volume_in(w, g);
+		int v = find_group_volume(w, g);
 
-		core_group_info(n->core, g, (ha_time){node_local(n, w->now)}, &info);
-		if (info.intent.wanted != WANTED_ONLINE)
+		core_get_group_info(n->core, g, (ha_time){node_local_time(n, w->now)}, &info);
+		if (info.desired.target_state != TARGET_ONLINE)
 			continue;
 		if (v < 0)
 			return false;
-		core_volume_info(n->core, (uint8_t)v, &volume);
-		if (volume.complete & ~node_bit(dead->id))
+		core_get_volume_info(n->core, (uint8_t)v, &volume);
+		if (volume.up_to_date & ~node_bit(dead->id))
 			return false;
 	}
 	return w->s->config.n_volumes > 0;
 }
 
-bool volume_is_blocked(const struct world *w, unsigned int group,
-		       const struct core_group_info *info, node_mask here)
+bool sim_volume_blocks_group(const struct world *w, unsigned int group,
+		       const struct core_group_info *info, node_mask present)
 {
-	int v = volume_in(w, group);
+	int v = find_group_volume(w, group);
 
 	return v >= 0 && info->blocked == GROUP_BLOCK_DATA &&
-	       (w->s->config.volumes[v].copies & ~here);
+	       (w->s->config.volumes[v].replica_nodes & ~present);
 }
 
-bool volume_is_away(const struct world *w, unsigned int group, const struct core_group_info *info,
-		    node_mask here)
+bool sim_volume_is_data_absent(const struct world *w, unsigned int group, const struct core_group_info *info,
+		    node_mask present)
 {
-	return info->blocked == GROUP_BLOCK_DATA && !has_data(w, group, here);
+	return info->blocked == GROUP_BLOCK_DATA && !nodes_have_group_data(w, group, present);
 }
 
-void volume_by_person(struct world *w, const struct event *e)
+void sim_volume_on_forced_promote(struct world *w, const struct event *e)
 {
-	w->volumes.volume[e->arg[0]].chosen = e->node;
+	w->volumes.volume[e->arg[0]].forced_node = e->node;
 }
 
 /* The copy that the row does not name is to be overwritten (rule U13). */
-static void heal(struct world *w, struct sim_volume *v, node_mask current)
+static void resolve_split_brain(struct world *w, struct sim_volume *v, node_mask current)
 {
-	for (struct sim_copy *x = v->copy; x < v->copy + 2; x++) {
-		x->split = false;
+	for (struct sim_replica *x = v->replica; x < v->replica + 2; x++) {
+		x->split_brain = false;
 		if (!node_mask_has(current, x->node))
-			x->ahead = x->whole = x->has = false;
-		changed(w, v, x);
+			x->ahead = x->consistent = x->has_all_writes = false;
+		notify_replica_change(w, v, x);
 	}
-	try_to_meet(w, v, late_us(w));
+	schedule_connect_attempt(w, v, random_helper_delay_us(w));
 }
 
-bool volume_repair(struct world *w, unsigned int group, const struct core_group_info *info)
+bool sim_volume_admin_repair(struct world *w, unsigned int group, const struct core_group_info *info)
 {
-	uint8_t id = world_coordinator(w);
-	int i = volume_in(w, group);
+	uint8_t id = world_find_coordinator(w);
+	int i = find_group_volume(w, group);
 	struct sim_volume *v = &w->volumes.volume[i < 0 ? 0 : i];
 	struct core_volume_info volume;
 
 	if (i < 0 || id >= w->n_nodes || !w->node[id].core)
 		return false;
-	core_volume_info(w->node[id].core, (uint8_t)i, &volume);
-	if (v->copy[0].split && node_mask_count(volume.intent.current) == 1) {
-		heal(w, v, volume.intent.current);
+	core_get_volume_info(w->node[id].core, (uint8_t)i, &volume);
+	if (v->replica[0].split_brain && node_mask_count(volume.desired.up_to_date) == 1) {
+		resolve_split_brain(w, v, volume.desired.up_to_date);
 		return true;
 	}
-	for (struct sim_copy *x = v->copy; info->blocked == GROUP_BLOCK_DATA && x < v->copy + 2;
+	for (struct sim_replica *x = v->replica; info->blocked == GROUP_BLOCK_DATA && x < v->replica + 2;
 	     x++) {
-		const struct token promote = {.node = id,
+		const struct sim_command promote = {.node = id,
 					      .kind = REQUEST_VOLUME_PROMOTE,
 					      .target = x->node,
 					      .object = (uint16_t)i,
 					      .value = 1 + w->now / USEC_PER_SEC};
 
-		struct node *gone = &w->node[other_of(v, x)->node];
+		struct node *absent = &w->node[peer_replica(v, x)->node];
 
 		if (!w->node[x->node].core || node_mask_has(w->lost, x->node) ||
-		    (gone->up && !node_mask_has(w->lost, gone->id)))
+		    (absent->up && !node_mask_has(w->lost, absent->id)))
 			continue;
-		if (gone->up) { /* he pulls its plug first */
-			w->lost &= ~node_bit(gone->id);
-			invariant_departs(w, gone);
-			node_crash(w, gone, false);
+		if (absent->up) { /* he pulls its plug first */
+			w->lost &= ~node_bit(absent->id);
+			invariant_on_departure(w, absent);
+			node_crash(w, absent, false);
 		}
-		request_issue(w, &promote);
+		command_issue(w, &promote);
 		return true;
 	}
 	return false;
 }
 
 /* Reports, leaves, and rows that follow each other, before a start; then perhaps in vain. */
-uint64_t volume_bound(const struct schedule *s)
+uint64_t sim_volume_recovery_bound(const struct schedule *s)
 {
 	const struct core_config *c = &s->config;
-	uint64_t way = s->delay_us + s->delay_jitter_us + 2 * s->disk_us + c->interval_us;
+	uint64_t latency_us = s->delay_us + s->delay_jitter_us + 2 * s->disk_us + c->interval_us;
 
 	if (!c->n_volumes)
 		return 0;
 	/* or before that copies that nobody remembers meet, and are made the same */
-	return 12 * way + 2 * (s->start_us + s->stop_us) + (s->forgotten ? 12 : 4) * c->timeout_us;
+	return 12 * latency_us + 2 * (s->start_us + s->stop_us) + (s->state_lost ? 12 : 4) * c->timeout_us;
 }

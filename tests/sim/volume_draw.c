@@ -9,9 +9,9 @@
 #include <string.h>
 
 #define VOLUME_STREAM 13
-#define SET_UP_STREAM 14
+#define INITIAL_STATE_STREAM 14
 
-static void add(struct schedule *s, struct fault f)
+static void append_fault(struct schedule *s, struct fault f)
 {
 	if (s->n_faults < FAULTS_MAX) {
 		f.link = LINKS_MAX;
@@ -20,7 +20,7 @@ static void add(struct schedule *s, struct fault f)
 }
 
 /* Two nodes that host; the better one is any. */
-static void draw_copies(struct schedule *s, unsigned int group, struct rng *rng)
+static void pick_replica_nodes(struct schedule *s, unsigned int group, struct rng *rng)
 {
 	struct core_config *c = &s->config;
 	struct core_group_config *g = &c->groups[group];
@@ -32,7 +32,7 @@ static void draw_copies(struct schedule *s, unsigned int group, struct rng *rng)
 			g->nodes[g->n_nodes++] = (uint8_t)((first + i) % c->n_nodes);
 }
 
-static void make_volume(struct schedule *s, unsigned int group)
+static void add_group_volume(struct schedule *s, unsigned int group)
 {
 	struct core_config *c = &s->config;
 	struct core_volume_config *v = &c->volumes[group];
@@ -43,7 +43,7 @@ static void make_volume(struct schedule *s, unsigned int group)
 		first++;
 	(void)snprintf(v->name, NAME_SIZE, "v%u", group);
 	v->resource = first;
-	v->copies = node_bit(g->nodes[0]) | node_bit(g->nodes[1]);
+	v->replica_nodes = node_bit(g->nodes[0]) | node_bit(g->nodes[1]);
 	c->resources[first].address = false;
 	for (uint16_t r = (uint16_t)(first + 1);
 	     r < c->n_resources && c->resources[r].group == group; r++) {
@@ -54,7 +54,7 @@ static void make_volume(struct schedule *s, unsigned int group)
 }
 
 /* While one goes on alone the other comes back, or is left alone in its turn. */
-static void draw_turns(struct schedule *s, struct rng *rng)
+static void gen_alternating_outages(struct schedule *s, struct rng *rng)
 {
 	uint64_t t = s->config.timeout_us, at = s->faults_end_us;
 	uint8_t node = (uint8_t)rng_below(rng, s->config.n_nodes);
@@ -62,11 +62,11 @@ static void draw_turns(struct schedule *s, struct rng *rng)
 	for (uint64_t n = rng_range(rng, 1, 4); n > 0; n--) {
 		uint64_t for_us = rng_range_log(rng, t / 4, 12 * t);
 
-		add(s, (struct fault){.at_us = at,
-				      .for_us = for_us,
+		append_fault(s, (struct fault){.at_us = at,
+				      .duration_us = for_us,
 				      .type = rng_chance(rng, 700)   ? FAULT_CRASH_NODE
 					      : rng_chance(rng, 500) ? FAULT_LEAVE
-								     : FAULT_CRASH_AGENT,
+								     : FAULT_CRASH_DAEMON,
 				      .node = rng_chance(rng, 500) ? ROLE_OWNER : node});
 		at += rng_chance(rng, 500) ? for_us + rng_range_log(rng, t / 50, 4 * t)
 					   : rng_below(rng, for_us);
@@ -75,7 +75,7 @@ static void draw_turns(struct schedule *s, struct rng *rng)
 	s->faults_end_us = at + rng_range_log(rng, t / 10, 4 * t);
 }
 
-void volume_draw(struct schedule *s)
+void schedule_add_volumes(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, VOLUME_STREAM);
 	struct core_config *c = &s->config;
@@ -86,30 +86,30 @@ void volume_draw(struct schedule *s)
 		hosts += c->nodes[i].hosts;
 	for (unsigned int i = 0; hosts < 2 && i < c->n_nodes; i++)
 		c->nodes[i].hosts = true;
-	for (unsigned int g = 0; g < c->n_groups && g < VOLUMES_DRAWN; g++) {
-		draw_copies(s, g, &rng);
-		make_volume(s, g);
+	for (unsigned int g = 0; g < c->n_groups && g < SIM_VOLUMES_MAX; g++) {
+		pick_replica_nodes(s, g, &rng);
+		add_group_volume(s, g);
 	}
-	if (s->part_bytes && s->part_bytes < 80) /* a row of a volume is larger than others */
-		s->part_bytes = 80;
+	if (s->fragment_bytes && s->fragment_bytes < 80) /* a row of a volume is larger than others */
+		s->fragment_bytes = 80;
 	if (!c->lease_margin_us) /* these are no addresses */
 		c->lease_margin_us = t / 10;
-	s->copies_share = rng_chance(&rng, 500);
-	s->forgotten = rng_chance(&rng, 300);
+	s->replicas_share_link = rng_chance(&rng, 500);
+	s->state_lost = rng_chance(&rng, 300);
 	if (rng_chance(&rng, 600))
-		draw_turns(s, &rng);
+		gen_alternating_outages(s, &rng);
 	for (uint64_t n = rng_below(&rng, 5); n > 0; n--)
-		add(s,
+		append_fault(s,
 		    (struct fault){.at_us = rng_below(&rng, s->faults_end_us),
-				   .for_us = rng_range_log(&rng, t / 50, 12 * t),
-				   .type = rng_chance(&rng, 800) ? FAULT_COPY_CUT : FAULT_COPY_SLOW,
+				   .duration_us = rng_range_log(&rng, t / 50, 12 * t),
+				   .type = rng_chance(&rng, 800) ? FAULT_REPLICA_CUT : FAULT_REPLICA_SLOW,
 				   .value = (uint32_t)rng_range_log(&rng, 100, 2 * t)});
 }
 
 /* ---- before the first boot ---- */
 
 /* Whoever made a volume was told of it by a configuration: a state file has it from then on. */
-static void remember(struct world *w, struct node *n)
+static void init_state_file_volumes(struct world *w, struct node *n)
 {
 	const struct core_config *c = &w->s->config;
 
@@ -118,36 +118,36 @@ static void remember(struct world *w, struct node *n)
 		memcpy(n->disk.volumes[i].name, c->volumes[i].name, NAME_SIZE);
 		n->disk.volumes[i].id = c->volumes[i].id;
 	}
-	n->disk_any = true;
+	n->has_state_file = true;
 }
 
 /* Nobody knows how it ended the last time: one copy may have gone on alone. */
-static void forget(struct sim_volume *v, struct rng *rng)
+static void gen_unknown_replica_history(struct sim_volume *v, struct rng *rng)
 {
-	struct sim_copy *x = &v->copy[rng_below(rng, 2)], *other = &v->copy[x == v->copy];
+	struct sim_replica *x = &v->replica[rng_below(rng, 2)], *other = &v->replica[x == v->replica];
 
-	x->anew = other->anew = true;
-	x->last = rng_chance(rng, 700);
-	x->ahead = x->last && rng_chance(rng, 700);
-	other->has = !x->ahead;
+	x->reattached = other->reattached = true;
+	x->last_primary = rng_chance(rng, 700);
+	x->ahead = x->last_primary && rng_chance(rng, 700);
+	other->has_all_writes = !x->ahead;
 }
 
-void volume_set_up(struct world *w)
+void sim_volume_init(struct world *w)
 {
-	struct rng rng = rng_make(w->s->seed, SET_UP_STREAM);
+	struct rng rng = rng_make(w->s->seed, INITIAL_STATE_STREAM);
 
 	memset(&w->volumes, 0, sizeof(w->volumes));
 	for (unsigned int i = 0; i < w->s->config.n_volumes; i++) {
-		node_mask copies = w->s->config.volumes[i].copies;
+		node_mask copies = w->s->config.volumes[i].replica_nodes;
 		unsigned int n, k = 0;
 
-		w->volumes.volume[i].chosen = NODE_NONE;
+		w->volumes.volume[i].forced_node = NODE_NONE;
 		node_mask_for_each (n, copies)
-			w->volumes.volume[i].copy[k++] =
-				(struct sim_copy){.node = (uint8_t)n, .whole = true, .has = true};
-		if (w->s->forgotten)
-			forget(&w->volumes.volume[i], &rng);
+			w->volumes.volume[i].replica[k++] =
+				(struct sim_replica){.node = (uint8_t)n, .consistent = true, .has_all_writes = true};
+		if (w->s->state_lost)
+			gen_unknown_replica_history(&w->volumes.volume[i], &rng);
 	}
-	for (unsigned int i = 0; w->s->config.n_volumes && !w->s->forgotten && i < w->n_nodes; i++)
-		remember(w, &w->node[i]);
+	for (unsigned int i = 0; w->s->config.n_volumes && !w->s->state_lost && i < w->n_nodes; i++)
+		init_state_file_volumes(w, &w->node[i]);
 }

@@ -5,38 +5,38 @@
 
 /* ---- the heap ---- */
 
-static bool earlier(const struct happening_entry *a, const struct happening_entry *b)
+static bool is_event_earlier(const struct sim_event *a, const struct sim_event *b)
 {
-	return a->at != b->at ? a->at < b->at : a->order < b->order;
+	return a->at != b->at ? a->at < b->at : a->seq < b->seq;
 }
 
-void world_push(struct world *w, uint64_t at, struct happening_entry entry)
+void world_schedule_event(struct world *w, uint64_t at, struct sim_event entry)
 {
-	struct heap *h = &w->heap;
+	struct event_heap *h = &w->heap;
 	size_t i, parent;
 
 	if (at == NEVER)
 		return;
-	if (h->n == h->room) {
-		h->room = h->room ? h->room * 2 : 1024;
-		h->entry = realloc(h->entry, h->room * sizeof(*h->entry));
+	if (h->n == h->capacity) {
+		h->capacity = h->capacity ? h->capacity * 2 : 1024;
+		h->entry = realloc(h->entry, h->capacity * sizeof(*h->entry));
 		if (!h->entry)
 			abort();
 	}
 	entry.at = at;
-	entry.order = h->order++;
+	entry.seq = h->next_seq++;
 	for (i = h->n++; i > 0; i = parent) {
 		parent = (i - 1) / 2;
-		if (!earlier(&entry, &h->entry[parent]))
+		if (!is_event_earlier(&entry, &h->entry[parent]))
 			break;
 		h->entry[i] = h->entry[parent];
 	}
 	h->entry[i] = entry;
 }
 
-bool heap_pop(struct heap *h, struct happening_entry *ret)
+bool world_pop_event(struct event_heap *h, struct sim_event *ret)
 {
-	struct happening_entry last;
+	struct sim_event last;
 	size_t i = 0, child;
 
 	if (h->n == 0)
@@ -44,9 +44,9 @@ bool heap_pop(struct heap *h, struct happening_entry *ret)
 	*ret = h->entry[0];
 	last = h->entry[--h->n];
 	for (; (child = 2 * i + 1) < h->n; i = child) {
-		if (child + 1 < h->n && earlier(&h->entry[child + 1], &h->entry[child]))
+		if (child + 1 < h->n && is_event_earlier(&h->entry[child + 1], &h->entry[child]))
 			child++;
-		if (!earlier(&h->entry[child], &last))
+		if (!is_event_earlier(&h->entry[child], &last))
 			break;
 		h->entry[i] = h->entry[child];
 	}
@@ -66,57 +66,57 @@ struct world *world_new(void)
 	return w;
 }
 
-static void release(struct happening_entry *e)
+static void free_event_payload(struct sim_event *e)
 {
-	if (e->type == HAPPENS_PROBE)
+	if (e->type == SIM_EVENT_PROBE)
 		free(e->probe);
 	else
-		body_unref(e->body);
+		datagram_unref(e->datagram);
 }
 
-static void forget(struct world *w)
+static void reset_world(struct world *w)
 {
-	struct happening_entry entry;
+	struct sim_event entry;
 
-	while (heap_pop(&w->heap, &entry))
-		release(&entry);
+	while (world_pop_event(&w->heap, &entry))
+		free_event_payload(&entry);
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
-		node_release(&w->node[i]);
+		node_free_memory(&w->node[i]);
 		memset(&w->node[i], 0, offsetof(struct node, deferred));
 	}
-	net_reset(&w->net);
+	sim_net_reset(&w->net);
 	memset(&w->inv, 0, sizeof(w->inv));
 	memset(&w->fencing, 0, sizeof(w->fencing));
-	memset(&w->cuts, 0, sizeof(w->cuts));
-	memset(&w->quorum, 0, offsetof(struct quorum, state));
+	memset(&w->partitions, 0, sizeof(w->partitions));
+	memset(&w->qdisk, 0, offsetof(struct sim_qdisk, state));
 	memset(w->active, 0, sizeof(w->active));
 	w->n_nodes = 0;
-	w->n_tokens = 0;
+	w->n_commands = 0;
 	w->n_repairs = 0;
 	w->next_repair = 0;
 	w->quarantine_seen = false;
 	w->retry_us = 0;
 	w->lost = 0;
-	w->variant = 0;
-	w->grown = w->shrunk = false;
+	w->n_configs = 0;
+	w->spare_added = w->node_removed = false;
 	w->now = w->repair_at = w->done_since = w->broken_at = w->changing_until = 0;
 	w->ends_at = NEVER;
-	w->heap.order = 0;
-	w->repairing = w->recovered = w->calm = w->violated = false;
+	w->heap.next_seq = 0;
+	w->faults_over = w->recovered = w->steady = w->violated = false;
 }
 
 struct world *world_free(struct world *w)
 {
 	if (!w)
 		return NULL;
-	forget(w);
+	reset_world(w);
 	free(w->heap.entry);
 	free(w->trace.ring);
 	free(w);
 	return NULL;
 }
 
-void world_violate(struct world *w, const char *invariant, const char *format, ...)
+void world_report_violation(struct world *w, const char *invariant, const char *format, ...)
 {
 	char text[400];
 	va_list args;
@@ -129,24 +129,24 @@ void world_violate(struct world *w, const char *invariant, const char *format, .
 	va_end(args);
 	(void)snprintf(w->violation, sizeof(w->violation), "%s at %.6f: %s", invariant,
 		       (double)w->now / 1e6, text);
-	trace(w, -1, "VIOLATION of %s: %s", invariant, text);
+	sim_trace(w, -1, "VIOLATION of %s: %s", invariant, text);
 }
 
-bool world_lacks(const struct world *w, unsigned int node)
+bool world_is_node_gone(const struct world *w, unsigned int node)
 {
-	return node_mask_has(w->lost, node) || regroup_is_gone(w, node);
+	return node_mask_has(w->lost, node) || sim_member_is_removed(w, node);
 }
 
-uint8_t world_coordinator(const struct world *w)
+uint8_t world_find_coordinator(const struct world *w)
 {
 	struct core_self_info self;
 	uint64_t epoch = 0;
 	uint8_t best = NODE_NONE;
 
 	for (uint8_t i = 0; i < w->s->config.n_nodes; i++) {
-		if (!w->node[i].core || world_lacks(w, i))
+		if (!w->node[i].core || world_is_node_gone(w, i))
 			continue;
-		core_self_info(w->node[i].core, HA_TIME_ZERO, &self);
+		core_get_self_info(w->node[i].core, HA_TIME_ZERO, &self);
 		if (self.view.epoch > epoch) {
 			epoch = self.view.epoch;
 			best = self.view.coordinator;
@@ -155,18 +155,18 @@ uint8_t world_coordinator(const struct world *w)
 	return best;
 }
 
-uint32_t world_votes(const struct world *w, unsigned int node)
+uint32_t world_node_votes(const struct world *w, unsigned int node)
 {
 	const struct core_config *newest = &w->node[0].config;
 
 	for (unsigned int i = 0; i < w->n_nodes; i++)
-		if (!regroup_waits(w, &w->node[i]) &&
+		if (!sim_member_is_unknown_spare(w, &w->node[i]) &&
 		    w->node[i].config.config_hash > newest->config_hash)
 			newest = &w->node[i].config;
 	return node < newest->n_nodes ? newest->nodes[node].votes : 0;
 }
 
-uint8_t world_owner(const struct world *w, unsigned int group)
+uint8_t world_find_group_owner(const struct world *w, unsigned int group)
 {
 	const struct core_config *c = &w->s->config;
 
@@ -178,9 +178,9 @@ uint8_t world_owner(const struct world *w, unsigned int group)
 
 /* ---- running ---- */
 
-void world_begin(struct world *w, const struct schedule *s)
+void world_start_schedule(struct world *w, const struct schedule *s)
 {
-	forget(w);
+	reset_world(w);
 	w->s = s;
 	w->n_nodes = s->config.n_nodes;
 	w->trace.ring_n = 0;
@@ -191,134 +191,134 @@ void world_begin(struct world *w, const struct schedule *s)
 		n->id = i;
 		n->config = s->config;
 		n->config.self = i;
-		if (s->spare)
-			regroup_vary(w, &n->config, &(struct variant){0});
-		n->timer = NEVER;
-		n->kernel.works = node_mask_has(s->kernels, i);
-		n->kernel.probes = s->probes;
+		if (s->has_spare)
+			sim_member_apply_variant(w, &n->config, &(struct config_variant){0});
+		n->next_tick_at = NEVER;
+		n->bpf.enabled = node_mask_has(s->bpf_nodes, i);
+		n->bpf.sends_probes = s->probes;
 		n->rng = rng_make(s->seed, 1000 + i);
-		world_push(w, s->boot_us[i],
-			   (struct happening_entry){.type = HAPPENS_BOOT, .node = i});
+		world_schedule_event(w, s->boot_us[i],
+			   (struct sim_event){.type = SIM_EVENT_BOOT, .node = i});
 		if (s->fencing)
-			world_push(
-				w, rng_below(&n->rng, s->check_us),
-				(struct happening_entry){.type = HAPPENS_FENCE_CHECK, .node = i});
+			world_schedule_event(
+				w, rng_below(&n->rng, s->fence_check_us),
+				(struct sim_event){.type = SIM_EVENT_FENCE_CHECK, .node = i});
 	}
 	for (uint32_t k = 0; k < s->n_faults; k++)
 		if (!s->faults[k].dropped)
-			world_push(w, s->faults[k].at_us,
-				   (struct happening_entry){.type = HAPPENS_FAULT_BEGIN, .a = k});
-	two_set_up(w);
-	volume_set_up(w);
-	world_push(w, s->config.timeout_us, (struct happening_entry){.type = HAPPENS_LOOK});
+			world_schedule_event(w, s->faults[k].at_us,
+				   (struct sim_event){.type = SIM_EVENT_FAULT_BEGIN, .a = k});
+	sim_arbiter_init(w);
+	sim_volume_init(w);
+	world_schedule_event(w, s->config.timeout_us, (struct sim_event){.type = SIM_EVENT_CHECK});
 }
 
-static void tell_fenced(struct world *w, const struct happening_entry *e)
+static void deliver_fence_confirmation(struct world *w, const struct sim_event *e)
 {
 	struct core_event event = {.type = CORE_EVENT_FENCED};
 
 	event.fenced.node = (uint8_t)e->a;
 	event.fenced.incarnation = e->b;
-	event.fenced.by_person = w->s->two; /* these have no devices */
-	event.fenced.since.us = node_local(&w->node[e->node], w->now);
-	trace(w, e->node, "fenced  n%u incarnation %llu is off", e->a, (unsigned long long)e->b);
+	event.fenced.by_admin = w->s->arbiter; /* these have no devices */
+	event.fenced.since.us = node_local_time(&w->node[e->node], w->now);
+	sim_trace(w, e->node, "fenced  n%u incarnation %llu is off", e->a, (unsigned long long)e->b);
 	if (!e->link) /* else a device has lied */
-		fence_over(w, e->a, e->b);
-	node_event(w, &w->node[e->node], &event);
+		sim_fence_record_down(w, e->a, e->b);
+	node_post_event(w, &w->node[e->node], &event);
 }
 
 /* What only some clusters have. */
-static void happen_beside(struct world *w, struct node *n, const struct happening_entry *e)
+static void dispatch_feature_event(struct world *w, struct node *n, const struct sim_event *e)
 {
-	if (e->type == HAPPENS_ARBITER)
-		two_arbiter(w, n, e);
-	else if (e->type == HAPPENS_QUESTION)
-		two_question(w, n, e);
-	else if (e->type == HAPPENS_ROUND)
-		quorum_step(w, n, e->b);
-	else if (e->type == HAPPENS_SITE)
-		sites_happen(w, e);
-	else if (e->type == HAPPENS_ALARM)
-		kernel_alarm(w, n, e->from, e->b);
+	if (e->type == SIM_EVENT_ARBITER)
+		sim_arbiter_on_ping_event(w, n, e);
+	else if (e->type == SIM_EVENT_ARP_PROBE)
+		sim_arbiter_on_probe_event(w, n, e);
+	else if (e->type == SIM_EVENT_QDISK)
+		sim_qdisk_advance_cycle(w, n, e->b);
+	else if (e->type == SIM_EVENT_SITE)
+		sim_sites_handle_event(w, e);
+	else if (e->type == SIM_EVENT_WAKEUP)
+		sim_bpf_on_wakeup_timer(w, n, e->from, e->b);
 	else
-		volume_happen(w, e);
+		sim_volume_handle_event(w, e);
 }
 
-static void happen(struct world *w, const struct happening_entry *e)
+static void dispatch_event(struct world *w, const struct sim_event *e)
 {
 	struct node *n = &w->node[e->node];
 
-	switch ((enum happening)e->type) {
-	case HAPPENS_DELIVER:
-		node_deliver(w, n, e->body, e->link);
-		body_unref(e->body);
+	switch ((enum sim_event_type)e->type) {
+	case SIM_EVENT_DELIVER:
+		node_deliver_datagram(w, n, e->datagram, e->link);
+		datagram_unref(e->datagram);
 		break;
-	case HAPPENS_PROBE:
-		kernel_receive(w, n, e->probe);
+	case SIM_EVENT_PROBE:
+		sim_bpf_receive_packet(w, n, e->probe);
 		free(e->probe);
 		break;
-	case HAPPENS_OPERATION_DONE:
-		service_done(w, n, e->a, e->b);
+	case SIM_EVENT_OP_DONE:
+		sim_resource_complete_op(w, n, e->a, e->b);
 		break;
-	case HAPPENS_DISK_DONE:
-		node_disk_done(w, n, e->b);
+	case SIM_EVENT_DISK_DONE:
+		node_complete_state_write(w, n, e->b);
 		break;
-	case HAPPENS_FAULT_BEGIN:
-		if (!w->repairing)
+	case SIM_EVENT_FAULT_BEGIN:
+		if (!w->faults_over)
 			fault_begin(w, e->a);
 		break;
-	case HAPPENS_FAULT_END:
+	case SIM_EVENT_FAULT_END:
 		fault_end(w, e->a);
 		break;
-	case HAPPENS_FLAP:
-		fault_flap(w, e->a);
+	case SIM_EVENT_FLAP:
+		fault_toggle(w, e->a);
 		break;
-	case HAPPENS_BOOT:
-		if (!w->repairing || !node_mask_has(w->s->absent, e->node))
+	case SIM_EVENT_BOOT:
+		if (!w->faults_over || !node_mask_has(w->s->absent, e->node))
 			node_boot(w, n);
 		break;
-	case HAPPENS_REQUEST:
-		request_again(w, e->a);
+	case SIM_EVENT_RETRY:
+		command_retry(w, e->a);
 		break;
-	case HAPPENS_FENCED:
-		tell_fenced(w, e);
+	case SIM_EVENT_FENCED:
+		deliver_fence_confirmation(w, e);
 		break;
-	case HAPPENS_WATCHDOG:
-		service_watchdog(w, n);
+	case SIM_EVENT_WATCHDOG:
+		sim_watchdog_on_timer(w, n);
 		break;
-	case HAPPENS_MONITOR:
-		operate_check(w, n, e->a, e->b);
+	case SIM_EVENT_MONITOR:
+		ops_run_monitor_check(w, n, e->a, e->b);
 		break;
-	case HAPPENS_SCRIPT:
-		operate_script_done(w, n, e->a, e->b);
+	case SIM_EVENT_SCRIPT:
+		ops_finish_recovery_hook(w, n, e->a, e->b);
 		break;
-	case HAPPENS_DEVICE:
-		fence_device(w, e->a, e->b, e->link);
+	case SIM_EVENT_DEVICE:
+		sim_fence_on_device_action(w, e->a, e->b, e->link);
 		break;
-	case HAPPENS_FENCE_DONE:
-		fence_answered(w, e->a, e->b);
+	case SIM_EVENT_FENCE_DONE:
+		sim_fence_complete_op(w, e->a, e->b);
 		break;
-	case HAPPENS_FENCE_CHECK:
-		fence_check(w, n);
+	case SIM_EVENT_FENCE_CHECK:
+		sim_fence_check_devices(w, n);
 		break;
-	case HAPPENS_ARBITER:
-	case HAPPENS_QUESTION:
-	case HAPPENS_ROUND:
-	case HAPPENS_COPY:
-	case HAPPENS_SITE:
-	case HAPPENS_ALARM:
-		happen_beside(w, n, e);
+	case SIM_EVENT_ARBITER:
+	case SIM_EVENT_ARP_PROBE:
+	case SIM_EVENT_QDISK:
+	case SIM_EVENT_REPLICA:
+	case SIM_EVENT_SITE:
+	case SIM_EVENT_WAKEUP:
+		dispatch_feature_event(w, n, e);
 		break;
-	case HAPPENS_LOOK:
+	case SIM_EVENT_CHECK:
 	default:
-		recovery_look(w);
+		recovery_periodic_check(w);
 		break;
 	}
-	invariant_owners(w);
+	invariant_check_single_owner(w);
 }
 
 /* The node that ticks next; NULL if something else happens before. */
-static struct node *next_tick(struct world *w)
+static struct node *next_ticking_node(struct world *w)
 {
 	uint64_t at = w->heap.n ? w->heap.entry[0].at : NEVER;
 	struct node *next = NULL;
@@ -326,48 +326,48 @@ static struct node *next_tick(struct world *w)
 	for (unsigned int i = 0; i < w->s->config.n_nodes; i++) {
 		struct node *n = &w->node[i];
 
-		if (n->core && !node_stalled(n) && n->timer < at) {
-			at = n->timer;
+		if (n->core && !node_is_stalled(n) && n->next_tick_at < at) {
+			at = n->next_tick_at;
 			next = n;
 		}
 	}
 	return next;
 }
 
-uint64_t world_next(struct world *w)
+uint64_t world_next_event_time(struct world *w)
 {
-	const struct node *n = next_tick(w);
+	const struct node *n = next_ticking_node(w);
 
-	return n ? n->timer : w->heap.n ? w->heap.entry[0].at : NEVER;
+	return n ? n->next_tick_at : w->heap.n ? w->heap.entry[0].at : NEVER;
 }
 
-void world_advance(struct world *w)
+void world_process_next_event(struct world *w)
 {
-	struct node *n = next_tick(w);
-	struct happening_entry entry;
+	struct node *n = next_ticking_node(w);
+	struct sim_event entry;
 
 	if (n) {
-		w->now = n->timer;
+		w->now = n->next_tick_at;
 		node_tick(w, n);
-		invariant_owners(w);
-	} else if (heap_pop(&w->heap, &entry)) {
+		invariant_check_single_owner(w);
+	} else if (world_pop_event(&w->heap, &entry)) {
 		w->now = entry.at;
-		happen(w, &entry);
+		dispatch_event(w, &entry);
 	}
 }
 
-bool world_run(struct world *w, const struct schedule *s)
+bool world_run_schedule(struct world *w, const struct schedule *s)
 {
 	uint64_t next;
 
 	if (s->sites) {
-		(void)sites_run(w, s);
+		(void)sim_sites_run(w, s);
 	} else {
-		world_begin(w, s);
-		while (!w->violated && (next = world_next(w)) != NEVER && next <= w->ends_at)
-			world_advance(w);
+		world_start_schedule(w, s);
+		while (!w->violated && (next = world_next_event_time(w)) != NEVER && next <= w->ends_at)
+			world_process_next_event(w);
 	}
-	w->counts.schedules++;
-	w->counts.simulated_us += w->now;
+	w->stats.schedules++;
+	w->stats.simulated_us += w->now;
 	return !w->violated;
 }

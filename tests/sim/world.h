@@ -24,54 +24,54 @@
 
 #define NEVER	     UINT64_MAX
 #define DEFERRED_MAX 640 /* what waits for a stalled agent, besides datagrams */
-#define TOKENS_MAX   512
-#define RECORDS_MAX  24 /* recordings of one sender, for the replayer */
+#define SIM_COMMANDS_MAX   512
+#define RECORDINGS_MAX  24 /* recordings of one sender, for the replayer */
 
 struct world;
 
 /* ---- datagrams ---- */
 
 /* What one datagram carried, decoded. All receivers share it. */
-struct body {
+struct sim_datagram {
 	uint32_t references;
 	uint8_t from;
-	struct vector vector;
+	struct heartbeat heartbeat;
 };
-struct body *body_unref(struct body *body);
+struct sim_datagram *datagram_unref(struct sim_datagram *datagram);
 
 /* ---- the heap ---- */
 
-enum happening {
-	HAPPENS_DELIVER,
-	HAPPENS_PROBE,		/* or an answer to one */
-	HAPPENS_OPERATION_DONE, /* a = operation, b = incarnation of the run */
-	HAPPENS_DISK_DONE,
-	HAPPENS_FAULT_BEGIN, /* a = fault */
-	HAPPENS_FAULT_END,
-	HAPPENS_FLAP,
-	HAPPENS_BOOT,
-	HAPPENS_REQUEST, /* a = token */
-	HAPPENS_FENCED,	 /* a = victim, b = incarnation */
-	HAPPENS_WATCHDOG,
-	HAPPENS_MONITOR,    /* a = monitor, b = round */
-	HAPPENS_SCRIPT,	    /* a = operation, b = run */
-	HAPPENS_DEVICE,	    /* a = slot of the order, b = its number; link = device */
-	HAPPENS_FENCE_DONE, /* likewise */
-	HAPPENS_FENCE_CHECK,
-	HAPPENS_ARBITER,  /* a = 0: it is asked; 1: it answers what was asked at b (two.c) */
-	HAPPENS_QUESTION, /* a = group, b = operation */
-	HAPPENS_ROUND,	  /* a step of a round on the quorum disk; b = number of the round */
-	HAPPENS_COPY,	  /* a = volume, b = number, link = what (volume.c) */
-	HAPPENS_SITE,	  /* between two clusters (sites.c) */
-	HAPPENS_ALARM,	  /* of a kernel, for pacer `from`, as it was set at b */
-	HAPPENS_LOOK,	  /* at the cluster as a whole: recovery, answers that are due */
+enum sim_event_type {
+	SIM_EVENT_DELIVER,
+	SIM_EVENT_PROBE,		/* or an answer to one */
+	SIM_EVENT_OP_DONE, /* a = operation, b = incarnation of the run */
+	SIM_EVENT_DISK_DONE,
+	SIM_EVENT_FAULT_BEGIN, /* a = fault */
+	SIM_EVENT_FAULT_END,
+	SIM_EVENT_FLAP,
+	SIM_EVENT_BOOT,
+	SIM_EVENT_RETRY, /* a = token */
+	SIM_EVENT_FENCED,	 /* a = victim, b = incarnation */
+	SIM_EVENT_WATCHDOG,
+	SIM_EVENT_MONITOR,    /* a = monitor, b = round */
+	SIM_EVENT_SCRIPT,	    /* a = operation, b = run */
+	SIM_EVENT_DEVICE,	    /* a = slot of the order, b = its number; link = device */
+	SIM_EVENT_FENCE_DONE, /* likewise */
+	SIM_EVENT_FENCE_CHECK,
+	SIM_EVENT_ARBITER,  /* a = 0: it is asked; 1: it answers what was asked at b (two.c) */
+	SIM_EVENT_ARP_PROBE, /* a = group, b = operation */
+	SIM_EVENT_QDISK,	  /* a step of a round on the quorum disk; b = number of the round */
+	SIM_EVENT_REPLICA,	  /* a = volume, b = number, link = what (volume.c) */
+	SIM_EVENT_SITE,	  /* between two clusters (sites.c) */
+	SIM_EVENT_WAKEUP,	  /* of a kernel, for pacer `from`, as it was set at b */
+	SIM_EVENT_CHECK,	  /* at the cluster as a whole: recovery, answers that are due */
 };
 
-struct happening_entry {
-	uint64_t at, order;
+struct sim_event {
+	uint64_t at, seq;
 	uint64_t b;
 	union {
-		struct body *body;	    /* HAPPENS_DELIVER */
+		struct sim_datagram *datagram;	    /* HAPPENS_DELIVER */
 		struct kernel_probe *probe; /* HAPPENS_PROBE */
 	};
 	uint32_t a;
@@ -79,10 +79,10 @@ struct happening_entry {
 	uint8_t node, from, link;
 };
 
-struct heap {
-	struct happening_entry *entry;
-	size_t n, room;
-	uint64_t order;
+struct event_heap {
+	struct sim_event *entry;
+	size_t n, capacity;
+	uint64_t next_seq;
 };
 
 /* ---- a node ---- */
@@ -90,65 +90,65 @@ struct heap {
 struct sim_resource {
 	bool running;  /* may answer: from the start order to the end of a good stop */
 	bool online;   /* the last start ended well */
-	bool foreign;  /* it runs, and no agent has started it */
+	bool unmanaged;  /* it runs, and no agent has started it */
 	bool pending;  /* an operation has not ended */
 	bool starting; /* that operation is a start */
 	bool hangs;    /* it ends only when killed */
 	bool killed;
 	bool stop_failed;
 	bool excused;	   /* may outlive the lease, see README */
-	bool alone, force; /* of a volume, as it was ordered */
+	bool standalone, force; /* of a volume, as it was ordered */
 	uint8_t result;	   /* how it will end */
 	uint32_t operation;
 	uint64_t began_us, ended_us; /* of the last operation, on its clock */
 };
 
 /* Of a service that runs on all nodes (instance.c). */
-#define INSTANCE_OPERATION 0x40000000u
+#define CLONE_OPERATION_FLAG 0x40000000u
 struct sim_instance {
-	struct instance instance;
-	uint8_t mark; /* as its agent has written it down */
-	bool runs;    /* something of it does */
+	struct clone_instance instance;
+	uint8_t marker; /* as its agent has written it down */
+	bool running;    /* something of it does */
 	bool urgent, fails;
 	bool ended;	 /* the step, and its agent has not read that yet */
-	uint32_t number; /* of that step; 0: none */
-	bool told, told_up, told_down;
+	uint32_t step_id; /* of that step; 0: none */
+	bool reported, reported_up, reported_down;
 };
 
 /* Datagrams in the sockets of an agent that does not read them. */
 struct inbox {
 	uint16_t count[LINKS_MAX];
-	struct body *newest; /* what hb_lan_receive() would hand out */
+	struct sim_datagram *newest; /* what hb_lan_receive() would hand out */
 	uint8_t link;
 };
 
-struct deferred {
+struct deferred_event {
 	struct core_event event;
 };
 
 /* FAULT_SPLIT: the agent freezes before an action of a step. */
-struct split {
+struct step_interruption {
 	bool armed;
-	bool half;	/* the first half of that action is carried out */
-	bool delegate;	/* only from the next change of delegations on */
-	bool choosy;	/* only at an action of the kernel path, or at sending */
+	bool mid_action;	/* the first half of that action is carried out */
+	bool from_delegate;	/* only from the next change of delegations on */
+	bool key_actions_only;	/* only at an action of the kernel path, or at sending */
 	bool kill;	/* it does not freeze, it is killed */
-	uint32_t after; /* so many more go on well */
+	uint32_t skip_actions; /* so many more go on well */
 };
 
-struct rest;
+struct interrupted_step;
 
 struct node {
 	uint8_t id;
 	bool up;     /* has power */
 	bool frozen; /* agent not scheduled */
 	bool paused; /* virtual machine not scheduled */
-	bool leave_asked;
+	bool leave_requested;
 	bool unpowered;	     /* by a power failure: not by a device, nor by itself */
 	struct core *core;   /* NULL: no agent runs */
-	struct core *memory; /* of one that was killed; NULL: there is none */
+	struct core *saved_core; /* of one that was killed; NULL: there is none */
 	uint64_t killed_local;
-	uint64_t run; /* counts agent starts */
+	uint64_t run_id; /* counts agent starts */
 	uint64_t booted_at;
 	struct view view; /* installed, after its last step */
 	struct core_config config;
@@ -157,14 +157,14 @@ struct node {
 	uint64_t base_true, base_local, paused_at_local;
 	uint64_t rate; /* local microseconds in a million true ones */
 	/* agent */
-	uint64_t timer; /* true time of the next tick */
+	uint64_t next_tick_at; /* true time of the next tick */
 	uint64_t last_step_at;
 	uint32_t steps_at_once;
 	uint32_t sends_in_interval;
 	uint64_t send_interval_at;
-	struct split split;
-	struct rest *rest; /* of a step that was interrupted */
-	bool resumed;	   /* it is being carried out */
+	struct step_interruption interruption;
+	struct interrupted_step *interrupted; /* of a step that was interrupted */
+	bool resuming_step;	   /* it is being carried out */
 	/* lease filter of a node without the kernel path */
 	ha_time lease_until;
 	uint64_t lease_end_local; /* when it ends or ended */
@@ -173,51 +173,51 @@ struct node {
 	bool just_woke;		/* I1 is not asserted: nothing was heard since the pause */
 	uint64_t stalled_local; /* last freeze or pause ended */
 	/* disk */
-	bool disk_any, disk_pending;
-	struct durable_state disk, disk_next, copy;
-	bool copy_any;
+	bool has_state_file, disk_pending;
+	struct durable_state disk, disk_next, backup;
+	bool has_backup;
 	/* resources */
 	struct sim_resource resource[RESOURCES_MAX];
 	struct sim_instance instance[RESOURCES_MAX];
 	uint32_t instance_steps;
-	bool settles; /* its agent is about to look at them */
+	bool reconcile_queued; /* its agent is about to look at them */
 	/* faults that hold now */
 	uint8_t disk_slow, disk_fail, start_slow, stop_slow, start_fail, stop_fail, hang;
 	uint32_t disk_slow_us, start_slow_us, stop_slow_us;
 	uint64_t resource_fault_local; /* when the last one ended */
-	uint8_t unreached;	       /* by clients: how many faults make it so */
+	uint8_t client_link_faults;	       /* by clients: how many faults make it so */
 	/* stalled */
 	struct inbox inbox[NODES_MAX];
 	size_t n_deferred;
 	/* newest verified datagram delivered, by sender: ground truth of L6 */
-	uint64_t heard_incarnation[NODES_MAX], heard_sequence[NODES_MAX];
+	uint64_t seen_incarnation[NODES_MAX], seen_sequence[NODES_MAX];
 	uint64_t promised_us[NODES_MAX]; /* the timeout that its newest verified vector told */
 	/* monitors, by index; configuration */
-	uint32_t monitor_round[MONITORS_DRAWN];
-	uint8_t monitor_broken[MONITORS_DRAWN];
+	uint32_t monitor_cycle[SIM_MONITORS_MAX];
+	uint8_t monitor_broken[SIM_MONITORS_MAX];
 	uint32_t monitor_failing; /* bits */
 	bool suspended;		  /* by its newest row */
-	uint64_t pending;	  /* hash of a configuration that it has ready */
-	bool dawdles;		  /* it has been told to take that, and has not */
-	struct hb_teller teller;  /* which rows it has sent */
-	struct sim_kernel kernel;
+	uint64_t pending_config;	  /* hash of a configuration that it has ready */
+	bool reload_delayed;		  /* it has been told to take that, and has not */
+	struct hb_tx_state tx_state;  /* which rows it has sent */
+	struct sim_bpf bpf;
 	struct sim_fencer fencer;
-	struct deferred deferred[DEFERRED_MAX]; /* last, since it is large and not cleared */
+	struct deferred_event deferred[DEFERRED_MAX]; /* last, since it is large and not cleared */
 };
 
 /* ---- the network ---- */
 
-struct net {
+struct sim_net {
 	struct rng rng; /* of probes; vectors draw from that of their sender */
 	uint8_t cut_probes[NODES_MAX][NODES_MAX][LINKS_MAX];  /* and answers */
-	uint8_t cut_vectors[NODES_MAX][NODES_MAX][LINKS_MAX]; /* but not those */
-	struct probe_record probe[NODES_MAX][RECORDS_MAX];
+	uint8_t cut_heartbeats[NODES_MAX][NODES_MAX][LINKS_MAX]; /* but not those */
+	struct probe_record probe[NODES_MAX][RECORDINGS_MAX];
 	uint32_t probes_recorded[NODES_MAX];
 	uint8_t cut[NODES_MAX][NODES_MAX][LINKS_MAX]; /* from, to: how many faults cut it */
 	uint32_t loss_permille, duplicate_permille;
 	uint64_t delay_us;
-	struct body *record[NODES_MAX][RECORDS_MAX];
-	uint32_t recorded[NODES_MAX];
+	struct sim_datagram *recording[NODES_MAX][RECORDINGS_MAX];
+	uint32_t n_recorded[NODES_MAX];
 	uint64_t record_at[NODES_MAX];
 };
 
@@ -225,266 +225,266 @@ struct net {
 
 struct active_fault {
 	struct fault fault; /* with its roles resolved */
-	bool holds;
-	bool disturbs; /* invariant_disturb() was told */
-	bool joined;   /* FAULT_FLAP: not cut at this moment */
+	bool in_effect;
+	bool disruptive; /* invariant_disturb() was told */
+	bool released;   /* FAULT_FLAP: not cut at this moment */
 };
 
 /* ---- commands ---- */
 
-struct token {
+struct sim_command {
 	uint8_t node, kind, target, retries;
 	uint16_t group, object, ratio;
 	uint64_t value;
-	uint64_t after; /* the newest order that the client knew, or 0 */
-	uint64_t issued_at, issued_local, run;
-	bool open; /* waits for its answer */
+	uint64_t precondition; /* the newest order that the client knew, or 0 */
+	uint64_t issued_at, issued_local, run_id;
+	bool awaiting_reply; /* waits for its answer */
 };
 
 #include "tests/sim/invariant.h"
 
 /* ---- counts, for the last line and for judging whether the schedules reach anything ---- */
 
-struct counts {
+struct sim_stats {
 	uint64_t schedules, steps, datagrams, simulated_us;
 	uint64_t views, starts, stops, failovers, urgent_stops, refusals, restarts, commands,
-		accepted, resets, conflicts, quarantines, overlaps, probes, answers, splits, stalls,
-		fence_orders, fenced, fence_cancels, roused, confirms, halves, duels, resumed,
-		replaced, alarms;
-	uint64_t longest_double; /* us in which two nodes answered on one segment (two.c) */
+		accepted, resets, conflicts, quarantines, overlaps, probes, probe_replies, interrupted_steps, stalls,
+		fence_requests, fenced, fence_cancels, powered_on, confirms, even_split_views, fence_races, hot_restarts,
+		disks_replaced, wakeups;
+	uint64_t longest_double_us; /* us in which two nodes answered on one segment (two.c) */
 	double worst_recovery;	 /* as a share of the bound */
 	uint64_t worst_seed;
 };
 
 /* Of --cuts. */
-struct cut_watch {
+struct partition_checker {
 	node_mask mutual[NODES_MAX]; /* by node: who reaches it and is reached */
-	uint64_t whole_since[NODES_MAX][NODES_MAX];
-	uint64_t view_at[NODES_MAX]; /* by node: its view changed last */
-	uint64_t since;		     /* it is so */
-	node_mask held;		     /* nodes that served then, all being well */
-	bool guarded;		     /* they are to go on */
+	uint64_t connected_since[NODES_MAX][NODES_MAX];
+	uint64_t view_changed_at[NODES_MAX]; /* by node: its view changed last */
+	uint64_t changed_at;		     /* it is so */
+	node_mask serving;		     /* nodes that served then, all being well */
+	bool must_continue;		     /* they are to go on */
 };
 
-struct trace {
+struct trace_output {
 	FILE *file;	/* NULL: none */
 	bool datagrams; /* them too */
 	char (*ring)[256];
-	size_t ring_room, ring_n;
+	size_t ring_capacity, ring_n;
 };
 
 struct world {
 	const struct schedule *s;
 	uint64_t now;
-	struct heap heap;
+	struct event_heap heap;
 	unsigned int n_nodes; /* in use below */
 	struct node node[NODES_MAX];
-	struct net net;
+	struct sim_net net;
 	struct active_fault active[FAULTS_MAX];
-	struct token token[TOKENS_MAX];
-	size_t n_tokens;
+	struct sim_command command[SIM_COMMANDS_MAX];
+	size_t n_commands;
 	struct invariants inv;
-	struct fencing fencing;
-	struct cut_watch cuts;
-	struct two two;
+	struct sim_fence_state fencing;
+	struct partition_checker partitions;
+	struct sim_arbiter arbiter;
 	struct sim_volumes volumes;
-	struct counts counts;
-	struct trace trace;
-	struct core_actions actions, answered;
+	struct sim_stats stats;
+	struct trace_output trace;
+	struct core_actions actions, nested_actions;
 	const struct core_actions *decided; /* by the step that is being looked at */
 	/* the end game */
-	bool repairing; /* the faults are over */
+	bool faults_over; /* the faults are over */
 	bool recovered;
-	bool calm; /* all is as it should be and nothing is done to it: I3 holds */
+	bool steady; /* all is as it should be and nothing is done to it: I3 holds */
 	bool quarantine_seen;
 	uint64_t retry_us; /* longest wait of a group that failed (rule G20) */
 	node_mask lost;	   /* running in some way, but never to be a member again */
-	uint64_t variant;  /* configurations made so far */
-	bool grown;	   /* the spare node was brought in */
-	bool shrunk;	   /* somebody goes by a configuration without the leaver */
+	uint64_t n_configs;  /* configurations made so far */
+	bool spare_added;	   /* the spare node was brought in */
+	bool node_removed;	   /* somebody goes by a configuration without the leaver */
 	unsigned int n_repairs;
 	uint64_t next_repair;
 	uint64_t repair_at, done_since, broken_at, ends_at;
 	uint64_t changing_until;	      /* a node came or went: views may change */
-	void (*watch)(const struct world *w); /* called now and then; NULL */
+	void (*on_check)(const struct world *w); /* called now and then; NULL */
 	bool violated;
 	char violation[512];
-	struct sites *sites;  /* of --sites; NULL */
+	struct sim_sites *sites;  /* of --sites; NULL */
 	uint8_t site;	      /* which one of two this is */
-	struct quorum quorum; /* last, since it is large and not cleared as a whole */
+	struct sim_qdisk qdisk; /* last, since it is large and not cleared as a whole */
 };
 
 /* world.c */
 struct world *world_new(void);
 struct world *world_free(struct world *w);
 /* Runs one schedule from its beginning; the counts add up over runs. False: violated. */
-bool world_run(struct world *w, const struct schedule *s);
+bool world_run_schedule(struct world *w, const struct schedule *s);
 /* The same in steps: when something happens next (NEVER: nothing does), and that. */
-void world_begin(struct world *w, const struct schedule *s);
-uint64_t world_next(struct world *w);
-void world_advance(struct world *w);
-void world_push(struct world *w, uint64_t at, struct happening_entry entry);
-bool heap_pop(struct heap *heap, struct happening_entry *ret);
+void world_start_schedule(struct world *w, const struct schedule *s);
+uint64_t world_next_event_time(struct world *w);
+void world_process_next_event(struct world *w);
+void world_schedule_event(struct world *w, uint64_t at, struct sim_event entry);
+bool world_pop_event(struct event_heap *heap, struct sim_event *ret);
 /* Only the first one is kept. */
-void world_violate(struct world *w, const char *invariant, const char *format, ...)
+void world_report_violation(struct world *w, const char *invariant, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 /* The node with the newest installed view's coordinator; NODE_NONE. */
-bool world_lacks(const struct world *w, unsigned int node); /* it is lost, or was removed */
-uint8_t world_coordinator(const struct world *w);
-uint8_t world_owner(const struct world *w, unsigned int group);
+bool world_is_node_gone(const struct world *w, unsigned int node); /* it is lost, or was removed */
+uint8_t world_find_coordinator(const struct world *w);
+uint8_t world_find_group_owner(const struct world *w, unsigned int group);
 /* By the newest configuration that any node goes by. */
-uint32_t world_votes(const struct world *w, unsigned int node);
+uint32_t world_node_votes(const struct world *w, unsigned int node);
 
 /* node.c */
-uint64_t node_local(const struct node *n, uint64_t true_us);
-uint64_t node_true(const struct node *n, uint64_t local_us);
+uint64_t node_local_time(const struct node *n, uint64_t true_us);
+uint64_t node_true_time(const struct node *n, uint64_t local_us);
 void node_boot(struct world *w, struct node *n);
-void node_crash(struct world *w, struct node *n, bool agent_only);
+void node_crash(struct world *w, struct node *n, bool daemon_only);
 /* What is lost with its process, but for its core. */
-void node_agent_gone(struct world *w, struct node *n);
+void node_on_daemon_exit(struct world *w, struct node *n);
 void node_freeze(struct world *w, struct node *n, bool pause);
-void node_wake(struct world *w, struct node *n);
+void node_resume(struct world *w, struct node *n);
 /* step.c */
 void node_tick(struct world *w, struct node *n);
 void node_set_timer(struct world *w, struct node *n);
 void node_step(struct world *w, struct node *n, const struct core_event *event);
-void step_resume(struct world *w, struct node *n);
-void step_forget(struct node *n);
+void step_resume_interrupted(struct world *w, struct node *n);
+void step_discard_interrupted(struct node *n);
 /* One step; if the agent is stalled the event waits. */
-void node_event(struct world *w, struct node *n, const struct core_event *event);
-void node_deliver(struct world *w, struct node *n, struct body *body, uint8_t link);
+void node_post_event(struct world *w, struct node *n, const struct core_event *event);
+void node_deliver_datagram(struct world *w, struct node *n, struct sim_datagram *datagram, uint8_t link);
 /* Releases what it holds, without any effect. */
-void node_release(struct node *n);
-void node_disk_done(struct world *w, struct node *n, uint64_t run);
-bool node_stalled(const struct node *n);
+void node_free_memory(struct node *n);
+void node_complete_state_write(struct world *w, struct node *n, uint64_t run_id);
+bool node_is_stalled(const struct node *n);
 
 /* replace.c */
-void replace_disk(struct world *w, struct node *n, const struct fault *f);
-void replace_copy(struct node *n);
+void sim_replace_node_disk(struct world *w, struct node *n, const struct fault *f);
+void sim_back_up_node_disk(struct node *n);
 
 /* kill.c */
-void kill_begin(struct world *w, struct node *n, const struct fault *f);
-void kill_agent(struct world *w, struct node *n);
-_must_check_ bool kill_resume(struct world *w, struct node *n);
+void sim_kill_daemon_from_fault(struct world *w, struct node *n, const struct fault *f);
+void sim_kill_daemon(struct world *w, struct node *n);
+_must_check_ bool sim_try_hot_restart(struct world *w, struct node *n);
 
 /* service.c */
-void service_begin(struct world *w, struct node *n, const struct core_action *action);
+void sim_resource_start_op(struct world *w, struct node *n, const struct core_action *action);
 /* The agent of a node has started, and looks what runs there. */
-void service_find(struct world *w, struct node *n, const bool *leftovers, bool booted);
-void service_kill(struct world *w, struct node *n, uint32_t operation);
-void service_done(struct world *w, struct node *n, uint32_t operation, uint64_t run);
-void service_lost(struct world *w, struct node *n, uint32_t resource);
-void service_arm_watchdog(struct world *w, struct node *n);
-void service_watchdog(struct world *w, struct node *n);
-bool service_answers(const struct world *w, const struct node *n, unsigned int resource);
+void sim_resource_probe_unmanaged(struct world *w, struct node *n, const bool *orphans, bool booted);
+void sim_resource_kill_op(struct world *w, struct node *n, uint32_t operation);
+void sim_resource_complete_op(struct world *w, struct node *n, uint32_t operation, uint64_t run_id);
+void sim_resource_inject_crash(struct world *w, struct node *n, uint32_t resource);
+void sim_watchdog_arm(struct world *w, struct node *n);
+void sim_watchdog_on_timer(struct world *w, struct node *n);
+bool sim_resource_is_serving(const struct world *w, const struct node *n, unsigned int resource);
 /* Its addresses are let answer. */
-bool service_is_leased(const struct world *w, const struct node *n);
+bool node_has_valid_lease(const struct world *w, const struct node *n);
 
-void service_set_running(struct world *w, struct node *n, unsigned int resource, bool running);
+void sim_resource_set_running(struct world *w, struct node *n, unsigned int resource, bool running);
 
 /* instance.c */
-void instances_order(struct world *w, struct node *n, const struct core_action *action);
-void instances_give_up(struct world *w, struct node *n, unsigned int index);
-void instances_happen(struct world *w, struct node *n, uint32_t number, uint64_t run);
-void instances_soon(struct world *w, struct node *n);
-void instances_wake(struct world *w, struct node *n);
-void instances_lost(struct world *w, struct node *n, uint16_t resource);
-void instances_boot(struct world *w, struct node *n, bool *leftovers);
-void instances_power_off(struct node *n);
+void sim_clone_start_operation(struct world *w, struct node *n, const struct core_action *action);
+void sim_clone_abort_operation(struct world *w, struct node *n, unsigned int index);
+void sim_clone_handle_event(struct world *w, struct node *n, uint32_t number, uint64_t run_id);
+void sim_clone_queue_reconcile(struct world *w, struct node *n);
+void sim_clone_on_daemon_wake(struct world *w, struct node *n);
+void clones_on_instance_failed(struct world *w, struct node *n, uint16_t resource);
+void sim_clone_restore_state(struct world *w, struct node *n, bool *orphans);
+void sim_clone_on_power_off(struct node *n);
 
 /* net.c */
-void net_reset(struct net *net);
+void sim_net_reset(struct sim_net *net);
 /* As a node reads it that may know of more or fewer nodes; valid until the next call. */
-const struct vector *net_read(const struct node *n, const struct body *body);
-void net_send(struct world *w, struct node *n, const struct core_action *action);
+const struct heartbeat *sim_net_decode_for_node(const struct node *n, const struct sim_datagram *datagram);
+void sim_net_send_heartbeat(struct world *w, struct node *n, const struct core_action *action);
 /* `cut` is a row of one of the tables of struct net. */
-void net_cut(uint8_t cut[NODES_MAX][LINKS_MAX], uint8_t to, uint8_t link, int change);
-void net_replay(struct world *w, uint8_t from, uint8_t to, struct rng *rng);
+void sim_net_adjust_cut(uint8_t cut[NODES_MAX][LINKS_MAX], uint8_t to, uint8_t link, int delta);
+void sim_net_replay_heartbeats(struct world *w, uint8_t from, uint8_t to, struct rng *rng);
 
 /* fault.c */
 void fault_begin(struct world *w, uint32_t index);
 void fault_end(struct world *w, uint32_t index);
-void fault_flap(struct world *w, uint32_t index);
+void fault_toggle(struct world *w, uint32_t index);
 /* Ends all of them and lets all nodes run that are not to stay absent. */
 void fault_end_all(struct world *w);
-void request_again(struct world *w, uint32_t token);
+void command_retry(struct world *w, uint32_t index);
 /* The command of a fault. */
-void request_draw(struct world *w, const struct fault *f);
-void request_issue(struct world *w, const struct token *token);
-void request_answered(struct world *w, struct node *n, const struct core_action *action);
+void command_issue_from_fault(struct world *w, const struct fault *f);
+void command_issue(struct world *w, const struct sim_command *cmd);
+void command_on_reply(struct world *w, struct node *n, const struct core_action *action);
 
 /* regroup.c: nodes and votes of a configuration. */
-struct variant {
-	unsigned int voter; /* the node with one more vote, from 1 on; 0: none */
-	bool grown, shrunk; /* with the spare node; without the leaver */
-	bool swapped;	    /* the other takeover */
+struct config_variant {
+	unsigned int extra_voter; /* the node with one more vote, from 1 on; 0: none */
+	bool with_spare, node_removed; /* with the spare node; without the leaver */
+	bool takeover_swapped;	    /* the other takeover */
 };
-void regroup_vary(const struct world *w, struct core_config *config, const struct variant *v);
+void sim_member_apply_variant(const struct world *w, struct core_config *config, const struct config_variant *v);
 /* Halves may go on by fencing; somebody may have to be off: now, or after a change. */
-bool regroup_ties(const struct world *w);
-bool regroup_fences(const struct world *w);
+bool sim_may_fence_even_split(const struct world *w);
+bool sim_may_require_fencing(const struct world *w);
 /* It was removed: what it does now must harm nobody. */
-bool regroup_is_gone(const struct world *w, unsigned int node);
+bool sim_member_is_removed(const struct world *w, unsigned int node);
 /* The leaver is there to be removed, and away. */
-bool regroup_may_go(const struct world *w);
-bool regroup_is_out(const struct world *w, const struct node *n);
+bool sim_member_can_remove_node(const struct world *w);
+bool sim_member_is_unused_spare(const struct world *w, const struct node *n);
 /* The others do not know of it yet. */
-bool regroup_waits(const struct world *w, const struct node *n);
+bool sim_member_is_unknown_spare(const struct world *w, const struct node *n);
 
 /* operate.c */
-void operate_monitor(struct world *w, struct node *n, const struct core_action *action);
-void operate_check(struct world *w, struct node *n, unsigned int monitor, uint64_t round);
-void operate_script(struct world *w, struct node *n, const struct core_action *action);
-void operate_script_done(struct world *w, struct node *n, uint32_t operation, uint64_t run);
-void operate_power(struct world *w, struct node *n);
-void operate_new_config(struct world *w, struct node *n);
-void operate_apply(struct world *w, struct node *n, uint64_t hash);
-void operate_look(struct world *w);
+void ops_control_monitor(struct world *w, struct node *n, const struct core_action *action);
+void ops_run_monitor_check(struct world *w, struct node *n, unsigned int monitor, uint64_t cycle);
+void ops_start_recovery_hook(struct world *w, struct node *n, const struct core_action *action);
+void ops_finish_recovery_hook(struct world *w, struct node *n, uint32_t operation, uint64_t run_id);
+void ops_power_cycle_node(struct world *w, struct node *n);
+void ops_propose_new_config(struct world *w, struct node *n);
+void ops_apply_config(struct world *w, struct node *n, uint64_t hash);
+void ops_fetch_missing_configs(struct world *w);
 /* Whoever sets up a new machine takes the files of a node that works. */
-void operate_copy_config(const struct world *w, struct node *n);
-bool operate_repair(struct world *w);
-bool operate_left(const struct world *w, struct token *ret);
-void operate_event(struct world *w, const struct node *n, const struct event *e);
-void operate_stepped(struct node *n);
-void operate_told(struct world *w, const struct node *n, const struct vector_head *h);
+void ops_copy_newest_config(const struct world *w, struct node *n);
+bool ops_admin_repair(struct world *w);
+bool ops_find_undo_command(const struct world *w, struct sim_command *ret);
+void ops_check_logged_event(struct world *w, const struct node *n, const struct event *e);
+void ops_record_maintenance_mode(struct node *n);
+void ops_check_heartbeat_lease(struct world *w, const struct node *n, const struct heartbeat_header *h);
 
 /* reach.c */
-void reach_tell(struct world *w, struct node *n);
-void reach_change(struct world *w, node_mask nodes, int change);
+void client_link_report_state(struct world *w, struct node *n);
+void client_link_apply_fault(struct world *w, node_mask nodes, int delta);
 /* Clients reach it, or would nowhere: `members` can be its owner. */
-bool reach_is_best(const struct world *w, unsigned int group, const struct core_group_info *info,
+bool client_link_is_owner_best(const struct world *w, unsigned int group, const struct core_group_info *info,
 		   node_mask members);
 /* Rule M9, likewise for monitors. */
-bool operate_is_best(const struct world *w, unsigned int group, const struct core_group_info *info,
+bool ops_is_owner_preferred(const struct world *w, unsigned int group, const struct core_group_info *info,
 		     node_mask members);
 
 /* cuts.c */
-uint64_t cuts_bound(const struct schedule *s);
+uint64_t partitions_recovery_bound(const struct schedule *s);
 /* Who reaches whom may have changed. */
-void cuts_changed(struct world *w);
-void cuts_stops(struct world *w, const struct node *n, unsigned int resource);
+void partitions_on_link_change(struct world *w);
+void partitions_check_stop(struct world *w, const struct node *n, unsigned int resource);
 /* `n` has another view now, or none. */
-void cuts_view(struct world *w, const struct node *n, node_mask members);
-void cuts_look(struct world *w);
+void partitions_check_view_change(struct world *w, const struct node *n, node_mask members);
+void partitions_check_service(struct world *w);
 
 /* recovery.c */
-void recovery_look(struct world *w);
+void recovery_periodic_check(struct world *w);
 /* All nodes that run are in one view, and all groups are where they should be. */
-bool recovery_done(struct world *w, char *why, size_t size);
+bool recovery_is_complete(struct world *w, char *reason, size_t size);
 /* Nodes that others keep out, rightly or wrongly. */
-node_mask recovery_kept_out(const struct world *w);
+node_mask recovery_quarantined_nodes(const struct world *w);
 uint64_t recovery_bound(const struct world *w);
-uint64_t recovery_change(const struct world *w);
+uint64_t recovery_view_change_bound(const struct world *w);
 
 /* trace.c */
-#define trace(w, node, ...)                                        \
+#define sim_trace(w, node, ...)                                        \
 	do {                                                       \
 		if ((w)->trace.file || (w)->trace.ring)            \
-			trace_line((w), (int)(node), __VA_ARGS__); \
+			sim_trace_printf((w), (int)(node), __VA_ARGS__); \
 	} while (0)
-void trace_line(struct world *w, int node, const char *format, ...)
+void sim_trace_printf(struct world *w, int node, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
-void trace_actions(struct world *w, const struct node *n, const struct core_actions *actions);
-void trace_tail(const struct world *w, FILE *to, size_t lines);
+void sim_trace_actions(struct world *w, const struct node *n, const struct core_actions *actions);
+void sim_trace_print_tail(const struct world *w, FILE *to, size_t lines);
 
 #endif

@@ -48,7 +48,7 @@ esac
 def setup_detection_ms():
     """The detection time that `holdfast setup` writes for a pair."""
     with open(f'{TOP}/setup/internal.h', encoding='utf-8') as header:
-        return int(re.search(r'#define PLAN_QUICK "(\d+)ms"', header.read())[1])
+        return int(re.search(r'#define PLAN_FAST_DETECTION "(\d+)ms"', header.read())[1])
 
 
 def floating_ip(name, address=VIP, more=''):

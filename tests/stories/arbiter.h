@@ -24,14 +24,14 @@ struct node {
 	unsigned int pings, passing; /* of control pings, only each `passing`-th is answered */
 	uint8_t loss_percent;
 	bool disk_fails;
-	enum asked_result result;  /* of all of them, but: */
-	enum asked_result claimed; /* of claims */
+	enum address_probe_result result;  /* of all of them, but: */
+	enum address_probe_result claimed; /* of claims */
 	bool arbiter;		   /* it answers */
 	bool runs, stuck;	   /* its stop fails */
 	unsigned int asked, claims;
-	struct vector_head queued; /* see queue_heartbeat() */
-	struct group_actual queued_actual;
-	struct group_intent queued_intent;
+	struct heartbeat_header queued; /* see queue_heartbeat() */
+	struct group_observed queued_actual;
+	struct group_desired queued_intent;
 	struct event last[700]; /* by id */
 	struct node *other;	/* who hears it, and can be asked; NULL: nobody */
 };
@@ -51,7 +51,7 @@ static void carry_out(struct node *n, const struct core_action *a)
 
 	switch ((unsigned int)a->type) {
 	case CORE_ACTION_PERSIST:
-		core_durable(n->core, &disk);
+		core_get_durable_state(n->core, &disk);
 		e.type = CORE_EVENT_PERSISTED;
 		e.persisted.generation = disk.generation;
 		e.persisted.result = n->disk_fails ? -EIO : 0;
@@ -67,22 +67,22 @@ static void carry_out(struct node *n, const struct core_action *a)
 		take(n, &e);
 		break;
 	case CORE_ACTION_SEND:
-		e.type = CORE_EVENT_VECTOR;
-		e.vector.vector = core_vector(n->core, n->now);
+		e.type = CORE_EVENT_HEARTBEAT;
+		e.heartbeat.heartbeat = core_build_heartbeat(n->core, n->now);
 		if (n->other)
 			take(n->other, &e);
 		break;
 	case CORE_ACTION_DELEGATE:
-		core_delegation(n->core, &delegation);
-		e.type = CORE_EVENT_TAKEN_BACK;
-		e.taken_back.number = delegation.number;
+		core_get_delegation(n->core, &delegation);
+		e.type = CORE_EVENT_DELEGATION_REVOKED;
+		e.revoked.number = delegation.number;
 		take(n, &e);
 		break;
-	case CORE_ACTION_ASK:
+	case CORE_ACTION_PROBE_ADDRESS:
 		n->ask = *a;
-		n->answer_at = ha_time_add(n->now, a->ask.wait_us);
+		n->answer_at = ha_time_add(n->now, a->address_probe.wait_us);
 		n->asked++;
-		n->claims += a->ask.claim;
+		n->claims += a->address_probe.claim;
 		break;
 	case CORE_ACTION_PING:
 		if (n->arbiter && n->passing && ++n->pings % n->passing == 0)
@@ -102,17 +102,17 @@ static void take(struct node *n, const struct core_event *event)
 
 	assert_non_null(mine);
 	core_step(n->core, event, n->now, mine);
-	core_check(n->core);
+	core_assert_invariants(n->core);
 	for (size_t i = 0; i < mine->n; i++)
 		carry_out(n, &mine->action[i]);
 	free(mine);
 }
 
-static enum asked_result ask_others(const struct node *n)
+static enum address_probe_result ask_others(const struct node *n)
 {
 	if (n->other && n->other->runs)
-		return ASKED_ANSWERED;
-	return n->ask.ask.claim ? n->claimed : n->result;
+		return ADDRESS_PROBE_REPLIED;
+	return n->ask.address_probe.claim ? n->claimed : n->result;
 }
 
 static void tick(struct node *n)
@@ -135,7 +135,7 @@ static void run(struct pair *p, uint8_t i, uint64_t us)
 
 	while (ha_time_before(n->now, until)) {
 		ha_time next =
-			ha_time_min(ha_time_min(core_deadline(n->core), until), n->next_question);
+			ha_time_min(ha_time_min(core_next_deadline(n->core), until), n->next_question);
 
 		if (n->ping) {
 			uint32_t operation = n->ping;
@@ -144,19 +144,19 @@ static void run(struct pair *p, uint8_t i, uint64_t us)
 			arbiter_replies(n, operation);
 			continue;
 		}
-		if (n->ask.ask.operation)
+		if (n->ask.address_probe.operation)
 			next = ha_time_min(next, n->answer_at);
 		n->now = ha_time_max(next, n->now);
 		if (ha_time_reached(n->next_question, n->now)) {
 			n->next_question = ha_time_add(n->now, INTERVAL);
 			if (n->arbiter)
 				arbiter_replies(n, 0);
-		} else if (n->ask.ask.operation && ha_time_reached(n->answer_at, n->now)) {
+		} else if (n->ask.address_probe.operation && ha_time_reached(n->answer_at, n->now)) {
 			struct core_event e = {
-				.type = CORE_EVENT_ASKED,
-				.asked = {n->ask.ask.operation, (uint8_t)ask_others(n), "02:aa"}};
+				.type = CORE_EVENT_ADDRESS_PROBED,
+				.asked = {n->ask.address_probe.operation, (uint8_t)ask_others(n), "02:aa"}};
 
-			n->ask.ask.operation = 0;
+			n->ask.address_probe.operation = 0;
 			take(n, &e);
 		} else {
 			tick(n);
@@ -181,38 +181,38 @@ static void step(struct pair *p, uint8_t i, const struct core_event *event)
 static void queue_heartbeat(struct pair *p, uint8_t i)
 {
 	struct node *n = &p->nodes[i];
-	const struct vector *v = core_vector(n->core, n->now);
+	const struct heartbeat *v = core_build_heartbeat(n->core, n->now);
 
-	n->queued = v->head;
-	n->queued_actual = v->group_actuals[0];
-	n->queued_intent = v->group_intents[0];
+	n->queued = v->header;
+	n->queued_actual = v->observed_groups[0];
+	n->queued_intent = v->desired_groups[0];
 }
 
 static void deliver_heartbeat(struct pair *p, uint8_t i)
 {
 	const struct node *n = &p->nodes[i];
-	const struct vector v = {.head = n->queued,
+	const struct heartbeat v = {.header = n->queued,
 				 .n_groups = 1,
-				 .group_actuals = &n->queued_actual,
-				 .group_intents = &n->queued_intent};
+				 .observed_groups = &n->queued_actual,
+				 .desired_groups = &n->queued_intent};
 
 	take(&p->nodes[1 - i],
-	     &(struct core_event){.type = CORE_EVENT_VECTOR, .vector.vector = &v});
+	     &(struct core_event){.type = CORE_EVENT_HEARTBEAT, .heartbeat.heartbeat = &v});
 }
 
 /* The kernel of the other node answers a probe of node `i`, for an agent that does not run. */
 static void kernel_replies(struct pair *p, uint8_t i)
 {
 	const struct node *other = &p->nodes[1 - i];
-	struct core_event e = {.type = CORE_EVENT_PROBE_ANSWER};
+	struct core_event e = {.type = CORE_EVENT_PROBE_REPLY};
 	struct core_self_info info;
 
-	core_self_info(p->nodes[i].core, p->nodes[i].now, &info);
-	e.probe.answer.from = other->config.self;
-	e.probe.answer.incarnation = info.incarnation;
-	e.probe.answer.from_incarnation = other->queued.incarnation;
-	e.probe.answer.stamp = p->nodes[i].now;
-	e.probe.answer.age_us = TIMEOUT;
+	core_get_self_info(p->nodes[i].core, p->nodes[i].now, &info);
+	e.probe.reply.from = other->config.self;
+	e.probe.reply.incarnation = info.incarnation;
+	e.probe.reply.from_incarnation = other->queued.incarnation;
+	e.probe.reply.stamp = p->nodes[i].now;
+	e.probe.reply.age_us = TIMEOUT;
 	take(&p->nodes[i], &e);
 }
 
@@ -229,7 +229,7 @@ static int start(struct pair *p, uint8_t i, bool remembers)
 	int r;
 
 	if (remembers)
-		core_durable(n->core, &disk);
+		core_get_durable_state(n->core, &disk);
 	n->core = core_free(n->core);
 	n->runs = false;
 	r = core_new(&n->config, remembers ? &disk : NULL, NULL, n->now, &n->core);
@@ -244,9 +244,9 @@ static void resume(struct pair *p, uint8_t i)
 	struct node *n = &p->nodes[i];
 	struct durable_state disk;
 
-	core_durable(n->core, &disk);
-	assert_int_equal(core_resume(n->core, &n->config, &disk), 0);
-	n->ask.ask.operation = 0;
+	core_get_durable_state(n->core, &disk);
+	assert_int_equal(core_resume_after_restart(n->core, &n->config, &disk), 0);
+	n->ask.address_probe.operation = 0;
 	tick(n);
 }
 
@@ -264,7 +264,7 @@ static struct core_self_info self(const struct pair *p, uint8_t i)
 {
 	struct core_self_info info;
 
-	core_self_info(p->nodes[i].core, p->nodes[i].now, &info);
+	core_get_self_info(p->nodes[i].core, p->nodes[i].now, &info);
 	return info;
 }
 
@@ -272,10 +272,10 @@ static struct core_group_info group(const struct pair *p, uint8_t i)
 {
 	struct core_group_info info;
 
-	core_group_info(p->nodes[i].core, 0, p->nodes[i].now, &info);
+	core_get_group_info(p->nodes[i].core, 0, p->nodes[i].now, &info);
 	return info;
 }
-#define severity(p, i, id) event_severity(&(p)->nodes[i].last[id])
+#define severity(p, i, id) event_get_severity(&(p)->nodes[i].last[id])
 #define needs_daemon(p, i) core_lease_needs_daemon((p)->nodes[i].core)
 
 static void story_end(bool failed)
@@ -319,7 +319,7 @@ static void begin_pair(struct pair *p)
 		n->config = config;
 		n->config.self = i;
 		n->now = n->next_question = (ha_time){5000000};
-		n->result = n->claimed = ASKED_NOBODY;
+		n->result = n->claimed = ADDRESS_PROBE_NO_REPLY;
 		n->arbiter = true;
 		n->passing = 1;
 	}

@@ -19,8 +19,8 @@ define $n is not heard: set $n.other=NULL
 define they hear each other: n0 is heard by n1; n1 is heard by n0
 define they lose each other: n0 is not heard; n1 is not heard
 define $n catches up with $other: set $n.now=$other.now $n.next_question=$other.now
-define the questions of $n for the address get $result: set $n.result=ASKED_$result
-define the claims of $n get $result: set $n.claimed=ASKED_$result
+define the questions of $n for the address get $result: set $n.result=ADDRESS_PROBE_$result
+define the claims of $n get $result: set $n.claimed=ADDRESS_PROBE_$result
 
 condition $n serves: $n.runs
 condition $n waits: not $n.runs
@@ -30,7 +30,7 @@ condition $n has no event $names...: each name in $names: $n.last[EVENT_$name].i
 story alone after a start it serves what nobody answers for, and claims it first (A3, A5, A6)
 	n1 starts alone; n1 goes on for 900ms; n1 waits; n1.claims = 0
 	n1 goes on for 400ms; n1 serves; n1.claims = 1; n1.asked >= 9
-	self(n1).alone; self(n1).lease_valid; self(n1).arbiter_asked.us
+	self(n1).arbiter_quorum; self(n1).lease_valid; self(n1).arbiter_reached_at.us
 
 story without an arbiter it has no view; when that ceases to answer, its lease ends (A3)
 	n0 starts alone; set n0.arbiter=no; n0 goes on for 3s; n0 waits; not self(n0).quorate
@@ -48,12 +48,12 @@ story after the last reply of the arbiter the whole lease is left for a pause (A
 		n0 goes on for 2ms; n0 waits
 
 story whose address answers is served: it stays where it is, and the status says by whom (A5)
-	n1 starts alone; the questions of n1 for the address get ANSWERED
+	n1 starts alone; the questions of n1 for the address get REPLIED
 	n1 goes on for 3s; n1 waits; n1.claims = 0
-	group(n1).blocked = GROUP_BLOCK_ANSWERED; group(n1).answered_by = "02:aa"
+	group(n1).blocked = GROUP_BLOCK_ADDRESS_IN_USE; group(n1).address_holder = "02:aa"
 	severity(n1,EVENT_ADDRESS_ANSWERED) = EVENT_NOTICE
 	the questions of n1 for the address get UNCONFIRMED; n1 goes on for 1s; n1 waits
-	the questions of n1 for the address get NOBODY; n1 goes on for 1200ms; n1 waits # it was alive
+	the questions of n1 for the address get NO_REPLY; n1 goes on for 1200ms; n1 waits # it was alive
 	n1 goes on for 500ms; n1 serves
 
 story of two that claim at once the first in rank goes on (A6)
@@ -63,7 +63,7 @@ story of two that claim at once the first in rank goes on (A6)
 story alone it asks for the address that it has; of two that answer the second in rank stops (A8)
 	for n,does in n0,serves n1,waits
 		$n starts alone; $n goes on for 2s; $n serves
-		the questions of $n for the address get ANSWERED; $n goes on for 500ms; $n $does
+		the questions of $n for the address get REPLIED; $n goes on for 500ms; $n $does
 		$n.last[EVENT_ADDRESS_ANSWERED].arg[0] = ($n + 1)
 
 story the first in rank need not have the number 0 (A6, A8, J8)
@@ -72,13 +72,13 @@ story the first in rank need not have the number 0 (A6, A8, J8)
 		configure nodes[0].removed=yes nodes[0].votes=0 nodes[0].hosts=no
 		configure groups[g0].nodes[0]=2
 		start n0; the claims of n0 get CLAIMED; n0 goes on for 3s; n0 $does
-		the claims of n0 get NOBODY; n0 goes on for 3s
-		the questions of n0 for the address get ANSWERED; n0 goes on for 500ms; n0 $does
+		the claims of n0 get NO_REPLY; n0 goes on for 3s
+		the questions of n0 for the address get REPLIED; n0 goes on for 500ms; n0 $does
 		n0.last[EVENT_ADDRESS_ANSWERED].arg[0] = $number
 
 story what was not answered while the agent stood still counts for nothing (A5)
-	n1 starts alone; the questions of n1 for the address get ANSWERED; n1 goes on for 2s
-	the questions of n1 for the address get NOBODY; n1 goes on for 1200ms
+	n1 starts alone; the questions of n1 for the address get REPLIED; n1 goes on for 2s
+	the questions of n1 for the address get NO_REPLY; n1 goes on for 1200ms
 	set n1.now.us=(n1.now.us + 250ms) # no lease is over yet
 	n1 goes on for 1200ms; n1 waits; n1 goes on for 500ms; n1 serves
 
@@ -86,10 +86,10 @@ story the later order wins here too, if nobody else answers for what did not sto
 	n1 starts alone; n1 goes on for 2s; set n1.stuck=yes
 	n1 gets REQUEST kind=REQUEST_GROUP_STOP target=nobody; n1 goes on for 1s
 	group(n1).state = GROUP_STOP_FAILED
-	the questions of n1 for the address get ANSWERED; the claims of n1 get ANSWERED
+	the questions of n1 for the address get REPLIED; the claims of n1 get REPLIED
 	n1 gets REQUEST kind=REQUEST_GROUP_START target=nobody; n1 goes on for 1s
 	group(n1).state = GROUP_STOP_FAILED
-	the questions of n1 for the address get NOBODY; the claims of n1 get NOBODY
+	the questions of n1 for the address get NO_REPLY; the claims of n1 get NO_REPLY
 	n1 goes on for 3s; group(n1).state = GROUP_ONLINE
 
 # When they hear each other again, the rows of one say nothing to the other.
@@ -97,7 +97,7 @@ story cut off from each other they got different configurations, and both serve 
 	two nodes; start n0 n1; wait 2s; n0 serves; n1 serves
 	set n0.config.config_hash=1 n0.config.objects_hash=1; call reconfigure n0
 	they hear each other; wait (LEASE + TIMEOUT); only n0 serves
-	group(n1).blocked = GROUP_BLOCK_ANSWERED
+	group(n1).blocked = GROUP_BLOCK_ADDRESS_IN_USE
 	wait 3s; only n0 serves # so it stays, and the other one takes over as ever
 	n1 is not heard; n1 goes on for (2 * TIMEOUT + 1500ms); n1 serves
 
@@ -122,8 +122,8 @@ story they do not hear each other, but the address is still answered (A7)
 		two nodes; start n0 n1
 		if $has = n1: n1 goes on for 2s; n0 catches up with n1
 		they hear each other; wait 2s; $has serves; $other waits; clear n0.last n1.last
-		they lose each other; the questions of $other for the address get ANSWERED
-		wait 3s; group($other).intent.owner = $has
+		they lose each other; the questions of $other for the address get REPLIED
+		wait 3s; group($other).desired.owner = $has
 		they hear each other; wait 2s; $has serves; $other waits
 		for n in n0 n1: $n has no event GROUP_STOPPING
 
@@ -135,8 +135,8 @@ story that a node has once started alone makes no later failover a start of the 
 
 define a person says that n1 is off, and n0 goes on without an arbiter
 	two nodes; set n0.arbiter=no n1.arbiter=no; both start and hear each other; wait 1s
-	n0 serves; not self(n0).alone; they lose each other; wait 2s; n0 waits; n1 waits
-	n0 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n1; wait 2s; n0 serves; self(n0).alone
+	n0 serves; not self(n0).arbiter_quorum; they lose each other; wait 2s; n0 waits; n1 waits
+	n0 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n1; wait 2s; n0 serves; self(n0).arbiter_quorum
 
 story the word of a person counts until that node is heard again (A3, X11)
 	a person says that n1 is off, and n0 goes on without an arbiter
@@ -184,8 +184,8 @@ story a peer that is merely silent may be running, so the lease stays short
 	set n0.arbiter=no; n0 goes on for LEASE; n0 waits; not needs_daemon(n0)
 
 story a cold start does not wait for a peer that was absent, but still asks for the address
-	for result,does in NOBODY,serves ANSWERED,waits
-		two nodes; configure startup_wait_us=60s; start n0; n0 gets WAS_ALONE
+	for result,does in NO_REPLY,serves REPLIED,waits
+		two nodes; configure startup_wait_us=60s; start n0; n0 gets PEER_WAS_ABSENT
 		the questions of n0 for the address get $result; the claims of n0 get $result
 		n0 goes on for LEASE; n0 waits; n0 goes on for 3s; n0 $does
 
@@ -213,9 +213,9 @@ story a group without an address needs the control pings too (A5)
 	set n1.passing=0; they lose each other; wait 10s; only n0 serves
 
 story a heartbeat from before the failover does not stop the new owner (A8)
-	n0 is the owner; they lose each other; the questions of n1 for the address get ANSWERED
+	n0 is the owner; they lose each other; the questions of n1 for the address get REPLIED
 	wait 1s; call queue_heartbeat n0; set n0.arbiter=no
-	the questions of n1 for the address get NOBODY; wait 3s; n1 serves; n0 waits; clear n1.last
+	the questions of n1 for the address get NO_REPLY; wait 3s; n1 serves; n0 waits; clear n1.last
 	call deliver_heartbeat n0; wait 2s; n1 has no event GROUP_STOPPING
 
 story a current heartbeat does, if the other node does not hear this one (A8)
@@ -239,12 +239,12 @@ story the second node does not give way to a third machine (A8)
 
 story nor to an unidentified one after the first node has stopped cleanly (A8)
 	n0 is the owner; n0 leaves; n1 serves; they lose each other
-	the questions of n1 for the address get ANSWERED; n1 goes on for 3s; n1 serves
+	the questions of n1 for the address get REPLIED; n1 goes on for 3s; n1 serves
 
 story a third machine delays a takeover until it has gone (A5)
 	n0 is the owner; they lose each other; the questions of n1 for the address get FOREIGN
-	n1 goes on for 3s; n1 waits; group(n1).blocked = GROUP_BLOCK_ANSWERED
-	the questions of n1 for the address get NOBODY; n1 goes on for 1200ms; n1 serves
+	n1 goes on for 3s; n1 waits; group(n1).blocked = GROUP_BLOCK_ADDRESS_IN_USE
+	the questions of n1 for the address get NO_REPLY; n1 goes on for 1200ms; n1 serves
 
 story after a clean stop a node takes nothing until it has heard the other one (A12)
 	n0 is the owner; n1 leaves; they lose each other; set n0.arbiter=no; n1 boots
@@ -271,19 +271,19 @@ story a stop that could not be recorded is not announced, so the arbiter is stil
 	set n0.arbiter=no; wait 1s; n0 waits
 
 story a confirmation overrides replies in the name of the dead node, and missing probes (A13)
-	for result in ANSWERED UNCONFIRMED FOREIGN
+	for result in REPLIED UNCONFIRMED FOREIGN
 		two nodes; start n0 n1; call report_mac n0; they hear each other; wait 2s
 		they lose each other; the questions of n1 for the address get $result
 		n1 goes on for 3s; n1 waits
-		if ASKED_$result = ASKED_ANSWERED: group(n1).waits_node = n0
+		if ADDRESS_PROBE_$result = ADDRESS_PROBE_REPLIED: group(n1).waits_node = n0
 		n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0
 		n1 goes on for 100ms; n1 serves; n1 goes on for 3s; n1 serves
 
 story a confirmation does not replace an arbiter that answers, and ends with the lease (A13)
-	n0 is the owner; they lose each other; the questions of n1 for the address get ANSWERED
+	n0 is the owner; they lose each other; the questions of n1 for the address get REPLIED
 	n1 goes on for 2s; n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0; n1 goes on for 1s
 	n1 serves; set n1.arbiter=no; n1 goes on for 1s; n1 waits
-	set n1.arbiter=yes; n1 goes on for 3s; n1 waits; group(n1).blocked = GROUP_BLOCK_ANSWERED
+	set n1.arbiter=yes; n1 goes on for 3s; n1 waits; group(n1).blocked = GROUP_BLOCK_ADDRESS_IN_USE
 
 story with an arbiter that answers, a confirmation still lets the lease outlast a restart (A13)
 	n0 serves and may stall for 5s; they lose each other; n0 goes on for 2s
@@ -293,7 +293,7 @@ story with an arbiter that answers, a confirmation still lets the lease outlast 
 
 # The node was only unplugged, or a paused virtual machine, and returns in the same incarnation.
 story a confirmation does not come back into force at the next silence (A13)
-	n0 is the owner; they lose each other; the questions of n1 for the address get ANSWERED
+	n0 is the owner; they lose each other; the questions of n1 for the address get REPLIED
 	set n0.arbiter=no; wait 2s; n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0; wait 1s
 	n1 serves; set n0.arbiter=yes; they hear each other; wait 3s
 	n1 gets REQUEST kind=REQUEST_GROUP_MOVE target=n0; wait 2s; only n0 serves
@@ -308,8 +308,8 @@ story after a simultaneous stop, a node that starts alone needs the arbiter (A12
 story a peer that returns after a confirmation takes over only after the long lease has ended (A13)
 	n0 serves and may stall for 5s; they lose each other; n0 goes on for 2s
 	n0 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n1; n0 goes on for 3s; n1 catches up with n0
-	the questions of n1 for the address get ANSWERED; n1 boots; wait 3s; only n0 serves
-	set n0.arbiter=no; the questions of n1 for the address get NOBODY
+	the questions of n1 for the address get REPLIED; n1 boots; wait 3s; only n0 serves
+	set n0.arbiter=no; the questions of n1 for the address get NO_REPLY
 	for step in 1..60: wait 50ms; n0 waits or n1 waits
 	n1 serves
 
@@ -326,7 +326,7 @@ story a later life ends a confirmation even if it has never heard this one (A3, 
 story a peer that comes and goes does not delay a view of one (A3)
 	two nodes; set n0.arbiter=no n1.arbiter=no; start n0 n1; wait 2s
 	they hear each other; wait 250ms; they lose each other; set n0.arbiter=yes
-	n0 goes on for (TIMEOUT + 50ms); self(n0).alone
+	n0 goes on for (TIMEOUT + 50ms); self(n0).arbiter_quorum
 
 story a stalled peer is waited for only if it has a lease (A3, K11)
 	for leased in yes no
@@ -335,8 +335,8 @@ story a stalled peer is waited for only if it has a lease (A3, K11)
 		if not $leased: set n1.queued.lease_epoch=0
 		call deliver_heartbeat n1
 		for time in 1..10: call kernel_replies n0; n0 goes on for 100ms
-		if $leased: not self(n0).alone
-		if not $leased: self(n0).alone
+		if $leased: not self(n0).arbiter_quorum
+		if not $leased: self(n0).arbiter_quorum
 
 story an arbiter is for equal votes and leases (A1)
 	for setting in nodes[n1].votes=2 takeover=TAKEOVER_FENCE

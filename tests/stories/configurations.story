@@ -22,9 +22,9 @@ story the limits of the stall timeout
 	configure stall_timeout_us=(UINT64_MAX / 4); no core starts with it
 
 story with an arbiter both halves could have a row of their own of a volume; and a copy needs a node
-	cluster of 2; configure r0.address=no n_volumes=1; give v0 name="db" copies={n0,n1} id=1
+	cluster of 2; configure r0.address=no n_volumes=1; give v0 name="db" replica_nodes={n0,n1} id=1
 	configure arbiter=yes; no core starts with it
-	configure arbiter=no v0.copies={n2}; no core starts with it
+	configure arbiter=no v0.replica_nodes={n2}; no core starts with it
 
 story paths are known once their ends are heard
 	cluster of 3; n0.r0 = RESOURCE_OFFLINE; paths(n1,n2) = 0
@@ -39,14 +39,14 @@ story of many nodes that start together none has anything to lose before there i
 		boot n0; wait 500ms; is_calm() = $calm
 
 story nodes are kept by name: in their rows, and as owner, target and origin of a command (P5)
-	cluster of 3; within 500ms g0 on n0; wait 200ms; disk[n0].group_intents[g0].owner = n0
+	cluster of 3; within 500ms g0 on n0; wait 200ms; disk[n0].desired_groups[g0].owner = n0
 	for s in target=n1 request.incarnation=7 request.number=8 request.node=n0
-		set disk[n0].group_intents[g0].$s
-	for s in version.epoch=1 version.counter=1 incarnation=5: set disk[n0].node_intents[n0].$s
+		set disk[n0].desired_groups[g0].$s
+	for s in version.epoch=1 version.counter=1 incarnation=5: set disk[n0].desired_nodes[n0].$s
 	configure n0.name="n2" n1.name="new" n2.name="n0"; boot n0
-	n0.g0.intent.owner = n2; n0.g0.intent.request.node = n2
-	n0.g0.intent.target = nobody # it is gone
-	call write_state; next[n0].node_intents[n2].incarnation = 5; next[n0].node_names[n2] = "n0"
+	n0.g0.desired.owner = n2; n0.g0.desired.request.node = n2
+	n0.g0.desired.target = nobody # it is gone
+	call write_state; next[n0].desired_nodes[n2].incarnation = 5; next[n0].node_names[n2] = "n0"
 
 # From here on the configuration is the next one of n0.
 define started: boot all; wait 2s; configure self=n0

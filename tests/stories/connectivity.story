@@ -24,17 +24,17 @@ condition nothing has moved: n_stopped = 0 and g0 on n0
 story the group moves to the node that reaches the arbiter, and stays there (A23, A24)
 	a pair; each n in all: all see $n as GOOD
 	n0 loses the arbiter; 320ms pass; all see n0 as LOST; nothing has moved
-	400ms pass; g0 on n1; g0.intent.cause = CAUSE_LINK; g0.obstacle[n0] = OBSTACLE_LINK
+	400ms pass; g0 on n1; g0.desired.cause = CAUSE_LINK; g0.unmet_prereq[n0] = PREREQ_NO_LINK
 	event GROUP_OBSTACLE once; last GROUP_OBSTACLE has origin n0
 	last[EVENT_GROUP_OBSTACLE].arg[1] between 480ms 720ms
-	n0 reaches the arbiter; 1s pass; all see n0 as UNSTABLE; g0.obstacle[n0] = OBSTACLE_LINK
-	1200ms pass; all see n0 as GOOD; g0.obstacle[n0] = OBSTACLE_NONE; event GROUP_CLEAR once
+	n0 reaches the arbiter; 1s pass; all see n0 as UNSTABLE; g0.unmet_prereq[n0] = PREREQ_NO_LINK
+	1200ms pass; all see n0 as GOOD; g0.unmet_prereq[n0] = PREREQ_OK; event GROUP_CLEAR once
 	g0 on n1; n1 loses the arbiter; 720ms pass; g0 on n0
 
 story a standby that does not reach the arbiter is no target (A24)
 	a pair; n1 loses the arbiter; 1s pass; nothing has moved
-	each n in all: $n.g0.obstacle[n1] = OBSTACLE_LINK
-	n0 enters GROUP_MOVE of g0 to n1; 200ms pass; answer OBSTACLE; nothing has moved
+	each n in all: $n.g0.unmet_prereq[n1] = PREREQ_NO_LINK
+	n0 enters GROUP_MOVE of g0 to n1; 200ms pass; answer UNMET_PREREQ; nothing has moved
 
 # The two nodes notice the failure, and the end of it, at different times.
 story nothing moves when the arbiter fails for both nodes (A23)
@@ -68,8 +68,8 @@ story a port that flaps loses the group once, also with failback (A24)
 
 story a group that cannot move is reachable again with the first reply (A24)
 	start 2 nodes with arbiter=yes g0.n_nodes=1
-	n0 loses the arbiter; 1s pass; g0.obstacle[n0] = OBSTACLE_LINK
-	n0 reaches the arbiter; 80ms pass; g0.obstacle[n0] = OBSTACLE_NONE; nothing has moved
+	n0 loses the arbiter; 1s pass; g0.unmet_prereq[n0] = PREREQ_NO_LINK
+	n0 reaches the arbiter; 80ms pass; g0.unmet_prereq[n0] = PREREQ_OK; nothing has moved
 
 story of three nodes the one that reaches the arbiter gets the group (A23)
 	three nodes with an arbiter; n0 n1 n2 lose the arbiter; 5s pass
@@ -98,7 +98,7 @@ story a member whose grants arrive too late loses its group to a node with a lea
 
 story a starved node is passed over, and a move to it is refused (L21)
 	start 5 nodes with arbiter=no; the queue of n1 fills to 400ms; 2s pass; nothing has moved
-	n0 enters GROUP_MOVE of g0 to n1; 200ms pass; answer OBSTACLE
+	n0 enters GROUP_MOVE of g0 to n1; 200ms pass; answer UNMET_PREREQ
 	n0 enters NODE_STOP on n0; 4s pass; g0 on n2
 
 story a group does not fail back to a node whose queue keeps filling (L21)

@@ -9,28 +9,28 @@
 
 #define MIB (1 << 20)
 
-static struct copy copy, *const w = &copy;
+static struct replica copy, *const w = &copy;
 static struct volume_report TOLD, FORMER;
 static struct volume_pair_report PAIR;
 
-#define forget(c) (*(c) = (struct copy){0})
-#define news(c)	  plan_compare(&FORMER, &TOLD)
+#define forget(c) (*(c) = (struct replica){0})
+#define news(c)	  plan_compare_reports(&FORMER, &TOLD)
 
-static inline struct drbd *find(uint32_t id, bool site, void *userdata)
+static inline struct drbd_state *find(uint32_t id, bool site, void *userdata)
 {
 	return id == 7 && !site ? userdata : NULL;
 }
 
-static inline enum events_news take(struct copy *c, const char *event)
+static inline enum drbd_event_result take(struct replica *c, const char *event)
 {
 	char line[512];
 
-	return events_take(strcpy(line, event), find, &c->drbd);
+	return drbd_apply_event_line(strcpy(line, event), find, &c->drbd);
 }
 
-static inline bool is_blank(const struct copy *c)
+static inline bool is_blank(const struct replica *c)
 {
-	static const struct drbd none;
+	static const struct drbd_state none;
 
 	return memcmp(&c->drbd, &none, sizeof none) == 0;
 }

@@ -7,7 +7,7 @@ about copy
 define DRBD says $line: call take $line
 
 story events as drbdsetup-84 of drbd-utils 9.22 prints them
-	take("exists resource name:hf-7 role:Secondary suspended:no") = EVENTS_CHANGE
+	take("exists resource name:hf-7 role:Secondary suspended:no") = DRBD_EVENT_CHANGE
 	drbd.up; not drbd.promoted
 	DRBD says "exists connection name:hf-7 peer-node-id:0 conn-name:peer connection:Connected \
 		role:Primary"
@@ -18,16 +18,16 @@ story events as drbdsetup-84 of drbd-utils 9.22 prints them
 	DRBD says "exists peer-device name:hf-7 peer-node-id:0 conn-name:peer volume:0 \
 		replication:Established peer-disk:UpToDate resync-suspended:no received:0 sent:0 \
 		out-of-sync:0 pending:0 unacked:0"
-	take("exists -") = EVENTS_KNOWN; drbd.there; drbd.link = LINK_UP; drbd.resync = RESYNC_SAME
-	drbd.disk = DISK_NEWEST; drbd.other_disk = DISK_NEWEST; drbd.size_kib = 8192
+	take("exists -") = DRBD_EVENT_INITIAL_DONE; drbd.peer_promoted; drbd.link = DRBD_CONNECTED; drbd.resync = RESYNC_ESTABLISHED
+	drbd.disk = DRBD_UP_TO_DATE; drbd.peer_disk = DRBD_UP_TO_DATE; drbd.size_kib = 8192
 	DRBD says "change resource name:hf-7 role:Primary"
 	DRBD says "change connection name:hf-7 peer-node-id:0 conn-name:peer \
 		connection:NetworkFailure role:Unknown"
 	DRBD says "change resource name:hf-7 suspended:fencing"
-	drbd.promoted; drbd.frozen; not drbd.there; drbd.link = LINK_TRIES
+	drbd.promoted; drbd.frozen; not drbd.peer_promoted; drbd.link = DRBD_CONNECTING
 	DRBD says "destroy peer-device name:hf-7 peer-node-id:0 conn-name:peer volume:0"
 	DRBD says "destroy connection name:hf-7 peer-node-id:0 conn-name:peer"
-	drbd.link = LINK_NONE; drbd.resync = RESYNC_OFF; drbd.other_disk = DISK_UNKNOWN
+	drbd.link = DRBD_STANDALONE; drbd.resync = RESYNC_OFF; drbd.peer_disk = DRBD_DISK_UNKNOWN
 	DRBD says "call helper name:hf-7 peer-node-id:0 conn-name:peer volume:0 minor:7207 \
 		helper:split-brain"
 	drbd.split; drbd.frozen
@@ -41,10 +41,10 @@ story events of DRBD 9
 	DRBD says "change peer-device name:hf-7 peer-node-id:1 conn-name:n2 volume:0 \
 		replication:SyncSource peer-disk:Inconsistent peer-client:no resync-suspended:no \
 		out-of-sync:4096"
-	drbd.promoted; drbd.disk = DISK_NEWEST; drbd.resync = RESYNC_FROM_HERE
-	drbd.other_disk = DISK_PARTIAL; drbd.behind_kib = 4096
+	drbd.promoted; drbd.disk = DRBD_UP_TO_DATE; drbd.resync = RESYNC_SOURCE
+	drbd.peer_disk = DRBD_INCONSISTENT; drbd.behind_kib = 4096
 
-define ignored are $lines...: for line in $lines: take($line) = EVENTS_NOTHING; is_blank()
+define ignored are $lines...: for line in $lines: take($line) = DRBD_EVENT_IGNORED; is_blank()
 
 story events that are none of ours, or none of DRBD's
 	ignored are "" " " "exists" "exists resource" "exists resource name" "exists resource name:"
@@ -52,86 +52,86 @@ story events that are none of ours, or none of DRBD's
 		ignored are "exists resource name:$name role:Primary"
 	ignored are "change path name:hf-7 established:yes" "rename resource name:r0 new_name:r1"
 	ignored are "change resource role:Primary name:hf-8"
-	take("- skipped 3") = EVENTS_LOST
+	take("- skipped 3") = DRBD_EVENT_LOST
 
 # ---- the next step ----
 
 define DRBD has $settings...: for s in $settings: set drbd.$s
-define the clearance has $settings...: for s in $settings: set clearance.$s
+define the clearance has $settings...: for s in $settings: set directive.$s
 # Connected, in sync, and allowed to be.
 define a calm copy
-	call forget; set listed=yes seen=yes asked=yes counted=yes made=(8 * MIB) change=5
+	call forget; set listed=yes ever_queried=yes queried=yes snapshots_listed=yes capacity=(8 * MIB) change=5
 	set settings.id=7 settings.bytes=(8 * MIB)
-	set settings.copy[0].name="n1" settings.copy[1].name="n2"
-	DRBD has up=yes disk=DISK_NEWEST other_disk=DISK_NEWEST link=LINK_UP resync=RESYNC_SAME
+	set settings.replica[0].name="n1" settings.replica[1].name="n2"
+	DRBD has up=yes disk=DRBD_UP_TO_DATE peer_disk=DRBD_UP_TO_DATE link=DRBD_CONNECTED resync=RESYNC_ESTABLISHED
 	DRBD has size_kib=8192; the clearance has number=1 change=5 link=yes
-condition next is $step: plan_next() = STEP_$step
-define it reports: set FORMER=TOLD; call plan_report &TOLD
+condition next is $step: plan_next_replica_step() = STEP_$step
+define it reports: set FORMER=TOLD; call plan_build_replica_report &TOLD
 
 story the life of a copy
-	a calm copy; next is NONE; set asked=no; next is ASK
-	set asked=yes; clear drbd; DRBD has other_disk=DISK_UNKNOWN; next is UP
-	DRBD has up=yes disk=DISK_ALONE; the clearance has number=0
+	a calm copy; next is NONE; set queried=no; next is QUERY
+	set queried=yes; clear drbd; DRBD has peer_disk=DRBD_DISK_UNKNOWN; next is UP
+	DRBD has up=yes disk=DRBD_CONSISTENT; the clearance has number=0
 	next is NONE # it connects to nobody before it may
 	the clearance has number=1; next is CONNECT
 	DRBD has split=yes; next is NONE # a person decides
-	a calm copy; DRBD has disk=DISK_NONE promoted=yes; next is UP # it has failed
-	DRBD has link=LINK_TRIES; next is NONE # then it may lack what only the other one has
-	a calm copy; set moved=yes; next is RENEW
-	the clearance has link=no; next is CUT; the clearance has leaves=yes; next is LEAVE
+	a calm copy; DRBD has disk=DRBD_DISKLESS promoted=yes; next is UP # it has failed
+	DRBD has link=DRBD_CONNECTING; next is NONE # then it may lack what only the other one has
+	a calm copy; set addresses_changed=yes; next is READDRESS
+	the clearance has link=no; next is FORCE_DISCONNECT; the clearance has leaving=yes; next is DISCONNECT
 	a calm copy; set settings.bytes=(16 * MIB); next is GROW
-	a calm copy; set kept=yes; next is UNSNAP
+	a calm copy; set has_consistent_snapshot=yes; next is REMOVE_SNAPSHOT
 
 story what is here may be of a former copy; who has the volume tells the one that goes (U17)
-	a calm copy; set settings.moved=5; it reports; TOLD.copy = COPY_UNKNOWN; next is UP
-	set begun=5; it reports; TOLD.copy = COPY_WHOLE; next is NONE
-	a calm copy; set parted=yes moved=yes; it reports; not TOLD.connected; not TOLD.in_sync
-	next is RENEW; DRBD has promoted=yes; next is LEAVE
+	a calm copy; set settings.moved=5; it reports; TOLD.replica_state = REPLICA_UNKNOWN; next is UP
+	set created_for_move=5; it reports; TOLD.replica_state = REPLICA_CONSISTENT; next is NONE
+	a calm copy; set peer_removed=yes addresses_changed=yes; it reports; not TOLD.connected; not TOLD.in_sync
+	next is READDRESS; DRBD has promoted=yes; next is DISCONNECT
 
 story the end of a copy
-	a calm copy; set settings.wanted=VOLUME_PURGED
+	a calm copy; set settings.target_state=VOLUME_PURGED
 	DRBD has promoted=yes; next is NONE # whoever uses it gives it up first
 	DRBD has promoted=no; next is DOWN; DRBD has up=no; next is REMOVE
-	set settings.wanted=VOLUME_KEPT; next is NONE
-	set settings.wanted=VOLUME_PURGED listed=no
+	set settings.target_state=VOLUME_KEPT; next is NONE
+	set settings.target_state=VOLUME_PURGED listed=no
 	next is NONE # what the agent does not name is never removed
 
 story it goes on alone (U4)
 	a calm copy
-	DRBD has promoted=yes frozen=yes link=LINK_TRIES resync=RESYNC_OFF other_disk=DISK_UNKNOWN
+	DRBD has promoted=yes frozen=yes link=DRBD_CONNECTING resync=RESYNC_OFF peer_disk=DRBD_DISK_UNKNOWN
 	next is NONE
-	the clearance has go_on=yes; next is CUT # so that the other one is not back meanwhile
-	DRBD has link=LINK_NONE; next is GO_ON
+	the clearance has allow_standalone=yes; next is FORCE_DISCONNECT # so that the other one is not back meanwhile
+	DRBD has link=DRBD_STANDALONE; next is RESUME_IO
 	set change=6; next is CONNECT # the clearance was for something older
 	set change=5; DRBD has promoted=no; next is CONNECT
 
 story two empty copies, and one node of the two that says so
-	a calm copy; DRBD has disk=DISK_PARTIAL other_disk=DISK_PARTIAL; next is NONE
-	the clearance has fresh=yes; next is DECLARE
-	set settings.copy[0].name="n3"; next is NONE
+	a calm copy; DRBD has disk=DRBD_INCONSISTENT peer_disk=DRBD_INCONSISTENT; next is NONE
+	the clearance has never_used=yes; next is SKIP_INITIAL_SYNC
+	set settings.replica[0].name="n3"; next is NONE
 
 # ---- reports ----
 
 story a clearance is carried out when the kernel is as it says, and nothing older is under way
-	a calm copy; the clearance has number=4 link=no; set carried=3
-	it reports; TOLD.clearance = 3
-	DRBD has link=LINK_NONE; set busy=yes; it reports; TOLD.clearance = 3 # it may connect
-	set busy=no; it reports; TOLD.clearance = 4; not TOLD.connected; not TOLD.in_sync
+	a calm copy; the clearance has number=4 link=no; set executed_directive=3
+	it reports; TOLD.directive = 3
+	DRBD has link=DRBD_STANDALONE; set busy=yes; it reports; TOLD.directive = 3 # it may connect
+	set busy=no; it reports; TOLD.directive = 4; not TOLD.connected; not TOLD.in_sync
 
 define a disk that is $disk is told as $copy
-	DRBD has disk=DISK_$disk; it reports; TOLD.copy = COPY_$copy
+	DRBD has disk=DRBD_$disk; it reports; TOLD.replica_state = REPLICA_$copy
 
 story the state of a copy
 	a calm copy
-	for disk,copy in NEWEST,WHOLE ALONE,WHOLE OLD,OLD PARTIAL,PARTIAL NONE,FAILED BUSY,UNKNOWN
+	for disk,copy in UP_TO_DATE,CONSISTENT CONSISTENT,CONSISTENT OUTDATED,OUTDATED INCONSISTENT,PARTIAL DISKLESS,FAILED DISK_TRANSIENT,UNKNOWN
 		a disk that is $disk is told as $copy
-	DRBD has split=yes; a disk that is OLD is told as OLD; a disk that is ALONE is told as SPLIT
+	DRBD has split=yes; a disk that is OUTDATED is told as OUTDATED; a disk that is CONSISTENT is told as SPLIT_BRAIN
 
 story progress
-	a calm copy; set most_kib=1000; DRBD has resync=RESYNC_TO_HERE behind_kib=250
+	a calm copy; set resync_total_kib=1000; DRBD has resync=RESYNC_TARGET behind_kib=250
 	it reports; TOLD.percent = 75; not TOLD.in_sync
-	DRBD has behind_kib=200; it reports; news() = PLAN_PROGRESS; it reports; news() = PLAN_SAME
-	DRBD has frozen=yes behind_kib=150; it reports; news() = PLAN_CHANGE
+	DRBD has behind_kib=200; it reports; news() = REPORT_PROGRESS; it reports; news() = REPORT_UNCHANGED
+	DRBD has frozen=yes behind_kib=150; it reports; news() = REPORT_STATE_CHANGED
 
 story LVM has rounded its device up; programs see what was ordered
 	a calm copy; DRBD has size_kib=(11 * 1024); it reports; TOLD.bytes = (8 * MIB)
@@ -139,34 +139,34 @@ story LVM has rounded its device up; programs see what was ordered
 
 # ---- with another site ----
 
-define the pair is to have $settings...: for s in $settings: set pair.wanted.$s
+define the pair is to have $settings...: for s in $settings: set pair.desired.$s
 define a copy in use with a pair
 	a calm copy; DRBD has promoted=yes; the pair is to have kind=VOLUME_MESSAGE_PAIR
-	set pair.arranged=yes pair.asked=yes pair.drbd.up=yes pair.drbd.disk=DISK_NEWEST
-condition the pair needs $step: plan_pair() = STEP_$step
-condition the pair is reported: plan_report_pair(&PAIR)
+	set pair.configured=yes pair.queried=yes pair.drbd.up=yes pair.drbd.disk=DRBD_UP_TO_DATE
+condition the pair needs $step: plan_next_site_step() = STEP_$step
+condition the pair is reported: plan_build_site_report(&PAIR)
 
 story the data of a snapshot come first, and again for whoever has the volume next (U14a)
-	set listed=yes; DRBD has up=yes promoted=yes disk=DISK_NEWEST
-	the pair is to have kind=VOLUME_MESSAGE_PAIR back="monday"; the pair needs ARRANGE
-	set pair.arranged=yes; the pair needs BACK; the pair is reported; not PAIR.back
+	set listed=yes; DRBD has up=yes promoted=yes disk=DRBD_UP_TO_DATE
+	the pair is to have kind=VOLUME_MESSAGE_PAIR rollback="monday"; the pair needs SITE_CONFIGURE
+	set pair.configured=yes; the pair needs ROLL_BACK; the pair is reported; not PAIR.rolled_back
 	DRBD has frozen=yes; the pair needs NONE; DRBD has frozen=no
-	set pair.back="sunday"; the pair needs BACK; the pair is reported; not PAIR.back
-	set pair.back="monday"; the pair needs NONE; the pair is reported; PAIR.back
-	DRBD has promoted=no; the pair is reported; not PAIR.back
+	set pair.rolled_back_to="sunday"; the pair needs ROLL_BACK; the pair is reported; not PAIR.rolled_back
+	set pair.rolled_back_to="monday"; the pair needs NONE; the pair is reported; PAIR.rolled_back
+	DRBD has promoted=no; the pair is reported; not PAIR.rolled_back
 
 story a copy that was not looked at yet may have been written alone: nothing is said of it before
 	a copy in use with a pair; not the pair is reported
-	set pair.known=yes pair.ahead=yes; the pair is reported; PAIR.ahead; PAIR.written
+	set pair.ahead_known=yes pair.ahead=yes; the pair is reported; PAIR.ahead; PAIR.written
 	# who has it in use may write: it is not said that he has
-	set pair.drbd.promoted=yes pair.known=no; the pair is reported; PAIR.ahead; not PAIR.written
+	set pair.drbd.promoted=yes pair.ahead_known=no; the pair is reported; PAIR.ahead; not PAIR.written
 
 story who is to give way after a split says so when it connects, and is not in use then
 	a copy in use with a pair; the pair is to have link=yes serves=yes discard=yes
 	set pair.drbd.promoted=yes; the pair needs NONE # programs that use it are being stopped
-	the pair is to have serves=no; set pair.drbd.promoted=no; the pair needs JOIN
-	set pair.gives_way=yes pair.drbd.link=LINK_TRIES; the pair needs NONE
-	set pair.gives_way=no; the pair needs PART # it was connecting before
+	the pair is to have serves=no; set pair.drbd.promoted=no; the pair needs SITE_CONNECT
+	set pair.discarding=yes pair.drbd.link=DRBD_CONNECTING; the pair needs NONE
+	set pair.discarding=no; the pair needs SITE_DISCONNECT # it was connecting before
 	the pair is to have discard=no; the pair needs NONE
-	the pair is to have discard=yes; set pair.drbd.link=LINK_UP; the pair needs NONE
-	the pair is to have link=no; the pair needs PART
+	the pair is to have discard=yes; set pair.drbd.link=DRBD_CONNECTED; the pair needs NONE
+	the pair is to have link=no; the pair needs SITE_DISCONNECT

@@ -9,7 +9,7 @@ condition the kernel of $n grants nothing to $peer
 define the kernel of n1 keeps the lease of n0
 	during 1500ms n0 holds the group
 	# it counts as failed, and grants still: nobody else could have a lease
-	during 1500ms n0 holds the group; n0 takes n1 for SILENT
+	during 1500ms n0 holds the group; n0 takes n1 for UNREACHABLE
 	thaw n1; wait 500ms; during 500ms n0 holds the group; n0 takes n1 for MEMBER
 
 story one of three is down and then one stalls: the third one keeps its lease
@@ -73,16 +73,16 @@ story nothing is proven before the kernel has let go, by the node itself (Q1) or
 	for n in n1 n2
 		3 nodes that may stall for 10s; the kernel of $n is slow to take back
 		isolate n0; wait 500ms; n1.view.members = {n1,n2}
-		no event PROOF; g0 nowhere; $n.n0.proof = PROOF_NOT_CONFIRMED
+		no event PROOF; g0 nowhere; $n.n0.down_confirmation = DOWN_UNCONFIRMED
 		# the newest grant in its name was made right now, says the kernel
-		set taken_back[$n].taken_back.granted_at[n0]=now; the kernel of $n has taken back
+		set taken_back[$n].revoked.granted_at[n0]=now; the kernel of $n has taken back
 		wait 42ms; no event PROOF; within 20ms g0 on n1
 
 story only the answer to the delegation that left a node out, or to a later one, counts
 	3 nodes that may stall for 10s; let old = delegation(n1).number
 	the kernel of n1 is slow to take back; isolate n0; wait 300ms
 	let unknown = (delegation(n1).number + 1)
-	n1 gets TAKEN_BACK number=old; n1 gets TAKEN_BACK number=unknown; wait 300ms; g0 nowhere
+	n1 gets DELEGATION_REVOKED number=old; n1 gets DELEGATION_REVOKED number=unknown; wait 300ms; g0 nowhere
 	the kernel of n1 has taken back; within 10ms g0 on n1
 
 story what others prove, that it was fenced or has left, waits for the kernel too, and no longer

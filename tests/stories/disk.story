@@ -14,9 +14,9 @@ define n1 takes over: within 100ms g0 on n1
 # ---- something is lost ----
 
 story nodes that are together do not need the disk
-	started; n0.disk.state = DISK_STATE_WORKS; n0.disk.fresh = {n1}; nobody has the hold
+	started; n0.disk.state = QDISK_STATE_OK; n0.disk.writers = {n1}; nobody has the hold
 	cut all from the disk; during 1s g0 on n0
-	n0.disk.state = DISK_STATE_LOST; event DISK_LOST 2 times
+	n0.disk.state = QDISK_STATE_LOST; event DISK_LOST 2 times
 	reconnect all to the disk; during 200ms g0 on n0
 	event DISK_BACK 2 times; no event DISK_HELD
 
@@ -63,13 +63,13 @@ story what was accepted by one node alone is known to the other one that starts 
 # accepted something, before he died.
 story who is contested reads the other one's rows before it goes on (B8, B12)
 	started; power off n0
-	while round[n1].action.disk.beat.hold_us = 0: wait 100us
+	while round[n1].action.disk.beat.lock_us = 0: wait 100us
 	not n1 has the hold
 	let above = round[n1].action.disk.beat.claim + NODES_MAX
 	set slot[n0].number=(slot[n0].number+1) slot[n0].claim=above
 	let present = round[n1].action.disk.round
 	while round[n1].action.disk.round = present: wait 100us
-	round[n1].action.disk.rows; round[n1].action.disk.beat.claim > slot[n0].claim
+	round[n1].action.disk.read_records; round[n1].action.disk.beat.claim > slot[n0].claim
 	n1 takes over
 
 # ---- orders ----
@@ -83,7 +83,7 @@ story of nodes that stop in turn, the last gives its hold back in time for the o
 
 story a node is stopped only if the half that is left can go on with the disk (O5)
 	started; cut n0 from the disk; wait 300ms
-	n0 enters NODE_STOP for n1; during 300ms g0 on n0; answer NEEDED
+	n0 enters NODE_STOP for n1; during 300ms g0 on n0; answer NEEDED_FOR_QUORUM
 	reconnect n0 to the disk; wait 300ms
 	n0 enters NODE_STOP for n1; during 300ms g0 on n0; answer ACCEPTED
 
@@ -99,7 +99,7 @@ define set the disk back to the copy: for n in all: set slot[$n]=copy[$n]
 
 story a node tells that its slot has what it did not write; while together, that is all (B3)
 	started; set doubled[n0]=yes; during 500ms g0 on n0
-	n0.disk.state = DISK_STATE_TAKEN; n1.disk.state = DISK_STATE_WORKS
+	n0.disk.state = QDISK_STATE_SLOT_CONFLICT; n1.disk.state = QDISK_STATE_OK
 	event DISK_NAME_TAKEN once; last DISK_NAME_TAKEN has arg[0] 99
 
 story a node that uses a copy of the disk can be stopped, so that this is mended (B3a)
@@ -127,7 +127,7 @@ define install both anew: power off all; clear on_disk; boot all
 story machines that were installed anew go on with the old disk
 	started
 	for time in 1..3: power off n0; boot n0; power off n1; boot n1; wait 500ms
-	install both anew; wait 2s; n0.disk.state = DISK_STATE_WORKS; n1.disk.fresh = {n0}
+	install both anew; wait 2s; n0.disk.state = QDISK_STATE_OK; n1.disk.writers = {n0}
 	power off n0; n1 takes over
 	power off n1; boot n1; within 3s g0 on n1 # and it is remembered: one alone goes on
 
@@ -135,7 +135,7 @@ story a disk that answers late is waited for: who is in a view could not begin a
 	started; wait 500ms
 	cut all from the disk; install both anew; wait 75ms
 	reconnect all to the disk; wait 2s
-	g0 on n0; each n in all: $n.disk.state = DISK_STATE_WORKS
+	g0 on n0; each n in all: $n.disk.state = QDISK_STATE_OK
 
 story what a half accepted before is not found again by who goes on alone later (B12a)
 	started; power off n1; wait 300ms

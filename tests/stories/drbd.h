@@ -13,30 +13,30 @@ static struct {
 	bool alone[2], ahead[2];
 	bool left[2]; /* promoted, though it was stopped: that could not be done */
 	bool serves;  /* this site has it in use, not another one */
-	struct copy_report said[2];
+	struct replica_report said[2];
 } DRBD;
 
 static inline bool drbd_is_connected(const struct world *w)
 {
-	return !DRBD.cut && !w->dead[0] && !w->dead[1] && w->clearance[0].link &&
-	       w->clearance[1].link && (DRBD.whole[0] || DRBD.whole[1]);
+	return !DRBD.cut && !w->dead[0] && !w->dead[1] && w->clearance[0].may_connect &&
+	       w->clearance[1].may_connect && (DRBD.whole[0] || DRBD.whole[1]);
 }
 
-static inline struct copy_report drbd_report(const struct world *w, uint8_t i)
+static inline struct replica_report drbd_report(const struct world *w, uint8_t i)
 {
 	bool link = drbd_is_connected(w), promoted = w->running[i][0] || DRBD.left[i];
 	node_mask other = node_bit(1U - i);
 
-	return (struct copy_report){
-		.copy = DRBD.making	? DRBD.making
-			: DRBD.whole[i] ? COPY_WHOLE
-			: DRBD.old[i]	? COPY_OLD
-					: COPY_PARTIAL,
+	return (struct replica_report){
+		.state = DRBD.making	? DRBD.making
+			: DRBD.whole[i] ? REPLICA_CONSISTENT
+			: DRBD.old[i]	? REPLICA_OUTDATED
+					: REPLICA_PARTIAL,
 		.ahead = DRBD.ahead[i],
-		.serves = DRBD.serves,
+		.site_may_use = DRBD.serves,
 		.frozen = promoted && !link && !DRBD.alone[i],
-		.change = DRBD.said[i].change,
-		.clearance = w->clearance[i].number,
+		.seq = DRBD.said[i].seq,
+		.applied_directive = w->clearance[i].number,
 		.connected = link ? other : 0,
 		.in_sync = link ? other : 0,
 		.promoted = (promoted ? node_bit(i) : 0) |
@@ -53,7 +53,7 @@ static inline void drbd_tell(struct world *w, uint8_t i)
 /* One change of what its kernel has, by what it may do. */
 static inline void drbd_work(struct world *w, uint8_t i)
 {
-	struct copy_report now;
+	struct replica_report now;
 
 	if (w->dead[i]) {
 		DRBD.alone[i] = false;
@@ -65,17 +65,17 @@ static inline void drbd_work(struct world *w, uint8_t i)
 		DRBD.whole[0] = DRBD.whole[1] = true;
 		DRBD.alone[0] = DRBD.alone[1] = DRBD.ahead[0] = DRBD.ahead[1] = false;
 	} else if (w->running[i][0] &&
-		   ((w->clearance[i].go_on && w->clearance[i].change == DRBD.said[i].change) ||
+		   ((w->clearance[i].resume_io && w->clearance[i].report_seq == DRBD.said[i].seq) ||
 		    (w->alone[i] && !DRBD.said[i].promoted))) {
 		DRBD.alone[i] = DRBD.ahead[i] = true;
 	}
 	now = drbd_report(w, i);
-	if (memcmp(&now, &DRBD.said[i], offsetof(struct copy_report, wall_s)) == 0 && now.change)
+	if (memcmp(&now, &DRBD.said[i], offsetof(struct replica_report, wall_s)) == 0 && now.seq)
 		return;
-	now.clearance = DRBD.said[i].clearance; /* what is new besides? */
-	now.change += !now.change ||
-		      memcmp(&now, &DRBD.said[i], offsetof(struct copy_report, wall_s)) != 0;
-	now.clearance = w->clearance[i].number;
+	now.applied_directive = DRBD.said[i].applied_directive; /* what is new besides? */
+	now.seq += !now.seq ||
+		      memcmp(&now, &DRBD.said[i], offsetof(struct replica_report, wall_s)) != 0;
+	now.applied_directive = w->clearance[i].number;
 	DRBD.said[i] = now;
 	if (!w->frozen[i])
 		drbd_tell(w, i);

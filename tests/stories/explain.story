@@ -25,10 +25,10 @@ define explain record $index: tell(ANY,records[$index].number) = 0
 condition $value between $least $most: $value >= $least and $value <= $most
 condition step $id of $n is at $time: step_of($n,EVENT_$id).at_us = $time
 condition step $id of $n is between $least $most: step_of($n,EVENT_$id).at_us between $least $most
-condition step $id of $n is $text: step_of($n,EVENT_$id).what = $text
+condition step $id of $n is $text: step_of($n,EVENT_$id).label = $text
 condition there is a step $id of $n: step_of($n,EVENT_$id).at_us >= 0
-condition the first step is $text: steps[0].what = $text
-condition the last step is $text: steps[n_steps - 1].what = $text
+condition the first step is $text: steps[0].label = $text
+condition the last step is $text: steps[n_steps - 1].label = $text
 condition the last evidence has $part: evidence[n_evidence - 1] contains $part
 define $count steps have $field $value
 	let i = 0; let found = 0
@@ -45,7 +45,7 @@ define web fails over and stays
 	at 100301ms n1 has the view PROPOSED; at 100301ms n1 has the view ACCEPTED
 	at 100302ms n2 has the view ACCEPTED # record 6
 	at 100303ms n1 has the view INSTALLED; at 100304ms n2 has the view INSTALLED
-	at 100380ms n1 notes PROOF of n0 with epoch=7 arg[0]=PROOF_LEASE
+	at 100380ms n1 notes PROOF of n0 with epoch=7 arg[0]=DOWN_LEASE_EXPIRED
 	at 100380ms n1 gives g0 to n2 from n0 for FAILOVER # record 10
 	at 100380500us n1 gives g1 to n1 from n0 for FAILOVER
 	at 100381ms n2 has web GROUP_STARTING
@@ -89,7 +89,7 @@ story the list has each but the first start, the newest first
 	(rows[1].began_wall_us - CLOCKS[n0].wall_us) between 99999ms 100001ms
 
 story of a journal that is full of failovers the newest ones are listed, and that does not take long
-	web fails over; call repeat 200s; list() = EXPLAIN_ROWS_MAX
+	web fails over; call repeat 200s; list() = TIMELINE_SUMMARIES_MAX
 	for i in 1..99: rows[$i].number < rows[$i - 1].number
 
 story it went back since, which is said too; nobody responded for its node, which ran
@@ -100,8 +100,8 @@ story it went back since, which is said too; nobody responded for its node, whic
 
 story the cable of the clients is out for 2 s, and the group stays, since no node is better
 	web fails over and stays
-	at 200300ms n2 has web GROUP_OBSTACLE with arg[0]=OBSTACLE_LINK arg[1]=300ms
-	at 202s n2 has web GROUP_CLEAR with arg[0]=OBSTACLE_LINK arg[1]=2s; explain g0
+	at 200300ms n2 has web GROUP_OBSTACLE with arg[0]=PREREQ_NO_LINK arg[1]=300ms
+	at 202s n2 has web GROUP_CLEAR with arg[0]=PREREQ_NO_LINK arg[1]=2s; explain g0
 	title = "clients could not reach group web on n2 for at least 2 s"; down_us = 0; up_us = 2s
 	tell(g0,records[n - 2].number) = 0; up_us = 2s # the loss belongs to the same story
 	list() > 1; rows[0].outage_us = 2s; not rows[0].planned
@@ -110,8 +110,8 @@ story the cable of the clients is out for 2 s, and the group stays, since no nod
 
 story the switch forwards 8 s after the carrier has returned
 	web fails over and stays
-	at 200300ms n2 has web GROUP_OBSTACLE with arg[0]=OBSTACLE_LINK arg[1]=300ms
-	at 202s n2 has web GROUP_CLEAR with arg[0]=OBSTACLE_LINK arg[1]=2s
+	at 200300ms n2 has web GROUP_OBSTACLE with arg[0]=PREREQ_NO_LINK arg[1]=300ms
+	at 202s n2 has web GROUP_CLEAR with arg[0]=PREREQ_NO_LINK arg[1]=2s
 	at 210s n2 notes GATEWAY_RECOVERED of n2 with arg[0]=7950ms; explain g0
 	title = "clients could not reach group web on n2 for about 10 s"; up_us = 10s
 	the last evidence has "answered n2 only after"
@@ -128,11 +128,11 @@ condition record $i was at $time: time_of($i,10) between ($time - COPY_US) ($tim
 
 story no wall clock counts, and neither does it that this node or another one has booted since
 	web fails over
-	for i in 0..17: for clock in wall_us here_wall_us: set records[$i].$clock=($i * $i * DAY_US)
+	for i in 0..17: for clock in wall_us local_wall_us: set records[$i].$clock=($i * $i * DAY_US)
 	record 6 was at 100302ms
 	for i in 7..17 # n0 boots, and gets the rest later
-		set records[$i].here_incarnation=2
-		set records[$i].here_us=(records[$i].here_us - 100200ms - CLOCKS[n0].boot_us)
+		set records[$i].local_incarnation=2
+		set records[$i].local_us=(records[$i].local_us - 100200ms - CLOCKS[n0].boot_us)
 	record 6 was at 100302ms; record 1 was at 2ms # of its former life
 	set newest().event.at.us=5s newest().origin_incarnation=2 # n2 has booted, too
 	record 17 was at 900s
@@ -185,17 +185,17 @@ story nobody may have it: the story ends with why; a later placement makes it hi
 story many events in the window are cut off
 	for time in 100200ms..100309ms/1ms: at $time n0 has web RESOURCE_RETRY
 	at 100310ms n1 gives g0 to n0 from n0 for FAILOVER; at 100420ms n0 has web GROUP_ONLINE
-	explain g0; n_steps = EXPLAIN_STEPS_MAX
+	explain g0; n_steps = TIMELINE_STEPS_MAX
 
 # ---- what was planned ----
 
 story a move begins with its command, whatever else was asked for before
 	at 1s n0 has web GROUP_ONLINE; at 2s n1 has the view PROPOSED # a node came
 	at 3s n2 has web REQUEST_RECEIVED with arg[1]=1
-	at 3001ms n2 has web REQUEST_ANSWERED with arg[1]=1 arg[2]=ANSWER_ELSEWHERE
+	at 3001ms n2 has web REQUEST_ANSWERED with arg[1]=1 arg[2]=REPLY_RUNS_ELSEWHERE
 	at 5s n1 has web REQUEST_RECEIVED with arg[1]=1
 	at 5005ms n2 has web REQUEST_RECEIVED with arg[1]=2
-	at 5006ms n2 has web REQUEST_ANSWERED with arg[1]=2 arg[2]=ANSWER_BUSY
+	at 5006ms n2 has web REQUEST_ANSWERED with arg[1]=2 arg[2]=REPLY_BUSY
 	at 5010ms n0 has web GROUP_STOPPING; at 5020ms n0 has web GROUP_OFFLINE
 	at 5030ms n1 gives g0 to n1 for ADMIN # it was taken from n0 before
 	at 5031ms n1 has web GROUP_STARTING; at 5050ms n1 has web GROUP_ONLINE

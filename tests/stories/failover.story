@@ -24,7 +24,7 @@ story after a failure of its own it waits, too, but a restart of the whole clust
 
 story a group that asks for it goes back to its first node
 	started with failback=yes; power off n0; wait 1s; g0 is online on n1
-	boot n0; wait 1s; g0 is online on n0; g0.intent.cause = CAUSE_FAILBACK
+	boot n0; wait 1s; g0 is online on n0; g0.desired.cause = CAUSE_FAILBACK
 	g1 is online on n1 # has not asked for it
 	# where a command has put it, it stays
 	order GROUP_MOVE of g0 to n2 -> ACCEPTED; wait 1s; g0 is online on n2
@@ -51,16 +51,16 @@ story what is online is not taken away while an absent node lacks its proof: it 
 
 story a group that has failed over as often as it may waits, or is started by a command
 	started with failover_limit=1 failover_window_us=3s
-	r1 is lost on n0; wait 1s; g0 is online on n1; g0.intent.failovers = 1
+	r1 is lost on n0; wait 1s; g0 is online on n1; g0.desired.failovers = 1
 	r1 is lost on n1; wait 1s; g0 is not online; g0 is blocked by LIMIT
 	event GROUP_FAILOVER_LIMIT once; event GROUP_RETRY_WAIT once; g0.retry_us between 8s 10s
 	wait 7s; g0 is blocked by LIMIT
-	order GROUP_START of g0 -> ACCEPTED; g0 is online on n0; g0.intent.failovers = 0
+	order GROUP_START of g0 -> ACCEPTED; g0 is online on n0; g0.desired.failovers = 0
 
 story a failover counts only within its window, and only if it is the fault of the group
 	started with failover_limit=1 failover_window_us=10s
-	r1 is lost on n0; wait 12s; g0 is online on n1; g0.intent.failovers = 0
-	power off n1; wait 1s; g0 is online on n2; g0.intent.failovers = 0
+	r1 is lost on n0; wait 12s; g0 is online on n1; g0.desired.failovers = 0
+	power off n1; wait 1s; g0 is online on n2; g0.desired.failovers = 0
 
 # ---- G20 ----
 

@@ -10,9 +10,9 @@ story a lost owner is ordered off, that is confirmed, and only then it is taken 
 	n1 is fencing n0; n1.fence[n0].state = FENCE_RUNNING # the coordinator itself
 	during 49ms g0 nowhere; no event FENCE_CONFIRMED
 	within 100ms g0 on n1; 1 shot in all; event FENCE_ORDERED once; event FENCE_CONFIRMED once
-	last FENCE_CONFIRMED has arg[2] life; last PROOF has arg[0] PROOF_FENCED
+	last FENCE_CONFIRMED has arg[2] life; last PROOF has arg[0] DOWN_FENCED
 	wait 5s; 1 shot in all # once is enough
-	n2.fence[n0].off = life # X6: the other one knows it too
+	n2.fence[n0].off_incarnation = life # X6: the other one knows it too
 
 story an owner that hangs goes on as soon as it can, so it is off before
 	3 nodes that fence; freeze n0; within 500ms a device is at work
@@ -23,7 +23,7 @@ story who is only cut off from its disks answers for its addresses while its lea
 	set strict=no device_us=1ms; for n in all: give $n storage_levels={0}
 	bring it up; freeze n0; within 200ms a device is at work
 	wait 10ms; event FENCE_CONFIRMED once; n0 is leased; not g0 on n1
-	within 500ms g0 on n1; last PROOF has arg[0] PROOF_CUT_OFF; not n0 is leased; n0 is up
+	within 500ms g0 on n1; last PROOF has arg[0] DOWN_STORAGE_FENCED; not n0 is leased; n0 is up
 	wait 1s; ons[n0] = 0; 1 shot in all # X14
 	thaw n0; wait 5s; g0 on n1; n0.lease_valid
 
@@ -50,13 +50,13 @@ story without a device only a person helps, who is not believed while the node i
 	n1 enters FENCE_CONFIRM for n1; answer BAD_TARGET
 	power off n0; during 5s g0 nowhere; no shot
 	n2 enters FENCE_CONFIRM for n0; answer ACCEPTED # by whom does not matter
-	within 200ms g0 on n1; event FENCE_BY_PERSON once; n2.fence[n0].confirmed_by_person
+	within 200ms g0 on n1; event FENCE_BY_PERSON once; n2.fence[n0].confirmed_by_admin
 
 # ---- orders that would need a proof ----
 
 story what runs is not stopped by a move that would have to wait for somebody to be fenced (G3)
 	3 nodes that fence; power off n2; during 1s g0 on n0
-	n0 enters GROUP_MOVE of g0 to n1; during 1s g0 on n0; answer UNPROVEN
+	n0 enters GROUP_MOVE of g0 to n1; during 1s g0 on n0; answer NOT_CONFIRMED_DOWN
 	n0 enters FENCE_CONFIRM for n2
 	n0 enters GROUP_MOVE of g0 to n1; within 1s g0 on n1; no shot
 
@@ -64,7 +64,7 @@ story the stop of a node does not stop a service for good (O5)
 	4 nodes that fence; the devices of n3 fail
 	for n in n0 n1 n2: $n finds the devices of n3 ERROR
 	power off n3; during 1s g0 on n0
-	n1 enters NODE_STOP for n0; during 1s g0 on n0; answer UNPROVEN
+	n1 enters NODE_STOP for n0; during 1s g0 on n0; answer NOT_CONFIRMED_DOWN
 	n0 enters NODE_STOP for n1; during 1s g0 on n0; answer ACCEPTED # it runs nothing
 
 story that it waits for a device that works is no reason to refuse the stop of a node (O5)
@@ -127,7 +127,7 @@ story who is heard again before the device has acted stays on (X3)
 
 story who is heard, though it does not hear, stops, says so, and need not be switched off (X3, Q5)
 	3 nodes that fence; n0 is isolated and a slow device is at work
-	mend n0 to n1; mend n0 to n2; within 1s g0 on n1; last PROOF has arg[0] PROOF_RELEASED
+	mend n0 to n1; mend n0 to n2; within 1s g0 on n1; last PROOF has arg[0] DOWN_RELEASED
 	wait 5s; n0 is up; cancels[n1] = 1; 1 shot in all
 
 story who is heard, and whose stop hangs, has its time and is then switched off (X3a)

@@ -29,7 +29,7 @@ static char *swap(char *text, char from, char to)
 static struct config *draft_loaded(void)
 {
 	if (!loaded)
-		loaded = load(draft);
+		loaded = load_valid_config(draft);
 	return loaded;
 }
 #define w draft_loaded()
@@ -56,7 +56,7 @@ static inline void draft_change(const char *old, const char *new)
 static inline void draft_runs(void)
 {
 	(void)config_free(RUNNING);
-	RUNNING = load(strcpy(running_text, draft));
+	RUNNING = load_valid_config(strcpy(running_text, draft));
 }
 
 static inline bool draft_is_refused(void)
@@ -71,7 +71,7 @@ static inline bool draft_is_refused(void)
 #define change(w, old, new) draft_change(old, new)
 #define run_it(w)	    draft_runs()
 #define is_refused(w)	    draft_is_refused()
-#define was_said(w, words)  reported(swap((char[]){words}, '\'', '"'))
+#define was_said(w, words)  report_contains(swap((char[]){words}, '\'', '"'))
 #define problems(w)	    ((void)(w), report)
 
 /* Takes `text`. Good until the next call. */
@@ -82,9 +82,9 @@ static inline const char *told(char *text)
 	free(last);
 	return last = swap(text, '"', '\'');
 }
-#define differences(to)		  told(config_differences(RUNNING, to))
-#define restart_for(to, regroups) told(config_restart_reasons(RUNNING, to, regroups))
-#define fate(to, resource)	  config_fate(RUNNING, to, resource)
+#define differences(to)		  told(config_format_differences(RUNNING, to))
+#define restart_for(to, regroups) told(config_list_restart_reasons(RUNNING, to, regroups))
+#define fate(to, resource)	  config_classify_change(RUNNING, to, resource)
 
 #define print_it(config) draft_is(told(config_print(config)), "", "")
 
@@ -101,7 +101,7 @@ static inline unsigned int affected(const struct config *to)
 {
 	uint8_t groups[GROUPS_MAX / 8];
 
-	config_affected(RUNNING, to, groups);
+	config_find_affected_groups(RUNNING, to, groups);
 	return groups[0];
 }
 
@@ -109,7 +109,7 @@ static inline unsigned int affected(const struct config *to)
 static inline unsigned int watchdog_errors(const struct config *to)
 {
 	report = (struct config_report){0};
-	config_check_own_watchdog(to, RUNNING, &report);
+	config_check_local_watchdog(to, RUNNING, &report);
 	return report.errors;
 }
 
@@ -122,8 +122,8 @@ static inline const struct core_config *to_core(const struct config *config, uin
 	return &core;
 }
 #define core(config, self)   (*to_core(config, self))
-#define partner(config)	     (*config_partner(config))
-#define device(config, name) (config)->fencing.devices[config_find(config, CONFIG_DEVICE, name)]
+#define partner(config)	     (*config_get_paired_site(config))
+#define device(config, name) (config)->fencing.devices[config_find_object(config, CONFIG_DEVICE, name)]
 
 static inline void story_end(bool failed)
 {

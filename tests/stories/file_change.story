@@ -69,14 +69,14 @@ define $keys with $old changed to $new is $fate
 
 # To stop another unit does not stop the first.
 story whose stop program is mended is the same thing still; another unit is not
-	"type = 'exec'; start = [ '/a' ]; stop = [ '/b' ];" with "/b" changed to "/c" is CHANGES
+	"type = 'exec'; start = [ '/a' ]; stop = [ '/b' ];" with "/b" changed to "/c" is RESOURCE_CHANGED
 	"type = 'exec'; start = [ '/a' ]; stop = [ '/b' ];" with "'exec'; start = [ '/a' ]; stop = \
-		[ '/b' ]" changed to "'systemd'; unit = 'a.service'" is REMOVES
-	"type = 'systemd'; unit = 'mysql.service';" with "mysql" changed to "mariadb" is REMOVES
-	"type = 'ocf'; agent = 'heartbeat:a';" with ":a" changed to ":b" is REMOVES
+		[ '/b' ]" changed to "'systemd'; unit = 'a.service'" is RESOURCE_REMOVED
+	"type = 'systemd'; unit = 'mysql.service';" with "mysql" changed to "mariadb" is RESOURCE_REMOVED
+	"type = 'ocf'; agent = 'heartbeat:a';" with ":a" changed to ":b" is RESOURCE_REMOVED
 	"type = 'ocf'; agent = 'heartbeat:a';" with ":a';" changed to \
-		":a'; parameters = { p = '1'; };" is REMOVES
-	"type = 'fip'; address = '10.0.0.98/24';" with ".98" changed to ".99" is REMOVES
+		":a'; parameters = { p = '1'; };" is RESOURCE_REMOVED
+	"type = 'fip'; address = '10.0.0.98/24';" with ".98" changed to ".99" is RESOURCE_REMOVED
 
 story what needs a restart
 	web runs; it needs no restart
@@ -104,8 +104,8 @@ story the gateway has another address now: nothing stops for that
 define a quorum disk runs
 	a cluster of two; add "quorum_disk = { device = '/dev/a'; id = '0123456789abcdef'; };"
 	it runs
-condition this node keeps something of its own: config_keep_own(RUNNING) = 1
-condition this node has nothing to keep: config_keep_own(RUNNING) = 0
+condition this node keeps something of its own: config_keep_local_settings(RUNNING) = 1
+condition this node has nothing to keep: config_keep_local_settings(RUNNING) = 0
 
 story each node keeps its own name of a quorum disk, whose time limit changes at any time
 	a quorum disk runs; change "/dev/a" to "/dev/b"; the differences are ""

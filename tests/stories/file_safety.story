@@ -35,7 +35,7 @@ story what the core knows of fencing
 	core(n0).fence_priority_us = 9s
 	core(n0).nodes[n0].n_fence_levels = 1; core(n0).nodes[n0].fence_delay_us = 2s
 	core(n0).nodes[n0].fence_timeout_us[0] = 11s; core(n0).nodes[n1].fence_timeout_us[0] = 20s
-	device("b").name = "b"; config_find(CONFIG_DEVICE,"z") = -ENOENT
+	device("b").name = "b"; config_find_object(CONFIG_DEVICE,"z") = -ENOENT
 
 story where a lease decides no tie is broken, whatever there is
 	a cluster of three; n2 has "witness = true;"; add devices for n0 and n1
@@ -45,12 +45,12 @@ story where a lease decides no tie is broken, whatever there is
 story a tie asks every node that hosts (X8); one that nobody inherits from may go without a level
 	two nodes that fence; remove "fence = ( { devices = 'b'; } );"
 	it is refused with "node 'n1': without a fencing device" "two nodes have no majority"
-	three nodes of which two fence; not config_fence_tie()
+	three nodes of which two fence; not config_fencing_breaks_tie()
 
 story which votes can be split into halves
-	two nodes that fence; config_tie_possible()
-	set n1.votes=2; not config_tie_possible(); set n1.votes=3; not config_tie_possible()
-	set n_nodes=3 n2.votes=2; config_tie_possible(); set n_nodes=2 # 1 + 2 against 3
+	two nodes that fence; config_is_even_split_possible()
+	set n1.votes=2; not config_is_even_split_possible(); set n1.votes=3; not config_is_even_split_possible()
+	set n_nodes=3 n2.votes=2; config_is_even_split_possible(); set n_nodes=2 # 1 + 2 against 3
 
 story other devices need no restart, and nodes may differ in them (C3)
 	two nodes that fence; it runs; it needs no restart
@@ -74,9 +74,9 @@ story that a node can be fenced, and how, needs a restart
 
 story the addresses of whom only storage is taken from are ended by its lease (X13)
 	three nodes of which two fence; a device of n2 cuts power
-	config_storage_levels(n2) = 0; not config_relies_on_leases(); config_fence_tie()
-	change "'power'" to "'storage'"; config_storage_levels(n0) = 0
-	config_storage_levels(n2) = 1; config_relies_on_leases(); not config_fence_tie()
+	config_storage_fence_levels(n2) = 0; not config_relies_on_leases(); config_fencing_breaks_tie()
+	change "'power'" to "'storage'"; config_storage_fence_levels(n0) = 0
+	config_storage_fence_levels(n2) = 1; config_relies_on_leases(); not config_fencing_breaks_tie()
 
 # With the devices and the margin that come or go with it.
 story a process that goes on where the former one was can take another takeover
@@ -92,9 +92,9 @@ story a process that goes on where the former one was can take another takeover
 story the margin waits for watchdogs, unless fencing decides
 	a program with a watchdog of 4s; timing.lease_margin_us = 8008ms
 	config_watchdog_enforces(); config_relies_on_watchdogs()
-	not config_group_unenforced(g0); config_group_needs_watchdog(g0)
+	not config_is_group_unenforced(g0); config_group_needs_watchdog(g0)
 	set timing.lease_margin_us=8007999us
-	not config_watchdog_enforces(); config_group_unenforced(g0)
+	not config_watchdog_enforces(); config_is_group_unenforced(g0)
 	two nodes that fence; add a watchdog of 4s
 	timing.lease_margin_us = 60ms; not config_relies_on_watchdogs()
 
@@ -112,10 +112,10 @@ story a node that is given a file keeps its watchdog, and says if the two do not
 	a program with a watchdog of 2s; it runs; change "'2s'" to "'4s'"; watchdog_errors() = 0
 	it runs; change "'4s'" to "'2s'"; watchdog_errors() = 1
 	it is said "lease_margin = '4004ms' must be at least '8008ms'"
-	config_keep_own(RUNNING) = 1; config_keep_own(RUNNING) = 0; watchdog.timeout_us = 4s
+	config_keep_local_settings(RUNNING) = 1; config_keep_local_settings(RUNNING) = 0; watchdog.timeout_us = 4s
 	a cluster of three; add a program; g accepts the risk; it runs; watchdog_errors() = 0
 	a program with a watchdog of 2s; watchdog_errors() = 1; it is said "this node has none"
-	config_keep_own(RUNNING) = 1; not watchdog.device
+	config_keep_local_settings(RUNNING) = 1; not watchdog.device
 
 define a unit that is isolated
 	add the group db with "{ name = 'u'; type = 'systemd'; unit = 'u.service'; \
@@ -148,12 +148,12 @@ story nobody waits for a watchdog that no group needs (K18)
 story the kernel enforces what addresses need, unless it is told not to; programs it cannot
 	a cluster of three; add a program; g has "nodes = 'n2';" # nobody takes it over
 	add a second group web with FIP("ip"); web accepts the risk; problems().n = 0
-	not config_group_unenforced(g0); not config_group_needs_kernel(g0)
-	not config_group_unenforced(g1); config_group_needs_kernel(g1)
-	set takeover=TAKEOVER_FENCE; not config_group_needs_kernel(g1)
+	not config_is_group_unenforced(g0); not config_group_needs_bpf(g0)
+	not config_is_group_unenforced(g1); config_group_needs_bpf(g1)
+	set takeover=TAKEOVER_FENCE; not config_group_needs_bpf(g1)
 	the cluster has "kernel_support = 'off';"; problems().n = 1; problems().problem[0].warning
-	not config_group_unenforced(g0)
-	config_group_unenforced(g1); not config_group_needs_kernel(g1)
+	not config_is_group_unenforced(g0)
+	config_is_group_unenforced(g1); not config_group_needs_bpf(g1)
 
 story detection is short only where a failover that was not needed costs little
 	a cluster of three; add the group g with FIP("ip"); g accepts the risk; it runs
@@ -164,7 +164,7 @@ story detection is short only where a failover that was not needed costs little
 	instead the cluster has "detection_time = '2s';"; timing.detection_us = 2s
 
 story a monitor is a gate, or a wish
-	for value,gate in "false",0 "true",1 "'prefer'",GATE_PREFER
+	for value,gate in "false",0 "true",1 "'prefer'",LOCATION_PREFERRED
 		a cluster of three
 		add "monitors = ( { name = 'm'; type = 'ping'; addresses = '10.0.0.254'; } );"
 		m has ("gate = " $value ";"); core(n0).monitors[m0].gate = $gate
@@ -186,8 +186,8 @@ story a removed node has a number, and nothing else
 	add the group a with FIP("ip"); a has "nodes = [ 'n1', 'n2' ];"
 	add a second group b with ""
 	n_nodes = 3; config_count_nodes() = 2; config_has_arbiter() # they are two
-	(config_node(1) == &nodes[n2]); not config_node(2)
-	config_find_node("n1") = -ENOENT; config_find_place("n1") = 1
+	(config_get_present_node(1) == &nodes[n2]); not config_get_present_node(2)
+	config_find_node("n1") = -ENOENT; config_find_node_slot("n1") = 1
 	g0.n_nodes = 1; g0.nodes[0] = n2; g1.n_nodes = 2
 	core(n2).nodes[n1].removed; core(n2).nodes[n1].votes = 0; core(n2).arbiter
 	change "'n1', 'n2'" to "'n1'"; it is refused with "nodes has only nodes that were removed"
@@ -211,15 +211,15 @@ define a paired site with $keys
 
 story with etcd
 	a paired site with "lease = '10s'; etcd = [ 'https://192.0.2.20:2379' ];"
-	partner().name = "d"; config_group_by_site(g0)
+	partner().name = "d"; config_group_needs_site_lease(g0)
 	it is said "etcd asks for no login"; not was_said("not encrypted")
-	config_site_wait_us() > (10s + timing.stall_timeout_us) # and clocks
+	config_site_takeover_wait_us() > (10s + timing.stall_timeout_us) # and clocks
 	core(n0).site; core(n0).groups[g0].site; not core(n0).site_odd; core(n0).site_lease_us = 10s
 
 story without etcd
-	a paired site with ""; not config_group_by_site(g0)
+	a paired site with ""; not config_group_needs_site_lease(g0)
 	a group for the active site; this site has ""
-	not config_partner(); it is said "paired with another one"
+	not config_get_paired_site(); it is said "paired with another one"
 
 story sites that are refused
 	a group for the active site; it is paired with d; it is refused with "needs another site"

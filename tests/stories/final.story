@@ -32,7 +32,7 @@ story it may be to stop the group, until a command
 	two groups on 3 nodes; give r1 failovers=0 start_final=FINAL_STOP_GROUP
 	set broken[n1]={r1}; start all; g0 is online on n0
 	power off n0; wait 1s
-	g0 nowhere; not n1 runs r0; g0 is blocked by HALTED; g0.intent.owner = n1
+	g0 nowhere; not n1 runs r0; g0 is blocked by HALTED; g0.desired.owner = n1
 	# what nobody is to have does not come up elsewhere
 	power off n1; boot n0; wait 2s; g0 is not online; g0 is blocked by HALTED
 	order GROUP_START of g0 -> ACCEPTED; g0 is online on n0

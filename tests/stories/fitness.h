@@ -5,10 +5,10 @@
 #include "tests/unit/core_world.h"
 
 /* As a story can call it: with the world first. */
-static inline const char *obstacle_name(const struct world *w, enum group_obstacle obstacle)
+static inline const char *obstacle_name(const struct world *w, enum unmet_prereq obstacle)
 {
 	(void)w;
-	return group_obstacle_to_string(obstacle);
+	return unmet_prereq_to_string(obstacle);
 }
 
 #endif

@@ -4,7 +4,7 @@ include tests/stories/forget.h
 
 define $count nodes have settled
 	cluster of $count; boot all; within 5s g0 on n0; wait 1s; forget events
-condition all are in: each n in all: $n.view.members = all_nodes() and not disk[$n].forgetful
+condition all are in: each n in all: $n.view.members = all_nodes() and not disk[$n].lost_state
 define switch off $nodes...: power off $nodes; wait 300ms
 define restart $n: switch off $n; boot $n; within 2s all are in
 define wipe $n: set on_disk[$n]=no
@@ -35,7 +35,7 @@ story what it has accepted with one that is away is not forgotten by it and a th
 	switch off n2; n0 enters GROUP_STOP; wait 300ms; answer ACCEPTED # by n0 and n1
 	power off n0; replace the disk of n1; boot n2; wait 5s
 	n1.view.epoch = 0; n2.view.epoch = 0
-	boot n0; within 2s all are in; n2.g0.intent.wanted = WANTED_OFFLINE
+	boot n0; within 2s all are in; n2.g0.desired.target_state = TARGET_OFFLINE
 
 story all disks can be replaced one after the other: each learns from those who are there
 	3 nodes have settled; for n in all: restart $n

@@ -3,19 +3,19 @@
 # What runs though no agent has started it (rule G22). r1 does; r0 is an address, or a disk.
 use monitors
 
-define $n looks for $r: $n gets FOUND resource=$r found=FOUND_LOOKING text="why"
-define $n finds $r $state: $n gets FOUND resource=$r found=FOUND_$state text="why"
-define $n does not find $r: $n finds $r NOTHING
+define $n looks for $r: $n gets UNMANAGED resource=$r unmanaged=UNMANAGED_PROBING text="why"
+define $n finds $r $state: $n gets UNMANAGED resource=$r unmanaged=UNMANAGED_$state text="why"
+define $n does not find $r: $n finds $r NONE
 
 define at their start the nodes find $a $b $c
 	cluster of 3
 	for n,state in n0,$a n1,$b n2,$c: $n looks for r1; $n finds r1 $state
 define nothing is found, and g0 starts
-	at their start the nodes find NOTHING NOTHING NOTHING; within 10s g0 on n0
+	at their start the nodes find NONE NONE NONE; within 10s g0 on n0
 define r0 is a disk: cluster of 3; give r0 address=no
 
 story the only copy that runs goes on
-	at their start the nodes find NOTHING NOTHING RUNNING; event RESOURCE_FOUND once
+	at their start the nodes find NONE NONE RUNNING; event RESOURCE_FOUND once
 	wait 10s; g0 on n2; n_stopped = 0
 
 # As after a boot of all, with a unit that is enabled.
@@ -39,7 +39,7 @@ story what is started by hand on a standby is stopped
 story so is a floating IP that somebody has typed, also where the group never runs (G24)
 	cluster of 3; give g0 nodes=[n0,n1]; boot all; within 10s g0 on n0
 	for n,stops in n1,1 n2,2
-		$n gets FOUND resource=r0 found=FOUND_RUNNING text="10.0.0.100 is on eth0"
+		$n gets UNMANAGED resource=r0 unmanaged=UNMANAGED_RUNNING text="10.0.0.100 is on eth0"
 		wait 1s; n_stopped = $stops; last RESOURCE_OFFLINE has node $n
 	no event GROUP_OFFLINE; g0 on n0
 
@@ -86,18 +86,18 @@ story without a quorum nobody knows where it belongs, and it is left alone
 
 story the group stays where it runs, goes nowhere else, and starts by itself when that is over
 	nothing is found, and g0 starts
-	n1 finds r1 IN_USE; wait 1s; g0 on n0; n_stopped = 0
-	event DISK_IN_USE once; n2.g0.obstacle[n1] = OBSTACLE_IN_USE
+	n1 finds r1 DISK_IN_USE; wait 1s; g0 on n0; n_stopped = 0
+	event DISK_IN_USE once; n2.g0.unmet_prereq[n1] = PREREQ_DISK_IN_USE
 	n0 orders GROUP_MOVE of g0 to n2; n0 orders GROUP_MOVE of g0
 	wait 1s; g0 on n0; n_stopped = 0
 	power off n0; wait 10s; g0 nowhere; n2 sees g0 blocked by IN_USE
 	n1 looks for r1; wait 1s; g0 nowhere # it counts until the answer
 	n1 does not find r1; wait 1s; g0 on n1
-	event DISK_FREE once; n2.g0.obstacle[n1] = OBSTACLE_NONE
+	event DISK_FREE once; n2.g0.unmet_prereq[n1] = PREREQ_OK
 
 story who told so, and is silent since, may go on to write: the end of its lease ends none of that
 	cluster of 5; boot all; within 10s g0 on n0
-	n1 finds r1 IN_USE; wait 1s; isolate n1; wait 1s
+	n1 finds r1 DISK_IN_USE; wait 1s; isolate n1; wait 1s
 	power off n0; wait 10s; n2.g0.may_run_on = n1; n2.g0.current = nobody
 	reconnect n1; wait 10s; n2.g0.current = nobody
 	n1 does not find r1; wait 10s; n2.g0.current != nobody

@@ -9,7 +9,7 @@ define started: two groups on 3 nodes; start all
 story a resource is stopped with what depends on it, and started with what it depends on
 	started; clear n_stopped
 	order RESOURCE_STOP of r0 -> ACCEPTED
-	n_stopped = 2; stopped[0] = r1; stopped[1] = r0; g0.intent.stopped[0] = {r0,r1}
+	n_stopped = 2; stopped[0] = r1; stopped[1] = r0; g0.desired.stopped[0] = {r0,r1}
 	g0 is online on n0 # with what is left: nothing
 	order RESOURCE_STOP of r0 -> NOTHING_TO_DO
 	# it stays so elsewhere
@@ -24,7 +24,7 @@ story a resource is stopped with what depends on it, and started with what it de
 
 story one resource of a stopped group is started
 	two groups on 3 nodes; give g0 autostart=no; start all
-	g0.intent.wanted = WANTED_OFFLINE
+	g0.desired.target_state = TARGET_OFFLINE
 	order RESOURCE_STOP of r0 -> NOTHING_TO_DO
 	order RESOURCE_START of r0 -> ACCEPTED; g0 is online on n0; n0 runs r0; not n0 runs r1
 	order GROUP_START of g0 -> ACCEPTED; n0 runs r0 r1
@@ -59,7 +59,7 @@ story which resources are stopped is kept by their names (P5)
 	clear config.r0; give r0 name="new" start_timeout_us=1s stop_timeout_us=1s
 	give r1 group=g0; give r2 group=g0 deps=[r1]
 	start all; wait 1s
-	g0 is online on n0; g0.intent.stopped[0] = {r2}; n0 runs r0 r1; not n0 runs r2
+	g0 is online on n0; g0.desired.stopped[0] = {r2}; n0 runs r0 r1; not n0 runs r2
 
 story a stop that failed is never followed by a start elsewhere without a proof
 	started; set stuck[n0]={r1}
@@ -110,7 +110,7 @@ define stop both: order GROUP_STOP of g1; order GROUP_STOP of g0
 story a stop waits for another group
 	at a stop of GROUP g0 waits 60s for g1
 	stop both; answer ACCEPTED
-	g0.intent.wanted = WANTED_OFFLINE; g0.waits_for = g1; g0 is online on n0
+	g0.desired.target_state = TARGET_OFFLINE; g0.waits_for = g1; g0 is online on n0
 	set stuck[n0]={}; wait 31s # until the stop is tried again
 	n0 runs none of r0..r3
 

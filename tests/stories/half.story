@@ -44,7 +44,7 @@ story a view of half of the votes needs the vote of the disk also when its last 
 	disk cluster of 4; configure disk_timeout_us=50ms
 	boot n0 n1; power off n2 n3; within 1s event VIEW_PROPOSED
 	set lose[n1][n0]=yes
-	set slot[n2].incarnation=1 slot[n2].number=1 slot[n2].claim=3200 slot[n2].hold_us=50ms
+	set slot[n2].incarnation=1 slot[n2].number=1 slot[n2].claim=3200 slot[n2].lock_us=50ms
 	wait 15ms; set lose[n1][n0]=no
 	wait 10ms; not n0 has the hold; n0.view.epoch = 0
 	within 3s g0 on n0
@@ -57,8 +57,8 @@ story who serves by the disk's vote has it for its time, whatever becomes of one
 	reconnect n0 to the disk; during 500ms g0 on n0
 
 story who stops has written that it has no hold any more before it ends (B10b)
-	2 nodes with a disk; cut n0 n1; during 300ms g0 on n0; slot[n0].hold_us > 0
-	n0 leaves; within 500ms n0 is down; slot[n0].hold_us = 0
+	2 nodes with a disk; cut n0 n1; during 300ms g0 on n0; slot[n0].lock_us > 0
+	n0 leaves; within 500ms n0 is down; slot[n0].lock_us = 0
 
 story there is no final action if the other node could not go on without this one (F2)
 	disk cluster of 2; give r1 start_final=FINAL_REBOOT failovers=0; start all
@@ -74,7 +74,7 @@ story the disk works though all state directories are new, and it is not
 	disk cluster of 2
 	for n in all
 		set on_disk[$n]=no slot[$n].incarnation=50 slot[$n].number=7 slot[$n].claim=(64+$n)
-	start all; n0.disk.state = DISK_STATE_WORKS
+	start all; n0.disk.state = QDISK_STATE_OK
 	power off n0; within 500ms g0 on n1
 
 # ---- beside fencing ----

@@ -11,7 +11,7 @@ static inline bool must_stop(const struct world *w, uint8_t node, uint16_t resou
 
 static inline node_mask unconfirmed(const struct world *w, uint8_t node, uint16_t resource)
 {
-	return core_resource_unconfirmed(w->core[node], resource);
+	return core_nodes_not_confirmed_stopped(w->core[node], resource);
 }
 
 /* The reason in the newest event group-stopping. */

@@ -67,6 +67,6 @@ story a group that is to stay stopped costs no reset
 
 story the reset waits until another node could take the group
 	a reserved disk that will not stop; n1 orders GROUP_MOVE of g0 to n1; wait 1s
-	for n in n1 n2: $n gets OBSTACLE group=g0 obstacle=OBSTACLE_MISSING text="no path"
+	for n in n1 n2: $n gets PREREQ group=g0 prereq=PREREQ_MISSING text="no path"
 	wait 61s; power[n0] = FINAL_NONE
-	n1 gets OBSTACLE group=g0 obstacle=OBSTACLE_NONE; wait 31s; power[n0] = FINAL_WATCHDOG_RESET
+	n1 gets PREREQ group=g0 prereq=PREREQ_OK; wait 31s; power[n0] = FINAL_WATCHDOG_RESET

@@ -5,14 +5,14 @@
 /* The instance of a service that runs on all nodes, and what its agent knows. */
 #include "include/instance.h"
 
-static struct instance instance, *const w = &instance;
-static struct instance_facts FACTS;
+static struct clone_instance instance, *const w = &instance;
+static struct clone_input FACTS;
 static ha_time NOW;
 
-#define reset(i)	(*(i) = (struct instance){0})
-#define next(i)		instance_next(i, &FACTS, NOW)
-#define done(i, ok)	instance_done(i, ok, NOW)
-#define was_promoted(i) instance_lost(i, NOW)
+#define reset(i)	(*(i) = (struct clone_instance){0})
+#define next(i)		clone_next_step(i, &FACTS, NOW)
+#define done(i, ok)	clone_on_operation_done(i, ok, NOW)
+#define was_promoted(i) clone_on_instance_exit(i, NOW)
 
 static inline void story_end(bool failed)
 {

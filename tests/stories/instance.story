@@ -5,16 +5,16 @@ about instance
 define the facts are $facts...
 	clear FACTS
 	for fact in $facts: set FACTS.$fact=yes
-define it is wanted: the facts are settled leased wanted
-define it is stopped by command: the facts are settled leased
-define there is no quorum: the facts are wanted
+define it is wanted: the facts are may_act lease_valid should_run
+define it is stopped by command: the facts are may_act lease_valid
+define there is no quorum: the facts are should_run
 
 define at $time: set NOW.us=$time
-define the core orders $order: call instance_order INSTANCE_$order
+define the core orders $order: call clone_set_command CLONE_$order
 define that succeeds: call done yes
 define that fails: call done no
-define the agent dies: call instance_restore instance_mark()
-condition next is $step: next() = INSTANCE_$step
+define the agent dies: call clone_restore_state clone_encode_state()
+condition next is $step: next() = CLONE_$step
 
 define a new instance: call reset; it is wanted; at 1s
 define a standby
@@ -25,12 +25,12 @@ define a promoted instance
 
 story it starts and stops by itself
 	a new instance; there is no quorum; next is NOTHING
-	the facts are settled leased wanted alone; next is NOTHING # what it depends on is not up
+	the facts are may_act lease_valid should_run dependency_down; next is NOTHING # what it depends on is not up
 	a standby; there is no quorum; next is NOTHING
-	the facts are settled leased used; next is NOTHING
+	the facts are may_act lease_valid dependent_up; next is NOTHING
 	it is stopped by command; next is STOP
-	at 4s; that succeeds; next is NOTHING; instance_mark() = 0
-	a standby; the facts are wanted leaves; next is STOP # nobody waits for a quorum
+	at 4s; that succeeds; next is NOTHING; clone_encode_state() = 0
+	a standby; the facts are should_run node_leaving; next is STOP # nobody waits for a quorum
 
 story only the core demotes it
 	a promoted instance; it is stopped by command; next is NOTHING
@@ -40,7 +40,7 @@ story only the core demotes it
 
 story it is started to be promoted, and the lease ends before the core knows it
 	a new instance; the core orders PROMOTE; next is START; at 2s; that succeeds
-	the facts are settled wanted; next is FAILED; not promoted
+	the facts are may_act should_run; next is FAILED; not promoted
 	at 3s; it is wanted; the core orders PROMOTE; next is PROMOTE
 
 story what cannot be demoted is stopped
@@ -51,10 +51,10 @@ story what cannot be demoted is stopped
 
 story the core gives its order up
 	a new instance; the core orders PROMOTE; next is START
-	not instance_give_up(); at 2s; next is FAILED # the start goes on, as a standby
+	not clone_cancel_command(); at 2s; next is FAILED # the start goes on, as a standby
 	the core orders DEMOTE; next is SUCCEEDED; at 3s; that succeeds; up
 	at 4s; the core orders PROMOTE; next is PROMOTE
-	instance_give_up(); at 5s; next is NOTHING; that fails; next is FAILED
+	clone_cancel_command(); at 5s; next is NOTHING; that fails; next is FAILED
 	the core orders DEMOTE; next is DEMOTE # it may be promoted
 
 story it ends by itself
@@ -67,12 +67,12 @@ define its start fails: next is START; that fails; next is STOP; that succeeds
 
 story each failure waits for longer, but for a group that nobody has
 	a new instance; at 100s
-	for time in first second: not instance_is_down(); its start fails
+	for time in first second: not clone_keeps_failing(); its start fails
 	for pause in 10s 20s 40s 80s 160s 300s
-		instance_is_down(); at (NOW.us + $pause - 1s); next is NOTHING
+		clone_keeps_failing(); at (NOW.us + $pause - 1s); next is NOTHING
 		at (NOW.us + 1s); its start fails
-	set FACTS.needed=yes; at 5000s; its start fails; next is NOTHING
-	at 5001s; next is START; at 5002s; that succeeds; not instance_is_down()
+	set FACTS.urgent=yes; at 5000s; its start fails; next is NOTHING
+	at 5001s; next is START; at 5002s; that succeeds; not clone_keeps_failing()
 
 story the next agent knows what may be
 	a promoted instance; the agent dies; up and promoted

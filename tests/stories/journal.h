@@ -31,15 +31,15 @@ static struct journal {
 	struct event_record records[EVENT_RING_DEFAULT];
 	/* what was told last */
 	union {
-		struct explain;
-		struct explain told;
+		struct timeline;
+		struct timeline told;
 	};
-	struct explain_row rows[EXPLAIN_ROWS_MAX];
-	struct explain_fence fence;
+	struct timeline_summary rows[TIMELINE_SUMMARIES_MAX];
+	struct timeline_fence_state fence;
 } journal, *const w = &journal;
 #define newest(j) ((j)->records[(j)->n - 1])
 
-static const char *name_of(void *, enum names_kind kind, uint16_t index)
+static const char *name_of(void *, enum event_name_kind kind, uint16_t index)
 {
 	static const char *const names[][3] = {[NAMED_NODE] = {"n0", "n1", "n2"},
 					       [NAMED_GROUP] = {"web", "db"},
@@ -50,7 +50,7 @@ static const char *name_of(void *, enum names_kind kind, uint16_t index)
 }
 
 static const struct event_names names = {.name = name_of};
-#define SOURCE(j) (&(struct explain_source){(j)->records, (j)->records, (j)->n, &names})
+#define SOURCE(j) (&(struct timeline_source){(j)->records, (j)->records, (j)->n, &names})
 
 /* An event of `origin` at true time `us`. */
 static void add(struct journal *j, uint64_t us, uint8_t origin, enum event_id id)
@@ -67,9 +67,9 @@ static void add(struct journal *j, uint64_t us, uint8_t origin, enum event_id id
 		.origin_incarnation = 1,
 		.wall_us = CLOCKS[origin].wall_us + us,
 		/* as n0 tells it, which gets copies after half a millisecond */
-		.here_wall_us = CLOCKS[0].wall_us + us,
-		.here_us = (int64_t)(CLOCKS[0].boot_us + us + (origin ? COPY_US : 0)),
-		.here_incarnation = 1,
+		.local_wall_us = CLOCKS[0].wall_us + us,
+		.local_us = (int64_t)(CLOCKS[0].boot_us + us + (origin ? COPY_US : 0)),
+		.local_incarnation = 1,
 	};
 	j->n++;
 }
@@ -85,8 +85,8 @@ static void repeat(struct journal *j, uint64_t us)
 		r->origin_number = j->n + 1;
 		r->event.at.us += us;
 		r->wall_us += us;
-		r->here_wall_us += us;
-		r->here_us += (int64_t)us;
+		r->local_wall_us += us;
+		r->local_us += (int64_t)us;
 	}
 }
 
@@ -96,18 +96,18 @@ static int tell(struct journal *j, uint16_t group, uint64_t number)
 	int r;
 
 	for (size_t i = 0; i < j->n; i++)
-		names_keep(&j->records[i], &names);
-	r = explain(SOURCE(j), &(struct explain_query){group, number}, &j->told);
+		event_names_store(&j->records[i], &names);
+	r = timeline_build(SOURCE(j), &(struct timeline_query){group, number}, &j->told);
 	for (size_t i = 0; r == 0 && i < j->n_steps; i++)
 		assert_true(i ? j->steps[i].at_us >= j->steps[i - 1].at_us : !j->steps[i].at_us);
 	return r;
 }
-#define list(j)		    explain_list(SOURCE(j), (j)->rows)
-#define tell_fence(j, node) explain_fence(SOURCE(j), node, &(j)->fence)
+#define list(j)		    timeline_list_recent(SOURCE(j), (j)->rows)
+#define tell_fence(j, node) timeline_get_fence_state(SOURCE(j), node, &(j)->fence)
 #define record_of(j, i)	    (*(j)->steps[i].record)
 
 /* Not the first one, which may be what came before an event. */
-static struct explain_step step_of(const struct journal *j, uint8_t origin, enum event_id id)
+static struct timeline_step step_of(const struct journal *j, uint8_t origin, enum event_id id)
 {
 	size_t i = 1;
 
@@ -122,18 +122,18 @@ static struct explain_step step_of(const struct journal *j, uint8_t origin, enum
 /* The true time of a record, as the node of another one makes it out. */
 static int64_t time_of(const struct journal *j, size_t record, size_t anchor)
 {
-	static struct explain_clock clock;
+	static struct timeline_clock clock;
 	int64_t at;
 
-	explain_clock_init(SOURCE(j), &j->records[anchor], &clock);
-	assert_true(explain_clock_at(&clock, &j->records[record], &at));
+	timeline_clock_init(SOURCE(j), &j->records[anchor], &clock);
+	assert_true(timeline_clock_convert(&clock, &j->records[record], &at));
 	return at - (int64_t)CLOCKS[j->records[anchor].event.origin].boot_us;
 }
 
 static void story_end(bool failed)
 {
 	for (size_t i = 0; failed && i < w->n_steps; i++)
-		print_error("%lld us: %s\n", (long long)w->steps[i].at_us, w->steps[i].what);
+		print_error("%lld us: %s\n", (long long)w->steps[i].at_us, w->steps[i].label);
 	w->n = w->n_steps = 0;
 }
 

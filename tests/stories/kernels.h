@@ -17,22 +17,22 @@ static inline void add_kernels(struct world *w)
 /* Of the lease in the kernel of `node`. */
 static inline uint64_t generation_of(const struct world *w, uint8_t node)
 {
-	return lease_generation(w->kernels->node[node].word);
+	return lease_unpack_generation(w->kernels->node[node].lease);
 }
 
 /* As an agent does it. */
 static inline void write_lease(struct world *w, uint8_t node, uint64_t generation,
 			       uint64_t until_us, uint64_t epoch)
 {
-	lease_set_word(&w->kernels->node[node], generation, until_us, epoch, epoch);
+	lease_publish(&w->kernels->node[node], generation, until_us, epoch, epoch);
 }
 
 /* It is made, which counts as a question and a grant, but not sent. */
-static inline struct probe probe(const struct world *w, uint8_t from, uint8_t to)
+static inline struct bpf_probe_request probe(const struct world *w, uint8_t from, uint8_t to)
 {
-	struct probe p;
+	struct bpf_probe_request p;
 
-	core_probe(w->core[from], to, w->now, &p);
+	core_build_probe(w->core[from], to, w->now, &p);
 	return p;
 }
 
@@ -41,7 +41,7 @@ static inline struct delegation delegation(const struct world *w, uint8_t node)
 {
 	struct delegation d;
 
-	core_delegation(w->core[node], &d);
+	core_get_delegation(w->core[node], &d);
 	return d;
 }
 

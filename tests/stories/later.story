@@ -14,7 +14,7 @@ story a node that is told to start while it shuts down stays
 	n1 orders NODE_SHUTDOWN for n0 -> ACCEPTED; wait 1s; n0.mode = NODE_MODE_STOPPING
 	n0 runs r0; n1 runs r2 # the other group has gone on
 	n1 orders NODE_START for n0 -> ACCEPTED; n0.mode = NODE_MODE_ONLINE
-	n0.incarnation = life; event NODE_STAYS once; n1.g0.intent.owner = n0
+	n0.incarnation = life; event NODE_STAYS once; n1.g0.desired.owner = n0
 	n1 orders NODE_START for n0 -> NOTHING_TO_DO
 	r1 succeeds on n0; wait 1s # the stop works after all
 	n0.mode = NODE_MODE_ONLINE; n0 runs r0 r1; power[n0] = FINAL_NONE
@@ -28,11 +28,11 @@ story a cluster that is told to start while it stops starts
 	n1 orders CLUSTER_STOP -> ACCEPTED; wait 1s; n0.mode = NODE_MODE_STOPPING
 	n2 orders CLUSTER_START -> ACCEPTED; wait 1s; each n in all: $n.mode = NODE_MODE_ONLINE
 	some n in all: $n runs r2
-	n1.g0.intent.owner = n0
+	n1.g0.desired.owner = n0
 
 story a group waits for the stop until its time limit, then ends that and starts again
 	r1 hangs, and stops may take 1min; n1 orders GROUP_STOP of g0 -> ACCEPTED
-	n1 orders GROUP_START of g0 -> ACCEPTED; n1.g0.intent.owner = n0
+	n1 orders GROUP_START of g0 -> ACCEPTED; n1.g0.desired.owner = n0
 	clear starts; wait 30s; starts = 0
 	wait 31s; n1.g0.state = GROUP_ONLINE; starts = 1; n0 runs r0
 	n_stopped = 1 # nothing else was, nor that a second time
@@ -44,7 +44,7 @@ story so does a resource
 
 story a command that names another node waits for the stop
 	r1 hangs, and stops may take 30min
-	n1 orders GROUP_MOVE of g0 to n2 -> ACCEPTED; wait 2min; n1.g0.intent.owner = nobody
+	n1 orders GROUP_MOVE of g0 to n2 -> ACCEPTED; wait 2min; n1.g0.desired.owner = nobody
 	r1 succeeds on n0; wait 1s; g0 on n2
 
 story a group whose stop has failed starts again where it is, and only there
@@ -58,5 +58,5 @@ story if two nodes have not stopped it, nobody is given it back before one of th
 	stops may take 30min; n0 orders GROUP_MOVE of g0 to n1; set stuck[n0]={r1} stuck[n1]={r1}
 	kill n1; within 1s g0 on n0; boot n1; wait 1s
 	n0 orders GROUP_STOP of g0; clear starts
-	n0 orders GROUP_START of g0 -> ACCEPTED; wait 1s; n0.g0.intent.owner = nobody; starts = 0
-	set stuck[n1]={}; wait 1min; n0.g0.intent.owner = n0; n0.g0.state = GROUP_ONLINE
+	n0 orders GROUP_START of g0 -> ACCEPTED; wait 1s; n0.g0.desired.owner = nobody; starts = 0
+	set stuck[n1]={}; wait 1min; n0.g0.desired.owner = n0; n0.g0.state = GROUP_ONLINE

@@ -9,7 +9,7 @@ static inline struct core_self_info self_at(const struct world *w, uint8_t at)
 {
 	struct core_self_info info;
 
-	core_self_info(w->core[at], w->now, &info);
+	core_get_self_info(w->core[at], w->now, &info);
 	return info;
 }
 
@@ -17,7 +17,7 @@ static inline struct core_cluster_info cluster_at(const struct world *w, uint8_t
 {
 	struct core_cluster_info info;
 
-	core_cluster_info(w->core[at], w->now, &info);
+	core_get_cluster_info(w->core[at], w->now, &info);
 	return info;
 }
 
@@ -25,7 +25,7 @@ static inline struct core_disk_info disk_at(const struct world *w, uint8_t at)
 {
 	struct core_disk_info info;
 
-	core_disk_info(w->core[at], w->now, &info);
+	core_get_disk_info(w->core[at], w->now, &info);
 	return info;
 }
 
@@ -33,7 +33,7 @@ static inline struct core_peer_info peer_at(const struct world *w, uint8_t at, u
 {
 	struct core_peer_info info;
 
-	core_peer_info(w->core[at], node, w->now, &info);
+	core_get_peer_info(w->core[at], node, w->now, &info);
 	return info;
 }
 
@@ -41,7 +41,7 @@ static inline struct core_fence_info fence_at(const struct world *w, uint8_t at,
 {
 	struct core_fence_info info;
 
-	core_fence_info(w->core[at], node, w->now, &info);
+	core_get_fence_info(w->core[at], node, w->now, &info);
 	return info;
 }
 
@@ -49,7 +49,7 @@ static inline struct core_group_info group_at(const struct world *w, uint8_t at,
 {
 	struct core_group_info info;
 
-	core_group_info(w->core[at], group, w->now, &info);
+	core_get_group_info(w->core[at], group, w->now, &info);
 	return info;
 }
 
@@ -58,7 +58,7 @@ static inline struct core_monitor_info monitor_at(const struct world *w, uint8_t
 {
 	struct core_monitor_info info;
 
-	core_monitor_info(w->core[at], monitor, &info);
+	core_get_monitor_info(w->core[at], monitor, &info);
 	return info;
 }
 
@@ -66,13 +66,13 @@ static inline struct core_volume_info volume_at(const struct world *w, uint8_t a
 {
 	struct core_volume_info info;
 
-	core_volume_info(w->core[at], volume, &info);
+	core_get_volume_info(w->core[at], volume, &info);
 	return info;
 }
 
 static inline enum resource_state resource_at(const struct world *w, uint8_t at, uint16_t resource)
 {
-	return core_resource_state(w->core[at], resource, at);
+	return core_get_resource_state(w->core[at], resource, at);
 }
 
 /* The first one that runs and takes itself for it. The test fails if there is none. */

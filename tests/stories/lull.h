@@ -10,7 +10,7 @@ static inline node_mask sleepers(const struct world *w)
 	node_mask mask = 0;
 
 	for (uint8_t i = 0; i < w->n; i++)
-		mask |= core_sleeps(w->core[i]) ? node_bit(i) : 0;
+		mask |= core_is_offload_idle(w->core[i]) ? node_bit(i) : 0;
 	return mask;
 }
 

@@ -5,7 +5,7 @@ include tests/stories/lull.h
 
 # A beat each 10 ms, timeout and lease of 30 ms; n0 has the group.
 define $count nodes at rest [with a lull of $time=250ms]
-	cluster of $count; configure lease_us=config.timeout_us lull_us=$time
+	cluster of $count; configure lease_us=config.timeout_us offload_interval_us=$time
 	boot with kernels and a stall timeout of 5s; settle; forget events; clear sent
 
 story while nothing happens hardly anything is said, and all keep their leases
@@ -37,7 +37,7 @@ story a failover is as fast as among nodes that are awake
 story a pacer that stalls keeps all that it has
 	for phase in 0..10ms/190us
 		3 nodes at rest; wait $phase; freeze n0; during 100ms n0 holds the group
-		n1 takes n0 for STALLED; no event NODE_SILENT LEASE_EXPIRED
+		n1 takes n0 for UNRESPONSIVE; no event NODE_SILENT LEASE_EXPIRED
 
 # As on a busy host of virtual machines.
 story the sleepers keep their leases when all stand still for a moment (K22)
@@ -58,12 +58,12 @@ story a lost sleeper is found in time, and nobody sleeps while it is missing
 
 story a sleeper that stalls has all its time
 	3 nodes at rest; wait 200ms; freeze n2
-	not within (5s - 10ms) event NODE_STALL_EXPIRED; n0 takes n2 for STALLED
-	within (config.lull_us + 100ms) event NODE_STALL_EXPIRED
+	not within (5s - 10ms) event NODE_STALL_EXPIRED; n0 takes n2 for UNRESPONSIVE
+	within (config.offload_interval_us + 100ms) event NODE_STALL_EXPIRED
 
 story a cut between sleepers is found
 	3 nodes at rest; cut n1 n2
-	during (config.lull_us + 100ms) n0 holds the group; seen[EVENT_NODE_SILENT] >= 2
+	during (config.offload_interval_us + 100ms) n0 holds the group; seen[EVENT_NODE_SILENT] >= 2
 
 story all stay awake if one kernel has no timers
 	3 nodes at rest; set kernels().no_timers[n2]=yes; wait 100ms

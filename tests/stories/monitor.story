@@ -123,30 +123,30 @@ story rows outlive all nodes, and belong to the names of monitors (P5)
 	each n in all: $n checks m0
 	failing[n0][m1]; n0 checks m1; not failing[n1][m1]
 	n0 checks m2; n1 checks m2; not n2 checks m2
-	n0.m0.intent.suspended = {}
+	n0.m0.desired.suspended = {}
 
 story rows follow the names of nodes
 	one monitor
 	n1 orders MONITOR_SUSPEND of m0 on n2 -> ACCEPTED
 	n1 orders MONITOR_FAIL of m0 on n1 -> ACCEPTED
 	power off n0; give n1 name="n2"; give n2 name="n1"
-	boot n0; n0.m0.intent.suspended = {n1}; n0.m0.intent.failing = {n2}
+	boot n0; n0.m0.desired.suspended = {n1}; n0.m0.desired.failing = {n2}
 	give n1 name="new"
-	boot n0; n0.m0.intent.suspended = {}; n0.m0.intent.failing = {n2}
+	boot n0; n0.m0.desired.suspended = {}; n0.m0.desired.failing = {n2}
 
 story what a coordinator wrote last, and nobody heard, does not come back with it (N3)
 	one monitor; n1 orders MONITOR_FAIL of m0 on n1 -> ACCEPTED
 	isolate n0; n0 orders MONITOR_SUSPEND of m0 -> NO_QUORUM
 	not n0 checks m0 # it was written while the view was not lost yet
 	within 1s g0 on n1; reconnect n0; wait 1s
-	for n in all: $n.m0.intent.suspended = {}; $n checks m0
+	for n in all: $n.m0.desired.suspended = {}; $n checks m0
 
 story a new coordinator keeps the rows
 	one monitor; n1 orders MONITOR_SUSPEND of m0 on n1 -> ACCEPTED
 	power off n0; within 1s g0 on n1; wait 1s; not n1 checks m0; n2 checks m0
 	n2 orders MONITOR_RESUME of m0 on n1 -> ACCEPTED; n1 checks m0
 	# who was away learns it, its own older rows do not count
-	boot n0; wait 1s; n0.m0.intent.suspended = {}; n0 checks m0; n1 checks m0
+	boot n0; wait 1s; n0.m0.desired.suspended = {}; n0 checks m0; n1 checks m0
 
 # ---- counters ----
 
@@ -174,13 +174,13 @@ story an error of a critical one forbids a node, any other is a reason to prefer
 	m1 says ERROR on n1; wait a moment
 	n0 orders NODE_STOP for n0; wait 1s; g0 on n2 # n1 stands before it, but is not well
 	m1 says NORMAL on n1; m0 says ERROR on n1; wait a moment
-	n2 orders GROUP_MOVE of g0 to n1 -> UNFIT
+	n2 orders GROUP_MOVE of g0 to n1 -> MONITOR_ERROR
 	power off n2; boot n0 # or n1 would be the last, without a quorum
 	wait 2s; g0 on n0
 	# where it runs it stays: that is for a recovery to say
 	m0 says ERROR on n0; wait a moment; g0 on n0
 	n0 orders GROUP_STOP of g0; n0 orders GROUP_START of g0
-	g0 nowhere; n0 sees g0 blocked by UNFIT
+	g0 nowhere; n0 sees g0 blocked by MONITOR_ERROR
 	m0 says NORMAL on n1; within 1s g0 on n1
 
 story the most that one step can ask of the drivers fits into its actions

@@ -20,7 +20,7 @@ story two hosts that probe at once both stay away (RFC 5227 section 2.1.1)
 story if the proof was wrong it is started nevertheless, but that is told
 	for ip in 10.0.0.99 fd00::99
 		two hosts; the other host takes $ip; start $ip with check_ms=500
-		call take_events; there was STARTED of $ip
+		call collect_net_events; there was STARTED of $ip
 		await CONFLICT of $ip; EVENT.text contains RIGHT_MAC; EVENT.text contains "$ip"; $ip on left
 
 define $ip has settled: start $ip; the series of $ip ends; let before = count_announcements("$ip")
@@ -55,7 +55,7 @@ story traffic of others does not wake the agent
 	two hosts; start both; wait 100ms
 	for ip in 10.0.0.2 fd00::2: 50 times the other host claims $ip
 	10.0.0.99 answers; fd00::99 answers; not woken(0) # they were resolved by ARP and ND
-	the other host claims 10.0.0.99; woken(PATIENCE_MS)
+	the other host claims 10.0.0.99; woken(WAIT_LIMIT_MS)
 
 # ---- the address is taken away ----
 
@@ -182,8 +182,8 @@ story a start takes over what is left on the same link, and removes it elsewhere
 
 # ---- others that have it, on this node and on the network (rule G24) ----
 
-condition it is $stray on $interface: is_stray(NET_STRAY_$stray, "$interface")
-condition it is not astray: is_stray(NET_STRAY_NONE, "")
+condition it is $stray on $interface: is_stray(NET_LOCAL_DUP_$stray, "$interface")
+condition it is not astray: is_stray(NET_LOCAL_DUP_NONE, "")
 
 # As servers behind LVS have it, for direct routing or tunnels.
 story where it is quiet, a start, a stop and a cleaning leave it, and it does not count as served
@@ -200,21 +200,21 @@ story where it is quiet, a start, a stop and a cleaning leave it, and it does no
 story a stray address is removed, until another program has put it back too often
 	for ip in 10.0.0.99 fd00::99
 		two hosts; take $ip; it is not astray; not is_contended(); add $ip to left
-		for time in 1..5: soon it is FOUND on left; remove_stray() = 0; not $ip on left; add $ip to left
-		soon it is FOUGHT on left; is_contended()
+		for time in 1..5: soon it is REMOVABLE on left; remove_stray() = 0; not $ip on left; add $ip to left
+		soon it is RECURRING on left; is_contended()
 		ip addr add $ip dev lo; wait 20ms; not is_contended(); ip addr del $ip dev lo # it is needed there
 		start $ip; it is not astray; stop $ip; remove_stray() = 0; it is not astray
 
 story a node's own address, configured as a floating IP by mistake, is not taken from it
 	two hosts without addresses; add interface up0; add 10.6.0.1 to up0
-	take 10.6.0.1; it is LONE on up0; remove_stray() = 0; clean(CONFIG) = 0; 10.6.0.1 on up0
+	take 10.6.0.1; it is SOLE_ADDRESS on up0; remove_stray() = 0; clean(CONFIG) = 0; 10.6.0.1 on up0
 	# Where the configuration puts it, there need not be another.
-	take 10.6.0.1 with interface="up0"; it is FOUND on up0; remove_stray() = 0; not 10.6.0.1 on up0
+	take 10.6.0.1 with interface="up0"; it is REMOVABLE on up0; remove_stray() = 0; not 10.6.0.1 on up0
 
 story a quiet address stays, and the worst of several counts
 	two hosts; ip addr add 10.0.0.99/32 dev lo
-	take 10.0.0.99; it is QUIET on lo; remove_stray() = 0; 10.0.0.99/32 on lo
-	add 10.0.0.99 to left; it is FOUND on left
+	take 10.0.0.99; it is NOARP on lo; remove_stray() = 0; 10.0.0.99/32 on lo
+	add 10.0.0.99 to left; it is REMOVABLE on left
 
 story an address of another interface goes when the floating IP is started where it belongs
 	two hosts; add interface up0; add 10.6.0.1 to up0; ip addr add 10.0.0.99/32 dev up0

@@ -8,7 +8,7 @@ story an address is added, announced at 0, 50 ms, 200 ms, 1 s and 3 s, and remov
 	for ip in 10.0.0.99 fd00::99
 		two hosts; start $ip; $ip on left
 		await STARTED of $ip; await ANNOUNCED of $ip; changes > 0; $ip answers
-		try_start(number("$ip"), &CONFIG) = -EALREADY; try_start(0, &CONFIG) = -EADDRINUSE
+		try_start_fip(number("$ip"), &CONFIG) = -EALREADY; try_start_fip(0, &CONFIG) = -EADDRINUSE
 		call await_announcement "$ip" yes 4 # of IPv4 the other form
 		let first = announced_at("$ip", 1)
 		let gap = (announced_at("$ip", 5) - first); gap >= 2900ms and gap <= 8s
@@ -46,7 +46,7 @@ story a gateway that answers late begins a new series
 	for gateway in 10.0.0.7 fd00::7
 		let before4 = count_announcements("10.0.0.99"); let before6 = count_announcements("fd00::99")
 		the other host takes $gateway; soon gateway_recovered()
-		GATEWAY.address = "$gateway"; GATEWAY.silent_us >= 2s
+		GATEWAY.address = "$gateway"; GATEWAY.unanswered_us >= 2s
 		await announcement (before4 + 2) of 10.0.0.99; await announcement (before6 + 2) of fd00::99
 		the series of 10.0.0.99 ends; the series of fd00::99 ends
 	not gateway_is_silent(); no timer is set
@@ -82,7 +82,7 @@ story clients are answered as soon as the link is back
 story where it would go, and why it cannot, is known without a start
 	two hosts without addresses
 	take 10.0.0.99; it has no place as ENODEV "10.0.0.99: no active interface is in its subnet"
-	call give_addresses; call dispatch; its place is left
+	call add_host_addresses; call dispatch; its place is left
 	start 10.0.0.99; await STARTED of 10.0.0.99; 10.0.0.99 on left; its place is left
 	set CONFIG.interface="eth7"; it has no place as ENODEV "10.0.0.99: there is no interface eth7"
 
@@ -147,24 +147,24 @@ story confirmed it stays, and the kernel removes it when the agent no longer run
 
 story loopback has no neighbours, so nothing is checked and nothing is announced
 	two hosts without addresses; start 10.0.0.99 unproven with interface="lo" check_ms=5000
-	call take_events; there was STARTED of 10.0.0.99
+	call collect_net_events; there was STARTED of 10.0.0.99
 	wait 50ms; 1 events; 10.0.0.99/32 on lo; stop 10.0.0.99
 
 # ---- whether another host has an address (net_fip_ask()) ----
 
 define the one answer for $ip is $asked $text
-	await ASKED of $ip; EVENT.text = $text; EVENT.asked = NET_ASKED_$asked
+	await QUERY_DONE of $ip; EVENT.text = $text; EVENT.query_result = NET_QUERY_$asked
 	wait 10ms; 1 events; forget events; no timer is set
-define nobody has $ip: the one answer for $ip is NOBODY ""
-define the other host has $ip: the one answer for $ip is ANSWERED ("" RIGHT_MAC)
+define nobody has $ip: the one answer for $ip is FREE ""
+define the other host has $ip: the one answer for $ip is IN_USE ("" RIGHT_MAC)
 define nothing is known of $ip as $why: the one answer for $ip is UNCONFIRMED ("$ip: " $why)
 
 story there is one question, or three probes with as much time for the last one as for the others
 	for ip in 10.0.0.99 fd00::99
 		two hosts; wait 50ms
-		set trace_n=0; let began = now(); ask for $ip; nobody has $ip; (now() - began) >= ASK_US
+		set trace_n=0; let began = now(); ask for $ip; nobody has $ip; (now() - began) >= PROBE_WAIT_US
 		questions("$ip", no) = 1; questions("$ip", yes) = 0
-		set trace_n=0; let began = now(); claim $ip; nobody has $ip; (now() - began) >= ASK_US
+		set trace_n=0; let began = now(); claim $ip; nobody has $ip; (now() - began) >= PROBE_WAIT_US
 		questions("$ip", no) = 0; questions("$ip", yes) = 3; not $ip on left
 
 story who has it answers
@@ -180,8 +180,8 @@ story a question that nobody could hear, or whose answer may be lost, shows noth
 	for ip in 10.0.0.99
 		two hosts without addresses
 		claim $ip; nothing is known of $ip as "no active interface is in its subnet"
-		call give_addresses; wait 50ms; claim $ip; wait 30ms; pull the cable
-		await ASKED of $ip; EVENT.asked = NET_ASKED_UNCONFIRMED
+		call add_host_addresses; wait 50ms; claim $ip; wait 30ms; pull the cable
+		await QUERY_DONE of $ip; EVENT.query_result = NET_QUERY_UNCONFIRMED
 		# The next probe may fail before the kernel has told of the link.
 		EVENT.text = "$ip: there is no link on left" or EVENT.text = "$ip: the question could not be sent on left"
 		soon not has_link("left"); forget events
@@ -190,7 +190,7 @@ story a question that nobody could hear, or whose answer may be lost, shows noth
 		plug the cable in; let tries = 0
 		while EVENT.text = "$ip: there is no link on left" and tries < 20
 			soon has_link("left"); wait 50ms; forget events; claim $ip; let tries = (tries + 1)
-			there shell "ip link set right down && ip link set right up"; await ASKED of $ip
+			there shell "ip link set right down && ip link set right up"; await QUERY_DONE of $ip
 		nothing is known of $ip as "the link has changed on left"
 	add interface none; ip link set none arp off; add 10.9.0.1 to none; wait 50ms
 	ask for 10.9.0.99; nothing is known of 10.9.0.99 as "nobody can be asked on none"
@@ -199,9 +199,9 @@ story a question that nobody could hear, or whose answer may be lost, shows noth
 story what is held here is asked for as well, and clients are told at once when a rival has let go
 	for ip in 10.0.0.99 fd00::99
 		two hosts; wait 50ms; start $ip; await ANNOUNCED of $ip; the series of $ip ends; forget events
-		ask for $ip; await ASKED of $ip; EVENT.asked = NET_ASKED_NOBODY
-		the other host takes $ip; ask for $ip; await ASKED of $ip number 2
-		EVENT.asked = NET_ASKED_ANSWERED; EVENT.text = ("" RIGHT_MAC)
+		ask for $ip; await QUERY_DONE of $ip; EVENT.query_result = NET_QUERY_FREE
+		the other host takes $ip; ask for $ip; await QUERY_DONE of $ip number 2
+		EVENT.query_result = NET_QUERY_IN_USE; EVENT.text = ("" RIGHT_MAC)
 		let before = count_announcements("$ip"); wait 1s
 		count_announcements("$ip") = (before + (log_n > 2)) # one defence
 		let before = count_announcements("$ip"); the other host drops $ip
@@ -213,4 +213,4 @@ story a start or a stop ends a question, also if its answer waits to be taken
 		two hosts; wait 50ms; claim $ip; ask(number("$ip"), yes) = -EALREADY
 		stop $ip; the one answer for $ip is UNCONFIRMED ""
 		claim $ip; start $ip; await STARTED of $ip
-		await ASKED of $ip; EVENT.asked = NET_ASKED_UNCONFIRMED; $ip on left; stop $ip
+		await QUERY_DONE of $ip; EVENT.query_result = NET_QUERY_UNCONFIRMED; $ip on left; stop $ip

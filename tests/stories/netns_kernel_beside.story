@@ -14,20 +14,20 @@ condition $interface has no program: program_at(index_of("$interface")) = 0
 
 # clsact cannot be made beside it, and it has no hook for what goes out.
 story an ingress qdisc was there first
-	call begin; call kw_addresses "left" "right"; tc qdisc add dev left ingress
-	kw_new() = 0; let attached = kw_attach(); call add_fips; neither is answered
-	if tcx(): attached = 1; announce() = 0; problems() = 0
+	call begin; call add_node_addresses "left" "right"; tc qdisc add dev left ingress
+	try_load_datapath() = 0; let attached = try_attach_datapath(); call add_fips; neither is answered
+	if tcx(): attached = 1; announce_and_count() = 0; problems() = 0
 	if not tcx()
 		attached < 0; interfaces() = 0; problems() = 1; PROBLEM.interface = "left"
 		error contains "left: only incoming packets are filtered"; PROBLEM.text contains error; error contains PROBLEM.text
-		tc qdisc del dev left ingress; the agent looks; problems() = 0; announce() = 0
+		tc qdisc del dev left ingress; the agent looks; problems() = 0; announce_and_count() = 0
 		shell "tc qdisc del dev left clsact; tc qdisc add dev left ingress"; the agent looks
 	neither is answered; detach() >= 0; "tc qdisc show dev left" shows "ingress"
 
 story ours go before a filter that somebody has put first
 	an agent with floating IPs; neither is answered
 	call put_before; 10.0.0.99 is found # so it is not merely for show
-	the agent looks; neither is answered; announce() = 0; raised() = 1
+	the agent looks; neither is answered; announce_and_count() = 0; raised() = 1
 	the agent looks; raised() = 0; probes are answered; lease 1; 10.0.0.99 is found
 
 story who comes back again and again is let alone, and that is said
@@ -42,7 +42,7 @@ story a filter behind ours that drops all still does, and probes are answered be
 	an agent; probes are answered # neighbours know each other now
 	call foreign 1 5 TC_ACT_SHOT; call foreign 1 KERNEL_TC_PRIORITY TC_ACT_UNSPEC
 	call ask; not there shell "ping -c 1 -W 1 10.0.0.1 >/dev/null"
-	kw_attach() = 1; detach() >= 1
+	try_attach_datapath() = 1; detach() >= 1
 	"tc filter show dev left ingress | grep -c foreign" shows "^2$"
 	not "tc filter show dev left ingress" shows "hf_"; not "tc filter show dev left egress" shows "."
 	"tc qdisc show dev left" shows "clsact"; not there shell "ping -c 1 -W 1 10.0.0.1 >/dev/null"
@@ -52,28 +52,28 @@ story both our handles in somebody else's hands are told and left alone, and oth
 	an agent; detach() >= 1; let i = 0
 	while i < KERNEL_TC_HANDLES: call foreign (KERNEL_TC_HANDLE + i) KERNEL_TC_PRIORITY TC_ACT_UNSPEC; let i = (i + 1)
 	ip link add more type veth
-	if tcx(): kw_attach() = 3
-	if not tcx(): kw_attach() = -EEXIST; error contains "left: "
+	if tcx(): try_attach_datapath() = 3
+	if not tcx(): try_attach_datapath() = -EEXIST; error contains "left: "
 	more has a program; detach() >= 0; "tc filter show dev left ingress" shows "foreign"
 
 # ---- interfaces that come and go, and what others take away ----
 
 story all interfaces but loopback get the programs, again and again
-	an agent; kw_attach() = 1; ip link add more type veth; kw_attach() = 3; kw_attach() = 3
+	an agent; try_attach_datapath() = 1; ip link add more type veth; try_attach_datapath() = 3; try_attach_datapath() = 3
 	let number = index_of("more"); program_at(number) = own_program()
-	ip link del more; program_at(number) = 0; kw_attach() = 1
-	ip link add more type veth; more has no program; kw_attach() = 3; more has a program
-	call take_away "more" "ingress"; kw_attach() = 3; more has a program
+	ip link del more; program_at(number) = 0; try_attach_datapath() = 1
+	ip link add more type veth; more has no program; try_attach_datapath() = 3; more has a program
+	call take_away "more" "ingress"; try_attach_datapath() = 3; more has a program
 	lo has no program; probes are answered
 
 story the link goes and comes back, as with a driver that is loaded anew
-	an agent; ip link del left; call lay_cable; call kw_addresses "left" "right"
-	kw_attach() = 1; probes are answered
+	an agent; ip link del left; call lay_cable; call add_node_addresses "left" "right"
+	try_attach_datapath() = 1; probes are answered
 
 story a detach leaves nothing behind
-	an agent; ip link add more type veth; kw_attach() = 3
+	an agent; ip link add more type veth; try_attach_datapath() = 3
 	detach() = 3; not "tc qdisc show" shows "clsact"; left has no program
-	detach() = 3; kw_attach() = 3; probes are answered
+	detach() = 3; try_attach_datapath() = 3; probes are answered
 
 define add $count pairs: for i in 1..$count: ip link add a$i type veth peer name b$i
 define $count are healed in $turns turns
@@ -114,14 +114,14 @@ condition $interface is filtered at tc: "tc filter show dev $interface egress" s
 
 story a container port is filtered at tc, where deleting it is cheap, until it gets an address (K13a)
 	an agent; ip link add pod type veth peer name far; look() = 2; pod is filtered at tc
-	ip addr add 10.7.0.1/24 dev pod; kw_attach() = 3; pod has a program; far is filtered at tc
+	ip addr add 10.7.0.1/24 dev pod; try_attach_datapath() = 3; pod has a program; far is filtered at tc
 	if tcx(): not pod is filtered at tc; not "tc qdisc show dev pod" shows "clsact"
 	detach() = 3; pod has no program; far has no program
 
 story a container port with an ingress qdisc of its runtime is filtered at tcx (K13a)
 	an agent; ip link add pod type veth peer name far; tc qdisc add dev pod ingress
 	if tcx()
-		look() = 2; problems() = 0; kw_attach() = 3; look() = 0; carrying() = 3
+		look() = 2; problems() = 0; try_attach_datapath() = 3; look() = 0; carrying() = 3
 		detach() = 3; pod has no program; "tc qdisc show dev pod" shows "ingress"
 
 story a child process can attach the programs (K13)
@@ -145,13 +145,13 @@ define an agent on a bridge
 
 story a guest reaches the new owner, though the addresses are still here without a lease
 	an agent on a bridge; call add_fip "br0" V4; call add_fip "br0" V6
-	not pings(GUEST, V4, no); not pings(GUEST, V6, no); neither is answered
+	not ping_succeeds(GUEST, V4, no); not ping_succeeds(GUEST, V6, no); neither is answered
 	there ip addr add 10.0.0.99/24 dev right; there ip addr add fd00::99/64 dev right nodad
-	runs_at_guest("ip neigh flush all nud all"); pings(GUEST, V4, yes); pings(GUEST, V6, yes)
+	runs_at_guest("ip neigh flush all nud all"); ping_succeeds(GUEST, V4, yes); ping_succeeds(GUEST, V6, yes)
 	probes are answered # by the bridge
 
 story a guest that knows the old owner learns of the new one by what that announces
-	an agent on a bridge; lease 1; call add_fip "br0" V4; pings(GUEST, V4, yes)
+	an agent on a bridge; lease 1; call add_fip "br0" V4; ping_succeeds(GUEST, V4, yes)
 	lease 2 is none; call claim V4; runs_at_guest("ip neigh show " V4 " | grep -q " RIGHT_MAC)
 
 story a port that leaves its bridge is an interface like any other

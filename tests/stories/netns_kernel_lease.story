@@ -7,9 +7,9 @@ use kernel_path
 
 story the agent's word alone decides (K2)
 	an agent with floating IPs; both are silent
-	lease 1; both are answered; ask().leased
-	lease 2 is none; both are silent; not ask().leased
-	a short lease 3; kw_lease().valid; the short lease is over; both are silent
+	lease 1; both are answered; ask().lease_valid
+	lease 2 is none; both are silent; not ask().lease_valid
+	a short lease 3; read_datapath_lease().valid; the short lease is over; both are silent
 	lease 3; both are answered # the same, renewed
 	call unprotect V4; lease 4 is none; 10.0.0.99 is answered; fd00::99 is silent # a person's business now
 
@@ -25,59 +25,59 @@ story of a muted address neighbours learn nothing, with a lease too, until it is
 
 story nothing leaves from a floating IP without a lease
 	an agent with floating IPs; probes are answered # the hosts know each other
-	let before = kw_count(KERNEL_COUNT_DROPPED_OUT)
-	send_out() = 0; kw_count(KERNEL_COUNT_DROPPED_OUT) = (before + 4)
-	lease 1; send_out() = 4; kw_count(KERNEL_COUNT_DROPPED_OUT) = (before + 4)
+	let before = datapath_counter(KERNEL_COUNT_DROPPED_OUT)
+	send_out() = 0; datapath_counter(KERNEL_COUNT_DROPPED_OUT) = (before + 4)
+	lease 1; send_out() = 4; datapath_counter(KERNEL_COUNT_DROPPED_OUT) = (before + 4)
 
 # `leased` is what the answer says.
 define node 1 grants $time
-	let token = ask().token; let leased = ask(.token=token, .lease_us=$time, .grant=yes).leased
+	let token = ask().token; let leased = ask(.token=token, .lease_us=$time, .grant=yes).lease_valid
 
 story two votes of three keep the lease, until the agent's word ends it (K3, K4)
-	an agent with floating IPs; a short lease 1; node 1 grants LONG_US; leased; kw_count(KERNEL_COUNT_GRANT) = 1
-	the short lease is over; both are answered; kw_lease().valid; kw_lease().number = 1
-	kw_lease().until[1].us >= end; kw_lease().until[1].us <= (now() + LONG_US); kw_lease().until[2].us = 0
-	kw_lease().refused_epoch = 0; not refuses()
+	an agent with floating IPs; a short lease 1; node 1 grants LONG_US; leased; datapath_counter(KERNEL_COUNT_GRANT) = 1
+	the short lease is over; both are answered; read_datapath_lease().valid; read_datapath_lease().number = 1
+	read_datapath_lease().until[1].us >= end; read_datapath_lease().until[1].us <= (now() + LONG_US); read_datapath_lease().until[2].us = 0
+	read_datapath_lease().refused_epoch = 0; not refuses()
 	lease 2 is none; both are silent
-	node 1 grants LONG_US; not leased; kw_count(KERNEL_COUNT_LAPSED) = 1; both are silent
+	node 1 grants LONG_US; not leased; datapath_counter(KERNEL_COUNT_LAPSED) = 1; both are silent
 
 story grants run out, and what comes later begins nothing
 	an agent with floating IPs; a short lease 1; node 1 grants 600ms
-	the short lease is over; while now() < kw_lease().until[1].us: call doze
+	the short lease is over; while now() < read_datapath_lease().until[1].us: call doze
 	both are silent; node 1 grants LONG_US; not leased; both are silent
 	lease 2; both are answered # at once
 
 story a token of a former lease is no grant of this one (K1, L7)
 	an agent with floating IPs; lease 1; node 1 grants LONG_US
-	a short lease 2; call ask .token=token .lease_us=LONG_US .grant=yes; kw_count(KERNEL_COUNT_LAPSED) = 1
+	a short lease 2; call ask .token=token .lease_us=LONG_US .grant=yes; datapath_counter(KERNEL_COUNT_LAPSED) = 1
 	the short lease is over; both are silent
 
 story a refusal of a newer epoch ends the lease, until the agent has a newer one
 	an agent with floating IPs; lease 1; node 1 grants LONG_US; both are answered
-	ask(.outside=yes).leased # of an epoch that we have installed
-	ask(.outside=yes, .installed=9, .to_incarnation=KW_INC - 1).leased # to a former life of ours
-	not ask(.outside=yes, .installed=9).leased; both are silent
-	not kw_lease().valid; kw_lease().refused_epoch = 9; kw_lease().refused_by = 1; refuses()
-	call lease_for 1 (2 * LONG_US); both are silent # an agent that has not heard of it
-	call lease 2 (now() + LONG_US) 10; both are answered; kw_lease().refused_epoch = 0
+	ask(.excluded=yes).lease_valid # of an epoch that we have installed
+	ask(.excluded=yes, .installed=9, .to_incarnation=KW_INC - 1).lease_valid # to a former life of ours
+	not ask(.excluded=yes, .installed=9).lease_valid; both are silent
+	not read_datapath_lease().valid; read_datapath_lease().refused_epoch = 9; read_datapath_lease().refused_by = 1; refuses()
+	call set_lease_duration 1 (2 * LONG_US); both are silent # an agent that has not heard of it
+	call lease 2 (now() + LONG_US) 10; both are answered; read_datapath_lease().refused_epoch = 0
 
 story the kernel grants in the agent's name (K8, K9)
-	an agent; not ask().grant; kw_delegate(5ms, 0).us = 0
+	an agent; not ask().grant; delegate_grants(5ms, 0).us = 0
 	let before = now(); ask().grant; ask().lease_us = 5ms; let after = now()
 	not ask_as(2, 0).grant; not ask(.lease_epoch=0).grant # another node; one that holds nothing
-	call kw_delegate 5ms 4; not ask().grant # a probe is of epoch 3
-	let granted = kw_delegate(0, 0).us; granted >= before; granted <= after
-	call kw_delegate 5ms 3; ask().grant; not ask(.incarnation=KW_PEER + 1).grant
+	call delegate_grants 5ms 4; not ask().grant # a probe is of epoch 3
+	let granted = delegate_grants(0, 0).us; granted >= before; granted <= after
+	call delegate_grants 5ms 3; ask().grant; not ask(.incarnation=KW_PEER + 1).grant
 
 story what a dead agent leaves goes dark by itself, and stays so until the next one has a lease
-	an agent with floating IPs; a short lease 1; call end_agent; call kw_close_ours
-	the short lease is over; neither is answered; ask().gone
-	call kw_start (KW_INC + 1); both are silent; lease 1; both are answered
-	call kw_start (KW_INC + 2); both are silent # one that is replaced loses its lease at once
+	an agent with floating IPs; a short lease 1; call end_agent; call close_local_sockets
+	the short lease is over; neither is answered; ask().daemon_gone
+	call start_datapath (KW_INC + 1); both are silent; lease 1; both are answered
+	call start_datapath (KW_INC + 2); both are silent # one that is replaced loses its lease at once
 
 story that the agent is gone is told by link, as each has a socket of its own
-	an agent; call close_socket 1; not ask().gone; ask_as(1, 1).gone
-	call open_socket 1; not ask_as(1, 1).gone
+	an agent; call close_socket 1; not ask().daemon_gone; ask_as(1, 1).daemon_gone
+	call open_socket 1; not ask_as(1, 1).daemon_gone
 
 story only so many addresses can be protected
 	an agent; protect_no_ip() = -EAFNOSUPPORT; let i = 0

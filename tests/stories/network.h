@@ -11,7 +11,7 @@
 #define LONGEST_NAME X42 X42 X42 "x" /* that an interface can have */
 _Static_assert(sizeof LONGEST_NAME == NET_IFNAME_MAX, "");
 
-static struct world *w;
+static struct netns_fixture *w;
 static struct net_fip_config CONFIG;   /* of the address that was named last */
 static struct net_event EVENT;	       /* that was awaited last */
 static char INTERFACE[NET_IFNAME_MAX]; /* that was told last */
@@ -22,7 +22,7 @@ static inline void story_end(bool failed)
 {
 	if (failed && w)
 		print_log(w);
-	world_teardown((void **)&w);
+	netns_teardown((void **)&w);
 	w = NULL;
 	memset(numbered, 0, sizeof numbered);
 }
@@ -32,7 +32,7 @@ static inline void begin(const void *)
 	story_end(false);
 	if (!netns_allowed())
 		skip();
-	world_setup((void **)&w);
+	netns_setup((void **)&w);
 }
 
 /* Each address that a story names is a floating IP of its own. */
@@ -46,31 +46,31 @@ static inline uint16_t number(const void *, const char *ip)
 	return fip;
 }
 
-static inline bool run_until(const void *, uint64_t us, bool (*is_so)(const struct world *))
+static inline bool run_until(const void *, uint64_t us, bool (*is_so)(const struct netns_fixture *))
 {
 	for (ha_time until = in_ms(us / USEC_PER_MSEC); !is_so(w); run_for(w, 2))
-		if (ha_time_reached(until, clock_boot()))
+		if (ha_time_reached(until, clock_boottime()))
 			return false;
 	return true;
 }
 
 static inline void probe_from_there(const void *, const char *text)
 {
-	struct net_ip ip = ip_of(text);
+	struct net_ip ip = parse_test_ip(text);
 	uint8_t probe[PACKET_ARP_SIZE];
 
 	packet_build_arp(probe, PACKET_ARP_PROBE, &ip, right_mac);
-	broadcast_there(w, probe, sizeof probe);
+	broadcast_from_remote(w, probe, sizeof probe);
 }
 
 /* On the wire: probes if `claim`, else plain questions. */
 static inline unsigned int questions(const void *, const char *ip, bool claim)
 {
-	const struct net_ip target = ip_of(ip);
+	const struct net_ip target = parse_test_ip(ip);
 	uint8_t want[PACKET_ARP_SIZE];
 	unsigned int n = 0;
 
-	packet_build_arp(want, claim ? PACKET_ARP_PROBE : PACKET_ARP_QUESTION, &target, left_mac);
+	packet_build_arp(want, claim ? PACKET_ARP_PROBE : PACKET_ARP_QUERY, &target, left_mac);
 	for (const struct seen_packet *p = w->trace; p < w->trace + w->trace_n; p++)
 		if (target.family == AF_INET)
 			n += p->size >= sizeof(want) && !memcmp(p->data, want, sizeof(want));
@@ -94,29 +94,29 @@ static inline unsigned int probes_before_announcement(const void *, const char *
 
 static inline bool has_rival(const void *)
 {
-	struct net_rival rival;
+	struct net_remote_dup rival;
 
-	if (!net_find_rival(w->net, &CONFIG, clock_boot(), &rival))
+	if (!net_find_remote_dup(w->net, &CONFIG, clock_boottime(), &rival))
 		return false;
 	assert_string_equal(rival.mac, RIGHT_MAC);
 	return true;
 }
 
-static inline bool is_stray(const void *, enum net_stray stray, const char *interface)
+static inline bool is_stray(const void *, enum net_local_dup stray, const char *interface)
 {
 	run_for(w, 20);
 	INTERFACE[0] = '\0';
-	return net_find_stray(w->net, &CONFIG, clock_boot(), INTERFACE) == stray &&
+	return net_find_local_dup(w->net, &CONFIG, clock_boottime(), INTERFACE) == stray &&
 	       strcmp(INTERFACE, interface) == 0;
 }
 
 /* Its address is removed as soon as it is there. */
 static inline void remove_at_once(const void *, const char *text)
 {
-	struct net_ip ip = ip_of(text);
+	struct net_ip ip = parse_test_ip(text);
 	const struct net_address *row;
 
-	UNTIL (row = table_address(&w->net->table, (int)if_nametoindex("left"), &ip))
+	UNTIL (row = table_find_address(&w->net->table, (int)if_nametoindex("left"), &ip))
 		run_for(w, 1);
 	assert_int_equal(netlink_address_delete(&w->net->netlink, row), 0);
 	run_for(w, 1);
@@ -128,8 +128,8 @@ static inline void finish_series(const void *, const char *ip)
 	struct fip *f = &w->net->fips[number(w, ip)];
 
 	while (f->announce_at.us != HA_TIME_NEVER.us) {
-		f->announce_at = clock_boot();
-		turn(w, HA_TIME_ZERO);
+		f->announce_at = clock_boottime();
+		run_net_loop_once(w, HA_TIME_ZERO);
 	}
 	run_for(w, 20);
 }
@@ -138,7 +138,7 @@ static inline void finish_series(const void *, const char *ip)
 static inline uint64_t longest_interval(const void *, const char *ip, uint64_t us)
 {
 	const struct fip *f = &w->net->fips[number(w, ip)];
-	const ha_time begin = clock_boot();
+	const ha_time begin = clock_boottime();
 	uint64_t longest = 0;
 
 	for (ha_time now = begin; ha_time_since(now, begin) < us; now = f->announce_at) {
@@ -154,7 +154,7 @@ static inline unsigned int claims_on_wire(const void *, bool unicast)
 {
 	unsigned int n = 0;
 
-	sniff(w);
+	capture_packets(w);
 	for (const struct seen_packet *p = w->trace; p < w->trace + w->trace_n; p++)
 		n += p->unicast == unicast &&
 		     ((p->protocol == ETH_P_ARP && p->data[14] == 10) ||
@@ -177,19 +177,19 @@ static inline void set_lease(const void *, bool valid)
 
 static struct net_gateway GATEWAY __attribute__((unused));
 
-#define gateway_is_silent(w)	net_find_silent_gateway((w)->net, clock_boot(), &GATEWAY)
-#define gateway_recovered(w)	net_take_recovered_gateway((w)->net, &GATEWAY)
-#define gateway_is_known(w, ip) (gateway_mac((w)->net, &(w)->net->fips[number(w, ip)]) != NULL)
+#define gateway_is_silent(w)	net_find_unresponsive_gateway((w)->net, clock_boottime(), &GATEWAY)
+#define gateway_recovered(w)	net_pop_recovered_gateway((w)->net, &GATEWAY)
+#define gateway_is_known(w, ip) (gateway_get_mac((w)->net, &(w)->net->fips[number(w, ip)]) != NULL)
 
 #define runs(w, command)       succeeds("%s", command)
 #define runs_there(w, command) succeeds_in((w)->there, (w)->here, command)
-#define now(w)		       clock_boot().us
-#define name(w, ip)	       (CONFIG = config_of(ip))
+#define now(w)		       clock_boottime().us
+#define name(w, ip)	       (CONFIG = fip_config_for(ip))
 #define name_longest(w)	       strcpy(CONFIG.interface, LONGEST_NAME)
-#define take_event(w, ...)     (EVENT = *await(w, __VA_ARGS__))
-#define has(w, interface, ip)  ((void)(w), is_there(interface, strchr(ip, '/') ? ip : cidr_of(ip)))
+#define take_event(w, ...)     (EVENT = *await_net_event(w, __VA_ARGS__))
+#define has(w, interface, ip)  ((void)(w), interface_has_address(interface, strchr(ip, '/') ? ip : with_prefix_length(ip)))
 #define add(w, interface, ip)  add_address(interface, ip)
-#define drop(w, ip)	       shell("ip addr del %s dev left", cidr_of(ip))
+#define drop(w, ip)	       shell("ip addr del %s dev left", with_prefix_length(ip))
 #define plug_in(w, interface)  add_interface(interface)
 #define lay_second_cable(w) \
 	shell("ip link add left2 type veth peer name right2 netns /proc/self/fd/%d", (w)->there)
@@ -202,21 +202,21 @@ static struct net_gateway GATEWAY __attribute__((unused));
 /* Those of include/net.h; about an address, they are about CONFIG. */
 #define crash(w)    net_free((w)->net)
 #define restart(w)  net_new(&(w)->net)
-#define dispatch(w) net_dispatch((w)->net, clock_boot())
-#define confirm(w)  net_confirm((w)->net, clock_boot())
-#define announce(w) net_announce((w)->net, clock_boot())
+#define dispatch(w) net_dispatch((w)->net, clock_boottime())
+#define confirm(w)  net_renew_lifetimes((w)->net, clock_boottime())
+#define announce(w) net_reannounce_all((w)->net, clock_boottime())
 #define clean(w, ...)                                               \
-	net_clean((w)->net, (struct net_fip_config[]){__VA_ARGS__}, \
+	net_remove_orphans((w)->net, (struct net_fip_config[]){__VA_ARGS__}, \
 		  COUNT(((struct net_fip_config[]){__VA_ARGS__})))
-#define plain(w, ip)		    config_of(ip)
-#define place(w)		    net_fip_place((w)->net, &CONFIG, &(struct net_place){})
-#define ask(w, fip, claim)	    try_ask((w)->net, fip, &CONFIG, claim)
-#define has_link(w, interface)	    net_has_link((w)->net, interface)
+#define plain(w, ip)		    fip_config_for(ip)
+#define place(w)		    net_fip_locate((w)->net, &CONFIG, &(struct net_fip_location){})
+#define ask(w, fip, claim)	    try_probe_fip((w)->net, fip, &CONFIG, claim)
+#define has_link(w, interface)	    net_interface_has_carrier((w)->net, interface)
 #define has_interface(w, interface) net_has_interface((w)->net, interface)
-#define link_fault(w, interface)    net_link_fault((w)->net, interface)
-#define has_address(w)		    net_has_address((w)->net, &CONFIG, INTERFACE, &FOREIGN)
-#define is_local(w)		    net_is_local((w)->net, &CONFIG)
-#define is_contended(w)		    net_is_contended((w)->net, &CONFIG, clock_boot())
-#define remove_stray(w)		    net_remove_stray((w)->net, &CONFIG, clock_boot())
+#define link_fault(w, interface)    net_describe_link_fault((w)->net, interface)
+#define has_address(w)		    net_is_fip_assigned((w)->net, &CONFIG, INTERFACE, &FOREIGN)
+#define is_local(w)		    net_is_local_address((w)->net, &CONFIG)
+#define is_contended(w)		    net_is_address_contended((w)->net, &CONFIG, clock_boottime())
+#define remove_stray(w)		    net_remove_local_dup((w)->net, &CONFIG, clock_boottime())
 
 #endif

@@ -22,7 +22,7 @@ story an order whose sender did not know of the one before is refused, though th
 	after GROUP_MOVE an unknowing GROUP_STOP is refused and a knowing one is ACCEPTED
 	after GROUP_STOP an unknowing GROUP_START is refused and a knowing one is ACCEPTED
 	after GROUP_STOP an unknowing RESOURCE_START is refused and a knowing one is ACCEPTED
-	after RESOURCE_STOP an unknowing RESOURCE_START is refused and a knowing one is ELSEWHERE
+	after RESOURCE_STOP an unknowing RESOURCE_START is refused and a knowing one is RUNS_ELSEWHERE
 	after NODE_STOP an unknowing NODE_START is refused and a knowing one is ACCEPTED
 	after NODE_STOP an unknowing NODE_REBOOT is refused and a knowing one is ACCEPTED
 	after NODE_STOP an unknowing CLUSTER_STOP is refused and a knowing one is ACCEPTED
@@ -37,11 +37,11 @@ story orders about different things need not know of each other
 define $first... excludes $second...
 	for one,other in n0,n1 n1,n2 n2,n0
 		started; $one enters $first; $other enters $second; wait 1s
-		answered[ANSWER_ACCEPTED] = 1; answered[ANSWER_BUSY] = 1
+		answered[REPLY_ACCEPTED] = 1; answered[REPLY_BUSY] = 1
 define $first... goes along with $second...
 	for one,other in n0,n1 n1,n2 n2,n0
 		started; $one enters $first; $other enters $second; wait 1s
-		answered[ANSWER_BUSY] = 0
+		answered[REPLY_BUSY] = 0
 
 story of two orders at the same moment, wherever they are given, none is accepted in vain
 	GROUP_MOVE to n1 excludes GROUP_MOVE to n2
@@ -57,10 +57,10 @@ story of two orders at the same moment, wherever they are given, none is accepte
 
 story a start moves nothing: what runs is started where it is, or refused
 	started; n1 orders GROUP_START on n0 -> NOTHING_TO_DO
-	n1 orders GROUP_START on n2 -> ELSEWHERE; n1 orders RESOURCE_START on n2 -> ELSEWHERE
+	n1 orders GROUP_START on n2 -> RUNS_ELSEWHERE; n1 orders RESOURCE_START on n2 -> RUNS_ELSEWHERE
 	n1 orders RESOURCE_STOP of r0 -> ACCEPTED
-	n1 orders GROUP_START on n2 -> ELSEWHERE; n1 orders RESOURCE_START on n2 -> ELSEWHERE
-	n1.g0.intent.owner = n0; n1 orders GROUP_START on n0 -> ACCEPTED
+	n1 orders GROUP_START on n2 -> RUNS_ELSEWHERE; n1 orders RESOURCE_START on n2 -> RUNS_ELSEWHERE
+	n1.g0.desired.owner = n0; n1 orders GROUP_START on n0 -> ACCEPTED
 	n1 orders GROUP_STOP -> ACCEPTED; n1 orders GROUP_START on n2 -> ACCEPTED; g0 on n2
 
 story an order to a node shows in each moment from its acceptance until it is done
@@ -80,7 +80,7 @@ story each node tells that the cluster is suspended or resumed, and by whom
 	started; n2 orders CLUSTER_RESUME -> NOTHING_TO_DO
 	n2 orders CLUSTER_SUSPEND -> ACCEPTED; event CLUSTER_SUSPENDED 3 times
 	last CLUSTER_SUSPENDED has node n2; last CLUSTER_SUSPENDED has arg[0] n2
-	for n in all: $n.cluster.intent.mode = CLUSTER_SUSPENDED
+	for n in all: $n.cluster.desired.mode = CLUSTER_SUSPENDED
 	n0 orders CLUSTER_SUSPEND -> NOTHING_TO_DO
 	n1 orders CLUSTER_RESUME -> ACCEPTED
 	event CLUSTER_RESUMED 3 times; last CLUSTER_RESUMED has node n1
@@ -98,14 +98,14 @@ story it stays suspended when the coordinator starts again, and all do; what was
 	suspended; power off n0; wait 2s; g0 nowhere; n1.g0.blocked = GROUP_BLOCK_SUSPENDED
 	boot n0; wait 2s; g0 nowhere # its node is back, and nothing starts by itself
 	reboot all; wait 5s
-	n1.view.members = {n0,n1,n2}; n2.cluster.intent.mode = CLUSTER_SUSPENDED; g0 nowhere
+	n1.view.members = {n0,n1,n2}; n2.cluster.desired.mode = CLUSTER_SUSPENDED; g0 nowhere
 	n2 orders CLUSTER_RESUME -> ACCEPTED; g0 on n0
 
 story what an order took from its node before is brought to the other one; nothing else starts
 	for kind,target,goal in GROUP_MOVE,n2,n2 NODE_STOP,n1,n0
 		started; set slow[n1]={r1}; n0 orders GROUP_MOVE to n1 -> ACCEPTED
 		n0 orders $kind for $target -> ACCEPTED after 100ms
-		n0 orders CLUSTER_SUSPEND -> ACCEPTED after 100ms; n1.g0.intent.owner = nobody
+		n0 orders CLUSTER_SUSPEND -> ACCEPTED after 100ms; n1.g0.desired.owner = nobody
 		set slow[n1]={}; r1 succeeds on n1; wait 1s; g0 on $goal
 		power off $goal; wait 1s; g0 nowhere
 
@@ -160,10 +160,10 @@ define one of three is away: started; power off n2; wait 1s
 story a node by whose vote the last one's groups run is stopped only by force
 	one of three is away
 	for target in n0 n1 # the group could go on elsewhere, too
-		for kind in STOP SHUTDOWN REBOOT: n1 orders NODE_$kind for $target -> NEEDED
+		for kind in STOP SHUTDOWN REBOOT: n1 orders NODE_$kind for $target -> NEEDED_FOR_QUORUM
 	g0 on n0; all are ONLINE
 	boot n2; wait 2s; n1 orders NODE_STOP for n1 -> ACCEPTED
-	n0 orders NODE_STOP for n2 -> NEEDED # who left is away
+	n0 orders NODE_STOP for n2 -> NEEDED_FOR_QUORUM # who left is away
 	set force=yes; n0 orders NODE_STOP for n2 -> ACCEPTED; g0 nowhere
 
 story a node is not needed if nothing is lost by it that would go on
@@ -172,28 +172,28 @@ story a node is not needed if nothing is lost by it that would go on
 	one of three is away; n1 orders CLUSTER_STOP -> ACCEPTED; all are STOPPED
 	# the others could not run it
 	cluster of 3; give g0 nodes=[n0]; boot all; wait 2s; power off n2; wait 1s
-	n1 orders NODE_STOP for n1 -> NEEDED; n1 orders NODE_STOP for n0 -> ACCEPTED
+	n1 orders NODE_STOP for n1 -> NEEDED_FOR_QUORUM; n1 orders NODE_STOP for n0 -> ACCEPTED
 
 story of two nodes that are to go at the same moment one does, wherever it is ordered
 	for one,other in n0,n1 n1,n2 n2,n0
 		started; $one enters NODE_STOP for n1; $other enters NODE_REBOOT for n2; wait 2s
-		answered[ANSWER_ACCEPTED] = 1; answered[ANSWER_NEEDED] = 1; g0 on n0
+		answered[REPLY_ACCEPTED] = 1; answered[REPLY_NEEDED_FOR_QUORUM] = 1; g0 on n0
 
 # ---- the permit (O6) ----
 
-define $n asks for the permit: $n enters NODE_STOP for $n with value=VALUE_PERMIT
+define $n asks for the permit: $n enters NODE_STOP for $n with value=VALUE_REBOOT_LOCK
 define $n asks for the permit -> $answer: $n asks for the permit; wait 3s; answer $answer
 define $n takes the permit from $holder -> $answer
-	$n orders NODE_START for $holder with value=VALUE_PERMIT -> $answer
+	$n orders NODE_START for $holder with value=VALUE_REBOOT_LOCK -> $answer
 
 story of all that ask at the same moment one may go, and the next one only when that is back
 	for first in n0..n4
 		started on 5 nodes
 		for i in 0..4: (($first + $i) % 5) asks for the permit
-		wait 2s; answered[ANSWER_ACCEPTED] = 1; answered[ANSWER_BUSY] = 4
+		wait 2s; answered[REPLY_ACCEPTED] = 1; answered[REPLY_BUSY] = 4
 		let holder = nobody
 		for n in all: if $n.mode = NODE_MODE_STOPPED: let holder = $n
-		holder != nobody; let other = ((holder + 1) % 5); peer_at(other, holder).permit
+		holder != nobody; let other = ((holder + 1) % 5); peer_at(other, holder).has_reboot_lock
 		power off holder; wait 1s; other asks for the permit -> BUSY
 		boot holder; wait 2s; other asks for the permit -> ACCEPTED
 		other asks for the permit -> NOTHING_TO_DO
@@ -257,7 +257,7 @@ story a configuration is agreed on only if all have the same text ready
 	n0 prepares 0xbeef; n1 proposes 0xbeef -> ACCEPTED; event CONFIG_AGREED 3 times
 	for n in all
 		applied[$n] = 1; apply_generation[$n] = 1; apply_hash[$n] = 0xbeef
-		$n.cluster.intent.config_generation = 1
+		$n.cluster.desired.config_generation = 1
 
 story all or none: nobody applies it before all have it on disk
 	all but n2 have agreed; nobody has applied it
@@ -280,11 +280,11 @@ story a coordinator that is cut off does not apply a row that nobody else has he
 	n0 enters CONFIG with value=0xbeef; wait 500ms; not answer ACCEPTED
 	wait 2s; applied[n0] = 0
 	n1 orders CLUSTER_SUSPEND -> ACCEPTED; reconnect n0; wait 2s
-	nobody has applied it; each n in all: $n.cluster.intent.config_generation = 0
+	nobody has applied it; each n in all: $n.cluster.desired.config_generation = 0
 
 story who was away gets the row when it is back, and applies it as soon as it has the text
 	one of three is away; n0 n1 prepare 0xbeef; n1 proposes 0xbeef -> ACCEPTED
-	boot n2; wait 2s; n2.cluster.intent.config_hash = 0xbeef; applied[n2] = 0
+	boot n2; wait 2s; n2.cluster.desired.config_hash = 0xbeef; applied[n2] = 0
 	n2 prepares 0xbeef; applied[n2] = 1
 	wait 1s; applied[n2] = 1 # once
 	n2 prepares 0xbeef; applied[n2] = 2 # it did not succeed, and says so by another try

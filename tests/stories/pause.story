@@ -4,7 +4,7 @@ use orders
 
 define all prepare the change: all have 0xbeef ready; wait 100ms
 define all forget the change: all have 0 ready; wait 100ms
-define $nodes... give|gives up the change: $nodes have 0xbeef ready with given_up=yes
+define $nodes... give|gives up the change: $nodes have 0xbeef ready with abandoned=yes
 define the change is agreed on: n0 proposes 0xbeef -> ACCEPTED
 define $n takes the change: configure config_hash=0xbeef; $n is reconfigured
 
@@ -15,7 +15,7 @@ define g0 was moved to n1 [with $settings...]
 define g0 is paused on n1 [with $settings...=failback=no]
 	g0 was moved to n1 with $settings
 	all prepare the change; n0 orders GROUP_PAUSE -> ACCEPTED
-	wait 5s; g0 nowhere; n0.g0.blocked = GROUP_BLOCK_CHANGE
+	wait 5s; g0 nowhere; n0.g0.blocked = GROUP_BLOCK_CONFIG_CHANGE
 
 story a paused group goes on where it was when the change is given up
 	g0 is paused on n1 with failback=yes
@@ -31,7 +31,7 @@ story it goes on when all have the configuration, and not before
 story if somebody has started it on two nodes meanwhile, one goes on and the other one stops it
 	cluster of 3; wait 2s; all prepare the change; n0 orders GROUP_PAUSE -> ACCEPTED
 	clear n_stopped
-	for n in n1 n2: $n gets FOUND resource=r0 found=FOUND_RUNNING text="why"
+	for n in n1 n2: $n gets UNMANAGED resource=r0 unmanaged=UNMANAGED_RUNNING text="why"
 	wait 1s; n_stopped = 0 # nobody knows yet which of them
 	n2 gives up the change; wait 5s; g0 on n1; n_stopped = 1
 

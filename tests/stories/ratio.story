@@ -22,7 +22,7 @@ story a ratio multiplies the timeout and the lease, and ends by itself
 	# no silence of 200 ms is a failure now
 	for n in all all all n0: $n stalls for 200ms; wait 100ms
 	no event NODE_SILENT LEASE_EXPIRED; n2.view.epoch = epoch; g0 on n0
-	wait 1min; ratio 1 is in force; n2.cluster.intent.ratio = 1 # rule R3
+	wait 1min; ratio 1 is in force; n2.cluster.desired.ratio = 1 # rule R3
 	event RATIO_ENDED 3 times; last RATIO_ENDED has arg[0] 10; last RATIO_ENDED has arg[1] 0
 	n1 stalls for 50ms; wait 1s; event NODE_SILENT
 
@@ -31,7 +31,7 @@ story a ratio and its time have limits
 	n1 sets ratio 0 for 1min -> BAD_VALUE; n1 sets ratio (RATIO_MAX + 1) for 1min -> BAD_VALUE
 	n1 sets ratio 2 for 0 -> BAD_VALUE; n0 sets ratio 2 for (RATIO_TIME_MAX_US + 1) -> BAD_VALUE
 	n1 sets ratio 1 for 1min -> NOTHING_TO_DO; n2 orders RATIO_RESET -> NOTHING_TO_DO
-	n0.cluster.intent.version.epoch = 0
+	n0.cluster.desired.version.epoch = 0
 	n1 sets ratio RATIO_MAX for RATIO_TIME_MAX_US -> ACCEPTED; ratio RATIO_MAX is in force
 	n2 sets ratio 1 for 1min -> ACCEPTED; ratio 1 is in force
 
@@ -138,7 +138,7 @@ story when the coordinator goes, another one ends it at the same time
 	started; n2 sets ratio 10 for 1min
 	power off n0; wait 2s; n1.view.coordinator = n1; ratio 10 is in force
 	wait 57s; ratio 10 is in force
-	wait 1s; ratio 1 is in force; n2.cluster.intent.ratio = 1
+	wait 1s; ratio 1 is in force; n2.cluster.desired.ratio = 1
 
 story it goes on, and it ends, though all start again and again
 	started; let left = 5min; n0 sets ratio 10 for left
@@ -152,9 +152,9 @@ story it ends on a node that is alone after a restart, without a quorum or a coo
 	started; n0 sets ratio 10 for 1min; wait 10s
 	kill n0 n1; reboot n2; wait 1s; ratio 10 is in force; n2.view.epoch = 0
 	wait 1min; ratio 1 is in force
-	n2.cluster.intent.ratio = 10 # the row waits for a coordinator
+	n2.cluster.desired.ratio = 10 # the row waits for a coordinator
 	# the others were away at the end, and begin with what was left then
-	boot n0 n1; wait 5s; ratio 1 is in force; n1.cluster.intent.ratio = 1
+	boot n0 n1; wait 5s; ratio 1 is in force; n1.cluster.desired.ratio = 1
 
 story a node that has missed its beginning or its end catches up
 	started; isolate n2; wait 1s; n0 sets ratio 10 for 1min

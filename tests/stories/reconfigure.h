@@ -23,7 +23,7 @@ static inline int try_config(struct world *w, uint8_t node)
 	/* monitors begin anew, whatever their drivers did */
 	memset(w->checks[node], 0, sizeof w->checks[node]);
 	memset(w->failing[node], 0, sizeof w->failing[node]);
-	core_check(c);
+	core_assert_invariants(c);
 	return 0;
 }
 

@@ -41,9 +41,9 @@ story when all indexes change, what runs goes on running, and the new group is s
 
 story a new group stays on a node where it ran before, which does not say so at once (G22)
 	started; add a group behind; all take it; wait config.interval_us
-	n1 gets FOUND resource=r2 found=FOUND_LOOKING text="why"; wait 1s
+	n1 gets UNMANAGED resource=r2 unmanaged=UNMANAGED_PROBING text="why"; wait 1s
 	n0.g1.state = GROUP_OFFLINE
-	n1 gets FOUND resource=r2 found=FOUND_RUNNING text="why"; wait 1s
+	n1 gets UNMANAGED resource=r2 unmanaged=UNMANAGED_RUNNING text="why"; wait 1s
 	n0.g1.state = GROUP_ONLINE; n0.g1.current = n1
 
 # ---- while members differ ----
@@ -95,7 +95,7 @@ story a difference is no alarm while what was agreed is being applied; if it sta
 
 # Its next process takes longer than anybody is given who hangs.
 story the others wait for the first agent that changes over, but not for ever (J7)
-	started; all have HASH_NEW ready with regroups=yes; wait 100ms
+	started; all have HASH_NEW ready with changes_members=yes; wait 100ms
 	n0 enters CONFIG with value=HASH_NEW; wait 100ms; applied[n0] = 1
 	freeze n0; wait config.request_timeout_us
 	n1.view.members = {n1,n2}; applied[n1] = 0; applied[n2] = 0

@@ -22,7 +22,7 @@ story restarts come first, then failovers, then the final action
 		for i in 1 2: m0 finds an error on $n; n2.m0.on[$n].restarts = $i; g0 on $n
 		m0 finds an error on $n; wait 500ms
 		n2.m0.on[$n].failovers = $failovers; n2.m0.on[$n].final = $final
-		if not $final: n0.g0.intent.cause = CAUSE_MONITOR
+		if not $final: n0.g0.desired.cause = CAUSE_MONITOR
 	event MONITOR_RESTART 6 times
 	event MONITOR_FAILOVER 2 times; last MONITOR_FAILOVER has arg[2] 3
 	event FINAL_ACTION once; the final action was STOP_GROUP; last FINAL_ACTION has arg[1] m0
@@ -65,7 +65,7 @@ story with manual failover the group stops, and a person is to look at it (G8)
 story a coordinator that is somebody else learns the cause
 	m0 watches r1 with restarts=0; n0 orders GROUP_MOVE of g0 to n2; g0 on n2
 	m0 finds an error on n2; wait 1s; g0 on n0
-	n1.g0.intent.cause = CAUSE_MONITOR; last GROUP_PLACED has arg[0] CAUSE_MONITOR
+	n1.g0.desired.cause = CAUSE_MONITOR; last GROUP_PLACED has arg[0] CAUSE_MONITOR
 
 # ---- what keeps it from recovering ----
 
@@ -89,12 +89,12 @@ story a node that leaves recovers nothing
 	m0 says ERROR on n0; wait a moment; no event MONITOR_RESTART; not n0 checks m0
 
 story a monitor that is suspended does not go on with its recovery
-	m0 watches r1 with scripts={STAGE_RESTART}; m0 finds an error on n0; script[n0] != 0
+	m0 watches r1 with scripts={RECOVERY_RESTART}; m0 finds an error on n0; script[n0] != 0
 	n2 orders MONITOR_SUSPEND of m0 on n0; clear n_stopped
 	the program of n0 succeeds; n_stopped = 0
 
 story a group has one recovery at a time
-	two plain groups; add watch m0 of r0 with scripts={STAGE_RESTART}; add watch m1 of r1
+	two plain groups; add watch m0 of r0 with scripts={RECOVERY_RESTART}; add watch m1 of r1
 	add monitor m2 with recovery=RECOVER_NODE restarts=1
 	add monitor m3 with recovery=RECOVER_GROUP target=g1 restarts=1
 	start all; m0 finds an error on n0; clear n_stopped
@@ -115,9 +115,9 @@ story a dummy failure, ordered at another node, is recovered like a real one
 # ---- programs before a step ----
 
 story each step waits for its program, however that ends
-	m0 watches r1 with scripts={STAGE_RESTART,STAGE_FAILOVER,STAGE_FINAL} final=FINAL_STOP_GROUP
+	m0 watches r1 with scripts={RECOVERY_RESTART,RECOVERY_FAILOVER,RECOVERY_FINAL} final=FINAL_STOP_GROUP
 	clear n_stopped
-	for step,stops,ends,result in STAGE_RESTART,0,succeeds,1 STAGE_FAILOVER,1,fails,2
+	for step,stops,ends,result in RECOVERY_RESTART,0,succeeds,1 RECOVERY_FAILOVER,1,fails,2
 		m0 finds an error on n0; stage[n0] = $step; n_stopped = $stops
 		last MONITOR_SCRIPT has arg[1] $step; last MONITOR_SCRIPT has arg[2] 0
 		# it goes on checking, which brings no second one
@@ -129,17 +129,17 @@ story each step waits for its program, however that ends
 		event MONITOR_SCRIPT (2 * $stops + 2) times; event MONITOR_RESTART once
 	within 1s g0 on n1; n0 orders NODE_STOP for n2; wait a moment
 	m0 finds an error on n1; the program of n1 succeeds # its restart
-	m0 finds an error on n1; stage[n1] = STAGE_FINAL; g0 on n1 # n0 is marked, n2 away
+	m0 finds an error on n1; stage[n1] = RECOVERY_FINAL; g0 on n1 # n0 is marked, n2 away
 	the program of n1 succeeds; the final action was STOP_GROUP; wait 1s; g0 nowhere
 
 story a program that never answers is not waited for for ever
-	m0 watches r1 with scripts={STAGE_RESTART}; m0 finds an error on n0
+	m0 watches r1 with scripts={RECOVERY_RESTART}; m0 finds an error on n0
 	wait 14s; no event MONITOR_RESTART # five, and ten for the driver to end it
 	wait 2s; event MONITOR_RESTART once; last MONITOR_SCRIPT has arg[2] 2
 	the program of n0 succeeds; event MONITOR_SCRIPT 2 times # late
 
 define no restart follows if during the program $something...
-	m0 watches r1 with scripts={STAGE_RESTART}; m0 finds an error on n0
+	m0 watches r1 with scripts={RECOVERY_RESTART}; m0 finds an error on n0
 	$something
 	clear starts; the program of n0 succeeds; no event MONITOR_RESTART; starts = 0
 
@@ -150,11 +150,11 @@ story a step is not taken if its reason goes during the program
 
 story if another step is due after the program, that has its own program
 	two plain groups; give g0 nodes=[n0,n1]
-	add watch m0 of r1 with restarts=0 scripts={STAGE_RESTART,STAGE_FAILOVER,STAGE_FINAL}
+	add watch m0 of r1 with restarts=0 scripts={RECOVERY_RESTART,RECOVERY_FAILOVER,RECOVERY_FINAL}
 	start all
-	m0 finds an error on n0; stage[n0] = STAGE_FAILOVER
+	m0 finds an error on n0; stage[n0] = RECOVERY_FAILOVER
 	n0 orders NODE_STOP for n1; wait 1s # there goes the other candidate
-	the program of n0 succeeds; no event MONITOR_FAILOVER; stage[n0] = STAGE_FINAL
+	the program of n0 succeeds; no event MONITOR_FAILOVER; stage[n0] = RECOVERY_FINAL
 	the program of n0 succeeds; event FINAL_ACTION once; g0 on n0
 
 # ---- final actions ----
@@ -185,7 +185,7 @@ story one that checks on where its group was lets it return when it is well ther
 	give g0 failback=yes failover_limit=5 failover_window_us=600s; start all
 	m0 finds an error on n0; wait 3s; g0 on n1
 	m0 finds an error on n0; wait 1s; g0 on n1
-	m0 is well again on n0; wait 1s; g0 on n0; n0.g0.intent.cause = CAUSE_FAILBACK
+	m0 is well again on n0; wait 1s; g0 on n0; n0.g0.desired.cause = CAUSE_FAILBACK
 
 story nothing follows if nothing is configured
 	two plain groups; add monitor m0; start all; clear n_stopped begun[n0]

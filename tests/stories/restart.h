@@ -5,16 +5,16 @@
 /* Whether a group's row, as node `at` has it, is still the same in each byte. */
 #include "tests/stories/look.h"
 
-static struct group_intent noted_row;
+static struct group_desired noted_row;
 
 static inline void note_row(const struct world *w, uint8_t at, uint16_t group)
 {
-	noted_row = group_at(w, at, group).intent;
+	noted_row = group_at(w, at, group).desired;
 }
 
 static inline bool row_is_as_noted(const struct world *w, uint8_t at, uint16_t group)
 {
-	struct group_intent row = group_at(w, at, group).intent;
+	struct group_desired row = group_at(w, at, group).desired;
 
 	return memcmp(&row, &noted_row, sizeof row) == 0;
 }

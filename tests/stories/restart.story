@@ -43,7 +43,7 @@ story the recovery of a node restarts all of its groups, and then moves them
 	set slow[n0]={r0}; count anew
 	m0 finds an error on n0; n1 sees m0 ERROR on n0; not n0 checks m0 # till its groups are gone
 	r0 succeeds on n0; wait 1s; begun[n0] = 1 # rule M3
-	g0 on n1; n1 runs r2 r3; n2.g1.intent.cause = CAUSE_MONITOR
+	g0 on n1; n1 runs r2 r3; n2.g1.desired.cause = CAUSE_MONITOR
 	# the monitor goes on there, with nothing to do it good: nothing is left but the end
 	m0 finds an error on n0; last FINAL_ACTION has arg[0] FINAL_NONE
 
@@ -53,7 +53,7 @@ story if the start of a restart fails, it has all its tries, and then the group 
 	wait a moment; g0 on n0
 	set broken[n0]={r1}; count anew; m0 finds an error on n0; within 1s g0 on n1
 	starts = (3 + 2) # three here, two there
-	n2.g0.intent.cause = CAUSE_FAILURE
+	n2.g0.desired.cause = CAUSE_FAILURE
 
 story if the stop of a restart fails, nothing starts before it has worked (Q4)
 	m0 watches r0; set stuck[n0]={r0}; m0 finds an error on n0; wait 5s

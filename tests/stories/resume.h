@@ -14,7 +14,7 @@ static inline int resume(struct world *w, uint8_t i)
 	int r;
 
 	config.self = i;
-	r = core_resume(w->core[i], &config, w->on_disk[i] ? &w->disk[i] : NULL);
+	r = core_resume_after_restart(w->core[i], &config, w->on_disk[i] ? &w->disk[i] : NULL);
 	if (r < 0)
 		return r;
 	w->dead[i] = w->kernels->gone[i] = false;
@@ -26,7 +26,7 @@ static inline int resume(struct world *w, uint8_t i)
 
 static inline void place_elsewhere(struct world *w, uint8_t i)
 {
-	w->core[i] = core_place(w->core[i], malloc(core_size()));
+	w->core[i] = core_move_to_memory(w->core[i], malloc(core_state_size()));
 }
 
 #endif

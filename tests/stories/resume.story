@@ -11,7 +11,7 @@ define resume $n: resume($n) = 0
 story nobody notices that an agent was gone for two seconds, whichever it is
 	for n,other in n0,n1 n1,n0 n2,n0
 		3 nodes that may stall for 5s; let life = $n.incarnation; let epoch = $n.view.epoch
-		kill -9 $n; during 2s n0 holds the group; $other takes $n for STALLED
+		kill -9 $n; during 2s n0 holds the group; $other takes $n for UNRESPONSIVE
 		resume $n; during 2s n0 holds the group; $other takes $n for MEMBER
 		$n.incarnation = life; $n.view.epoch = epoch; starts = 0; n_stopped = 0
 		no event NODE_SILENT VIEW_INSTALLED NODE_RESTARTED
@@ -82,12 +82,12 @@ condition $n has stopped: $n.mode = NODE_MODE_STOPPED
 condition $n takes part: $n.mode = NODE_MODE_ONLINE and $n.lease_valid
 
 story maintenance goes on until `server start`, though the agent was killed or replaced
-	3 nodes that may stall for 5s; not n0.told_off
+	3 nodes that may stall for 5s; not n0.service_stopped
 	n1 enters NODE_STOP for n0; within 1s n0 has stopped
 	for time in first second
-		n0.told_off; power off n0; boot n0; n0 gets STAY_STOPPED
+		n0.service_stopped; power off n0; boot n0; n0 gets STAY_STOPPED
 		not within 5s n0 takes part; n0 has stopped; g0 on n1
-	n1 enters NODE_START for n0; within 5s n0 takes part; not n0.told_off
+	n1 enters NODE_START for n0; within 5s n0 takes part; not n0.service_stopped
 
 story an order to start that was accepted for a life that has just ended is not lost
 	3 nodes that may stall for 5s

@@ -31,7 +31,7 @@ story a node that a person has switched off stays off, until it has been on agai
 	for n in n1 n2
 		a group that can run on n0 alone; power off n0
 		# while its last beats still count
-		$n gets FENCED node=n0 incarnation=n0.incarnation since=now by_person=yes
+		$n gets FENCED node=n0 incarnation=n0.incarnation since=now by_admin=yes
 		wait 10s; looks[n0] = 0
 		boot n0; within 5s g0 on n0
 		power off n0; within 5s g0 on n0 # that order is history

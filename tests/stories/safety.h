@@ -9,9 +9,9 @@
 static inline bool says_empty(const struct world *w, uint8_t from, uint8_t to)
 {
 	for (unsigned int k = 0; k < w->n_queue; k++) {
-		const struct vector_head *h = &w->queue[k]->vector.head;
+		const struct heartbeat_header *h = &w->queue[k]->vector.header;
 
-		if (w->queue[k]->from == from && w->queue[k]->to == to && h->empty &&
+		if (w->queue[k]->from == from && w->queue[k]->to == to && h->holds_nothing &&
 		    !h->accepted.members && h->promised >= 2)
 			return true;
 	}

@@ -14,7 +14,7 @@ define a program in g0 and an address in g1
 define the groups change places
 	configure g2=config.g0 g0=config.g1 g1=config.g2; clear config.g2
 	configure safety_hash=(config.safety_hash+1)
-condition $g is wanted $how: n0.$g.intent.wanted = WANTED_$how
+condition $g is wanted $how: n0.$g.desired.target_state = TARGET_$how
 
 story what was accepted for a group is kept under its name (P5)
 	a program in g0 and an address in g1
@@ -79,7 +79,7 @@ define n0 is overtaken, and gives the group to $heir rather than $other
 	call delay_vectors n1 n0 200ms; cut n1 to n0
 	within 150ms n1.lease_valid and n1.view.members = {n1,n2}
 	mend n0 to $heir
-	within 200ms last PROOF has origin n0 and last PROOF has arg[0] PROOF_RELEASED
+	within 200ms last PROOF has origin n0 and last PROOF has arg[0] DOWN_RELEASED
 	last GROUP_PLACED has node $heir
 
 story who has promised a newer view starts nothing by a row of the older one (G1)

@@ -83,7 +83,7 @@ static struct core_site_info look(const struct sites *s, int site, uint8_t node)
 {
 	struct core_site_info info;
 
-	core_site_info(s->w[site]->core[node], s->w[site]->now, &info);
+	core_get_site_info(s->w[site]->core[node], s->w[site]->now, &info);
 	return info;
 }
 
@@ -99,7 +99,7 @@ static struct site_record seen_by(const struct sites *s, int site, uint8_t i)
 	struct site_record r = s->record.site;
 
 	r.ours = s->record.active == site % 2;
-	r.mine = s->record.writer == s->life[site][i];
+	r.written_locally = s->record.writer == s->life[site][i];
 	return r;
 }
 
@@ -131,7 +131,7 @@ static void answer_round(struct sites *s, int site, uint8_t i)
 
 	s->w[site]->site[i].site.round = 0;
 	e.site_record.round = order.site.round;
-	e.site_record.fails_over = s->fails_over;
+	e.site_record.auto_failover = s->fails_over;
 	if (s->down || s->cut[site][i]) {
 		e.site_record.result = -ETIMEDOUT;
 	} else if (order.site.write && order.site.record.revision == r->revision) {
@@ -156,19 +156,19 @@ static void answer_round(struct sites *s, int site, uint8_t i)
 
 static void tell(struct sites *s, int site)
 {
-	struct core_event e = {.type = CORE_EVENT_SITE_WORD};
+	struct core_event e = {.type = CORE_EVENT_SITE_REPORT};
 	struct core_site_info info;
 
 	for (uint8_t i = 0; i < 2; i++) {
 		if (!lives(s->w[site], i) || (s->through && i != s->through - 1))
 			continue;
 		info = look(s, site, i);
-		if (!info.settled)
+		if (!info.durable)
 			continue;
-		e.site_word = (struct site_word){.term = s->lie[site] ? s->lie[site] : info.term,
+		e.site_report = (struct peer_site_report){.term = s->lie[site] ? s->lie[site] : info.term,
 						 .role = info.role,
-						 .complete = !s->incomplete,
-						 .serves = info.serves && !info.needs};
+						 .has_all_data = !s->incomplete,
+						 .has_etcd_lease = info.serves && !info.needs_peer_lease};
 		for (uint8_t k = 0; k < 2; k++)
 			if (lives(s->w[1 - site], k))
 				step(s->w[1 - site], k, &e);
@@ -182,24 +182,24 @@ static void ask_word(struct sites *s, int site)
 	for (uint8_t i = 0; i < 2; i++) {
 		struct world *w = s->w[site], *other = s->w[1 - site];
 		uint8_t k = s->through ? s->through - 1 : lives(other, i) ? i : 1 - i;
-		struct core_event e = {.type = CORE_EVENT_SITE_WORD};
+		struct core_event e = {.type = CORE_EVENT_SITE_REPORT};
 		struct core_site_info info;
 
-		if (!lives(w, i) || !lives(other, k) || !look(s, site, i).needs)
+		if (!lives(w, i) || !lives(other, k) || !look(s, site, i).needs_peer_lease)
 			continue;
 		info = look(s, site, i);
-		e.site_word = (struct site_word){.term = info.term,
+		e.site_report = (struct peer_site_report){.term = info.term,
 						 .role = info.role,
-						 .complete = !s->incomplete,
-						 .needs = true};
+						 .has_all_data = !s->incomplete,
+						 .needs_peer_lease = true};
 		step(other, k, &e);
 		info = look(s, 1 - site, k);
-		e.site_word = (struct site_word){.term = info.term,
+		e.site_report = (struct peer_site_report){.term = info.term,
 						 .role = info.role,
-						 .complete = !s->incomplete,
-						 .pledged_us = info.pledged_us,
-						 .asked = w->now};
-		if (info.settled)
+						 .has_all_data = !s->incomplete,
+						 .peer_lease_us = info.peer_lease_us,
+						 .requested_at = w->now};
+		if (info.durable)
 			step(w, i, &e);
 	}
 }
@@ -250,21 +250,21 @@ static void enter(struct sites *s, int site, enum request_kind kind, bool force)
 	e.request.group = UINT16_MAX;
 	e.request.ratio = force;
 	e.request.token = 1;
-	s->w[site]->last_answer = ANSWER_NONE;
+	s->w[site]->last_answer = REPLY_NONE;
 	step(s->w[site], 0, &e);
-	for (int t = 0; t < 2000 && s->w[site]->last_answer == ANSWER_NONE; t++)
+	for (int t = 0; t < 2000 && s->w[site]->last_answer == REPLY_NONE; t++)
 		pass(s);
 }
 
 /* The word of B, which is passive, reaches the first node of A. */
 static void pledge(struct sites *s, uint64_t us, uint64_t asked_us)
 {
-	struct core_event e = {.type = CORE_EVENT_SITE_WORD};
+	struct core_event e = {.type = CORE_EVENT_SITE_REPORT};
 
-	e.site_word = (struct site_word){.term = look(s, B, 0).term,
+	e.site_report = (struct peer_site_report){.term = look(s, B, 0).term,
 					 .role = SITE_PASSIVE,
-					 .pledged_us = us,
-					 .asked = {asked_us}};
+					 .peer_lease_us = us,
+					 .requested_at = {asked_us}};
 	step(s->w[A], 0, &e);
 }
 

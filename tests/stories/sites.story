@@ -23,7 +23,7 @@ define $site orders $kind -> $answer: call enter $site REQUEST_SITE_$kind no; $s
 define $site forces $kind -> $answer: call enter $site REQUEST_SITE_$kind yes; $site got $answer
 define $from hands over to $to: $from orders DEMOTE -> ACCEPTED; $to serves within 1s
 
-condition $site got $answer: cluster($site).last_answer = ANSWER_$answer
+condition $site got $answer: cluster($site).last_answer = REPLY_$answer
 condition $site serves: serving() = $site
 condition nobody serves: serving() = NO_SITE
 define $site serves within $time
@@ -94,7 +94,7 @@ story a member does not hear that its site has given the role away
 	sites with leases of 200ms and 400ms; A becomes active; set incomplete=yes; wait 200ms
 	A orders DEMOTE -> ACCEPTED; nobody serves within 1s; wait 200ms
 	set cluster(A).lose[n0][n1]=yes incomplete=no; B serves within 200ms
-	wait 200ms; A is LEAVES at n1
+	wait 200ms; A is LEAVING at n1
 	set cluster(A).lose[n0][n1]=no; B serves for 1s; A is PASSIVE at n1
 
 story what was never given away is back at once, whether etcd answers who decides or not
@@ -124,14 +124,14 @@ story somebody has started a copy of the active cluster elsewhere, and an operat
 	A is active; call boot_site COPY 200ms 40ms
 	for n in n0 n1: set cluster(COPY).disk[$n]=cluster(A).disk[$n] cluster(COPY).on_disk[$n]=yes
 	COPY comes back; let told = no; let last = (steps + 3000)
-	while steps < last: wait 1ms; A serves; let told = (told || look(COPY,n0).live)
+	while steps < last: wait 1ms; A serves; let told = (told || look(COPY,n0).renewed_by_other)
 	told; not COPY knows who is active
 	A hands over to B; B serves for 1s
 
 story what stops could start nowhere: a node is away, and no device can show that it is off
 	new sites; set cluster(A).config.takeover=TAKEOVER_FENCE; A comes back; wait 2s
 	A orders PROMOTE -> ACCEPTED; A serves within 1s
-	call switch_off A n1; wait 1s; A orders DEMOTE -> UNPROVEN; A serves for 1s
+	call switch_off A n1; wait 1s; A orders DEMOTE -> NOT_CONFIRMED_DOWN; A serves for 1s
 
 story a record with a wrong number, which the other site can seal too, is written anew
 	A is active; set record.site.term=(UINT32_MAX / 2) record.site.held=yes record.active=B
@@ -148,11 +148,11 @@ story the configuration of A names another etcd, which works: B hears who is act
 
 story it goes on by the word of the other site, and nothing is switched
 	A is active; set down=yes fails_over=yes; A serves for 5s
-	look(A,n0).by_word; B knows who is active
+	look(A,n0).by_peer_lease; B knows who is active
 	cluster(A).last[EVENT_SITE_BY_WORD].id = EVENT_SITE_BY_WORD
 	A orders PROMOTE -> NOTHING_TO_DO; A orders DEMOTE -> NOT_READY
 	B forces PROMOTE -> NOT_READY
-	set down=no; A serves for 2s; not look(A,n0).by_word; A hands over to B
+	set down=no; A serves for 2s; not look(A,n0).by_peer_lease; A hands over to B
 
 story without that word it stops, and serves again with it; a new life needs somebody who says so
 	A is active; set down=yes; A serves for 1s
@@ -198,8 +198,8 @@ story only a person can know that a site is lost
 
 story one wrong number would end all switches, since they only grow: it is not taken
 	A is active without etcd; set lie[B]=(UINT32_MAX / 2); A serves for 1s
-	look(A,n0).far; look(A,n0).term < 10
-	set lie[B]=0; wait 1s; not look(A,n0).far
+	look(A,n0).term_rejected; look(A,n0).term < 10
+	set lie[B]=0; wait 1s; not look(A,n0).term_rejected
 	A hands over to B; B serves for 1s; look(B,n0).term < 10
 
 story who is paired anew begins afresh

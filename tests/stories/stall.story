@@ -21,7 +21,7 @@ story a stalled owner keeps all that it has
 	last NODE_STALLED has arg[1] 10s; last NODE_STALLED has arg[2] 1
 	during 5s n0 holds the group
 	event NODE_STALLED 2 times; no event NODE_SILENT VIEW_ACCEPTED
-	n1 takes n0 for STALLED; n1.n0.stalled_us between 5s 5100ms; n1.n2.stalled_us = 0
+	n1 takes n0 for UNRESPONSIVE; n1.n0.unresponsive_us between 5s 5100ms; n1.n2.unresponsive_us = 0
 	thaw n0; wait 100ms; during 1s n0 holds the group
 	event LEASE_KEPT once; last LEASE_KEPT has arg[0] between 5s 5100ms
 	last LEASE_KEPT has arg[1] between 4900ms 5100ms; last LEASE_KEPT has arg[2] {n1,n2}
@@ -70,7 +70,7 @@ story nobody waits for a lease to run out if the kernel says that it answers for
 	a group of nothing but addresses
 	freeze n0; the kernel of n0 finds no agent; wait until n0 has lost it
 	within 40ms g0 on n1; (now.us - last_held) between 0 5ms
-	event PROOF once; last PROOF has arg[0] PROOF_DARK
+	event PROOF once; last PROOF has arg[0] DOWN_FIPS_BLOCKED
 	thaw n0; wait 1s; n1 holds the group; not n0 runs r0
 
 story what the agent had yet to tell of its lease when it stopped changes nothing (K5)
@@ -85,7 +85,7 @@ story a kernel that has gone dark is a proof after a stall, too
 
 story it is no proof where the kernel does not keep the addresses to the lease
 	a group of nothing but addresses
-	n0 gets OBSTACLE obstacle=OBSTACLE_LEASE text=""; wait 50ms
+	n0 gets PREREQ prereq=PREREQ_LEASE_UNENFORCED text=""; wait 50ms
 	freeze n0; wait until n0 has lost it; not within 20ms g0 on n1
 
 story it is no proof if the coordinator does not hear of it
@@ -109,7 +109,7 @@ story a node that is gone with its kernel is found as fast as without a kernel p
 
 define n0 is found silent and stays so
 	within 45ms event NODE_SILENT; last NODE_SILENT has node n0; no event NODE_STALLED
-	wait 200ms; n1 takes n0 for SILENT # a kernel that goes on is not a beat
+	wait 200ms; n1 takes n0 for UNREACHABLE # a kernel that goes on is not a beat
 
 story a node whose beats alone are lost is not stalled
 	3 nodes that may stall for 10s; lose beats from n0 to n1 n2
@@ -130,7 +130,7 @@ story a node whose kernel answers nothing is not stalled
 	n0 is found silent and stays so
 
 define n0 has been stalled for a while
-	3 nodes that may stall for 10s; freeze n0; wait 500ms; n1 takes n0 for STALLED
+	3 nodes that may stall for 10s; freeze n0; wait 500ms; n1 takes n0 for UNRESPONSIVE
 define its stall is not waited out
 	within 45ms event NODE_SILENT; no event NODE_STALL_EXPIRED; within 200ms g0 on n1
 
@@ -149,44 +149,44 @@ story it is no news that an agent does nothing after it has left and said so
 	freeze n1; wait 300ms; no event NODE_STALLED NODE_SILENT; n0 takes n1 for LEFT
 
 story another agent of the node is a restart, not the end of a stall
-	3 nodes that may stall for 10s; freeze n1; wait 300ms; n0 takes n1 for STALLED
+	3 nodes that may stall for 10s; freeze n1; wait 300ms; n0 takes n1 for UNRESPONSIVE
 	boot n1; wait 25ms; event NODE_RESTARTED 2 times; no event NODE_RESUMED
 	during 1s n0 holds the group; n0 takes n1 for MEMBER
 
 story only a beat makes a silent one heard, not that it stalls as well
 	2 nodes that may stall for 10s; lose beats from n0 to n1; within 45ms event NODE_SILENT
-	freeze n0; wait 200ms; no event NODE_STALLED; n1 takes n0 for SILENT
+	freeze n0; wait 200ms; no event NODE_STALLED; n1 takes n0 for UNREACHABLE
 	n1.view.members = {n0,n1} # its kernel grants on
 
 story a timeout that grows does not wake a stalled one
 	3 nodes that may stall for 10s; freeze n0; within 60ms event NODE_STALLED; wait 0
 	configure timeout_us=300ms lease_us=400ms; n1 is reconfigured; n1 gets TICK; n1 gets TICK
-	n1 takes n0 for STALLED; no event NODE_RESUMED
+	n1 takes n0 for UNRESPONSIVE; no event NODE_RESUMED
 
 # For the stall timeout it is taken for one that has yet to be heard.
 story who goes on now and then while its beats are lost is not waited for for ever
-	3 nodes that may stall for 300ms; freeze n1; wait 40ms; n0 takes n1 for STALLED
+	3 nodes that may stall for 300ms; freeze n1; wait 40ms; n0 takes n1 for UNRESPONSIVE
 	for time in 1..9
 		set kernels().node[n1].progress=(kernels().node[n1].progress + 1)
 		set kernels().node[n1].progress_at=(now.us - 8ms)
-		wait 27ms; n0 takes n1 for STALLED
-	wait 27ms; n0 takes n1 for SILENT; event NODE_STALL_EXPIRED
+		wait 27ms; n0 takes n1 for UNRESPONSIVE
+	wait 27ms; n0 takes n1 for UNREACHABLE; event NODE_STALL_EXPIRED
 
 story who goes on for good and is not heard is silent
 	3 nodes that may stall for 10s; freeze n1; wait 500ms
-	lose beats from n1 to n0 n2; thaw n1; wait 20ms; n0 takes n1 for STALLED
+	lose beats from n1 to n0 n2; thaw n1; wait 20ms; n0 takes n1 for UNRESPONSIVE
 	within 15ms event NODE_SILENT; no event NODE_RESUMED
 
 story one that is in no view is not waited for
 	cluster of 3; boot with kernels and a stall timeout of 60s
 	lose beats from n2 to n1; lose beats from n1 to n2; settle; n0.view.members = {n0,n1}
-	freeze n2; wait 500ms; no event NODE_STALLED; n0 takes n2 for SILENT
+	freeze n2; wait 500ms; no event NODE_STALLED; n0 takes n2 for UNREACHABLE
 
 story neither the age nor the silence of others grows while an agent itself does not run (D3)
 	3 nodes that may stall for 2s; freeze n0; wait 500ms; freeze n1; wait 1s
-	thaw n1; wait 0; n1 takes n0 for STALLED # before it hears anything
+	thaw n1; wait 0; n1 takes n0 for UNRESPONSIVE # before it hears anything
 	wait 100ms; no event NODE_STALL_EXPIRED NODE_SILENT
-	n1 takes n0 for STALLED; n0 holds the group
+	n1 takes n0 for UNRESPONSIVE; n0 holds the group
 
 # ---- what waits for a stalled one ----
 
@@ -216,7 +216,7 @@ story no group goes to a stalled node
 
 story a service stays up while an order waits for a third one that does not respond
 	for kind,target in GROUP_MOVE,n1 NODE_STOP,n0
-		3 nodes that may stall for 600ms; freeze n2; wait 200ms; n0 takes n2 for STALLED
+		3 nodes that may stall for 600ms; freeze n2; wait 200ms; n0 takes n2 for UNRESPONSIVE
 		n0 enters $kind to $target; during 200ms n0 holds the group
 		thaw n2; within 500ms g0 on n1; answer ACCEPTED
 
@@ -225,12 +225,12 @@ story a group tells that the only place left for it is stalled
 	n0 enters GROUP_STOP of g0; wait 300ms; g0 nowhere
 	set fail_start[n0]=yes; freeze n1; wait 200ms
 	n0 enters GROUP_START of g0; wait 200ms
-	n0.g0.blocked = GROUP_BLOCK_STALLED; n0.g0.waits_node = n1
+	n0.g0.blocked = GROUP_BLOCK_UNRESPONSIVE; n0.g0.waits_node = n1
 
 story nothing is taken away for a failback while a third one is stalled
 	cluster of 3; give g0 failback=yes; boot with kernels and a stall timeout of 60s; settle
 	set slow_start[n1]={r0}; isolate n0; wait 200ms
 	reconnect n0; wait 300ms; n1.view.members = {n0,n1,n2}
-	freeze n2; wait 100ms; n1 takes n2 for STALLED
+	freeze n2; wait 100ms; n1 takes n2 for UNRESPONSIVE
 	r0 succeeds on n1; g0 on n1; during 2s n1 holds the group
 	thaw n2; within 500ms g0 on n0

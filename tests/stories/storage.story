@@ -6,8 +6,8 @@ use groups
 define the owner $n loses its disk: $n gets STORAGE group=g0 access=STORAGE_LOST silent_us=0
 define a path answers on $n: $n gets STORAGE group=g0 access=STORAGE_RECOVERING silent_us=0
 define the owner $n has its disk again: $n gets STORAGE group=g0 access=STORAGE_AVAILABLE
-define the standby $n loses its disk: $n gets OBSTACLE group=g0 obstacle=OBSTACLE_MISSING text="x"
-define the standby $n has its disk again: $n gets OBSTACLE group=g0 obstacle=OBSTACLE_NONE
+define the standby $n loses its disk: $n gets PREREQ group=g0 prereq=PREREQ_MISSING text="x"
+define the standby $n has its disk again: $n gets PREREQ group=g0 prereq=PREREQ_OK
 define a pair [with $settings...=failback=no]
 	two groups on 3 nodes with 1 witness; give g0 $settings; start all; wait 1s
 	g0 is online on n0; forget events
@@ -15,9 +15,9 @@ condition nothing was stopped: no event RESOURCE_STOPPING
 
 story the owner hands over to a node with a path, and is a candidate again with its own
 	a pair; n0 gets STORAGE group=g0 access=STORAGE_LOST silent_us=1s
-	wait 7s; nothing was stopped; g0.obstacle[n0] = OBSTACLE_MISSING
+	wait 7s; nothing was stopped; g0.unmet_prereq[n0] = PREREQ_MISSING
 	wait 2s; g0 is online on n1; g1 is online on n0; event STORAGE_HANDOVER once
-	g0.intent.cause = CAUSE_LINK; g0.intent.failovers = 0; no event STORAGE_WAIT
+	g0.desired.cause = CAUSE_LINK; g0.desired.failovers = 0; no event STORAGE_WAIT
 	the owner n0 has its disk again; wait 1s; g0.failed_on = {}
 	order GROUP_MOVE of g0 to n0 -> ACCEPTED; wait 1s; g0 is online on n0
 

@@ -11,12 +11,12 @@
 static inline int regroups(struct world *w, uint8_t i)
 {
 	w->config.self = i;
-	return core_regroups(w->core[i], &w->config);
+	return core_check_member_change(w->core[i], &w->config);
 }
 
 static inline void check_core(const struct world *w, uint8_t i)
 {
-	core_check(w->core[i]);
+	core_assert_invariants(w->core[i]);
 }
 
 #endif

@@ -14,7 +14,7 @@ define two nodes that go by $takeover
 define the next configuration goes by $takeover
 	configure config_hash=0x200 safety_hash=0x200; go by $takeover
 define both get ready
-	for n in all: $n gets CONFIG_READY hash=0x200 regroups=yes fences=yes
+	for n in all: $n gets CONFIG_READY hash=0x200 changes_members=yes changes_takeover=yes
 	wait 100ms
 define $n proposes it: $n enters CONFIG with value=0x200
 define $n changes over: $n is reconfigured; call check_core $n
@@ -27,15 +27,15 @@ define two nodes agree to go from $former to $next
 story if nobody is lost nothing moves, nobody is shot, and in the end only the new takeover counts
 	for former,next in fencing,arbiter arbiter,fencing
 		two nodes agree to go from $former to $next
-		n1.cluster.intent.regroups; n1.cluster.intent.fences
-		n0 changes over; wait 200ms; n0.cluster.intent.fences
-		n1 changes over; wait 300ms; not n0.cluster.intent.fences
-		each n in all: not $n.cluster.intent.regroups
+		n1.cluster.desired.changes_members; n1.cluster.desired.changes_takeover
+		n0 changes over; wait 200ms; n0.cluster.desired.changes_takeover
+		n1 changes over; wait 300ms; not n0.cluster.desired.changes_takeover
+		each n in all: not $n.cluster.desired.changes_members
 		g0 on n0; starts = 0; no shot
 
 story that the coordinator goes by it is word enough, if his word that it was accepted is lost
 	two nodes that go by arbiter; the next configuration goes by fencing; both get ready
-	n1 proposes it; within 100ms n1.cluster.intent.regroups
+	n1 proposes it; within 100ms n1.cluster.desired.changes_members
 	set lose[n0][n1]=yes; within 100ms applied[n0] > 0; answer NONE
 	n0 changes over; set lose[n0][n1]=no no_answers[n0]=yes
 	wait 50ms; answer ACCEPTED
@@ -65,7 +65,7 @@ story the next configuration is not applied before the other half surely runs no
 	the devices of n1 fail; let life = n1.incarnation; both get ready
 	set disk_slow[n1]=yes # it is lost before the row is on its disk
 	n0 proposes it; wait 10ms; power off n1; wait 5s
-	n0.view.members = {n0}; g0 on n0; n0.cluster.intent.regroups; applied[n0] = 0
+	n0.view.members = {n0}; g0 on n0; n0.cluster.desired.changes_members; applied[n0] = 0
 	n0 gets FENCED node=n1 incarnation=life; wait 100ms
 	applied[n0] = 1; apply_hash[n0] = 0x200
 

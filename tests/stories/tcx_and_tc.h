@@ -2,5 +2,5 @@
 /* Stories about the kernel path run twice with this: with tcx, and as on kernels without it. */
 int main(void)
 {
-	return kw_allowed() ? kw_run_both() : 77;
+	return bpf_tests_allowed() ? run_with_and_without_tcx() : 77;
 }

@@ -33,7 +33,7 @@ story the follower stops and starts with the other one, which can be without it
 	wait 3min # longer than the wait of a first start
 	order GROUP_START of g0 on n2 -> ACCEPTED; wait 1s; both are on n2
 	order GROUP_STOP of g1 -> ACCEPTED; g0 is online on n2
-	order GROUP_START of g1 on n0 -> TOGETHER
+	order GROUP_START of g1 on n0 -> COLOCATION
 	order GROUP_START of g1 -> ACCEPTED; wait 1s; both are on n2
 
 story a follower that can do without the other one goes on, and joins it later
@@ -58,7 +58,7 @@ define the change is given up: all have the configuration 0 ready
 story a pause stops them in the order of any other stop, and they come back where they were (C7)
 	started; order GROUP_MOVE of g0 to n1; wait 1s; both are on n1; clear n_stopped
 	a change is prepared; n0 orders GROUP_PAUSE of g0 -> ACCEPTED; wait 1min
-	the follower has stopped first; n1 sees g0 blocked by CHANGE
+	the follower has stopped first; n1 sees g0 blocked by CONFIG_CHANGE
 	the change is given up; both are on n1
 	# given up while the stop of the one still waits for the other
 	set stuck[n1]={r3}
@@ -69,8 +69,8 @@ story a pause stops them in the order of any other stop, and they come back wher
 
 story after a later order the follower need not stop any more (G17)
 	started; set slow[n0]={r2}
-	order GROUP_STOP of g0 -> ACCEPTED; n1.g1.intent.owner = nobody
-	order GROUP_START of g0 -> ACCEPTED; g0 is online on n0; n1.g1.intent.owner = n0
+	order GROUP_STOP of g0 -> ACCEPTED; n1.g1.desired.owner = nobody
+	order GROUP_START of g0 -> ACCEPTED; g0 is online on n0; n1.g1.desired.owner = n0
 	r2 succeeds on n0; wait 1s; both are on n0
 	n_stopped = 2 # nothing of the one that it follows
 
@@ -101,7 +101,7 @@ story they fail over together, and back
 story they go to a node that they have in common, and without one it is better one than none
 	a team; give g0 nodes=[n1,n2]; give g1 nodes=[n0,n2]
 	boot all; wait 2s; both are on n2 # although g0 prefers n1
-	order GROUP_MOVE of g0 to n1 -> TOGETHER; order GROUP_MOVE of g0 -> NO_TARGET
+	order GROUP_MOVE of g0 to n1 -> COLOCATION; order GROUP_MOVE of g0 -> NO_TARGET
 	power off n2; wait 1s; g0 is online on n1; g1 is not online
 	boot n2; wait 2s; both are on n2
 
@@ -122,14 +122,14 @@ story a follower that fails takes the other one along, as long as there is anoth
 
 story the follower starts though it has missed something for longer than it would wait for g0
 	started; order GROUP_STOP of g1
-	for n in all: $n gets OBSTACLE group=g1 obstacle=OBSTACLE_MISSING
+	for n in all: $n gets PREREQ group=g1 prereq=PREREQ_MISSING
 	order GROUP_START of g1; wait 3min; g1 is not online; n0 sees g1 blocked by MISSING
-	for n in all: $n gets OBSTACLE group=g1 obstacle=OBSTACLE_NONE
+	for n in all: $n gets PREREQ group=g1 prereq=PREREQ_OK
 	wait 2s; both are on n0
 
 # ---- gates ----
 
-define a team with a gate for $g: a team; add monitor m0 with gate=yes gated=$g; boot all
+define a team with a gate for $g: a team; add monitor m0 with gate=yes gated_group=$g; boot all
 define the gate opens: wait 500ms; m0 says NORMAL on all; wait 2s; both are on n0
 
 story a group whose gate shuts was well, so those who follow it stop before it (M8)
@@ -139,7 +139,7 @@ story a group whose gate shuts was well, so those who follow it stop before it (
 story the follower starts though its gate was shut for longer than it would wait for g0
 	a team with a gate for g1; the gate opens
 	m0 says ERROR on all; wait 3min
-	g0 is online on n0; g1 is not online; n0 sees g1 blocked by UNFIT
+	g0 is online on n0; g1 is not online; n0 sees g1 blocked by MONITOR_ERROR
 	m0 says NORMAL on all; wait 2s; both are on n0
 
 story a gate that fails wherever the follower runs moves the other one ever more rarely

@@ -9,12 +9,12 @@
 #include <stdio.h>
 #include <string.h>
 
-static struct verdict_facts facts, *const w = &facts;
+static struct health_input facts, *const w = &facts;
 
 /* Three of five nodes can run groups; g0 is on n0, g1 on n1. */
-static inline void healthy(struct verdict_facts *f)
+static inline void healthy(struct health_input *f)
 {
-	*f = (struct verdict_facts){
+	*f = (struct health_input){
 		.quorate = true,
 		.lease_valid = true,
 		.store_ok = true,
@@ -27,19 +27,19 @@ static inline void healthy(struct verdict_facts *f)
 		.key_file = "/etc/holdfast/key",
 	};
 	for (uint8_t n = 0; n < f->n_nodes; n++) {
-		struct verdict_node *node = &f->nodes[n];
+		struct health_node *node = &f->nodes[n];
 
-		*node = (struct verdict_node){.votes = 1,
+		*node = (struct health_node){.votes = 1,
 					      .hosts = n < 3,
 					      .usable = true,
 					      .member = true,
-					      .reached = true,
-					      .hears = 31,
+					      .reachable = true,
+					      .receives_from = 31,
 					      .state = PEER_MEMBER};
 		(void)snprintf(node->name, sizeof node->name, "n%u", n);
 	}
 	for (uint16_t g = 0; g < f->n_groups; g++) {
-		f->groups[g] = (struct verdict_group){.wanted = true,
+		f->groups[g] = (struct health_group){.wanted = true,
 						      .state = GROUP_ONLINE,
 						      .current = (uint8_t)g,
 						      .may_run_on = NODE_NONE,
@@ -48,18 +48,18 @@ static inline void healthy(struct verdict_facts *f)
 	}
 }
 
-static inline const struct verdict *judge(const struct verdict_facts *f)
+static inline const struct health_report *judge(const struct health_input *f)
 {
-	static struct verdict said;
+	static struct health_report said;
 
-	verdict_judge(f, &said);
+	health_evaluate(f, &said);
 	return &said;
 }
 #define verdict(f) (*judge(f))
 
-static inline bool has_reason(const struct verdict_facts *f, const char *part)
+static inline bool has_reason(const struct health_input *f, const char *part)
 {
-	const struct verdict *v = judge(f);
+	const struct health_report *v = judge(f);
 
 	for (size_t i = 0; i < v->n_reasons; i++)
 		if (strstr(v->reasons[i], part))
@@ -69,10 +69,10 @@ static inline bool has_reason(const struct verdict_facts *f, const char *part)
 
 static inline void story_end(bool failed)
 {
-	const struct verdict *v = judge(w);
+	const struct health_report *v = judge(w);
 
 	for (size_t i = 0; failed && i < v->n_reasons; i++)
-		print_error("%s: %s\n", verdict_level_to_string(v->level), v->reasons[i]);
+		print_error("%s: %s\n", health_level_to_string(v->level), v->reasons[i]);
 }
 
 #endif

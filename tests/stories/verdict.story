@@ -13,24 +13,24 @@ define give $object $settings...: for s in $settings: set $object.$s
 define $nodes... is|are out as $state
 	for n in $nodes
 		give $n member=no usable=no state=PEER_$state; set votes_view=(votes_view - 1)
-		set $n.reached=(PEER_$state != PEER_SILENT && PEER_$state != PEER_UNKNOWN)
+		set $n.reachable=(PEER_$state != PEER_UNREACHABLE && PEER_$state != PEER_UNKNOWN)
 define the quorum is lost: set quorate=no lease_valid=no
 define five nodes that hear nothing
-	five nodes; the quorum is lost; n0 n1 n2 n3 n4 are out as SILENT
+	five nodes; the quorum is lost; n0 n1 n2 n3 n4 are out as UNREACHABLE
 	set g0.state=GROUP_OFFLINE g1.state=GROUP_OFFLINE
 
 define $g is offline: give $g state=GROUP_OFFLINE current=nobody
 define $g is blocked by $block
 	$g is offline; give $g blocked=GROUP_BLOCK_$block waits_for=UINT16_MAX
 define $g has failed everywhere: $g is offline; give $g failed=yes failed_on={n0,n1,n2}
-define $g meets $obstacle on $nodes...: for n in $nodes: set $g.obstacle[$n]=OBSTACLE_$obstacle
+define $g meets $obstacle on $nodes...: for n in $nodes: set $g.unmet_prereq[$n]=PREREQ_$obstacle
 
 # ---- what is said ----
 
-condition it is HEALTHY: verdict().level = VERDICT_HEALTHY and verdict().n_reasons = 0
+condition it is HEALTHY: verdict().level = HEALTH_HEALTHY and verdict().n_reasons = 0
 # Each text is a part of one of the reasons.
 define it is $level with $parts...
-	verdict().level = VERDICT_$level
+	verdict().level = HEALTH_$level
 	for part in $parts: has_reason($part)
 condition the first line is $text: verdict().text = $text
 
@@ -42,7 +42,7 @@ story a restart whose stop hangs is not called starting
 	verdict().text contains "1 of 2 groups is down"
 
 story a node that may still write to a reserved disk is named
-	five nodes; n2 is out as SILENT; set g0.late_writers={n2}
+	five nodes; n2 is out as UNREACHABLE; set g0.late_writers={n2}
 	it is UNPROTECTED with "node n2 has not released a disk of group g0"
 
 # ---- nodes ----
@@ -55,7 +55,7 @@ story all is well
 	it is HEALTHY with "timeouts are multiplied by 3 for 1 h more"
 
 story a node is no member
-	five nodes; n4 is out as SILENT; it is DEGRADED with "node n4 is unreachable"
+	five nodes; n4 is out as UNREACHABLE; it is DEGRADED with "node n4 is unreachable"
 	set n4.agent_gone=yes; it is DEGRADED with "node n4 runs, but holdfastd does not"
 	give n4 agent_gone=no closed=yes
 	it is DEGRADED with "n4 runs, but holdfastd does not, or it uses another"
@@ -64,53 +64,53 @@ story a node is no member
 	it is DEGRADED with "n4 has stopped cleanly. To start it there: systemctl start holdfast"
 	five nodes; n4 is out as LEFT
 	it is DEGRADED with "node n4 is stopped. To start it: holdfast server start n4"
-	set n4.reached=no; it is DEGRADED with "node n4 has stopped cleanly"
-	five nodes; n4 is out as HEARD; it is DEGRADED with "n4 is reachable and is joining"
+	set n4.reachable=no; it is DEGRADED with "node n4 has stopped cleanly"
+	five nodes; n4 is out as REACHABLE; it is DEGRADED with "n4 is reachable and is joining"
 	five nodes; n4 is out as QUARANTINED
 	it is DEGRADED with "admit it now: holdfast server start n4"
-	set n4.reached=no; it is DEGRADED with "node n4 is unreachable"
+	set n4.reachable=no; it is DEGRADED with "node n4 is unreachable"
 
 story a node does not hear all others
-	five nodes; n4 is out as UNKNOWN; set n4.unheard=yes
+	five nodes; n4 is out as UNKNOWN; set n4.one_way=yes
 	it is DEGRADED with "node n4 runs, but receives no heartbeats of this node"
-	five nodes; n4 is out as ISOLATED; set n4.hears={n4}
+	five nodes; n4 is out as ISOLATED; set n4.receives_from={n4}
 	it is DEGRADED with "firewall of n4 (UDP port 7410)"
-	set n4.hears={n0,n2,n3,n4} n2.hears={n0,n1,n2,n3}
+	set n4.receives_from={n0,n2,n3,n4} n2.receives_from={n0,n1,n2,n3}
 	it is DEGRADED with "n4 cannot join the cluster: it has no connection to n1, n2"
 
 define refused for $refusal it is told that $part
-	set n4.refused=HB_REFUSED_$refusal; it is DEGRADED with $part
+	set n4.refused=HB_DROP_$refusal; it is DEGRADED with $part
 
 story the heartbeats of a node are refused
 	five nodes; n4 is out as UNKNOWN
 	refused for KEY it is told that "key. Copy /etc/holdfast/key from n0 to n4"
 	refused for CLUSTER it is told that "n4 belongs to a cluster of another name"
 	refused for VERSION it is told that "this node. Upgrade Holdfast on n0"
-	refused for OLD it is told that "this node. Upgrade Holdfast on n4"
+	refused for OLD_VERSION it is told that "this node. Upgrade Holdfast on n4"
 	refused for FORMAT it is told that "nodes n0 and n4 form no cluster"
 	refused for MAGIC it is told that "node n4 has been unreachable since"
 	refused for REPLAY it is told that "n4 has an old copy of its state directory"
-	set n4.strange_address="10.0.0.55"
+	set n4.unexpected_address="10.0.0.55"
 	refused for ADDRESS it is told that "n4 sends its heartbeats from 10.0.0.55"
 
 story a member has a trouble
 	five nodes; set store_ok=no; it is DEGRADED with "cannot write its state directory"
 	five nodes; set n1.leaving=yes; it is DEGRADED with "node n1 is stopping"
-	five nodes; set n1.no_commands="it does not answer" channel_port=7411
+	five nodes; set n1.command_error="it does not answer" channel_port=7411
 	it is DEGRADED with "commands do not reach node n1: it does not answer. Groups are not \
 		affected. Open TCP port 7411"
-	five nodes; give n1 state=PEER_STALLED stalled_us=12990ms usable=no
+	five nodes; give n1 state=PEER_UNRESPONSIVE unresponsive_us=12990ms usable=no
 	it is DEGRADED with "holdfastd on n1 has not responded for 13 s"
-	n2 is out as SILENT; set votes_view=5 # so that only the spare nodes matter
+	n2 is out as UNREACHABLE; set votes_view=5 # so that only the spare nodes matter
 	it is UNPROTECTED with "n0 fails, group g0 stops"
-	five nodes; give n1 state=PEER_SILENT reached=no usable=no
+	five nodes; give n1 state=PEER_UNREACHABLE reachable=no usable=no
 	it is DOWN with "group g1 does not answer: node n1, which ran it, does not respond"
 	the first line is "1 of 2 groups does not answer (nodes 5 of 5)"
 
 story of most members only the kernels are left: they keep what runs, and can decide nothing
-	five nodes; set n2.state=PEER_SILENT n3.state=PEER_SILENT # the next view is near
+	five nodes; set n2.state=PEER_UNREACHABLE n3.state=PEER_UNREACHABLE # the next view is near
 	not verdict().reasons[0] contains "no failover or command is possible"
-	set n4.state=PEER_SILENT; verdict().level = VERDICT_UNPROTECTED
+	set n4.state=PEER_UNREACHABLE; verdict().level = HEALTH_UNPROTECTED
 	verdict().reasons[0] contains "does not respond on n2, n3, n4 (2 of 5 votes present)"
 
 define link $bits between $a and $b is down: set $a.links_down[$b]=$bits $b.links_down[$a]=$bits
@@ -142,8 +142,8 @@ story another node has another configuration
 		disks"
 
 story two nodes are off, and two others have another configuration
-	five nodes; the quorum is lost; n1 n2 are out as SILENT; n3 n4 are out as HEARD
-	for n in n3 n4: give $n hears={n0,n3,n4} config_differs=yes
+	five nodes; the quorum is lost; n1 n2 are out as UNREACHABLE; n3 n4 are out as REACHABLE
+	for n in n3 n4: give $n receives_from={n0,n3,n4} config_differs=yes
 	it is UNPROTECTED with "node n4 and this node form no cluster: their configurations differ"
 	set elsewhere={n3,n4} # those form a cluster, and this one has the wrong file
 	it is UNPROTECTED with "this node cannot join the cluster: its configuration differs from \
@@ -156,7 +156,7 @@ story two nodes are off, and two others have another configuration
 # ---- the quorum ----
 
 story the quorum is at its edge
-	five nodes; n3 is out as SILENT; n4 is out as LEFT
+	five nodes; n3 is out as UNREACHABLE; n4 is out as LEFT
 	it is UNPROTECTED with "the cluster loses quorum and all groups stop (3 of 5"
 	the first line is "all groups are online, but one more failure can stop them (groups 2 of \
 		2, nodes 3 of 5)"
@@ -172,11 +172,11 @@ story no quorum
 		are down"
 	the first line is "this node has no quorum and runs no groups (it reaches 0 of 4 other \
 		nodes)" # whether groups run elsewhere is not known
-	set n4.refused=HB_REFUSED_KEY
+	set n4.refused=HB_DROP_KEY
 	it is UNPROTECTED with "not in a majority of the cluster (3 of 5" "node n4 signs its \
 		heartbeats with another key. Copy /etc/holdfast/key from n4 to n0, then run there: \
 		systemctl reload holdfast"
-	five nodes that hear nothing; set n1.forgetful=yes
+	five nodes that hear nothing; set n1.lost_state=yes
 	it is UNPROTECTED with "node n1 lost its state directory"
 	five nodes that hear nothing; set suspended=yes
 	it is UNPROTECTED with "the cluster is in maintenance mode"
@@ -184,7 +184,7 @@ story no quorum
 	it is UNPROTECTED with "group g0 did not stop on n0"
 
 story this node is kept out
-	five nodes that hear nothing; for n in n1..n4: give $n reached=yes state=PEER_HEARD
+	five nodes that hear nothing; for n in n1..n4: give $n reachable=yes state=PEER_REACHABLE
 	set elsewhere={n1,n2,n3,n4} n1.keeps_us_out=yes
 	it is UNPROTECTED with "node n1 keeps this node out of the cluster: it was lost \
 		repeatedly. To admit it now, run on n1: holdfast server start n0" \
@@ -193,9 +193,9 @@ story this node is kept out
 story this node is stopped
 	five nodes that hear nothing; set self_mode=NODE_MODE_STOPPED
 	it is UNPROTECTED with "service on this node is stopped"
-	for n in n0..n4: give $n state=PEER_LEFT reached=yes
+	for n in n0..n4: give $n state=PEER_LEFT reachable=yes
 	it is DOWN with "stopped on all nodes. To start it: holdfast cluster start"
-	set n4.reached=no # it may run again, where it is not heard
+	set n4.reachable=no # it may run again, where it is not heard
 	it is UNPROTECTED with "on this node is stopped. To start it: holdfast server start n0"
 
 define two nodes with an arbiter: two nodes; set arbiter=yes arbiter_answers=yes
@@ -209,20 +209,20 @@ story an arbiter
 	set arbiter_answers=no
 	it is UNPROTECTED with "10.0.0.254 does not answer: if a node fails now, all groups stop. \
 		Test it: ping 10"
-	set arbiter_own=yes; it is UNPROTECTED with "10.0.0.254 is an address of this node"
-	set arbiter_own=no; n1 is out as SILENT; the quorum is lost
+	set arbiter_is_local=yes; it is UNPROTECTED with "10.0.0.254 is an address of this node"
+	set arbiter_is_local=no; n1 is out as UNREACHABLE; the quorum is lost
 	it is UNPROTECTED with "reaches neither the other node nor arbiter 10.0.0.254"
-	give n1 state=PEER_MISMATCH reached=yes # it has other votes
+	give n1 state=PEER_MISMATCH reachable=yes # it has other votes
 	it is UNPROTECTED with "forms no cluster with the other node and does not reach arbiter \
 		10.0.0.254"
-	two nodes with an arbiter; n1 is out as SILENT
-	g0 is blocked by ANSWERED; set g0.answered_by="02:00:00:00:00:02" g0.waits_node=NODE_NONE
+	two nodes with an arbiter; n1 is out as UNREACHABLE
+	g0 is blocked by ADDRESS_IN_USE; set g0.address_holder="02:00:00:00:00:02" g0.waits_node=NODE_NONE
 	it is UNPROTECTED with "g0 is not started: another machine answers for its floating IP \
 		(02:00:00:00:00:02)"
 	set g0.waits_node=n1
 	it is UNPROTECTED with "the MAC of node n1 (02:00:00:00:00:02) answers for its IP. If that \
 		node has no power: holdfast fence confirm n1"
-	two nodes with an arbiter; n1 is out as SILENT; the quorum is lost; set awaited="n1"
+	two nodes with an arbiter; n1 is out as UNREACHABLE; the quorum is lost; set awaited="n1"
 	it is UNPROTECTED with "stopped cleanly and has not heard n1 since"
 
 define the arbiter is $reach for $nodes...
@@ -247,17 +247,17 @@ story heartbeats are too slow for a lease (L20, L21)
 	give n2 connectivity.starved=yes connectivity.delay_ms=440 lacks_lease=yes
 	it is DEGRADED with "n2 cannot get a lease and is given no groups: its heartbeats take 440 ms"
 	set n2.lacks_lease=no; it is DEGRADED with "node n2 lost its lease recently"
-	n4 is out as SILENT; set n2.lacks_lease=yes; it is UNPROTECTED with "cannot get a lease"
+	n4 is out as UNREACHABLE; set n2.lacks_lease=yes; it is UNPROTECTED with "cannot get a lease"
 
-define the disk is $state: set disk.state=DISK_STATE_$state
-define two nodes with a disk: two nodes; set disk.state=DISK_STATE_WORKS disk.problem=""
+define the disk is $state: set disk.state=QDISK_STATE_$state
+define two nodes with a disk: two nodes; set disk.state=QDISK_STATE_OK disk.problem=""
 
 story a quorum disk
 	two nodes with a disk; it is HEALTHY
 	the disk is LOST
 	it is UNPROTECTED with "cannot use the quorum disk (it does not answer). Groups keep \
 		running, but if another node fails now, they stop"
-	the disk is TAKEN; it is UNPROTECTED with "another machine writes to it as this node"
+	the disk is SLOT_CONFLICT; it is UNPROTECTED with "another machine writes to it as this node"
 	two nodes with a disk; set n1.off_disk=yes
 	it is UNPROTECTED with "node n1 does not write to the quorum disk"
 	five nodes; the disk is LOST; set disk.problem="/dev/sdb: No such file or directory"
@@ -265,10 +265,10 @@ story a quorum disk
 		nodes reach"
 
 story alone with a quorum disk
-	two nodes with a disk; n1 is out as SILENT; set n1.on_disk=yes n1.cut_off=yes g1.current=n0
+	two nodes with a disk; n1 is out as UNREACHABLE; set n1.on_disk=yes n1.cut_off=yes g1.current=n0
 	it is UNPROTECTED with "node n1 runs, but is cut off"
 	the disk is LOST; it is UNPROTECTED with "stops its groups unless the disk answers"
-	the disk is WORKS; the quorum is lost; set disk.holders={n1}
+	the disk is OK; the quorum is lost; set disk.holders={n1}
 	it is UNPROTECTED with "n1 has the vote of the quorum disk and runs without this node"
 	give n1 on_disk=no cut_off=no
 	it is UNPROTECTED with "n1 had the vote of the quorum disk and may still run groups"
@@ -277,7 +277,7 @@ story alone with a quorum disk
 		answer)"
 
 story two sites without etcd (docs/sites.md, Z12)
-	five nodes; set by_word=yes
+	five nodes; set by_peer_lease=yes
 	the first line is "all groups are online without etcd, and stop if the sites lose each \
 		other (groups 2 of 2, nodes 5 of 5)"
 	five nodes; set unconfirmed=yes; g0 is blocked by SITE
@@ -288,7 +288,7 @@ story two sites without etcd (docs/sites.md, Z12)
 
 define two nodes that fence
 	two nodes; set takeover_fence=yes fence_tie=yes
-	for n in n0 n1: give $n fence_check=FENCE_CHECK_NORMAL fence_executor=nobody with=yes
+	for n in n0 n1: give $n fence_check=FENCE_CHECK_NORMAL fence_executor=nobody shared_view=yes
 
 story the devices of a node do not respond
 	two nodes that fence; it is HEALTHY
@@ -315,12 +315,12 @@ story a node has survived its fencing
 	it is UNPROTECTED with "node n1 was confirmed off but is still a member"
 
 story a fenced node could not be switched on again
-	two nodes that fence; set g1.current=n0; n1 is out as SILENT
+	two nodes that fence; set g1.current=n0; n1 is out as UNREACHABLE
 	set n1.fence_on_failure="bmc: power is off"
 	it is UNPROTECTED with "node n1 was fenced and is not on again: bmc: power is off"
 
 story a group waits for a node to be fenced
-	two nodes that fence; n1 is out as SILENT; g1 is offline; set g1.may_run_on=n1
+	two nodes that fence; n1 is out as UNREACHABLE; g1 is offline; set g1.may_run_on=n1
 	give n1 fence_executor=n0 fence_state=FENCE_DELAYED; it is DOWN with "n0 is fencing n1"
 	set n1.fence_state=FENCE_RUNNING
 	it is DOWN with "node n1 may still run it. n0 is fencing n1" "n0 is fencing node n1"
@@ -331,13 +331,13 @@ story a group waits for a node to be fenced
 	it is DOWN with "n1 may still run it and cannot be fenced"
 
 story a tie
-	two nodes that fence; set n1.state=PEER_SILENT tie=yes lease_by_half=yes
+	two nodes that fence; set n1.state=PEER_UNREACHABLE even_split=yes lease_by_even_split=yes
 	it is DOWN with "group g1 is down: node n1 may still run it"
 	set g1.current=n0
 	it is UNPROTECTED with "fencing the other; groups that run here keep running"
-	two nodes that fence; n1 is out as UNKNOWN; the quorum is lost; set n1.with=no
+	two nodes that fence; n1 is out as UNKNOWN; the quorum is lost; set n1.shared_view=no
 	it is UNPROTECTED with "waiting for node n1: it has been unreachable since"
-	set n1.refused=HB_REFUSED_KEY # it has power: nobody is to say that it has none
+	set n1.refused=HB_DROP_KEY # it has power: nobody is to say that it has none
 	it is UNPROTECTED with "waiting for node n1: no groups start without it"
 
 # ---- groups ----
@@ -354,7 +354,7 @@ story a group is not online
 		then: holdfast"
 	five nodes; n4 is out as UNKNOWN; g0 is offline; set starting=yes startup_left_us=6s
 	it is DOWN with "groups start when all nodes are there, or in 6 s (startup_wait)"
-	five nodes; n0 is out as SILENT; g0 is offline; set g0.may_run_on=n0
+	five nodes; n0 is out as UNREACHABLE; g0 is offline; set g0.may_run_on=n0
 	it is DOWN with "node n0 may still run it"
 	set suspended=yes g0.blocked=GROUP_BLOCK_SUSPENDED
 	it is DOWN with "group g0 is not started: the cluster is in maintenance mode"
@@ -367,7 +367,7 @@ story a group is blocked
 	blocked by MANUAL it is told that "its failover is manual. To start it: holdfast group \
 		start g0"
 	blocked by EXCLUDED it is told that "g0 is not started: an exclusion rule"
-	blocked by UNFIT it is told that "g0 is not started: a monitor reports"
+	blocked by MONITOR_ERROR it is told that "g0 is not started: a monitor reports"
 	blocked by MISSING it is told that "g0 is not started: something that it needs"
 	blocked by HALTED it is told that "g0 is not started: its final action stopped it"
 	blocked by LIMIT it is told that "g0 is not started: it has failed over too often"
@@ -398,7 +398,7 @@ story stopped by command
 	it is DEGRADED with "resource fip1 of group g0 was told to stop and may still run on n0"
 
 story no other node can run a group
-	five nodes; n1 n2 are out as SILENT; set g1.current=n0
+	five nodes; n1 n2 are out as UNREACHABLE; set g1.current=n0
 	set votes_view=5 # so that only the spare nodes matter
 	it is UNPROTECTED with "n0 fails, group g0 stops"
 	the first line is "all groups are online, but one more failure can stop them (groups 2 of \
@@ -412,37 +412,37 @@ story no other node can run a group
 
 story an obstacle on other nodes
 	five nodes; g0 meets MISSING on n1
-	set g0.obstacle_text[n1]="10.0.0.9: there is no interface eth7"
+	set g0.prereq_text[n1]="10.0.0.9: there is no interface eth7"
 	it is DEGRADED with "group g0 cannot run on n1: 10.0.0.9: there is no interface eth7"
 	five nodes; g0 meets MISSING on n1..n4; it is UNPROTECTED with "n0 fails, group g0 stops"
 	give g0 wanted=no state=GROUP_OFFLINE; it is HEALTHY
-	five nodes; g0 meets IN_USE on n1; set g0.obstacle_text[n1]="umount /mnt"
+	five nodes; g0 meets DISK_IN_USE on n1; set g0.prereq_text[n1]="umount /mnt"
 	it is UNPROTECTED with "two nodes that write to it destroy it. To free it there: \
 		umount /mnt"
 	g0 is blocked by IN_USE
 	it is DOWN with "g0 is not started: somebody has its disk mounted on another node"
 
 story an obstacle where the group runs
-	five nodes; g0 meets LINK on n0..n4; set g0.obstacle_text[n0]="web-ip: no link on eth1"
+	five nodes; g0 meets NO_LINK on n0..n4; set g0.prereq_text[n0]="web-ip: no link on eth1"
 	it is DOWN with "clients cannot reach group g0 on n0: web-ip: no link on eth1"
 	the first line is "1 of 2 groups cannot be reached by clients (nodes 5 of 5)"
-	five nodes; g0 meets LEASE on n0..n4
+	five nodes; g0 meets LEASE_UNENFORCED on n0..n4
 	it is DEGRADED with "group g0 is not protected if holdfastd hangs on n0"
-	five nodes; g0 meets FULL on n0; set g0.obstacle_text[n0]="no space left on /srv/db"
+	five nodes; g0 meets DISK_FULL on n0; set g0.prereq_text[n0]="no space left on /srv/db"
 	it is DEGRADED with "group g0 has a full disk on n0: no space left on /srv/db"
 	the first line is "1 of 2 groups has a full disk (nodes 5 of 5)"
-	g0 meets ROUTE on n0
-	set g0.obstacle_text[n0]="route 10.9.0.0/16 via 10.0.0.9: Network is unreachable"
+	g0 meets NO_ROUTE on n0
+	set g0.prereq_text[n0]="route 10.9.0.0/16 via 10.0.0.9: Network is unreachable"
 	it is DEGRADED with "group g0 lacks a route to some clients on n0: route 10.9.0.0/16 via \
 		10.0.0.9: Network"
 
 story the most important reasons come first, and a last line says that there are more
 	five nodes; set n_groups=40 lease_valid=no
 	for g in g0..g39: $g is offline; give $g name="$g" wanted=yes may_run_on=nobody allowed=7
-	verdict().n_reasons = VERDICT_REASONS_MAX
+	verdict().n_reasons = HEALTH_REASONS_MAX
 	verdict().reasons[0] contains "may not run groups"
 	verdict().reasons[1] contains "g0 is not online"
-	verdict().reasons[VERDICT_REASONS_MAX - 1] = "and 26 more reasons"
+	verdict().reasons[HEALTH_REASONS_MAX - 1] = "and 26 more reasons"
 
 # ---- monitors ----
 
@@ -454,38 +454,38 @@ story monitors
 	a monitor with suspended={n0}; it is HEALTHY with "monitor m1 is paused on n0"
 	a monitor with failing={n0,n1,n2,n3,n4}
 	it is HEALTHY with "monitor m1 has a test failure on n0, n1, n2, n3, n4"
-	a monitor with gate=GATE_PREFER in_error={n1}
+	a monitor with gate=LOCATION_PREFERRED in_error={n1}
 	it is DEGRADED with "monitor m1 reports an error on n1: group g0 runs on another node if \
 		it can"
 	set m1.in_error={n0,n1,n2,n3,n4}; it is DEGRADED with "n3, n4: group g0 keeps running on n0"
-	a monitor with critical=yes in_error={n2}; set n2.unfit=yes
+	a monitor with critical=yes in_error={n2}; set n2.ineligible=yes
 	it is DEGRADED with "critical monitor m1 reports an error on n2: no group starts there"
-	set n1.unfit=yes; it is UNPROTECTED with "n0 fails, group g0 stops"
+	set n1.ineligible=yes; it is UNPROTECTED with "n0 fails, group g0 stops"
 
 # ---- volumes ----
 
-define the copies are $first and $second: set v0.on[n0].copy=COPY_$first v0.on[n1].copy=COPY_$second
+define the copies are $first and $second: set v0.on[n0].replica_state=REPLICA_$first v0.on[n1].replica_state=REPLICA_$second
 # It is g0, with copies on n0 and n1.
 define a volume
-	five nodes; set n_volumes=1 g0.allowed={n0,n1}; the copies are WHOLE and WHOLE
-	give v0 name="db" copies={n0,n1} intent.current={n0,n1} complete={n0,n1}
+	five nodes; set n_volumes=1 g0.allowed={n0,n1}; the copies are CONSISTENT and CONSISTENT
+	give v0 name="db" replicas={n0,n1} desired.up_to_date={n0,n1} up_to_date={n0,n1}
 define only $n has the data
-	give v0 intent.current={$n} complete={}; g0 is offline; set g0.blocked=GROUP_BLOCK_DATA
+	give v0 desired.up_to_date={$n} up_to_date={}; g0 is offline; set g0.blocked=GROUP_BLOCK_DATA
 
 story a volume that serves
 	a volume; it is HEALTHY
 	set pool_used=93
 	it is UNPROTECTED with "the thin pool of volumes on this node is 93 % full"
-	a volume; give v0 intent.current={n0} complete={n0} left_us=2min on[n1].percent=43
-	the copies are WHOLE and PARTIAL
+	a volume; give v0 desired.up_to_date={n0} up_to_date={n0} left_us=2min on[n1].percent=43
+	the copies are CONSISTENT and PARTIAL
 	it is UNPROTECTED with "volume db has only one complete copy: the copy on n1 cannot be \
 		used (copying, 43 %, 2 min left)"
-	the copies are WHOLE and FAILED
-	give v0 on[n1].percent=0 trouble[n1]="the disk does not answer"
+	the copies are CONSISTENT and FAILED
+	give v0 on[n1].percent=0 problem[n1]="the disk does not answer"
 	it is UNPROTECTED with "the copy on n1 cannot be used (failed): the disk does not answer"
-	a volume; give v0 database=yes trouble[n1]="it does not replay the log"
+	a volume; give v0 database=yes problem[n1]="it does not replay the log"
 	it is UNPROTECTED with "database db has a problem on n1: it does not replay the log"
-	a volume; the copies are SPLIT and SPLIT
+	a volume; the copies are SPLIT_BRAIN and SPLIT_BRAIN
 	it is UNPROTECTED with "holdfast volume heal db --keep NODE"
 	set v0.deleted=yes; it is HEALTHY
 	a volume; set v0.frozen=yes; it is DOWN with "writes to volume db wait"
@@ -497,23 +497,23 @@ story a volume with a copy at another site
 	set v0.pair=PAIR_STATE_SPLIT; it is UNPROTECTED with "holdfast volume heal db --keep SITE"
 
 story the other node went on alone with a volume, and is away
-	a volume; only n1 has the data; n1 is out as SILENT; the copies are WHOLE and UNKNOWN
-	set v0.doubt=yes; it is DOWN with "the copy on n0 may be old, n1 may have newer data"
-	give v0 doubt=no old_us=180min
+	a volume; only n1 has the data; n1 is out as UNREACHABLE; the copies are CONSISTENT and UNKNOWN
+	set v0.maybe_stale=yes; it is DOWN with "the copy on n0 may be old, n1 may have newer data"
+	give v0 maybe_stale=no stale_us=180min
 	it is DOWN with "volume db: the copy on n0 is old for 3 h, n1 has newer data. Start n1, \
 		or, if it is lost for good: holdfast volume promote db n0 --accept-data-loss"
 	the copies are PARTIAL and UNKNOWN
 	it is DOWN with "the copy on n0 is half written for 3 h, n1 has newer data"
-	the copies are PARTIAL and PARTIAL; give v0 database=yes intent.word=1
+	the copies are PARTIAL and PARTIAL; give v0 database=yes desired.report_seq=1
 	it is DOWN with "restore a backup"
 
 story the newest data of a volume cannot be used
-	a volume; only n0 has the data; the copies are FAILED and OLD
-	set v0.trouble[n0]="/dev/vg0/hfv-db is missing"
+	a volume; only n0 has the data; the copies are FAILED and OUTDATED
+	set v0.problem[n0]="/dev/vg0/hfv-db is missing"
 	it is DOWN with "the newest data are on n0 and cannot be used: /dev/vg0/hfv-db is missing. \
 		If they are lost for good: holdfast volume promote db n1 --accept-data-loss"
 	the copies are UNKNOWN and UNKNOWN # its own program does not run anywhere
-	set v0.trouble[n0]="DRBD is not installed" g0.blocked=GROUP_BLOCK_UNCHECKED
+	set v0.problem[n0]="DRBD is not installed" g0.blocked=GROUP_BLOCK_UNCHECKED
 	it is DOWN with "the newest data are on n0 and cannot be used: DRBD is not installed"
-	the copies are NONE and NONE; give v0 fresh=yes trouble[n0]=NULL
+	the copies are NONE and NONE; give v0 never_used=yes problem[n0]=NULL
 	it is DEGRADED with "volume db is being created"

@@ -23,8 +23,8 @@ define all are reconfigured: for n in all: $n is reconfigured
 condition g0 lacks its data: g0 is not online and g0 is blocked by DATA
 
 story with two complete copies the volume moves with its group
-	started; the row names {n0,n1}; n2.v0.complete = {n0,n1}; n2.v0.intent.by = n0
-	n2.v0.on[n1].copy = COPY_WHOLE; not n0 writes alone
+	started; the row names {n0,n1}; n2.v0.up_to_date = {n0,n1}; n2.v0.desired.last_owner = n0
+	n2.v0.on[n1].replica_state = REPLICA_CONSISTENT; not n0 writes alone
 	move g0 to n1; wait 1s; g0 is online on n1; the row names {n0,n1}
 	not n1 was told to promote alone # nobody had to be asked
 
@@ -34,8 +34,8 @@ story writes go on without the other copy when the row says so, and with it when
 	started; no event VOLUME_COPY_LOST
 	the copies lose each other; wait 100ms; the row names {n0}; n0 writes alone
 	event VOLUME_COPY_LOST once; last VOLUME_COPY_LOST has arg[1] {n1}
-	n2.v0.intent.lost_s >= 1000
-	order GROUP_MOVE of g0 to n1 -> OLD_COPY
+	n2.v0.desired.lost_s >= 1000
+	order GROUP_MOVE of g0 to n1 -> STALE_REPLICA
 	the copies can meet; wait 100ms; the row names {n0,n1}; event VOLUME_COMPLETE once
 
 story a copy that was brought up to date while nobody had the volume is as good as the other one
@@ -45,7 +45,7 @@ story a copy that was brought up to date while nobody had the volume is as good 
 	order GROUP_START of g0 on n1 -> ACCEPTED; wait 1s; g0 is online on n1
 
 story the second node is not rebooted before the first one has its data again
-	n0 has gone on alone; order NODE_REBOOT for n0 -> OLD_COPY
+	n0 has gone on alone; order NODE_REBOOT for n0 -> STALE_REPLICA
 	the copies can meet; wait 100ms; order NODE_REBOOT for n0 -> ACCEPTED
 
 story writes do not go on before the row is on the disks of a majority (U4a)
@@ -66,10 +66,10 @@ story writes go on while the cluster is in maintenance mode, too
 	the copies lose each other; wait 100ms; n0 writes alone
 
 story a program beside the agent that began anew has no clearance, and gets the one that stands
-	started; clearance[n0].link = {n1}
+	started; clearance[n0].may_connect = {n1}
 	clear clearance[n0]
-	DRBD of n0 reports clearance=0 # the kernel's connection outlives the program
-	clearance[n0].link = {n1}
+	DRBD of n0 reports applied_directive=0 # the kernel's connection outlives the program
+	clearance[n0].may_connect = {n1}
 
 # ---- the other copy takes over ----
 
@@ -113,8 +113,8 @@ story the volume follows a group whose row alone has arrived when the node that 
 	started; let before = seen[EVENT_GROUP_STARTING]; move g0 to n1
 	while event GROUP_STARTING before times
 		wait 50us without DRBD; call lose_rows_of_volumes n0
-	power off n0; n1.v0.intent.by = n0
-	wait 3s; g0 is online on n1; n1.v0.intent.by = n1
+	power off n0; n1.v0.desired.last_owner = n0
+	wait 3s; g0 is online on n1; n1.v0.desired.last_owner = n1
 
 story the copies of a database are never connected before one is promoted (U23)
 	two copies and a witness; give v0 database=yes; boot all; wait 3s
@@ -130,16 +130,16 @@ story the copies of a database are never connected before one is promoted (U23)
 story old data are not used when the node that went on alone is gone (U5)
 	n0 has gone on alone; power off n0; the copies can meet; wait 1s
 	g0 lacks its data; last GROUP_BLOCKED has arg[0] GROUP_BLOCK_DATA
-	order GROUP_START of g0 on n1 -> OLD_COPY
+	order GROUP_START of g0 on n1 -> STALE_REPLICA
 	boot n0; wait 1s; g0 is online on n0; the row names {n0,n1}
 
 story by command they are used all the same (U12)
 	started; promote n2 -> BAD_TARGET; promote n1 -> NOTHING_TO_DO
-	the copies lose each other; wait 100ms; promote n1 -> ELSEWHERE
+	the copies lose each other; wait 100ms; promote n1 -> RUNS_ELSEWHERE
 	power off n0; set DRBD.whole[n1]=no DRBD.old[n1]=yes; wait 1s; promote n0 -> TARGET_DOWN
 	promote n1 -> ACCEPTED; wait 1s; g0 is online on n1
 	n1 was told to promote alone; by_force[n1]
-	n2.v0.intent.lost_s >= 77; event VOLUME_OLD_COPY once
+	n2.v0.desired.lost_s >= 77; event VOLUME_OLD_COPY once
 
 story the rows outlive all agents (P5)
 	n0 has gone on alone; power off all; wait 100ms
@@ -150,13 +150,13 @@ story the rows outlive a time in which the whole cluster runs without the volume
 	n0 has gone on alone
 	power off all; wait 100ms; configure n_volumes=0; boot all; wait 3s without DRBD
 	power off all; wait 100ms; configure n_volumes=1; boot n1 n2; wait 3s without DRBD
-	the copies can meet; wait 1s; g0 is not online; the row names {n0}; not n2.v0.doubt
+	the copies can meet; wait 1s; g0 is not online; the row names {n0}; not n2.v0.maybe_stale
 	boot n0; wait 1s; g0 is online on n0
 
 story when the node with the newest data has no power, the other one only switches it on (X15)
 	started on 2 nodes that fence each other with fence_reboot=yes
-	the copies lose each other; wait 100ms; n0.v0.intent.current = {n0}
-	power off n0; wait 3s; g0 is online on n0; n0.v0.intent.current = {n0}
+	the copies lose each other; wait 100ms; n0.v0.desired.up_to_date = {n0}
+	power off n0; wait 3s; g0 is online on n0; n0.v0.desired.up_to_date = {n0}
 	looks[n0] = 1; ons[n0] = 1; offs[n1][n0] = 0
 
 # ---- U11: nobody knows which copy is newer ----
@@ -169,15 +169,15 @@ define the state of $nodes... is lost
 story a person's word says that a node is off, not that it had nothing newer
 	started on 2 nodes that fence each other; power off all; wait 1s
 	set device[n0][0]=DEVICE_FAILS; boot n1; wait 3s
-	n1 enters FENCE_CONFIRM for n0; wait 1s; g0 is blocked by DATA; n1.v0.doubt
-	each n in all: $n.v0.intent.current = {n0,n1}
-	boot n0; wait 3s; not n1.v0.doubt; g0.state = GROUP_ONLINE
+	n1 enters FENCE_CONFIRM for n0; wait 1s; g0 is blocked by DATA; n1.v0.maybe_stale
+	each n in all: $n.v0.desired.up_to_date = {n0,n1}
+	boot n0; wait 3s; not n1.v0.maybe_stale; g0.state = GROUP_ONLINE
 
 story when nobody remembers that one went on alone, the group waits for both copies
 	n0 has gone on alone; the state of all is lost; the copies can meet
-	boot n1 n2; wait 3s; g0 lacks its data; n2.v0.doubt; not n2.v0.fresh
+	boot n1 n2; wait 3s; g0 lacks its data; n2.v0.maybe_stale; not n2.v0.never_used
 	boot n0; wait 1s # the copies find out by themselves which one is newer
-	g0.state = GROUP_ONLINE; the row names {n0,n1}; not n0.v0.doubt
+	g0.state = GROUP_ONLINE; the row names {n0,n1}; not n0.v0.maybe_stale
 
 story or for a person who says that the other copy is lost for good
 	started; the state of all is lost; boot n1 n2; wait 3s; g0 is not online
@@ -188,7 +188,7 @@ story or for a person who says that the other copy is lost for good
 story when one node alone has lost its state the others know, and nobody waits
 	started
 	for n in all
-		the state of $n is lost; boot $n; wait 1s; not $n.v0.doubt
+		the state of $n is lost; boot $n; wait 1s; not $n.v0.maybe_stale
 		the copies lose each other; wait 100ms # words are still taken
 		g0.state = GROUP_ONLINE; the row names {g0.current}
 		the copies can meet; wait 100ms; the row names {n0,n1}
@@ -197,7 +197,7 @@ story if who remembers is not there when the others meet, the doubt stays with w
 	started on 2 nodes that fence each other
 	the copies lose each other; wait 100ms; n0 writes alone
 	power off n1; the state of n0 is lost
-	boot all; wait 3s; g0 is not online; n1.v0.doubt
+	boot all; wait 3s; g0 is not online; n1.v0.maybe_stale
 	power off n0; wait 5s; not n1 runs r0
 
 story a person's word that nodes are off raises no doubt if they have left, with half of the votes
@@ -205,7 +205,7 @@ story a person's word that nodes are off raises no doubt if they have left, with
 	for n in n2 n3: $n leaves; wait 1s; kill $n
 	boot n1; wait 3s # it was with nobody in this life
 	for at in n0 n1: for n in n2 n3: $at enters FENCE_CONFIRM for $n
-	wait 1s; g0 is online on n0; not n0.v0.doubt
+	wait 1s; g0 is online on n0; not n0.v0.maybe_stale
 	the copies lose each other; wait 100ms; n0 writes alone
 
 # ---- the configuration changes ----
@@ -215,7 +215,7 @@ story a volume that is being made in a running cluster is none that has lost its
 	boot all; wait 3s without DRBD
 	configure n_groups=1 n_resources=2 n_volumes=1; all are reconfigured
 	for copy in NONE FAILED PARTIAL
-		set DRBD.making=COPY_$copy; wait 1s; g0 is not online; g0 is blocked by UNCHECKED
+		set DRBD.making=REPLICA_$copy; wait 1s; g0 is not online; g0 is blocked by UNCHECKED
 	last GROUP_BLOCKED has arg[0] 0
 	set DRBD.making=0; wait 1s; g0 is online on n0
 
@@ -224,47 +224,47 @@ define g0 moves to n0 without the volume
 	give v0 resource=UINT16_MAX; all are reconfigured; wait 1s; move g0 to n0; wait 1s
 
 story when a group that runs gets a volume that another node had, its owner is given it
-	started; move g0 to n1; wait 1s; n2.v0.intent.by = n1
+	started; move g0 to n1; wait 1s; n2.v0.desired.last_owner = n1
 	g0 moves to n0 without the volume
 	order RESOURCE_STOP of r0 -> ACCEPTED; wait 1s; not n0 runs r0
-	r0 gets the volume; wait 1s; n2.v0.intent.by = n0
+	r0 gets the volume; wait 1s; n2.v0.desired.last_owner = n0
 	order RESOURCE_START of r0 -> ACCEPTED; wait 3s; n0 runs r0
 
 story but not while that node has old data (U5)
 	started; move g0 to n1; wait 1s; the copies lose each other; wait 1s; the row names {n1}
 	g0 moves to n0 without the volume; g0 is online on n0
 	order RESOURCE_STOP of r0; wait 1s; not n0 runs r0
-	r0 gets the volume; during 1s n0.v0.intent.by = n1
+	r0 gets the volume; during 1s n0.v0.desired.last_owner = n1
 
 story nor while it runs the resource as that was before (U5)
 	started; move g0 to n1; wait 2s; the row names {n0,n1}
 	g0 moves to n0 without the volume; g0 is online on n0
 	wait 1s; n0 runs r0
-	r0 gets the volume; during 1s n0.v0.intent.by = n1
+	r0 gets the volume; during 1s n0.v0.desired.last_owner = n1
 
 define the new copy reports $fields...
-	n2 gets VOLUME clearance=clearance[n2].number serves=yes $fields
+	n2 gets VOLUME applied_directive=clearance[n2].number site_may_use=yes $fields
 define n2 is given a copy in the place of n1
-	started; set DRBD.serves=yes; give v0 copies={n0,n2}; all are reconfigured
+	started; set DRBD.serves=yes; give v0 replica_nodes={n0,n2}; all are reconfigured
 	the copies lose each other; wait 1s # by the node that has it in use
-	the row names {n0}; n0 runs r0; n0 writes alone; clearance[n0].link = {n2}
-	the new copy reports change=1000 copy=COPY_PARTIAL; wait 1s; n0.v0.complete = {n0}
+	the row names {n0}; n0 runs r0; n0 writes alone; clearance[n0].may_connect = {n2}
+	the new copy reports seq=1000 state=REPLICA_PARTIAL; wait 1s; n0.v0.up_to_date = {n0}
 
 story a copy that has moved counts when it has everything (U17)
 	n2 is given a copy in the place of n1
-	the new copy reports change=1001 copy=COPY_WHOLE connected={n0} in_sync={n0} promoted={n0}
-	DRBD of n0 reports change=(DRBD.said[n0].change+1) connected={n2} in_sync={n2} frozen=no
-	wait 1s without DRBD; the row names {n0,n2}; n0.v0.complete = {n0,n2}
+	the new copy reports seq=1001 state=REPLICA_CONSISTENT connected={n0} in_sync={n0} promoted={n0}
+	DRBD of n0 reports seq=(DRBD.said[n0].seq+1) connected={n2} in_sync={n2} frozen=no
+	wait 1s without DRBD; the row names {n0,n2}; n0.v0.up_to_date = {n0,n2}
 
 story until then neither the former copy is used nor the new one (U17)
 	n2 is given a copy in the place of n1
 	power off n0; wait 5s; g0 lacks its data # though the former one is whole, as its disk says
 	# whatever the new one says of itself
-	the new copy reports change=1001 copy=COPY_WHOLE; wait 5s; g0 is not online
+	the new copy reports seq=1001 state=REPLICA_CONSISTENT; wait 5s; g0 is not online
 
 story while another site has it in use nothing of its group runs but the volume (Y5)
 	two copies and a witness; give v0 paired=yes; boot all; wait 3s
-	n0 runs r0; not n0 runs r1; n0.v0.away; n0.v0.quiet
+	n0 runs r0; not n0 runs r1; n0.v0.at_other_site; n0.v0.quiesced
 	for time in first second
-		set DRBD.serves=yes; wait 1s; n0 runs r0 r1; not n0.v0.away; not n0.v0.quiet
+		set DRBD.serves=yes; wait 1s; n0 runs r0 r1; not n0.v0.at_other_site; not n0.v0.quiesced
 		set DRBD.serves=no; wait 1s; n0 runs r0; not n0 runs r1

@@ -2,7 +2,7 @@
 # Two halves that fence each other (docs/fencing.md, rules X2, X4, X8 to X11, L9).
 use fencing
 
-condition $n has waived $other: $n.fence[$other].waived
+condition $n has waived $other: $n.fence[$other].votes_discounted
 
 # ---- X2, X9, L9: one half is lost ----
 
@@ -10,7 +10,7 @@ story the half that is left fences, and is enough when that is confirmed (X2, X9
 	2 nodes that fence; power off n0; within 500ms a device is at work
 	during 49ms g0 nowhere; not n1 has waived n0
 	within 300ms g0 on n1; n1 has waived n0
-	event VOTES_WAIVED once; last VOTES_WAIVED has arg[0] PROOF_FENCED
+	event VOTES_WAIVED once; last VOTES_WAIVED has arg[0] DOWN_FENCED
 	n1.view.members = {n1}; n1.quorate; 1 shot in all
 
 story without a proof there is no view and no takeover, whatever time passes
@@ -21,7 +21,7 @@ story without a proof there is no view and no takeover, whatever time passes
 story the owner goes on without interruption, before and after the other one is off (L9)
 	2 nodes that fence; set device_us=2s; give n1 fence_timeout_us[0]=3s
 	boot all; within 5s g0 on n0; wait 500ms; forget events
-	power off n1; during 1s g0 on n0; n0 is fencing n1; n0.lease_by_half
+	power off n1; during 1s g0 on n0; n0 is fencing n1; n0.lease_by_even_split
 	during 3s g0 on n0; n0.view.members = {n0}; no event LEASE_EXPIRED
 
 story the owner goes on for as long as nobody has confirmed anything (L9)
@@ -30,7 +30,7 @@ story the owner goes on for as long as nobody has confirmed anything (L9)
 
 story another node that leaves in good order need not be off (X9, Q3)
 	2 nodes that fence; n1 leaves; during 3s g0 on n0; n1 is down; no shot
-	n0.view.members = {n0}; last VOTES_WAIVED has arg[0] PROOF_LEFT
+	n0.view.members = {n0}; last VOTES_WAIVED has arg[0] DOWN_LEFT
 
 story an owner that leaves in good order need not be off
 	2 nodes that fence; n0 leaves; within 1s g0 on n1
@@ -59,7 +59,7 @@ story the owner shoots at once, the other one later than a device needs (X10)
 
 story an owner that clients do not reach does not switch off the one that they do reach (X10)
 	2 nodes that fence with fence_priority_us=200ms
-	cut n0 n1; n0 gets OBSTACLE obstacle=OBSTACLE_LINK
+	cut n0 n1; n0 gets PREREQ prereq=PREREQ_NO_LINK
 	within 1s n0 is down; within 300ms g0 on n1; n0 has not shot at n1
 
 story of two that own as many groups, the lower first node goes first (X10)
@@ -112,7 +112,7 @@ story a person stands in for the device, and epochs go on where the other half c
 	let before = n0.view.epoch; power off all; boot n1; during 3s g0 nowhere
 	n1 enters FENCE_CONFIRM for n1; answer BAD_TARGET
 	n1 enters FENCE_CONFIRM for n0; answer ACCEPTED; within 5s g0 on n1
-	event FENCE_BY_PERSON once; n1.fence[n0].confirmed_by_person; no shot
+	event FENCE_BY_PERSON once; n1.fence[n0].confirmed_by_admin; no shot
 	n1 is in an epoch of its own; (n1.view.epoch - before) >= (1 << 19)
 	# the other one comes after all, and learns what has become of the group
 	boot n0; during 3s g0 on n1; n0.view.members = {n0,n1}
@@ -144,7 +144,7 @@ story what was fenced comes back, and the survivor does not notice (X7b, L9)
 		freeze n1; during 3s g0 on n0; ons[n1] = $turn
 		each n in all: $n.view.members = {n0,n1}
 		not n0 has waived n1 # X9: a view with it was accepted
-		n0.fence[n1].with; n1.fence[n0].with
+		n0.fence[n1].was_synced_member; n1.fence[n0].was_synced_member
 	2 shots in all
 
 story the waiver of one life is none of the next one's (X9)
@@ -205,7 +205,7 @@ story a node that returns after a mistaken confirmation gets no group until it r
 	fencing cluster of 3 with fence_tie=no; give n2 n_fence_levels=0; bring it up
 	isolate n2; wait 2s; n0 enters FENCE_CONFIRM for n2; answer ACCEPTED; wait 1s
 	reconnect n2; within 3s n0.view.members = {n0,n1,n2}
-	n0 enters GROUP_MOVE of g0 to n2; answer OBSTACLE
+	n0 enters GROUP_MOVE of g0 to n2; answer UNMET_PREREQ
 	boot n2; wait 3s; within 3s n0.view.members = {n0,n1,n2}
 	n0 enters GROUP_MOVE of g0 to n2; within 2s g0 on n2
 	freeze n2; wait 8s; not g0 on n0; not g0 on n1

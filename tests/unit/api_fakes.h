@@ -15,7 +15,7 @@ enum { FIP1, EXEC1, RESOURCES }; /* both of web */
 
 /* ---- the core ---- */
 
-static struct world {
+static struct fake_core_state {
 	struct core_self_info self;
 	struct core_peer_info peer[NODES];
 	struct core_fence_info fence[NODES];
@@ -25,80 +25,80 @@ static struct world {
 	struct core_monitor_info monitor;
 	struct core_event posted; /* the newest request */
 	unsigned int n_posted;
-} world;
+} fake_core;
 
-FAKE(void, core_self_info)(const struct core *, ha_time, struct core_self_info *ret)
+FAKE(void, core_get_self_info)(const struct core *, ha_time, struct core_self_info *ret)
 {
-	*ret = world.self;
+	*ret = fake_core.self;
 }
 
-FAKE(void, core_peer_info)(const struct core *, uint8_t node, ha_time, struct core_peer_info *ret)
+FAKE(void, core_get_peer_info)(const struct core *, uint8_t node, ha_time, struct core_peer_info *ret)
 {
-	*ret = world.peer[node];
+	*ret = fake_core.peer[node];
 }
 
-FAKE(void, core_fence_info)
+FAKE(void, core_get_fence_info)
 (const struct core *, uint8_t target, ha_time, struct core_fence_info *ret)
 {
-	*ret = world.fence[target];
+	*ret = fake_core.fence[target];
 }
 
-FAKE(void, core_group_info)
+FAKE(void, core_get_group_info)
 (const struct core *, uint16_t group, ha_time, struct core_group_info *ret)
 {
-	*ret = world.group[group];
+	*ret = fake_core.group[group];
 }
 
-FAKE(void, core_cluster_info)(const struct core *, ha_time, struct core_cluster_info *ret)
+FAKE(void, core_get_cluster_info)(const struct core *, ha_time, struct core_cluster_info *ret)
 {
-	*ret = world.cluster;
+	*ret = fake_core.cluster;
 }
 
-FAKE(void, core_monitor_info)(const struct core *, uint16_t monitor, struct core_monitor_info *ret)
+FAKE(void, core_get_monitor_info)(const struct core *, uint16_t monitor, struct core_monitor_info *ret)
 {
 	assert_int_equal(monitor, 0);
-	*ret = world.monitor;
+	*ret = fake_core.monitor;
 }
 
-FAKE(void, core_site_info)(const struct core *, ha_time, struct core_site_info *ret)
+FAKE(void, core_get_site_info)(const struct core *, ha_time, struct core_site_info *ret)
 {
 	*ret = (struct core_site_info){};
 }
 
-FAKE(void, core_disk_info)(const struct core *, ha_time, struct core_disk_info *ret)
+FAKE(void, core_get_disk_info)(const struct core *, ha_time, struct core_disk_info *ret)
 {
 	*ret = (struct core_disk_info){};
 }
 
-FAKE(enum resource_state, core_resource_state)(const struct core *, uint16_t resource, uint8_t node)
+FAKE(enum resource_state, core_get_resource_state)(const struct core *, uint16_t resource, uint8_t node)
 {
-	return world.resource[resource][node];
+	return fake_core.resource[resource][node];
 }
 
-FAKE(uint8_t, core_paths)(const struct core *, uint8_t, uint8_t)
+FAKE(uint8_t, core_get_working_links)(const struct core *, uint8_t, uint8_t)
 {
 	return 1;
 }
 
-FAKE(uint64_t, core_newest)(const struct core *, const struct request *about)
+FAKE(uint64_t, core_get_request_revision)(const struct core *, const struct request *about)
 {
 	return 100U + about->kind;
 }
 
 /* Three members, and all runs on the first one. */
-static inline void calm(void)
+static inline void reset_to_healthy_cluster(void)
 {
-	world = (struct world){.self = {.quorate = true, .view.members = 7}};
+	fake_core = (struct fake_core_state){.self = {.quorate = true, .view.members = 7}};
 	for (unsigned int n = 0; n < NODES; n++) {
-		world.peer[n] = (struct core_peer_info){
+		fake_core.peer[n] = (struct core_peer_info){
 			.state = PEER_MEMBER, .mode = NODE_MODE_ONLINE, .incarnation = 7};
-		world.fence[n].executor = NODE_NONE;
-		world.monitor.on[n].status = MONITOR_NORMAL;
-		world.resource[FIP1][n] = world.resource[EXEC1][n] =
+		fake_core.fence[n].executor = NODE_NONE;
+		fake_core.monitor.on[n].status = MONITOR_NORMAL;
+		fake_core.resource[FIP1][n] = fake_core.resource[EXEC1][n] =
 			n == 0 ? RESOURCE_ONLINE : RESOURCE_OFFLINE;
 	}
 	for (unsigned int g = 0; g < GROUPS; g++)
-		world.group[g] = (struct core_group_info){.intent.wanted = WANTED_ONLINE,
+		fake_core.group[g] = (struct core_group_info){.desired.target_state = TARGET_ONLINE,
 							  .state = GROUP_ONLINE,
 							  .may_run_on = NODE_NONE,
 							  .waits_for = UINT16_MAX};
@@ -106,7 +106,7 @@ static inline void calm(void)
 
 /* ---- the client ---- */
 
-struct ctl_call {
+struct varlink_call {
 	char method[64];
 	bool more, oneway, viewer;
 	/* what it was told */
@@ -118,7 +118,7 @@ struct ctl_call {
 
 static json_t *replies; /* all of a test, to be freed */
 
-FAKE(bool, ctl_reply_more)(struct ctl_call *call, json_t *parameters)
+FAKE(bool, varlink_reply_more)(struct varlink_call *call, json_t *parameters)
 {
 	assert_false(call->ended);
 	(void)json_array_append_new(replies, parameters);
@@ -127,65 +127,65 @@ FAKE(bool, ctl_reply_more)(struct ctl_call *call, json_t *parameters)
 	return true;
 }
 
-FAKE(void, ctl_replied)(struct ctl_call *call, bool whole)
+FAKE(void, varlink_finish_delegated_call)(struct varlink_call *call, bool whole)
 {
 	assert_false(call->ended);
 	call->ended = true;
 	call->dropped = !whole;
 }
 
-FAKE(void, ctl_reply)(struct ctl_call *call, json_t *parameters)
+FAKE(void, varlink_reply)(struct varlink_call *call, json_t *parameters)
 {
 	(void)json_array_append_new(replies, parameters);
 	call->last = parameters;
-	ctl_replied(call, true);
+	varlink_finish_delegated_call(call, true);
 }
 
-FAKE(void, ctl_reply_error)(struct ctl_call *call, const char *error, json_t *parameters)
+FAKE(void, varlink_reply_error)(struct varlink_call *call, const char *error, json_t *parameters)
 {
 	call->error = strrchr(error, '.') + 1;
-	ctl_reply(call, parameters);
+	varlink_reply(call, parameters);
 }
 
-FAKE(void, ctl_reply_invalid)(struct ctl_call *call, const char *)
+FAKE(void, varlink_reply_invalid_param)(struct varlink_call *call, const char *)
 {
-	ctl_reply_error(call, "org.varlink.service.InvalidParameter", NULL);
+	varlink_reply_error(call, "org.varlink.service.InvalidParameter", NULL);
 }
 
-FAKE(const char *, ctl_call_method)(const struct ctl_call *call)
+FAKE(const char *, varlink_call_method)(const struct varlink_call *call)
 {
 	return call->method;
 }
 
-FAKE(bool, ctl_call_wants_more)(const struct ctl_call *call)
+FAKE(bool, varlink_call_wants_more)(const struct varlink_call *call)
 {
 	return call->more;
 }
 
-FAKE(const void *, ctl_call_client)(const struct ctl_call *call)
+FAKE(const void *, varlink_call_client)(const struct varlink_call *call)
 {
 	return call;
 }
 
-FAKE(uid_t, ctl_call_uid)(const struct ctl_call *)
+FAKE(uid_t, varlink_call_uid)(const struct varlink_call *)
 {
 	return 1017;
 }
 
 /* A member of what the client was told last; "": there is none. */
-static inline const char *said(const struct ctl_call *call, const char *member)
+static inline const char *last_reply_string(const struct varlink_call *call, const char *member)
 {
 	return json_string_value(json_object_get(call->last, member)) ?: "";
 }
 
 /* A new call of `method`, such as "GroupStart". `parameters`: for json_of(). */
-static inline void call_method(struct ctl_call *call, ctl_handler *handler, const char *method,
+static inline void call_method(struct varlink_call *call, varlink_handler *handler, const char *method,
 			       const char *parameters)
 {
-	json_t *json = json_of(parameters);
+	json_t *json = json_from_text(parameters);
 
-	*call = (struct ctl_call){.more = call->more};
-	(void)snprintf(call->method, sizeof call->method, CTL_INTERFACE "%s", method);
+	*call = (struct varlink_call){.more = call->more};
+	(void)snprintf(call->method, sizeof call->method, VARLINK_INTERFACE "%s", method);
 	handler(call, json, &api);
 	json_decref(json);
 }
@@ -193,33 +193,33 @@ static inline void call_method(struct ctl_call *call, ctl_handler *handler, cons
 /* ---- the agent, and what the manager sees of it ---- */
 
 static struct config config;
-static struct host host;
-static struct question q;
+static struct daemon_context host;
+static struct request_context q;
 
-static inline void host_post(struct host *, const struct core_event *event)
+static inline void host_post(struct daemon_context *, const struct core_event *event)
 {
-	world.posted = *event;
-	world.n_posted++;
+	fake_core.posted = *event;
+	fake_core.n_posted++;
 }
 
-static inline void host_stays(struct host *)
+static inline void host_noop(struct daemon_context *)
 {
 }
 
-FAKE(uint64_t, store_events_lost)(const struct store *)
+FAKE(uint64_t, store_count_lost_events)(const struct store *)
 {
 	return 0;
 }
 
-FAKE(void, look)(struct question *question)
+FAKE(void, state_copy_refresh)(struct request_context *question)
 {
-	board_write(&api, false);
-	facts_collect(question);
+	status_shm_write(&api, false);
+	health_input_collect(question);
 }
 
-static inline int world_begin(void **)
+static inline int api_fixture_setup(void **)
 {
-	static struct verdict_facts facts;
+	static struct health_input facts;
 
 	config = (struct config){
 		.cluster_name = "cluster1",
@@ -236,26 +236,26 @@ static inline int world_begin(void **)
 	};
 	for (unsigned int n = 0; n < NODES; n++)
 		config.nodes[n].votes = 1;
-	host = (struct host){
-		.config = &config, .post = host_post, .turn = host_stays, .publish = host_stays};
-	api_begin(&host);
-	assert_int_equal(board_open(&api), 0);
+	host = (struct daemon_context){
+		.config = &config, .post_event = host_post, .run_iteration = host_noop, .publish_events = host_noop};
+	init_idle_api(&host);
+	assert_int_equal(status_shm_open(&api), 0);
 	assert_int_equal(manager_new(&api, &api.manager), 0);
-	q = (struct question){
-		.config = &config, .board = api.board, .facts = &facts, .now = {USEC_PER_SEC}};
+	q = (struct request_context){
+		.config = &config, .shm = api.shm, .health = &facts, .now = {USEC_PER_SEC}};
 	replies = json_array();
-	calm();
+	reset_to_healthy_cluster();
 	return 0;
 }
 
-static inline int world_end(void **)
+static inline int api_fixture_teardown(void **)
 {
 	api.manager = manager_free(api.manager);
-	board_close(&api);
+	status_shm_close(&api);
 	json_decref(replies);
 	return 0;
 }
 
-#define WORLD_TEST(name) TEST(name, world_begin, world_end)
+#define API_TEST(name) TEST(name, api_fixture_setup, api_fixture_teardown)
 
 #endif

@@ -16,21 +16,21 @@
 #define COUNT(list) (sizeof(list) / sizeof *(list))
 
 static struct api api;
-static struct obstacles obstacles;
+static struct prereqs obstacles;
 static struct warnings warnings;
 
 /* Of a module that is all zero, board_write() learns nothing. */
-static inline void api_begin(struct host *host)
+static inline void init_idle_api(struct daemon_context *host)
 {
 	static uint64_t zero[1 << 19];
-	static struct kernel_path kernel;
-	static struct own_watchdog watchdog;
+	static struct bpf_datapath kernel;
+	static struct daemon_watchdog watchdog;
 	void *idle = zero;
 
-	kernel.host = watchdog.host = host;
-	obstacles = (struct obstacles){0};
-	api = (struct api){.host = host,
-			   .apply = idle,
+	kernel.ctx = watchdog.ctx = host;
+	obstacles = (struct prereqs){0};
+	api = (struct api){.ctx = host,
+			   .config_txn = idle,
 			   .arbiters = idle,
 			   .fencing = idle,
 			   .lan = idle,
@@ -38,8 +38,8 @@ static inline void api_begin(struct host *host)
 			   .monitors = idle,
 			   .etcd = idle,
 			   .volumes = idle,
-			   .kernel = &kernel,
-			   .obstacles = &obstacles,
+			   .bpf = &kernel,
+			   .prereqs = &obstacles,
 			   .watchdog = &watchdog,
 			   .warnings = &warnings};
 }
@@ -47,7 +47,7 @@ static inline void api_begin(struct host *host)
 /* ---- JSON ---- */
 
 /* `text` has ' in the place of ". */
-static inline json_t *json_of(const char *text)
+static inline json_t *json_from_text(const char *text)
 {
 	_cleanup_free_ char *copy = strdup(text);
 	json_t *json;
@@ -61,9 +61,9 @@ static inline json_t *json_of(const char *text)
 }
 
 /* By a path such as "servers.1.name"; NULL: there is none. */
-static inline const json_t *json_at(const json_t *json, const char *path_of)
+static inline const json_t *json_at(const json_t *json, const char *json_path)
 {
-	_cleanup_free_ char *words = strdup(path_of);
+	_cleanup_free_ char *words = strdup(json_path);
 	char *rest = words;
 
 	for (const char *word; (word = strsep(&rest, "."));)
@@ -73,14 +73,14 @@ static inline const json_t *json_at(const json_t *json, const char *path_of)
 }
 
 /* `wanted` is for json_of(): an object of paths, and what stands at each. */
-static inline void json_has(const json_t *json, const char *wanted)
+static inline void assert_json_has(const json_t *json, const char *expected)
 {
-	json_t *all = json_of(wanted), *value;
+	json_t *all = json_from_text(expected), *value;
 	const char *key;
 
 	json_object_foreach (all, key, value)
 		if (!json_equal(json_at(json, key), value))
-			fail_msg("%s of %s\nis not so in %s", key, wanted, json_dumps(json, 0));
+			fail_msg("%s of %s\nis not so in %s", key, expected, json_dumps(json, 0));
 	json_decref(all);
 }
 

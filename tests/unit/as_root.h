@@ -33,7 +33,7 @@ static bool in_single_user_namespace(void)
 }
 
 /* In a user namespace the host's root, which owns /usr, has no user ID. */
-static uid_t as_root(uid_t uid)
+static uid_t map_uid_to_root(uid_t uid)
 {
 	if (uid == getauxval(AT_EUID) || (uid == UNMAPPED_UID && in_single_user_namespace()))
 		return 0;
@@ -47,7 +47,7 @@ static int stat_as_root(int directory, const char *path, struct stat *st, int fl
 	int r = fstatat(directory, path, st, flags);
 
 	if (r == 0)
-		st->st_uid = as_root(st->st_uid);
+		st->st_uid = map_uid_to_root(st->st_uid);
 	return r;
 }
 
@@ -77,7 +77,7 @@ int getsockopt(int fd, int level, int name, void *value, socklen_t *size)
 	struct ucred *peer = value;
 
 	if (r == 0 && level == SOL_SOCKET && name == SO_PEERCRED)
-		peer->uid = as_root(peer->uid);
+		peer->uid = map_uid_to_root(peer->uid);
 	return r;
 }
 

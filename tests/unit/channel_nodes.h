@@ -13,12 +13,12 @@
 #include <grp.h>
 #include <sys/prctl.h>
 
-#define GENEROUS_US 30000000ULL
+#define TEST_TIMEOUT_US 30000000ULL
 #define NOBODY	    65534
 #define TEST_NODES  4
 
 struct test_node {
-	struct channel_settings settings;
+	struct proxy_settings settings;
 	pid_t agent, channel;
 	int control; /* settings go in here */
 };
@@ -27,72 +27,72 @@ static struct {
 	uint16_t port;
 	int taken; /* a descriptor that no node may hold */
 	struct test_node node[TEST_NODES];
-} world;
+} fixture;
 
-static struct test_node *const node1 = &world.node[0], *const node2 = &world.node[1];
+static struct test_node *const node1 = &fixture.node[0], *const node2 = &fixture.node[1];
 
 /* ---- the agent ---- */
 
-static void agent_echo(struct ctl_call *call, json_t *parameters, void *)
+static void agent_echo(struct varlink_call *call, json_t *parameters, void *)
 {
-	ctl_reply(call, json_incref(parameters));
+	varlink_reply(call, json_incref(parameters));
 }
 
-static void agent_who(struct ctl_call *call, json_t *, void *userdata)
+static void agent_identify_caller(struct varlink_call *call, json_t *, void *userdata)
 {
-	const char *origin = ctl_call_origin(call);
+	const char *origin = varlink_call_origin(call);
 
-	ctl_reply(call, json_pack("{s:s, s:s, s:i, s:i}", "me", (const char *)userdata, "origin",
-				  origin ? origin : "", "uid", (int)ctl_call_uid(call), "pid",
-				  (int)ctl_call_pid(call)));
+	varlink_reply(call, json_pack("{s:s, s:s, s:i, s:i}", "me", (const char *)userdata, "origin",
+				  origin ? origin : "", "uid", (int)varlink_call_uid(call), "pid",
+				  (int)varlink_call_pid(call)));
 }
 
-static void agent_count(struct ctl_call *call, json_t *parameters, void *)
+static void agent_count(struct varlink_call *call, json_t *parameters, void *)
 {
 	json_int_t n = json_integer_value(json_object_get(parameters, "n"));
 
 	for (json_int_t i = 1; i < n; i++)
-		if (!ctl_reply_more(call, json_pack("{s:I}", "i", i)))
+		if (!varlink_reply_more(call, json_pack("{s:I}", "i", i)))
 			break;
-	ctl_reply(call, json_pack("{s:I}", "i", n));
+	varlink_reply(call, json_pack("{s:I}", "i", n));
 }
 
 /* Never answered; the server frees the call when the client goes. */
-static void agent_hold(struct ctl_call *, json_t *, void *)
+static void agent_hold(struct varlink_call *, json_t *, void *)
 {
 }
 
-static void agent_gone(struct ctl_call *, void *userdata)
+static void on_caller_gone(struct varlink_call *, void *userdata)
 {
 	log_notice("a caller of %s has gone", (const char *)userdata);
 }
 
-static const struct ctl_method agent_methods[] = {
-	{"io.holdfast.Agent.Lower", CTL_ACCESS_NONE, ctl_lower},
-	{"io.test.Echo", CTL_ACCESS_VIEW, agent_echo},
-	{"io.test.Who", CTL_ACCESS_VIEW, agent_who},
-	{"io.test.Count", CTL_ACCESS_VIEW, agent_count},
-	{"io.test.Hold", CTL_ACCESS_VIEW, agent_hold},
-	{"io.test.Change", CTL_ACCESS_OPERATE, agent_echo},
-	{NULL, CTL_ACCESS_NONE, NULL},
+static const struct varlink_method agent_methods[] = {
+	{"io.holdfast.Agent.Lower", VARLINK_ACCESS_NONE, varlink_handle_lower_access},
+	{"io.test.Echo", VARLINK_ACCESS_VIEW, agent_echo},
+	{"io.test.Who", VARLINK_ACCESS_VIEW, agent_identify_caller},
+	{"io.test.Count", VARLINK_ACCESS_VIEW, agent_count},
+	{"io.test.Hold", VARLINK_ACCESS_VIEW, agent_hold},
+	{"io.test.Change", VARLINK_ACCESS_OPERATE, agent_echo},
+	{NULL, VARLINK_ACCESS_NONE, NULL},
 };
 
-static _Noreturn void run_agent(const struct channel_settings *s, int ready)
+static _Noreturn void run_agent(const struct proxy_settings *s, int ready)
 {
 	const char *name = s->node[s->self].name;
-	struct ctl_server_config config = {
+	struct varlink_server_config config = {
 		.path = s->agent_socket,
 		.interface_description = "interface io.test\n",
 		.methods = agent_methods,
-		.group = {NULL, s->group[CTL_ACCESS_VIEW], s->group[CTL_ACCESS_OPERATE],
-			  s->group[CTL_ACCESS_ADMIN]},
-		.call_gone = agent_gone,
+		.group = {NULL, s->group[VARLINK_ACCESS_VIEW], s->group[VARLINK_ACCESS_OPERATE],
+			  s->group[VARLINK_ACCESS_ADMIN]},
+		.on_call_aborted = on_caller_gone,
 		.userdata = (void *)name,
 	};
-	struct ctl_server *server;
+	struct varlink_server *server;
 	sd_event *event;
 
-	if (sd_event_new(&event) < 0 || ctl_server_new(event, &config, &server) < 0 ||
+	if (sd_event_new(&event) < 0 || varlink_server_new(event, &config, &server) < 0 ||
 	    write(ready, "x", 1) != 1)
 		_exit(1);
 	(void)sd_event_loop(event);
@@ -102,18 +102,18 @@ static _Noreturn void run_agent(const struct channel_settings *s, int ready)
 /* ---- nodes ---- */
 
 /* In a new process: it logs to the file, and does not hold what ends the other channels. */
-static void become_node(void)
+static void init_node_process(void)
 {
 	int fd = open(in_scratch("log"), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 
 	if (fd < 0 || dup2(fd, STDERR_FILENO) < 0)
 		_exit(1);
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (world.taken > 0)
-		(void)close(world.taken);
+	if (fixture.taken > 0)
+		(void)close(fixture.taken);
 	for (int i = 0; i < TEST_NODES; i++)
-		if (world.node[i].control > 0)
-			(void)close(world.node[i].control);
+		if (fixture.node[i].control > 0)
+			(void)close(fixture.node[i].control);
 }
 
 static void send_settings(const struct test_node *node)
@@ -128,21 +128,21 @@ static void start_node(struct test_node *node)
 	char c;
 
 	assert_int_equal(pipe(ready), 0);
-	node->agent = forked();
+	node->agent = must_fork();
 	if (node->agent == 0) {
-		become_node();
+		init_node_process();
 		run_agent(&node->settings, ready[1]);
 	}
 	assert_int_equal(read(ready[0], &c, 1), 1);
 	(void)close(ready[0]);
 	(void)close(ready[1]);
 	assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, control), 0);
-	node->channel = forked();
+	node->channel = must_fork();
 	if (node->channel == 0) {
-		become_node();
+		init_node_process();
 		(void)signal(SIGPIPE, SIG_IGN);
 		(void)close(control[0]);
-		exit(channel_run(control[1])); /* with exit(): leaks are looked for */
+		exit(node_proxy_run(control[1])); /* with exit(): leaks are looked for */
 	}
 	(void)close(control[1]);
 	node->control = control[0];
@@ -162,23 +162,23 @@ static void stop_node(struct test_node *node)
 	if (node->control > 0)
 		(void)close(node->control);
 	if (node->channel > 0)
-		assert_int_equal(exit_of(node->channel), 0);
+		assert_int_equal(wait_exit_code(node->channel), 0);
 	node->channel = node->control = 0;
 	kill_agent(node);
 }
 
-static void set_secret(struct channel_settings *s, unsigned int at, uint8_t fill)
+static void set_secret(struct proxy_settings *s, unsigned int at, uint8_t fill)
 {
-	uint8_t key[CHANNEL_SECRET_BYTES];
+	uint8_t key[PROXY_SECRET_BYTES];
 
 	memset(key, fill, sizeof key);
-	channel_secret_derive(key, fill, s->cluster, &s->secret[at]);
+	proxy_derive_secret(key, fill, s->cluster, &s->secret[at]);
 	if (s->n_secrets <= at)
 		s->n_secrets = (uint8_t)(at + 1);
 }
 
 /* A port that is free on the whole of 127/8 now. */
-static uint16_t free_port(void)
+static uint16_t find_free_port(void)
 {
 	int fd = socket_at(SOCK_STREAM, "0.0.0.0", 0);
 	struct sockaddr_in in = {};
@@ -191,40 +191,40 @@ static uint16_t free_port(void)
 /* Node i is "node<i+1>" at 127.5.0.<i+1>, and with a second link 127.5.1.<i+1>. */
 static void fill_settings(int self, uint8_t n_links)
 {
-	struct channel_settings *s = &world.node[self].settings;
+	struct proxy_settings *s = &fixture.node[self].settings;
 
-	*s = (struct channel_settings){.size = sizeof *s,
+	*s = (struct proxy_settings){.size = sizeof *s,
 				       .cluster = "demo",
 				       .self = (uint8_t)self,
 				       .n_nodes = TEST_NODES,
 				       .n_links = n_links,
-				       .port = world.port,
+				       .port = fixture.port,
 				       .group = {"", "nogroup", "root", ""}};
-	(void)strcpy(s->agent_socket, text_of("%s/%d/agent.sock", scratch, self + 1));
+	(void)strcpy(s->agent_socket, format_text("%s/%d/agent.sock", scratch, self + 1));
 	for (int i = 0; i < TEST_NODES; i++) {
 		(void)snprintf(s->node[i].name, NAME_SIZE, "node%d", i + 1);
 		for (int k = 0; k < n_links; k++)
-			s->node[i].link[k] = endpoint(text_of("127.5.%d.%d", k, i + 1), 1);
+			s->node[i].link[k] = endpoint(format_text("127.5.%d.%d", k, i + 1), 1);
 	}
 	set_secret(s, 0, 1);
 }
 
-static void world_new(uint8_t n_links)
+static void proxy_fixture_init(uint8_t n_links)
 {
 	(void)signal(SIGPIPE, SIG_IGN);
-	memset(&world, 0, sizeof world);
-	world.port = free_port();
+	memset(&fixture, 0, sizeof fixture);
+	fixture.port = find_free_port();
 	scratch_new(NULL);
 	assert_int_equal(chmod(scratch, 0755), 0);
 	for (int i = 0; i < TEST_NODES; i++) {
-		assert_int_equal(mkdir(text_of("%s/%d", scratch, i + 1), 0755), 0);
+		assert_int_equal(mkdir(format_text("%s/%d", scratch, i + 1), 0755), 0);
 		fill_settings(i, n_links);
 	}
 }
 
-static int world_done(void **state)
+static int proxy_fixture_teardown(void **state)
 {
-	EACH (node, world.node) {
+	EACH (node, fixture.node) {
 		stop_node(node);
 		(void)unlink(node->settings.agent_socket);
 	}
@@ -234,35 +234,35 @@ static int world_done(void **state)
 
 /* ---- what was logged ---- */
 
-static unsigned int log_count(const char *what)
+static unsigned int count_in_log(const char *text)
 {
 	unsigned int n = 0;
 
-	for (const char *s = scratch_read("log"); (s = strstr(s, what)); s++)
+	for (const char *s = scratch_read("log"); (s = strstr(s, text)); s++)
 		n++;
 	return n;
 }
 
-static void wait_for_log(const char *what)
+static void wait_for_log(const char *text)
 {
-	for (ha_time end = in_ms(PATIENCE_MS);
-	     !log_count(what) && ha_time_before(clock_boot(), end);)
+	for (ha_time end = in_ms(WAIT_LIMIT_MS);
+	     !count_in_log(text) && ha_time_before(clock_boottime(), end);)
 		(void)usleep(10000);
-	assert_has(scratch_read("log"), what);
+	assert_has(scratch_read("log"), text);
 }
 
 /* ---- calls ---- */
 
-static char why_not[CTL_HOST_ERROR_SIZE]; /* of the newest connect_host() */
+static char connect_error[VARLINK_HOST_ERROR_SIZE]; /* of the newest connect_host() */
 
 /* Connects through the channel of `from` to `name`; waits until its channel listens. */
-static int connect_host(const struct test_node *from, const char *name, struct ctl_client **ret)
+static int connect_host(const struct test_node *from, const char *name, struct varlink_client **ret)
 {
 	int r = -ENOENT;
 
 	UNTIL (r != -ENOENT && r != -ECONNREFUSED) {
-		why_not[0] = '\0';
-		r = ctl_client_connect_host(from->settings.agent_socket, name, why_not, ret);
+		connect_error[0] = '\0';
+		r = varlink_client_connect_host(from->settings.agent_socket, name, connect_error, ret);
 		if (r < 0)
 			(void)usleep(1000);
 	}
@@ -270,37 +270,37 @@ static int connect_host(const struct test_node *from, const char *name, struct c
 }
 
 /* Until the channels of both have started, and have taken in their settings. */
-static struct ctl_client *reach(const struct test_node *from, const char *name)
+static struct varlink_client *connect_when_ready(const struct test_node *from, const char *name)
 {
-	struct ctl_client *client = NULL;
+	struct varlink_client *client = NULL;
 
 	UNTIL (connect_host(from, name, &client) == 0) {
-		if (!strstr(why_not, "Connection refused"))
-			assert_has(why_not, "does not accept our key");
+		if (!strstr(connect_error, "Connection refused"))
+			assert_has(connect_error, "does not accept our key");
 		(void)usleep(20000);
 	}
 	return client;
 }
 
-static json_t *call(struct ctl_client *client, const char *method, json_t *parameters)
+static json_t *call_expect_ok(struct varlink_client *client, const char *method, json_t *parameters)
 {
 	json_t *reply = NULL;
-	int r = ctl_client_call(client, method, parameters, GENEROUS_US, &reply);
+	int r = varlink_client_call(client, method, parameters, TEST_TIMEOUT_US, &reply);
 
 	if (r == -EREMOTEIO)
-		print_error("%s: %s\n", method, ctl_client_error(client));
+		print_error("%s: %s\n", method, varlink_client_error(client));
 	assert_int_equal(r, 0);
 	return reply;
 }
 
 /* A connection that node1's channel carries to `name`, for what no client would send. */
-static int carried_to(const char *name)
+static int open_proxied_socket(const char *name)
 {
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	struct sockaddr_un path;
 	char answer[4] = "";
 
-	assert_int_equal(ctl_peer_path(node1->settings.agent_socket, &path), 0);
+	assert_int_equal(varlink_proxy_address(node1->settings.agent_socket, &path), 0);
 	assert_int_equal(connect(fd, (struct sockaddr *)&path, sizeof path), 0);
 	assert_true(dprintf(fd, "%s\n", name) > 0);
 	assert_int_equal(recv(fd, answer, 3, MSG_WAITALL), 3);
@@ -310,21 +310,21 @@ static int carried_to(const char *name)
 
 static void expect_alive(void)
 {
-	struct ctl_client *client = reach(node1, "node2");
+	struct varlink_client *client = connect_when_ready(node1, "node2");
 
-	json_decref(call(client, "io.test.Echo", NULL));
-	ctl_client_free(client);
+	json_decref(call_expect_ok(client, "io.test.Echo", NULL));
+	varlink_client_free(client);
 }
 
-static int two_nodes(void **)
+static int setup_two_nodes(void **)
 {
-	world_new(1);
+	proxy_fixture_init(1);
 	start_node(node1);
 	start_node(node2);
-	ctl_client_free(reach(node1, "node2"));
+	varlink_client_free(connect_when_ready(node1, "node2"));
 	return 0;
 }
 
-#define CHANNEL_TEST(what) TEST(what, two_nodes, world_done)
+#define PROXY_TEST(what) TEST(what, setup_two_nodes, proxy_fixture_teardown)
 
 #endif

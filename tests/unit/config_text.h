@@ -12,7 +12,7 @@
 static struct config_report report;
 
 /* It has to be accepted. */
-static inline struct config *load(const char *text)
+static inline struct config *load_valid_config(const char *text)
 {
 	struct config *config = NULL;
 
@@ -24,7 +24,7 @@ static inline struct config *load(const char *text)
 	return config;
 }
 
-static inline bool reported(const char *words)
+static inline bool report_contains(const char *words)
 {
 	for (size_t i = 0; i < report.n; i++)
 		if (strstr(report.problem[i].text, words))
@@ -33,7 +33,7 @@ static inline bool reported(const char *words)
 }
 
 /* Of a file; good until the next call. */
-static inline char *content(const char *path)
+static inline char *read_file_text(const char *path)
 {
 	static char text[CONFIG_FILE_MAX + 1];
 	FILE *in = fopen(path, "re");

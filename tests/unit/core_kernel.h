@@ -14,10 +14,10 @@
 #include "tests/kernel_probe.h"
 #include "tests/unit/test.h"
 
-#define NOTES 512
+#define PACKETS_MAX 512
 
 /* A probe or an answer on its way. */
-struct note {
+struct probe_packet {
 	ha_time at;
 	uint8_t from, to;
 	struct kernel_probe probe;
@@ -29,13 +29,13 @@ struct kernels {
 	bool off[NODES_MAX];  /* answers nothing */
 	uint64_t number[NODES_MAX],
 		base[NODES_MAX]; /* of leases: of the last one, before this agent */
-	struct note notes[NOTES];
+	struct probe_packet notes[PACKETS_MAX];
 	unsigned int n_notes;
 	bool lose[NODES_MAX][NODES_MAX]; /* probes and answers */
 	bool lose_probes[NODES_MAX][NODES_MAX];
 	unsigned int answers, grants;
 	/* hb/bpf/alarm.h: by node and pacer, when the timer was set and when it runs out */
-	ha_time paced[NODES_MAX][LULL_NODES_MAX], rings[NODES_MAX][LULL_NODES_MAX];
+	ha_time paced[NODES_MAX][OFFLOAD_NODES_MAX], rings[NODES_MAX][OFFLOAD_NODES_MAX];
 	bool no_timers[NODES_MAX];
 };
 
@@ -44,8 +44,8 @@ static inline void kernel_boot(struct kernels *k, const struct core_config *conf
 {
 	struct kernel_state *s = &k->node[i];
 
-	lease_take_over(s);
-	k->base[i] = lease_generation(s->word);
+	lease_reset_state(s);
+	k->base[i] = lease_unpack_generation(s->lease);
 	s->self = i;
 	s->votes_self = config->nodes[i].votes;
 	s->votes_total = 0;
@@ -57,29 +57,29 @@ static inline void kernel_boot(struct kernels *k, const struct core_config *conf
 	s->progress_at = 0;
 }
 
-static inline void kernel_lease(struct kernels *k, uint8_t i, const struct core_action *a)
+static inline void kernel_set_lease(struct kernels *k, uint8_t i, const struct core_action *a)
 {
 	k->number[i] = a->lease.number;
-	lease_set_word(&k->node[i], k->base[i] + a->lease.number, a->lease.until.us, a->lease.epoch,
+	lease_publish(&k->node[i], k->base[i] + a->lease.number, a->lease.until.us, a->lease.epoch,
 		       a->lease.installed);
 }
 
-static inline void kernel_send(struct kernels *k, const struct note *n)
+static inline void kernel_send(struct kernels *k, const struct probe_packet *n)
 {
 	if (k->lose[n->from][n->to])
 		return;
-	assert_true(k->n_notes < NOTES);
+	assert_true(k->n_notes < PACKETS_MAX);
 	k->notes[k->n_notes++] = *n;
 }
 
-static inline void kernel_ask(struct kernels *k, uint8_t from, uint8_t to, const struct probe *p,
+static inline void kernel_send_probe(struct kernels *k, uint8_t from, uint8_t to, const struct bpf_probe_request *p,
 			      ha_time at)
 {
-	struct note n = {
+	struct probe_packet n = {
 		.at = at,
 		.from = from,
 		.to = to,
-		.probe = kernel_probe_of(from, to, p),
+		.probe = kernel_probe_from_core(from, to, p),
 	};
 
 	k->grants += p->grant;
@@ -88,12 +88,12 @@ static inline void kernel_ask(struct kernels *k, uint8_t from, uint8_t to, const
 }
 
 /* A probe came in: the answer goes back. */
-static inline void kernel_probed(struct kernels *k, struct note *n, uint64_t delay_us)
+static inline void kernel_answer_probe(struct kernels *k, struct probe_packet *n, uint64_t delay_us)
 {
-	struct note back = {.at = ha_time_add(n->at, delay_us), .from = n->to, .to = n->from};
+	struct probe_packet back = {.at = ha_time_add(n->at, delay_us), .from = n->to, .to = n->from};
 	uint64_t alarm_us = k->no_timers[n->to] ? 0 : n->probe.progress;
 
-	if (k->off[n->to] || !lease_answer(&k->node[n->to], &n->probe, k->gone[n->to], n->at.us))
+	if (k->off[n->to] || !lease_process_probe(&k->node[n->to], &n->probe, k->gone[n->to], n->at.us))
 		return;
 	if (alarm_us && n->probe.flags & KERNEL_FLAG_GRANT) {
 		k->paced[n->to][n->from] = n->at;
@@ -108,12 +108,12 @@ static inline void kernel_probed(struct kernels *k, struct note *n, uint64_t del
 static inline struct core_event kernel_read(const struct kernels *k, uint8_t i)
 {
 	const struct kernel_state *s = &k->node[i];
-	struct core_event e = {.type = CORE_EVENT_KERNEL, .kernel.lease = k->number[i]};
+	struct core_event e = {.type = CORE_EVENT_BPF_STATE, .kernel.lease = k->number[i]};
 
 	for (uint8_t n = 0; n < NODES_MAX; n++)
-		e.kernel.until[n].us = lease_granted_until(s, n);
-	memcpy(e.kernel.paced, k->paced[i], sizeof e.kernel.paced);
-	if (lease_refused(s, lease_generation(s->word))) {
+		e.kernel.until[n].us = lease_get_grant_expiry(s, n);
+	memcpy(e.kernel.probed_at, k->paced[i], sizeof e.kernel.probed_at);
+	if (lease_is_refused(s, lease_unpack_generation(s->lease))) {
 		e.kernel.refused_epoch = s->refused_epoch;
 		e.kernel.refused_by = (uint8_t)s->refused_by;
 	}
@@ -124,16 +124,16 @@ static inline struct core_event kernel_read(const struct kernels *k, uint8_t i)
 static inline struct core_event kernel_delegate(struct kernels *k, uint8_t i,
 						const struct delegation *d)
 {
-	struct core_event e = {.type = CORE_EVENT_TAKEN_BACK, .taken_back.number = d->number};
+	struct core_event e = {.type = CORE_EVENT_DELEGATION_REVOKED, .revoked.number = d->number};
 	__u64 granted_at[NODES_MAX], incarnation[NODES_MAX], excluded[NODES_MAX];
 
 	for (uint8_t n = 0; n < NODES_MAX; n++) {
 		incarnation[n] = d->incarnation[n];
 		excluded[n] = d->excluded[n];
 	}
-	lease_delegate(&k->node[i], incarnation, excluded, d->lease_us, granted_at);
+	lease_set_delegations(&k->node[i], incarnation, excluded, d->lease_us, granted_at);
 	for (uint8_t n = 0; n < NODES_MAX; n++)
-		e.taken_back.granted_at[n].us = granted_at[n];
+		e.revoked.granted_at[n].us = granted_at[n];
 	return e;
 }
 

@@ -11,7 +11,7 @@ struct pool {
 };
 static struct pool datagrams, action_lists;
 
-static void *pool_take(struct pool *pool, size_t size)
+static void *pool_alloc(struct pool *pool, size_t size)
 {
 	void *block = pool->n ? pool->free[--pool->n] : malloc(size);
 
@@ -19,7 +19,7 @@ static void *pool_take(struct pool *pool, size_t size)
 	return block;
 }
 
-static void pool_give(struct pool *pool, void *block)
+static void pool_release(struct pool *pool, void *block)
 {
 	if (pool->n < sizeof pool->free / sizeof *pool->free)
 		pool->free[pool->n++] = block;
@@ -28,77 +28,77 @@ static void pool_give(struct pool *pool, void *block)
 }
 
 /* Of what is sent now, and takes the line for so many datagrams. */
-static ha_time arrival(struct world *w, unsigned int count)
+static ha_time reserve_link_time(struct world *w, unsigned int count)
 {
 	w->line_free = ha_time_add(ha_time_max(w->now, w->line_free), count * w->datagram_us);
 	return ha_time_add(w->line_free, DELAY_US + w->line_us);
 }
 
-static void post(struct world *w, uint8_t from)
+static void send_heartbeat(struct world *w, uint8_t from)
 {
-	const struct vector *v = core_vector(w->core[from], w->now);
+	const struct heartbeat *v = core_build_heartbeat(w->core[from], w->now);
 
 	/* rules P4, R5 */
-	assert_true(v->head.lease_us <= w->disk[from].lease_max_us);
-	assert_true(v->head.timeout_us <= v->head.lease_us);
+	assert_true(v->header.lease_us <= w->disk[from].lease_max_us);
+	assert_true(v->header.timeout_us <= v->header.lease_us);
 	for (uint8_t to = 0; to < w->n; to++) {
 		if (to == from || w->cut[from][to] || w->lose[from][to])
 			continue;
-		struct datagram *d = pool_take(&datagrams, sizeof *d);
-		d->at = ha_time_add(arrival(w, 1), w->queue_us[from]);
+		struct datagram *d = pool_alloc(&datagrams, sizeof *d);
+		d->at = ha_time_add(reserve_link_time(w, 1), w->queue_us[from]);
 		d->from = from;
 		d->to = to;
 		d->vector = *v;
 		if (w->no_answers[from])
-			d->vector.head.n_answers = 0;
-		memcpy(d->rows.group_intents, v->group_intents,
-		       v->n_groups * sizeof *v->group_intents);
-		memcpy(d->rows.group_actuals, v->group_actuals,
-		       v->n_groups * sizeof *v->group_actuals);
-		memcpy(d->rows.resource_actuals, v->resource_actuals,
-		       v->n_resources * sizeof *v->resource_actuals);
-		memcpy(d->rows.node_intents, v->node_intents, v->n_nodes * sizeof *v->node_intents);
-		memcpy(d->rows.monitor_intents, v->monitor_intents,
-		       v->n_monitors * sizeof *v->monitor_intents);
-		memcpy(d->rows.monitor_actuals, v->monitor_actuals,
-		       v->n_monitors * sizeof *v->monitor_actuals);
+			d->vector.header.n_replies = 0;
+		memcpy(d->rows.desired_groups, v->desired_groups,
+		       v->n_groups * sizeof *v->desired_groups);
+		memcpy(d->rows.observed_groups, v->observed_groups,
+		       v->n_groups * sizeof *v->observed_groups);
+		memcpy(d->rows.observed_resources, v->observed_resources,
+		       v->n_resources * sizeof *v->observed_resources);
+		memcpy(d->rows.desired_nodes, v->desired_nodes, v->n_nodes * sizeof *v->desired_nodes);
+		memcpy(d->rows.desired_monitors, v->desired_monitors,
+		       v->n_monitors * sizeof *v->desired_monitors);
+		memcpy(d->rows.observed_monitors, v->observed_monitors,
+		       v->n_monitors * sizeof *v->observed_monitors);
 		memcpy(d->rows.fences, v->fences, v->n_fences * sizeof *v->fences);
-		memcpy(d->rows.volume_intents, v->volume_intents,
-		       v->n_volumes * sizeof *v->volume_intents);
-		memcpy(d->rows.volume_actuals, v->volume_actuals,
-		       v->n_volumes * sizeof *v->volume_actuals);
-		d->vector.group_intents = d->rows.group_intents;
-		d->vector.group_actuals = d->rows.group_actuals;
-		d->vector.resource_actuals = d->rows.resource_actuals;
-		d->vector.node_intents = d->rows.node_intents;
-		d->vector.monitor_intents = d->rows.monitor_intents;
-		d->vector.monitor_actuals = d->rows.monitor_actuals;
+		memcpy(d->rows.desired_volumes, v->desired_volumes,
+		       v->n_volumes * sizeof *v->desired_volumes);
+		memcpy(d->rows.observed_volumes, v->observed_volumes,
+		       v->n_volumes * sizeof *v->observed_volumes);
+		d->vector.desired_groups = d->rows.desired_groups;
+		d->vector.observed_groups = d->rows.observed_groups;
+		d->vector.observed_resources = d->rows.observed_resources;
+		d->vector.desired_nodes = d->rows.desired_nodes;
+		d->vector.desired_monitors = d->rows.desired_monitors;
+		d->vector.observed_monitors = d->rows.observed_monitors;
 		d->vector.fences = d->rows.fences;
-		d->vector.volume_intents = d->rows.volume_intents;
-		d->vector.volume_actuals = d->rows.volume_actuals;
+		d->vector.desired_volumes = d->rows.desired_volumes;
+		d->vector.observed_volumes = d->rows.observed_volumes;
 		assert_true(w->n_queue < QUEUE);
 		w->queue[w->n_queue++] = d;
 	}
 }
 
 /* Rule K6: with each vector, to each peer. */
-static void ask(struct world *w, uint8_t from)
+static void send_due_probes(struct world *w, uint8_t from)
 {
 	if (!w->kernels)
 		return;
 	for (uint8_t to = 0; to < w->n; to++) {
-		struct probe p;
+		struct bpf_probe_request p;
 
 		if (to == from || !core_probe_is_due(w->core[from], to))
 			continue;
-		core_probe(w->core[from], to, w->now, &p);
+		core_build_probe(w->core[from], to, w->now, &p);
 		if (!w->cut[from][to])
-			kernel_ask(w->kernels, from, to, &p, arrival(w, 2)); /* and its answer */
+			kernel_send_probe(w->kernels, from, to, &p, reserve_link_time(w, 2)); /* and its answer */
 	}
 }
 
 /* True if the agent is frozen before this. */
-static bool freeze_now(struct world *w, uint8_t i)
+static bool freeze_if_budget_spent(struct world *w, uint8_t i)
 {
 	if (w->budget[i] == 0)
 		w->frozen[i] = true;
@@ -107,31 +107,31 @@ static bool freeze_now(struct world *w, uint8_t i)
 	return w->frozen[i];
 }
 
-static struct rest *rest_add(struct world *w, uint8_t i)
+static struct deferred_work *add_deferred_work(struct world *w, uint8_t i)
 {
 	assert_true(w->n_rest[i] < 8);
 	memset(&w->rest[i][w->n_rest[i]], 0, sizeof w->rest[i][0]);
 	return &w->rest[i][w->n_rest[i]++];
 }
 
-static void delegate(struct world *w, uint8_t i)
+static void execute_delegation(struct world *w, uint8_t i)
 {
 	struct delegation d;
 	struct core_event e;
 
 	if (!w->kernels)
 		return;
-	core_delegation(w->core[i], &d);
+	core_get_delegation(w->core[i], &d);
 	e = kernel_delegate(w->kernels, i, &d);
 	if (w->hold_taken_back[i])
 		w->taken_back[i] = e;
-	else if (freeze_now(w, i))
-		rest_add(w, i)->event = e;
+	else if (freeze_if_budget_spent(w, i))
+		add_deferred_work(w, i)->event = e;
 	else
 		step(w, i, &e);
 }
 
-static void drive(struct world *w, uint8_t i, const struct core_action *a)
+static void execute_resource_action(struct world *w, uint8_t i, const struct core_action *a)
 {
 	bool start = a->type == CORE_ACTION_RESOURCE_START;
 	uint8_t bit = (uint8_t)(1U << a->resource.resource);
@@ -141,9 +141,9 @@ static void drive(struct world *w, uint8_t i, const struct core_action *a)
 
 	w->misses[i] = (uint8_t)(w->misses[i] - (!start && w->misses[i]));
 	w->cause[i] = a->resource.cause;
-	w->proven[i] = a->resource.proven;
+	w->proven[i] = a->resource.exclusive;
 	if (start && a->resource.resource == 0) {
-		w->alone[i] = a->resource.alone;
+		w->alone[i] = a->resource.standalone;
 		w->by_force[i] = a->resource.force;
 	}
 	if (start)
@@ -176,7 +176,7 @@ void answer(struct world *w, uint8_t i, uint16_t resource, bool ok)
 }
 
 /* An order to a monitor always changes something (rule M1). */
-static void drive_monitor(struct world *w, uint8_t i, const struct core_action *a)
+static void execute_monitor_action(struct world *w, uint8_t i, const struct core_action *a)
 {
 	uint16_t m = a->monitor.monitor;
 
@@ -207,12 +207,12 @@ void power_off(struct world *w, uint8_t i)
 	w->dead[i] = true;
 	memset(w->running[i], 0, sizeof w->running[i]);
 	for (uint8_t t = 0; t < w->n; t++)
-		if (w->fencing[i][t].order != FENCE_ORDER_OFF)
+		if (w->fencing[i][t].order != FENCE_COMMAND_OFF)
 			w->fencing[i][t].busy = false;
 }
 
 /* Rule X15, as the agent does it. */
-static void fence_look(struct world *w, uint8_t i, uint8_t target)
+static void power_on_if_found_off(struct world *w, uint8_t i, uint8_t target)
 {
 	struct core_event e = {.type = CORE_EVENT_FENCED};
 
@@ -227,15 +227,15 @@ static void fence_look(struct world *w, uint8_t i, uint8_t target)
 }
 
 /* What the device has been told to do is done even if who told it is off by then. */
-static void fence_order(struct world *w, uint8_t i, const struct core_action *a)
+static void begin_fence_action(struct world *w, uint8_t i, const struct core_action *a)
 {
 	struct fencing *f = &w->fencing[i][a->fence.target];
-	bool off = a->fence.order == FENCE_ORDER_OFF;
+	bool off = a->fence.command == FENCE_COMMAND_OFF;
 
 	assert_int_not_equal(a->fence.target, i);
 	assert_false(f->busy); /* one at a time */
-	if (a->fence.order == FENCE_ORDER_LOOK) {
-		fence_look(w, i, a->fence.target);
+	if (a->fence.command == FENCE_COMMAND_ON_IF_OFF) {
+		power_on_if_found_off(w, i, a->fence.target);
 		return;
 	}
 	if (off) {
@@ -244,25 +244,25 @@ static void fence_order(struct world *w, uint8_t i, const struct core_action *a)
 	}
 	*f = (struct fencing){.busy = true,
 			      .level = a->fence.level,
-			      .order = a->fence.order,
+			      .order = a->fence.command,
 			      .operation = a->fence.operation,
 			      .at = ha_time_add(w->now, w->device_us)};
 	if (off && w->device[a->fence.target][a->fence.level] == DEVICE_SILENT)
 		f->at = HA_TIME_NEVER;
 }
 
-static void fence_happens(struct world *w, uint8_t i, uint8_t target)
+static void complete_fence_action(struct world *w, uint8_t i, uint8_t target)
 {
 	struct fencing f = w->fencing[i][target];
 	struct core_event e = {.type = CORE_EVENT_FENCE_DONE};
 	uint8_t device = w->unable[i] ? DEVICE_FAILS : w->device[target][f.level];
-	bool ok = !f.cancelled && (device == DEVICE_WORKS || f.order == FENCE_ORDER_ON);
+	bool ok = !f.cancelled && (device == DEVICE_WORKS || f.order == FENCE_COMMAND_ON);
 
 	w->fencing[i][target].busy = false;
 	e.fence_done.operation = f.operation;
 	e.fence_done.result = ok ? RESOURCE_RESULT_OK : RESOURCE_RESULT_FAILED;
 	e.fence_done.text = ok ? "read" : "not read";
-	if (f.order == FENCE_ORDER_ON && ok) {
+	if (f.order == FENCE_COMMAND_ON && ok) {
 		w->ons[target]++;
 		boot(w, target);
 	} else if (!f.cancelled && (ok || device == DEVICE_UNREAD) &&
@@ -281,26 +281,26 @@ static void fence_cancel(struct world *w, uint8_t i, const struct core_action *a
 	if (!f->busy || f->operation != a->fence.operation || w->deaf)
 		return;
 	f->cancelled = true;
-	fence_happens(w, i, a->fence.target);
+	complete_fence_action(w, i, a->fence.target);
 }
 
-static void round_rows(struct world *w, uint8_t i)
+static void deliver_qdisk_records(struct world *w, uint8_t i)
 {
 	for (uint8_t n = 0; n < w->n; n++) {
-		struct core_event e = {.type = CORE_EVENT_DISK_ROWS};
+		struct core_event e = {.type = CORE_EVENT_DISK_RECORDS};
 
-		e.disk_rows.state = &w->shared[n];
+		e.disk_records.state = &w->shared[n];
 		if (n != i && w->is_shared[n])
 			step(w, i, &e);
 	}
 }
 
-static struct disk_beat *slots_of(struct world *w, uint8_t i)
+static struct qdisk_heartbeat *qdisk_slots_seen_by(struct world *w, uint8_t i)
 {
 	return w->uses_copy[i] ? w->copy : w->slot;
 }
 
-static void round_writes(struct world *w, uint8_t i)
+static void write_qdisk_cycle(struct world *w, uint8_t i)
 {
 	const struct core_action *a = &w->round[i].action;
 
@@ -310,15 +310,15 @@ static void round_writes(struct world *w, uint8_t i)
 		w->shared[i] = w->disk[i];
 		w->is_shared[i] = true;
 	}
-	if (a->disk.order_to != NODE_NONE)
-		w->order[a->disk.order_to] = a->disk.order;
+	if (a->disk.command_to != NODE_NONE)
+		w->order[a->disk.command_to] = a->disk.command;
 	if (a->disk.write)
-		slots_of(w, i)[i] = a->disk.beat;
+		qdisk_slots_seen_by(w, i)[i] = a->disk.beat;
 	if (w->doubled[i])
-		slots_of(w, i)[i].incarnation = 99;
+		qdisk_slots_seen_by(w, i)[i].incarnation = 99;
 }
 
-static void round_begin(struct world *w, uint8_t i, const struct core_action *a)
+static void begin_qdisk_cycle(struct world *w, uint8_t i, const struct core_action *a)
 {
 	assert_true(w->round[i].at.us == UINT64_MAX); /* one at a time */
 	w->round[i].action = *a;
@@ -327,13 +327,13 @@ static void round_begin(struct world *w, uint8_t i, const struct core_action *a)
 }
 
 /* One that has begun is done, even if who ordered it is dead by then. */
-static void round_happens(struct world *w, uint8_t i)
+static void complete_qdisk_cycle(struct world *w, uint8_t i)
 {
 	struct core_action a = w->round[i].action;
 	struct core_event e = {.type = CORE_EVENT_DISK};
 
 	if (!w->round[i].done) {
-		round_writes(w, i);
+		write_qdisk_cycle(w, i);
 		w->round[i].failed = w->disk_cut[i];
 	}
 	w->round[i].done = true;
@@ -341,16 +341,16 @@ static void round_happens(struct world *w, uint8_t i)
 		w->frozen[i] && !w->dead[i] ? ha_time_add(w->now, DELAY_US) : HA_TIME_NEVER;
 	if (!w->core[i] || w->dead[i] || w->frozen[i])
 		return;
-	if (a.disk.rows && !w->round[i].failed)
-		round_rows(w, i);
+	if (a.disk.read_records && !w->round[i].failed)
+		deliver_qdisk_records(w, i);
 	e.disk.round = a.disk.round;
 	e.disk.result = w->round[i].failed ? -5 : 0;
-	e.disk.beats = slots_of(w, i);
-	e.disk.order = w->order[i];
+	e.disk.slots = qdisk_slots_seen_by(w, i);
+	e.disk.poison_pill = w->order[i];
 	step(w, i, &e);
 }
 
-static void note(struct world *w, uint8_t i, const struct event *event)
+static void record_event(struct world *w, uint8_t i, const struct event *event)
 {
 	w->seen[event->id]++;
 	w->last[event->id] = *event;
@@ -363,55 +363,55 @@ uint64_t life_of(const struct world *w, uint8_t i)
 {
 	struct core_self_info info;
 
-	core_self_info(w->core[i], w->now, &info);
+	core_get_self_info(w->core[i], w->now, &info);
 	return info.incarnation;
 }
 
-static void send_out(struct world *w, uint8_t i, const struct core_action *a)
+static void execute_send_action(struct world *w, uint8_t i, const struct core_action *a)
 {
 	if (a->type == CORE_ACTION_SEND) {
 		w->sent[i]++;
-		post(w, i);
+		send_heartbeat(w, i);
 	}
 	if ((a->type == CORE_ACTION_SEND || a->send.beat) && w->kernels) {
 		w->kernels->node[i].progress++;
 		w->kernels->node[i].progress_at = w->now.us;
 	}
-	ask(w, i);
+	send_due_probes(w, i);
 }
 
 static void begin_write(struct world *w, uint8_t i)
 {
-	core_durable(w->core[i], &w->next[i]);
+	core_get_durable_state(w->core[i], &w->next[i]);
 	w->unwritten[i] = w->next[i].generation;
 	if (!w->disk_slow[i])
 		finish_write(w, i);
 }
 
-static void carry_out(struct world *w, uint8_t i, const struct core_action *a)
+static void execute_action(struct world *w, uint8_t i, const struct core_action *a)
 {
 	switch ((unsigned int)a->type) {
 	case CORE_ACTION_SEND:
 	case CORE_ACTION_PROBE:
-		send_out(w, i, a);
+		execute_send_action(w, i, a);
 		break;
 	case CORE_ACTION_PERSIST:
 		begin_write(w, i);
 		break;
 	case CORE_ACTION_RESOURCE_START:
 	case CORE_ACTION_RESOURCE_STOP:
-		drive(w, i, a);
+		execute_resource_action(w, i, a);
 		break;
 	case CORE_ACTION_LEASE:
 		w->lease[i] = a->lease.until;
 		if (w->kernels)
-			kernel_lease(w->kernels, i, a);
+			kernel_set_lease(w->kernels, i, a);
 		break;
 	case CORE_ACTION_EVENT:
-		note(w, i, &a->event);
+		record_event(w, i, &a->event);
 		break;
-	case CORE_ACTION_ANSWER:
-		w->answered[w->last_answer = a->answer.code]++;
+	case CORE_ACTION_REPLY:
+		w->answered[w->last_answer = a->reply.code]++;
 		break;
 	case CORE_ACTION_LEFT:
 		w->dead[i] = true;
@@ -422,7 +422,7 @@ static void carry_out(struct world *w, uint8_t i, const struct core_action *a)
 		break;
 	case CORE_ACTION_SCRIPT:
 		w->script[i] = a->script.operation;
-		w->stage[i] = a->script.stage;
+		w->stage[i] = a->script.step;
 		break;
 	case CORE_ACTION_RESOURCE_KILL: /* a frozen agent may have yet to begin it */
 		if (w->unanswered[i][a->resource.resource])
@@ -437,16 +437,16 @@ static void carry_out(struct world *w, uint8_t i, const struct core_action *a)
 		w->apply_hash[i] = a->config.hash;
 		break;
 	case CORE_ACTION_DELEGATE:
-		delegate(w, i);
+		execute_delegation(w, i);
 		break;
 	case CORE_ACTION_FENCE:
-		fence_order(w, i, a);
+		begin_fence_action(w, i, a);
 		break;
 	case CORE_ACTION_FENCE_CANCEL:
 		fence_cancel(w, i, a);
 		break;
 	case CORE_ACTION_DISK:
-		round_begin(w, i, a);
+		begin_qdisk_cycle(w, i, a);
 		break;
 	case CORE_ACTION_VOLUME:
 		w->clearance[i] = a->volume;
@@ -454,7 +454,7 @@ static void carry_out(struct world *w, uint8_t i, const struct core_action *a)
 	case CORE_ACTION_MONITOR: /* has been */
 		break;
 	case CORE_ACTION_PING:
-	case CORE_ACTION_ASK: /* never answered: a pair in this world cannot take over */
+	case CORE_ACTION_PROBE_ADDRESS: /* never answered: a pair in this world cannot take over */
 		assert_true(w->config.arbiter);
 		break;
 	case CORE_ACTION_TYPE_COUNT_:
@@ -464,11 +464,11 @@ static void carry_out(struct world *w, uint8_t i, const struct core_action *a)
 
 bool leased(const struct world *w, uint8_t i)
 {
-	return w->kernels ? lease_valid(&w->kernels->node[i], w->now.us)
+	return w->kernels ? lease_is_valid_at(&w->kernels->node[i], w->now.us)
 			  : ha_time_before(w->now, w->lease[i]);
 }
 
-static void check_owners(const struct world *w)
+static void assert_single_owner(const struct world *w)
 {
 	for (uint8_t r = 0; r < w->config.n_resources; r++) {
 		unsigned int owners = 0;
@@ -479,50 +479,50 @@ static void check_owners(const struct world *w)
 	}
 }
 
-static void carry_out_from(struct world *w, uint8_t i, struct core_actions *list, size_t at)
+static void execute_actions_from(struct world *w, uint8_t i, struct core_actions *list, size_t at)
 {
 	for (size_t k = at; k < list->n; k++) {
 		/* if it is frozen within an action, that one is over when it goes on */
-		if (freeze_now(w, i)) {
-			struct rest *r = rest_add(w, i);
+		if (freeze_if_budget_spent(w, i)) {
+			struct deferred_work *r = add_deferred_work(w, i);
 
 			r->actions = list;
 			r->at = k;
 			return;
 		}
-		carry_out(w, i, &list->action[k]);
+		execute_action(w, i, &list->action[k]);
 	}
-	pool_give(&action_lists, list);
+	pool_release(&action_lists, list);
 }
 
 void step(struct world *w, uint8_t i, const struct core_event *event)
 {
-	struct core_actions *mine = pool_take(&action_lists, sizeof *mine);
+	struct core_actions *mine = pool_alloc(&action_lists, sizeof *mine);
 	struct core_self_info self;
 
-	core_self_info(w->core[i], w->now, &self);
-	if (w->kernels && event->type != CORE_EVENT_KERNEL && self.lease_until.us &&
-	    (ha_time_reached(self.lease_until, w->now) || core_paced_by(w->core[i]))) {
+	core_get_self_info(w->core[i], w->now, &self);
+	if (w->kernels && event->type != CORE_EVENT_BPF_STATE && self.lease_until.us &&
+	    (ha_time_reached(self.lease_until, w->now) || core_offload_probers(w->core[i]))) {
 		struct core_event e = kernel_read(w->kernels, i); /* rule K7 */
 
 		step(w, i, &e);
 	}
 	core_step(w->core[i], event, w->now, mine);
-	core_check(w->core[i]);
+	core_assert_invariants(w->core[i]);
 	w->most_actions = mine->n > w->most_actions ? mine->n : w->most_actions;
 	/* an order that is answered at once steps again before the rest is carried out */
 	for (size_t k = 0; k < mine->n; k++)
 		if (mine->action[k].type == CORE_ACTION_MONITOR)
-			drive_monitor(w, i, &mine->action[k]);
+			execute_monitor_action(w, i, &mine->action[k]);
 		else if (mine->action[k].type == CORE_ACTION_SITE)
 			w->site[i] = mine->action[k];
-	carry_out_from(w, i, mine, 0);
-	check_owners(w);
+	execute_actions_from(w, i, mine, 0);
+	assert_single_owner(w);
 }
 
 void thaw(struct world *w, uint8_t i)
 {
-	struct rest rest[8];
+	struct deferred_work rest[8];
 	unsigned int n = w->n_rest[i];
 
 	memcpy(rest, w->rest[i], sizeof rest);
@@ -531,49 +531,49 @@ void thaw(struct world *w, uint8_t i)
 	w->budget[i] = -1;
 	for (unsigned int k = 0; k < n; k++) {
 		if (rest[k].actions)
-			carry_out_from(w, i, rest[k].actions, rest[k].at);
+			execute_actions_from(w, i, rest[k].actions, rest[k].at);
 		else
 			step(w, i, &rest[k].event);
 	}
-	check_owners(w);
+	assert_single_owner(w);
 }
 
-static void deliver(struct world *w, unsigned int k)
+static void deliver_heartbeat(struct world *w, unsigned int k)
 {
 	struct datagram *d = w->queue[k];
-	struct core_event e = {.type = CORE_EVENT_VECTOR};
+	struct core_event e = {.type = CORE_EVENT_HEARTBEAT};
 
 	w->queue[k] = w->queue[--w->n_queue];
-	e.vector.vector = &d->vector;
+	e.heartbeat.heartbeat = &d->vector;
 	if (w->core[d->to] && !w->dead[d->to] && !w->frozen[d->to])
 		step(w, d->to, &e);
-	pool_give(&datagrams, d);
+	pool_release(&datagrams, d);
 }
 
-static void deliver_note(struct world *w, unsigned int k)
+static void deliver_probe_packet(struct world *w, unsigned int k)
 {
-	struct note n = w->kernels->notes[k];
+	struct probe_packet n = w->kernels->notes[k];
 
 	w->kernels->notes[k] = w->kernels->notes[--w->kernels->n_notes];
 	if (w->cut[n.from][n.to])
 		return;
 	if (n.probe.type == KERNEL_PROBE) {
-		kernel_probed(w->kernels, &n, DELAY_US);
-		check_owners(w);
+		kernel_answer_probe(w->kernels, &n, DELAY_US);
+		assert_single_owner(w);
 	} else if (w->core[n.to] && !w->dead[n.to] && !w->frozen[n.to]) {
-		struct core_event e = kernel_answer_of(&n.probe);
+		struct core_event e = kernel_reply_to_core_event(&n.probe);
 
 		step(w, n.to, &e);
 	}
 }
 
 /* By its core, or by the bell of its kernel (rule K21). */
-static ha_time due_at(const struct world *w, uint8_t i)
+static ha_time next_wakeup_at(const struct world *w, uint8_t i)
 {
-	ha_time at = core_deadline(w->core[i]);
+	ha_time at = core_next_deadline(w->core[i]);
 	unsigned int n;
 
-	node_mask_for_each (n, core_sleeps(w->core[i]) ? core_paced_by(w->core[i]) : 0)
+	node_mask_for_each (n, core_is_offload_idle(w->core[i]) ? core_offload_probers(w->core[i]) : 0)
 		at = ha_time_min(at, w->kernels->rings[i][n]);
 	return at;
 }
@@ -590,8 +590,8 @@ bool run_until(struct world *w, uint64_t us, bool (*done)(const struct world *))
 			return true;
 		for (uint8_t i = 0; i < w->n; i++)
 			if (w->core[i] && !w->dead[i] && !w->frozen[i] &&
-			    ha_time_before(due_at(w, i), next)) {
-				next = due_at(w, i);
+			    ha_time_before(next_wakeup_at(w, i), next)) {
+				next = next_wakeup_at(w, i);
 				tick = i;
 			}
 		for (unsigned int k = 0; k < w->n_queue; k++)
@@ -619,13 +619,13 @@ bool run_until(struct world *w, uint64_t us, bool (*done)(const struct world *))
 			}
 		w->now = ha_time_max(next, w->now);
 		if (round >= 0)
-			round_happens(w, (uint8_t)round);
+			complete_qdisk_cycle(w, (uint8_t)round);
 		else if (device >= 0)
-			fence_happens(w, (uint8_t)(device / w->n), (uint8_t)(device % w->n));
+			complete_fence_action(w, (uint8_t)(device / w->n), (uint8_t)(device % w->n));
 		else if (note >= 0)
-			deliver_note(w, (unsigned int)note);
+			deliver_probe_packet(w, (unsigned int)note);
 		else if (mail >= 0)
-			deliver(w, (unsigned int)mail);
+			deliver_heartbeat(w, (unsigned int)mail);
 		else if (tick >= 0)
 			step(w, (uint8_t)tick, &(struct core_event){.type = CORE_EVENT_TICK});
 		else
@@ -634,11 +634,11 @@ bool run_until(struct world *w, uint64_t us, bool (*done)(const struct world *))
 }
 
 /* From now on its kernel tells of this agent. */
-static void kernel_begin(struct world *w, uint8_t i)
+static void kernel_set_incarnation(struct world *w, uint8_t i)
 {
 	struct core_self_info self;
 
-	core_self_info(w->core[i], w->now, &self);
+	core_get_self_info(w->core[i], w->now, &self);
 	w->kernels->node[i].incarnation = self.incarnation;
 	w->kernels->gone[i] = false;
 }
@@ -653,7 +653,7 @@ void boot(struct world *w, uint8_t i)
 	w->ratio[i] = 0;
 	w->core[i] = core_free(w->core[i]);
 	if (w->round[i].at.us && w->round[i].at.us != UINT64_MAX && !w->round[i].done)
-		round_writes(w, i); /* a new life's rounds come after it */
+		write_qdisk_cycle(w, i); /* a new life's rounds come after it */
 	w->round[i].at = HA_TIME_NEVER;
 	if (w->kernels)
 		kernel_boot(w->kernels, &w->config, i);
@@ -663,7 +663,7 @@ void boot(struct world *w, uint8_t i)
 	w->budget[i] = -1;
 	w->n_rest[i] = 0;
 	if (w->kernels)
-		kernel_begin(w, i);
+		kernel_set_incarnation(w, i);
 }
 
 struct world *world_new(uint8_t n, uint8_t witnesses)

@@ -23,12 +23,12 @@
 struct datagram {
 	ha_time at;
 	uint8_t from, to;
-	struct vector vector;
-	struct vector_rows rows;
+	struct heartbeat vector;
+	struct heartbeat_records rows;
 };
 
 /* What a frozen agent has yet to do: the rest of a step's actions, or first an answer. */
-struct rest {
+struct deferred_work {
 	struct core_actions *actions; /* NULL: `event` */
 	size_t at;
 	struct core_event event;
@@ -88,9 +88,9 @@ struct world {
 	unsigned int n_stopped;
 	bool force; /* orders to stop nodes (rule O5) */
 	uint8_t last_answer;
-	unsigned int answered[ANSWER_CODE_COUNT_]; /* how often, by code */
+	unsigned int answered[REPLY_CODE_COUNT_]; /* how often, by code */
 	unsigned int starts, seen[800], sent[N_MAX];
-	struct copy_clearance clearance[N_MAX]; /* what DRBD may do, of the one volume */
+	struct replica_directive clearance[N_MAX]; /* what DRBD may do, of the one volume */
 	struct core_action site[N_MAX];		/* the newest question to etcd; round 0: answered */
 	bool alone[N_MAX], by_force[N_MAX];	/* how the volume was last to be promoted */
 	struct datagram *queue[QUEUE];
@@ -109,7 +109,7 @@ struct world {
 	bool lose[N_MAX][N_MAX];	  /* vectors */
 	bool no_answers[N_MAX];		  /* in its vectors, as from who has more nodes */
 	int budget[N_MAX];		  /* so many actions more, then it freezes; -1: no end */
-	struct rest rest[N_MAX][8];
+	struct deferred_work rest[N_MAX][8];
 	unsigned int n_rest[N_MAX];
 	bool hold_taken_back[N_MAX];
 	struct core_event taken_back[N_MAX];
@@ -125,10 +125,10 @@ struct world {
 	uint8_t tried[256]; /* levels, in the order of their tries */
 	unsigned int n_tried;
 	/* the quorum disk */
-	struct disk_beat slot[N_MAX];
-	struct disk_beat copy[N_MAX]; /* a second disk with the same label, */
+	struct qdisk_heartbeat slot[N_MAX];
+	struct qdisk_heartbeat copy[N_MAX]; /* a second disk with the same label, */
 	bool uses_copy[N_MAX];	      /* and who uses that one */
-	struct disk_order order[N_MAX];
+	struct qdisk_poison_pill order[N_MAX];
 	struct durable_state shared[N_MAX];
 	bool is_shared[N_MAX], disk_cut[N_MAX];
 	bool doubled[N_MAX]; /* another machine writes to its slot, too */

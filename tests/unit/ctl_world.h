@@ -24,7 +24,7 @@
 #include <sys/un.h>
 #include <sys/wait.h>
 
-#define GENEROUS_US 20000000ULL
+#define TEST_TIMEOUT_US 20000000ULL
 #define NOBODY	    65534
 
 static char directory[] = "/tmp/test_ctl.XXXXXX";
@@ -32,8 +32,8 @@ static char path[128];
 
 struct fixture {
 	sd_event *event;
-	struct ctl_server *server;
-	struct ctl_call *kept;
+	struct varlink_server *server;
+	struct varlink_call *kept;
 	const void *noted; /* a client */
 	unsigned int gone, shouts;
 	json_t *big;
@@ -41,13 +41,13 @@ struct fixture {
 
 /* ---- methods of the server under test ---- */
 
-static inline void method_echo(struct ctl_call *call, json_t *parameters, void *userdata)
+static inline void method_echo(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	(void)userdata;
-	ctl_reply(call, json_incref(parameters));
+	varlink_reply(call, json_incref(parameters));
 }
 
-static inline void method_keep(struct ctl_call *call, json_t *parameters, void *userdata)
+static inline void method_keep(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct fixture *f = userdata;
 
@@ -56,85 +56,85 @@ static inline void method_keep(struct ctl_call *call, json_t *parameters, void *
 	f->kept = call;
 }
 
-static inline void method_note(struct ctl_call *call, json_t *parameters, void *userdata)
+static inline void method_record_client(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct fixture *f = userdata;
 
 	(void)parameters;
-	f->noted = ctl_call_client(call);
-	ctl_reply(call, NULL);
+	f->noted = varlink_call_client(call);
+	varlink_reply(call, NULL);
 }
 
-static inline void method_count(struct ctl_call *call, json_t *parameters, void *userdata)
+static inline void method_count(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	json_int_t n = json_integer_value(json_object_get(parameters, "n"));
 
 	(void)userdata;
 	if (n <= 0) {
-		ctl_reply_invalid(call, "n");
+		varlink_reply_invalid_param(call, "n");
 		return;
 	}
 	for (json_int_t i = 1; i < n; i++)
-		if (!ctl_reply_more(call, json_pack("{s:I}", "i", i)))
+		if (!varlink_reply_more(call, json_pack("{s:I}", "i", i)))
 			break;
-	ctl_reply(call, json_pack("{s:I}", "i", n));
+	varlink_reply(call, json_pack("{s:I}", "i", n));
 }
 
-static inline void method_shout(struct ctl_call *call, json_t *parameters, void *userdata)
+static inline void method_shout(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct fixture *f = userdata;
 
 	(void)parameters;
 	f->shouts++;
-	ctl_reply(call, NULL);
+	varlink_reply(call, NULL);
 }
 
-static inline void method_fail(struct ctl_call *call, json_t *parameters, void *userdata)
+static inline void method_fail(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	(void)parameters;
 	(void)userdata;
-	ctl_reply_error(call, "io.test.Broken", json_pack("{s:s}", "what", "it"));
+	varlink_reply_error(call, "io.test.Broken", json_pack("{s:s}", "what", "it"));
 }
 
-static inline void method_big(struct ctl_call *call, json_t *parameters, void *userdata)
+static inline void method_big(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct fixture *f = userdata;
 
 	(void)parameters;
-	ctl_reply(call, json_incref(f->big));
+	varlink_reply(call, json_incref(f->big));
 }
 
-static inline void method_who(struct ctl_call *call, json_t *parameters, void *userdata)
+static inline void method_identify_caller(struct varlink_call *call, json_t *parameters, void *userdata)
 {
-	char giver[CTL_GIVER_SIZE];
+	char requester[VARLINK_REQUESTER_SIZE];
 
 	(void)parameters;
 	(void)userdata;
-	ctl_reply(call, json_pack("{s:s*, s:i, s:i, s:b, s:s*, s:s}", "access",
-				  ctl_access_to_string(ctl_call_access(call)), "uid",
-				  (int)ctl_call_uid(call), "pid", (int)ctl_call_pid(call), "more",
-				  ctl_call_wants_more(call), "origin", ctl_call_origin(call),
-				  "giver", ctl_call_giver(call, giver)));
+	varlink_reply(call, json_pack("{s:s*, s:i, s:i, s:b, s:s*, s:s}", "access",
+				  varlink_access_to_string(varlink_call_access(call)), "uid",
+				  (int)varlink_call_uid(call), "pid", (int)varlink_call_pid(call), "more",
+				  varlink_call_wants_more(call), "origin", varlink_call_origin(call),
+				  "giver", varlink_call_format_requester(call, requester)));
 }
 
-static const struct ctl_method methods[] = {
-	{"io.test.Echo", CTL_ACCESS_NONE, method_echo},
-	{"io.test.Keep", CTL_ACCESS_NONE, method_keep},
-	{"io.test.Note", CTL_ACCESS_NONE, method_note},
-	{"io.test.Count", CTL_ACCESS_NONE, method_count},
-	{"io.test.Shout", CTL_ACCESS_NONE, method_shout},
-	{"io.test.Fail", CTL_ACCESS_NONE, method_fail},
-	{"io.test.Big", CTL_ACCESS_NONE, method_big},
-	{"io.test.Who", CTL_ACCESS_NONE, method_who},
-	{"io.test.View", CTL_ACCESS_VIEW, method_echo},
-	{"io.test.Operate", CTL_ACCESS_OPERATE, method_echo},
-	{"io.test.Admin", CTL_ACCESS_ADMIN, method_echo},
-	{"io.test.Lower", CTL_ACCESS_NONE, ctl_lower},
-	{"io.test.Introduce", CTL_ACCESS_NONE, ctl_introduce},
-	{NULL, CTL_ACCESS_NONE, NULL},
+static const struct varlink_method methods[] = {
+	{"io.test.Echo", VARLINK_ACCESS_NONE, method_echo},
+	{"io.test.Keep", VARLINK_ACCESS_NONE, method_keep},
+	{"io.test.Note", VARLINK_ACCESS_NONE, method_record_client},
+	{"io.test.Count", VARLINK_ACCESS_NONE, method_count},
+	{"io.test.Shout", VARLINK_ACCESS_NONE, method_shout},
+	{"io.test.Fail", VARLINK_ACCESS_NONE, method_fail},
+	{"io.test.Big", VARLINK_ACCESS_NONE, method_big},
+	{"io.test.Who", VARLINK_ACCESS_NONE, method_identify_caller},
+	{"io.test.View", VARLINK_ACCESS_VIEW, method_echo},
+	{"io.test.Operate", VARLINK_ACCESS_OPERATE, method_echo},
+	{"io.test.Admin", VARLINK_ACCESS_ADMIN, method_echo},
+	{"io.test.Lower", VARLINK_ACCESS_NONE, varlink_handle_lower_access},
+	{"io.test.Introduce", VARLINK_ACCESS_NONE, varlink_handle_introduce},
+	{NULL, VARLINK_ACCESS_NONE, NULL},
 };
 
-static inline void on_gone(struct ctl_call *call, void *userdata)
+static inline void on_call_gone(struct varlink_call *call, void *userdata)
 {
 	struct fixture *f = userdata;
 
@@ -160,34 +160,34 @@ static inline void on_client_gone(const void *client, void *userdata)
 #define ADMIN_GROUP   "sys"
 #define VIEW_GROUP    "bin"
 
-static inline struct ctl_server_config test_config(struct fixture *f)
+static inline struct varlink_server_config test_config(struct fixture *f)
 {
-	return (struct ctl_server_config){.path = path,
+	return (struct varlink_server_config){.path = path,
 					  .interface_description = DESCRIPTION,
 					  .group = {NULL, VIEW_GROUP, OPERATE_GROUP, ADMIN_GROUP},
 					  .methods = methods,
 					  .userdata = f,
-					  .call_gone = on_gone,
-					  .client_gone = on_client_gone};
+					  .on_call_aborted = on_call_gone,
+					  .on_disconnect = on_client_gone};
 }
 
-static inline int setup(void **state)
+static inline int server_setup(void **state)
 {
 	struct fixture *f = calloc(1, sizeof(*f));
-	struct ctl_server_config config = test_config(f);
+	struct varlink_server_config config = test_config(f);
 
 	assert_non_null(f);
 	assert_true(sd_event_new(&f->event) >= 0);
-	assert_int_equal(ctl_server_new(f->event, &config, &f->server), 0);
+	assert_int_equal(varlink_server_new(f->event, &config, &f->server), 0);
 	*state = f;
 	return 0;
 }
 
-static inline int teardown(void **state)
+static inline int server_teardown(void **state)
 {
 	struct fixture *f = *state;
 
-	f->server = ctl_server_free(f->server);
+	f->server = varlink_server_free(f->server);
 	assert_null(f->kept);
 	assert_int_equal(access(path, F_OK), -1);
 	sd_event_unref(f->event);
@@ -246,9 +246,9 @@ static inline void run_once(struct fixture *f)
 /* Sends everything while the server runs. */
 static inline void raw_send(struct fixture *f, struct raw *raw, const char *data, size_t n)
 {
-	ha_time deadline = ha_time_add(clock_boot(), GENEROUS_US);
+	ha_time deadline = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 
-	while (n > 0 && ha_time_before(clock_boot(), deadline)) {
+	while (n > 0 && ha_time_before(clock_boottime(), deadline)) {
 		ssize_t sent = send(raw->fd, data, n, MSG_NOSIGNAL);
 
 		if (sent < 0 && errno == EPIPE)
@@ -265,11 +265,11 @@ static inline void raw_send(struct fixture *f, struct raw *raw, const char *data
 #define raw_send_text(f, raw, text) raw_send(f, raw, text, strlen(text) + 1)
 
 /* The next reply, or NULL when the server closed. */
-static inline json_t *raw_next(struct fixture *f, struct raw *raw)
+static inline json_t *raw_next_reply(struct fixture *f, struct raw *raw)
 {
-	ha_time deadline = ha_time_add(clock_boot(), GENEROUS_US);
+	ha_time deadline = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 
-	while (ha_time_before(clock_boot(), deadline)) {
+	while (ha_time_before(clock_boottime(), deadline)) {
 		const char *nul = raw->n ? memchr(raw->data, 0, raw->n) : NULL;
 
 		if (nul) {
@@ -293,7 +293,7 @@ static inline json_t *raw_next(struct fixture *f, struct raw *raw)
 static inline void expect_reply(struct fixture *f, struct raw *raw, const char *expected)
 {
 	json_t *want = json_loads(expected, 0, NULL);
-	json_t *got = raw_next(f, raw);
+	json_t *got = raw_next_reply(f, raw);
 
 	assert_non_null(want);
 	assert_non_null(got);
@@ -306,18 +306,18 @@ static inline void expect_reply(struct fixture *f, struct raw *raw, const char *
 	json_decref(got);
 }
 
-static inline void expect_end(struct fixture *f, struct raw *raw)
+static inline void expect_disconnect(struct fixture *f, struct raw *raw)
 {
-	assert_null(raw_next(f, raw));
+	assert_null(raw_next_reply(f, raw));
 }
 
 static inline void run_until_clients(struct fixture *f, size_t n)
 {
-	ha_time deadline = ha_time_add(clock_boot(), GENEROUS_US);
+	ha_time deadline = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 
-	while (ctl_server_clients(f->server) != n && ha_time_before(clock_boot(), deadline))
+	while (varlink_server_client_count(f->server) != n && ha_time_before(clock_boottime(), deadline))
 		run_once(f);
-	assert_int_equal(ctl_server_clients(f->server), n);
+	assert_int_equal(varlink_server_client_count(f->server), n);
 }
 
 static inline json_t *big_object(size_t n)
@@ -337,7 +337,7 @@ static inline json_t *big_object(size_t n)
 static inline int run_as(struct fixture *f, uid_t uid, const gid_t *gids, size_t n_gids,
 			 int (*child)(void))
 {
-	ha_time deadline = ha_time_add(clock_boot(), GENEROUS_US);
+	ha_time deadline = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 	pid_t pid = fork();
 	int status;
 
@@ -352,7 +352,7 @@ static inline int run_as(struct fixture *f, uid_t uid, const gid_t *gids, size_t
 	}
 	while (waitpid(pid, &status, WNOHANG) == 0) {
 		run_once(f);
-		if (!ha_time_before(clock_boot(), deadline))
+		if (!ha_time_before(clock_boottime(), deadline))
 			kill(pid, SIGKILL);
 	}
 	assert_true(WIFEXITED(status));

@@ -37,7 +37,7 @@ enum faulty_kind {
 };
 
 struct faulty_disk {
-	uint8_t data[AREA_BYTES];
+	uint8_t data[QDISK_BYTES];
 	uint64_t size;
 	unsigned int calls, writes; /* so far: reads, writes and syncs; writes alone */
 	unsigned int fail_at[2];    /* so many-th calls have the fault; 0: none */
@@ -50,13 +50,13 @@ struct faulty_disk {
 	int fuse;
 };
 
-static void faulty_answer(const struct faulty_disk *d, uint64_t unique, int error, const void *data,
+static void faulty_reply(const struct faulty_disk *d, uint64_t unique, int error, const void *data,
 			  size_t n)
 {
-	struct fuse_out_header head = {.unique = unique, .error = -error};
-	struct iovec part[2] = {{&head, sizeof head}, {(void *)(uintptr_t)data, error ? 0 : n}};
+	struct fuse_out_header header = {.unique = unique, .error = -error};
+	struct iovec part[2] = {{&header, sizeof header}, {(void *)(uintptr_t)data, error ? 0 : n}};
 
-	head.len = (uint32_t)(sizeof head + part[1].iov_len);
+	header.len = (uint32_t)(sizeof header + part[1].iov_len);
 	if (writev(d->fuse, part, part[1].iov_len ? 2 : 1) < 0 && errno != ENOENT)
 		perror("faulty_disk");
 }
@@ -67,11 +67,11 @@ static struct fuse_attr faulty_attributes(const struct faulty_disk *d, uint64_t 
 				  .size = node == FAULTY_FILE ? d->size : 0,
 				  .mode = node == FAULTY_FILE ? S_IFREG | 0600 : S_IFDIR | 0700,
 				  .nlink = 1,
-				  .blksize = AREA_BLOCK};
+				  .blksize = QDISK_BLOCK};
 }
 
 /* Counts a call, and waits if the disk hangs. True: it has the fault. */
-static bool faulty_enter(struct faulty_disk *d)
+static bool faulty_begin_call(struct faulty_disk *d)
 {
 	const struct timespec step = {.tv_nsec = 1000 * 1000};
 
@@ -87,38 +87,38 @@ static bool faulty_enter(struct faulty_disk *d)
 static void faulty_read(struct faulty_disk *d, uint64_t unique, const struct fuse_read_in *in)
 {
 	static uint8_t bytes[FAULTY_REQUEST];
-	bool faulty = faulty_enter(d);
+	bool faulty = faulty_begin_call(d);
 	size_t n = in->offset >= d->size	     ? 0
 		   : in->size < d->size - in->offset ? in->size
 						     : d->size - in->offset;
 
 	if (d->gone || (faulty && d->fault <= FAULTY_LATE)) {
-		faulty_answer(d, unique, EIO, NULL, 0);
+		faulty_reply(d, unique, EIO, NULL, 0);
 		return;
 	}
 	if (d->bad_at && in->offset <= d->bad_at && d->bad_at < in->offset + n) {
-		faulty_answer(d, unique, d->bad, NULL, 0);
+		faulty_reply(d, unique, d->bad, NULL, 0);
 		return;
 	}
 	memcpy(bytes, d->data + in->offset, n);
 	if (faulty && d->fault == FAULTY_NOISE)
-		for (size_t i = d->calls % 2 * AREA_BLOCK; i < n; i += 2 * AREA_BLOCK)
+		for (size_t i = d->calls % 2 * QDISK_BLOCK; i < n; i += 2 * QDISK_BLOCK)
 			bytes[i] ^= 0x5a;
-	faulty_answer(d, unique, 0, bytes, faulty && d->fault == FAULTY_SHORT ? n / 2 : n);
+	faulty_reply(d, unique, 0, bytes, faulty && d->fault == FAULTY_SHORT ? n / 2 : n);
 }
 
 static void faulty_write(struct faulty_disk *d, uint64_t unique, const struct fuse_write_in *in,
 			 const uint8_t *bytes)
 {
 	struct fuse_write_out out = {.size = in->size};
-	bool faulty = faulty_enter(d) && d->fault != FAULTY_NOISE;
+	bool faulty = faulty_begin_call(d) && d->fault != FAULTY_NOISE;
 
 	d->writes++;
 	if (faulty && d->fault != FAULTY_LATE)
-		out.size = in->size > AREA_BLOCK ? in->size / 2 + 50 : 200; /* no whole sector */
+		out.size = in->size > QDISK_BLOCK ? in->size / 2 + 50 : 200; /* no whole sector */
 	if (!d->gone && !(faulty && d->fault == FAULTY_ERROR))
 		memcpy(d->data + in->offset, bytes, out.size);
-	faulty_answer(d, unique, d->gone || (faulty && d->fault != FAULTY_SHORT) ? EIO : 0, &out,
+	faulty_reply(d, unique, d->gone || (faulty && d->fault != FAULTY_SHORT) ? EIO : 0, &out,
 		      sizeof out);
 }
 
@@ -127,7 +127,7 @@ static void faulty_open(const struct faulty_disk *d, uint64_t unique, const stru
 	struct fuse_open_out out = {.open_flags = FOPEN_DIRECT_IO};
 	bool refused = d->read_only && (in->flags & O_ACCMODE) != O_RDONLY;
 
-	faulty_answer(d, unique, d->gone ? ENXIO : refused ? EROFS : 0, &out, sizeof out);
+	faulty_reply(d, unique, d->gone ? ENXIO : refused ? EROFS : 0, &out, sizeof out);
 }
 
 static void faulty_serve(struct faulty_disk *d, const struct fuse_in_header *in, const void *body)
@@ -141,14 +141,14 @@ static void faulty_serve(struct faulty_disk *d, const struct fuse_in_header *in,
 
 	switch (in->opcode) {
 	case FUSE_INIT:
-		faulty_answer(d, in->unique, 0, &init, sizeof init);
+		faulty_reply(d, in->unique, 0, &init, sizeof init);
 		break;
 	case FUSE_LOOKUP:
-		faulty_answer(d, in->unique, strcmp(body, "disk") ? ENOENT : 0, &entry,
+		faulty_reply(d, in->unique, strcmp(body, "disk") ? ENOENT : 0, &entry,
 			      sizeof entry);
 		break;
 	case FUSE_GETATTR:
-		faulty_answer(d, in->unique, 0, &attr, sizeof attr);
+		faulty_reply(d, in->unique, 0, &attr, sizeof attr);
 		break;
 	case FUSE_OPEN:
 		faulty_open(d, in->unique, body);
@@ -161,23 +161,23 @@ static void faulty_serve(struct faulty_disk *d, const struct fuse_in_header *in,
 			     (const uint8_t *)body + sizeof(struct fuse_write_in));
 		break;
 	case FUSE_FSYNC:
-		faulty_answer(d, in->unique, faulty_enter(d) ? EIO : 0, NULL, 0);
+		faulty_reply(d, in->unique, faulty_begin_call(d) ? EIO : 0, NULL, 0);
 		break;
 	case FUSE_RELEASE:
-		faulty_answer(d, in->unique, 0, NULL, 0);
+		faulty_reply(d, in->unique, 0, NULL, 0);
 		break;
 	case FUSE_FORGET:
 	case FUSE_BATCH_FORGET:
 	case FUSE_INTERRUPT:
 		break; /* not answered */
 	default:
-		faulty_answer(d, in->unique, ENOSYS, NULL, 0);
+		faulty_reply(d, in->unique, ENOSYS, NULL, 0);
 		break;
 	}
 }
 
 /* Mounted on `folder`, all zeros, until the caller ends. NULL: there is no FUSE here. */
-static struct faulty_disk *faulty_new(const char *folder)
+static struct faulty_disk *faulty_new(const char *directory)
 {
 	static char request[FAULTY_REQUEST] __attribute__((aligned(8)));
 	struct faulty_disk *d =
@@ -189,7 +189,7 @@ static struct faulty_disk *faulty_new(const char *folder)
 	d->size = sizeof d->data;
 	d->fuse = open("/dev/fuse", O_RDWR | O_CLOEXEC);
 	snprintf(options, sizeof options, "fd=%d,rootmode=40000,user_id=0,group_id=0", d->fuse);
-	if (d->fuse < 0 || mount("faulty", folder, "fuse", MS_NOSUID | MS_NODEV, options) < 0)
+	if (d->fuse < 0 || mount("faulty", directory, "fuse", MS_NOSUID | MS_NODEV, options) < 0)
 		return NULL;
 	if (fork() != 0) {
 		(void)close(d->fuse);

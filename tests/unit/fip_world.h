@@ -11,81 +11,81 @@
 
 static inline struct net_fip_config *with_address(struct net_fip_config *config, const char *ip)
 {
-	config->family = config_of(ip).family;
-	config->address = config_of(ip).address;
+	config->family = fip_config_for(ip).family;
+	config->address = fip_config_for(ip).address;
 	return config;
 }
 
 static inline int setup_with_addresses(void **state)
 {
-	world_setup(state);
-	give_addresses(*state);
+	netns_setup(state);
+	add_host_addresses(*state);
 	return 0;
 }
 
 /* Each host has an address of each family; in a BARE_TEST none. */
-#define FIP_TEST(what)	TEST_WITH(what, struct world *w, setup_with_addresses, world_teardown)
-#define BARE_TEST(what) TEST_WITH(what, struct world *w, world_setup, world_teardown)
+#define FIP_TEST(what)	TEST_WITH(what, struct netns_fixture *w, setup_with_addresses, netns_teardown)
+#define BARE_TEST(what) TEST_WITH(what, struct netns_fixture *w, netns_setup, netns_teardown)
 
 /* ---- what the agent does ---- */
 
 /* With a proof that nobody else has the address, which is added only by add_started(). */
-static inline int try_start(struct world *w, uint16_t fip, const struct net_fip_config *config)
+static inline int try_start_fip(struct netns_fixture *w, uint16_t fip, const struct net_fip_config *config)
 {
-	return net_fip_start(w->net, fip, config, true, clock_boot());
+	return net_fip_start(w->net, fip, config, true, clock_boottime());
 }
 
-static inline void start(struct world *w, uint16_t fip, const struct net_fip_config *config)
+static inline void start_fip(struct netns_fixture *w, uint16_t fip, const struct net_fip_config *config)
 {
-	assert_int_equal(try_start(w, fip, config), 0);
-	add_started(w);
+	assert_int_equal(try_start_fip(w, fip, config), 0);
+	add_started_fips(w);
 }
 
 /* Without a proof: the network is asked first. */
-static inline void start_unproven(struct world *w, uint16_t fip,
+static inline void start_fip_with_probe(struct netns_fixture *w, uint16_t fip,
 				  const struct net_fip_config *config)
 {
-	assert_int_equal(net_fip_start(w->net, fip, config, false, clock_boot()), 0);
-	add_started(w);
+	assert_int_equal(net_fip_start(w->net, fip, config, false, clock_boottime()), 0);
+	add_started_fips(w);
 }
 
-static inline void stop(struct world *w, uint16_t fip)
+static inline void stop_fip(struct netns_fixture *w, uint16_t fip)
 {
 	assert_int_equal(net_fip_stop(w->net, fip), 0);
 }
 
 /* `text`: why the address has no place, or what its place, `left`, is called. */
-static inline void check_place(struct world *w, const struct net_fip_config *config, int error,
+static inline void check_fip_interface(struct netns_fixture *w, const struct net_fip_config *config, int error,
 			       const char *text)
 {
-	struct net_place place;
+	struct net_fip_location place;
 
-	assert_int_equal(net_fip_place(w->net, config, &place), error);
+	assert_int_equal(net_fip_locate(w->net, config, &place), error);
 	assert_string_equal(error ? place.text : place.interface, text);
 	if (!error)
 		assert_int_equal(place.link, if_nametoindex("left"));
 }
 
-static inline void assert_no_timer(const struct world *w)
+static inline void assert_no_timer(const struct netns_fixture *w)
 {
 	assert_int_equal(net_deadline(w->net).us, HA_TIME_NEVER.us);
 }
 
-#define ASK_US (300 * USEC_PER_MSEC)
+#define PROBE_WAIT_US (300 * USEC_PER_MSEC)
 
-static inline int try_ask(struct net *net, uint16_t fip, const struct net_fip_config *config,
+static inline int try_probe_fip(struct net *net, uint16_t fip, const struct net_fip_config *config,
 			  bool claim)
 {
-	const struct net_question question = {.claim = claim, .wait_us = ASK_US};
+	const struct net_query probe = {.claim = claim, .wait_us = PROBE_WAIT_US};
 
-	return net_fip_ask(net, fip, config, &question, clock_boot());
+	return net_fip_start_query(net, fip, config, &probe, clock_boottime());
 }
 
 /* ---- the network ---- */
 
-static inline bool both_on(const char *interface)
+static inline bool has_both_fips(const char *interface)
 {
-	return is_there(interface, cidr_of(V4)) && is_there(interface, cidr_of(V6));
+	return interface_has_address(interface, with_prefix_length(V4)) && interface_has_address(interface, with_prefix_length(V6));
 }
 
 /* An interface that is up and has a link. */
@@ -95,9 +95,9 @@ static inline void add_interface(const char *name)
 	shell("ip link set %s up && ip link set %s-far up", name, name);
 }
 
-static inline void take_there(struct world *w, const char *ip)
+static inline void remove_remote_address(struct netns_fixture *w, const char *ip)
 {
-	shell_there(w, "ip addr del %s dev right", cidr_of(ip));
+	shell_there(w, "ip addr del %s dev right", with_prefix_length(ip));
 }
 
 #endif

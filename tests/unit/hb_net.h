@@ -32,15 +32,15 @@ static inline const char *net_ip(unsigned int node, unsigned int link)
 	return text;
 }
 
-static inline struct hb_lan_config net_config(uint8_t self)
+static inline struct hb_udp_config net_config(uint8_t self)
 {
-	struct hb_lan_config c = {.limits = NET_LIMITS,
+	struct hb_udp_config c = {.limits = NET_LIMITS,
 				  .self = self,
 				  .n_links = NET_LINKS,
 				  .port = NET_PORT,
 				  .timeout_us = NET_TIMEOUT,
 				  .late_percent = 50,
-				  .keys = keys_of('1', 0)};
+				  .keys = make_test_keys('1', 0)};
 
 	for (unsigned int n = 0; n < NET_NODES; n++)
 		for (unsigned int k = 0; k < NET_LINKS; k++)
@@ -49,56 +49,56 @@ static inline struct hb_lan_config net_config(uint8_t self)
 }
 
 struct net {
-	struct hb_lan *lan;
+	struct hb_udp *lan;
 	int fd[NET_NODES][NET_LINKS]; /* of the peers */
 	struct hb_keys keys;
-	struct vector v; /* of the peers; a test changes what it likes */
-	struct vector_rows rows;
+	struct heartbeat v; /* of the peers; a test changes what it likes */
+	struct heartbeat_records rows;
 };
 
 /* A vector of `node` that echoes the incarnation of node 0. */
-static inline void net_vector(struct net *net, uint8_t node, uint64_t sequence)
+static inline void net_prepare_heartbeat(struct net *net, uint8_t node, uint64_t sequence)
 {
-	net->v.head.node = node;
-	net->v.head.incarnation = NET_PEER_INC;
-	net->v.head.sequence = sequence;
-	net->v.head.stamp = (ha_time){sequence * 1000};
-	net->v.head.peer[0].incarnation = NET_INC;
-	net->v.head.peer[node].paths = 0; /* it offers no lull */
+	net->v.header.node = node;
+	net->v.header.incarnation = NET_PEER_INC;
+	net->v.header.sequence = sequence;
+	net->v.header.stamp = (ha_time){sequence * 1000};
+	net->v.header.peer[0].incarnation = NET_INC;
+	net->v.header.peer[node].paths = 0; /* it offers no lull */
 }
 
-static inline struct hb_lan *net_lan(const struct hb_lan_config *config)
+static inline struct hb_udp *net_lan(const struct hb_udp_config *config)
 {
 	char error[HB_ERROR_SIZE] = "";
-	struct hb_lan *lan = NULL;
+	struct hb_udp *lan = NULL;
 
-	if (hb_lan_new(config, &lan, error) < 0)
+	if (hb_udp_new(config, &lan, error) < 0)
 		fail_msg("%s", error);
 	return lan;
 }
 
-static inline int net_setup_config(void **state, const struct hb_lan_config *config)
+static inline int net_setup_config(void **state, const struct hb_udp_config *config)
 {
 	static struct net net;
 	struct rng rng = {9};
-	struct vector own = {
-		.head = {.incarnation = NET_INC, .n_peers = NET_NODES, .mode = NODE_MODE_ONLINE}};
+	struct heartbeat local = {
+		.header = {.incarnation = NET_INC, .n_peers = NET_NODES, .mode = NODE_MODE_ONLINE}};
 
 	net = (struct net){.keys = config->keys, .lan = net_lan(config)};
 	for (unsigned int n = 1; n < NET_NODES; n++)
 		for (unsigned int k = 0; k < NET_LINKS; k++)
 			net.fd[n][k] = socket_at(SOCK_DGRAM, net_ip(n, k), NET_PORT);
 	/* its first sending makes our incarnation known */
-	hb_lan_send(net.lan, &own, ~(node_mask)0, true, clock_boot());
-	rng_vector(&rng, &config->limits, false, &net.rows, &net.v);
-	net.v.head.n_answers = 0;
+	hb_udp_send_heartbeat(net.lan, &local, ~(node_mask)0, true, clock_boottime());
+	rng_heartbeat(&rng, &config->limits, false, &net.rows, &net.v);
+	net.v.header.n_replies = 0;
 	*state = &net;
 	return 0;
 }
 
 static inline int net_setup(void **state)
 {
-	struct hb_lan_config config = net_config(0);
+	struct hb_udp_config config = net_config(0);
 
 	return net_setup_config(state, &config);
 }
@@ -107,7 +107,7 @@ static inline int net_teardown(void **state)
 {
 	struct net *net = *state;
 
-	net->lan = hb_lan_free(net->lan);
+	net->lan = hb_udp_free(net->lan);
 	for (unsigned int n = 1; n < NET_NODES; n++)
 		for (unsigned int k = 0; k < NET_LINKS; k++)
 			if (close(net->fd[n][k]) < 0)
@@ -116,10 +116,10 @@ static inline int net_teardown(void **state)
 }
 
 /* From node's address of a link to node 0. */
-static inline void net_put(struct net *net, unsigned int node, unsigned int link, const void *data,
+static inline void net_send_raw(struct net *net, unsigned int node, unsigned int link, const void *data,
 			   size_t n)
 {
-	assert_true(sent_to(net->fd[node][link], net_ip(0, link), NET_PORT, data, n));
+	assert_true(send_datagram_to(net->fd[node][link], net_ip(0, link), NET_PORT, data, n));
 }
 
 struct datagram {
@@ -136,7 +136,7 @@ static inline unsigned int net_encode(struct net *net, const struct hb_limits *l
 
 	do {
 		parts[n].n =
-			hb_wire_encode_vector(&net->v, limits, &net->keys, &cursor, parts[n].data);
+			hb_wire_encode_heartbeat(&net->v, limits, &net->keys, &cursor, parts[n].data);
 		n++;
 	} while (cursor.part > 0);
 	return n;
@@ -156,50 +156,50 @@ static inline void net_send(struct net *net, uint8_t node, unsigned int links, s
 {
 	for (unsigned int k = 0; k < NET_LINKS; k++)
 		if (links & 1U << k)
-			net_put(net, node, k, d.data, d.n);
+			net_send_raw(net, node, k, d.data, d.n);
 }
 
 /* Sends vector `sequence` of `node`, and returns it. */
-static inline struct datagram net_beat(struct net *net, uint8_t node, uint64_t sequence,
+static inline struct datagram net_send_heartbeat(struct net *net, uint8_t node, uint64_t sequence,
 				       unsigned int links)
 {
 	struct datagram d;
 
-	net_vector(net, node, sequence);
+	net_prepare_heartbeat(net, node, sequence);
 	d = net_datagram(net);
 	net_send(net, node, links, d);
 	return d;
 }
 
 /* What hb_lan_receive() has handed out. */
-struct heard {
-	unsigned int fresh[NET_NODES], repeated[NET_NODES], blobs;
+struct rx_summary {
+	unsigned int fresh[NET_NODES], repeated[NET_NODES], event_messages;
 	unsigned int answers[NET_NODES][NET_LINKS];
-	struct probe_answer answer;   /* the last one */
+	struct bpf_probe_reply answer;   /* the last one */
 	uint64_t sequence[NET_NODES]; /* of the last one */
 	uint8_t links[NET_NODES];
 };
 
 /* Adds what one round of hb_lan_receive() hands out. */
-static inline void net_hear(struct hb_lan *lan, ha_time now, struct heard *h)
+static inline void net_collect(struct hb_udp *lan, ha_time now, struct rx_summary *h)
 {
-	static struct hb_lan_message m;
+	static struct hb_udp_message m;
 	uint64_t newest[NET_NODES] = {};
 	int r;
 
-	while ((r = hb_lan_receive(lan, now, &m)) == 1) {
+	while ((r = hb_udp_receive(lan, now, &m)) == 1) {
 		uint8_t from = m.decoded.from;
 
 		assert_true(from < NET_NODES);
-		if (m.decoded.type == HB_MESSAGE_BLOB) {
-			h->blobs++;
-		} else if (m.decoded.type == HB_MESSAGE_ANSWER) {
-			assert_int_equal(m.decoded.answer.from, from);
+		if (m.decoded.type == HB_MESSAGE_EVENTS) {
+			h->event_messages++;
+		} else if (m.decoded.type == HB_MESSAGE_PROBE_REPLY) {
+			assert_int_equal(m.decoded.probe_reply.from, from);
 			assert_false(m.repeated);
 			h->answers[from][m.link]++;
-			h->answer = m.decoded.answer;
+			h->answer = m.decoded.probe_reply;
 		} else {
-			assert_int_equal(m.decoded.vector.head.node, from);
+			assert_int_equal(m.decoded.heartbeat.header.node, from);
 			assert_true(m.decoded.sequence >= newest[from]);
 			h->sequence[from] = newest[from] = m.decoded.sequence;
 			h->links[from] |= (uint8_t)(1U << m.link);
@@ -210,35 +210,35 @@ static inline void net_hear(struct hb_lan *lan, ha_time now, struct heard *h)
 }
 
 /* Waits until datagrams are there. Loopback delivers at once, or nearly so. */
-static inline void net_wait(struct hb_lan *lan)
+static inline void net_wait(struct hb_udp *lan)
 {
 	struct pollfd p[LINKS_MAX];
 
-	assert_true(poll(p, hb_lan_poll(lan, p), NET_WAIT_US / 1000) > 0);
+	assert_true(poll(p, hb_udp_get_pollfds(lan, p), NET_WAIT_US / 1000) > 0);
 }
 
-static inline bool net_readable(struct hb_lan *lan)
+static inline bool net_readable(struct hb_udp *lan)
 {
 	struct pollfd p[LINKS_MAX];
 
-	return poll(p, hb_lan_poll(lan, p), 0) > 0;
+	return poll(p, hb_udp_get_pollfds(lan, p), 0) > 0;
 }
 
 /* One round, once datagrams are there; `at`: its time, NULL: the present. */
-static inline struct heard net_receive(struct hb_lan *lan, const ha_time *at)
+static inline struct rx_summary net_receive(struct hb_udp *lan, const ha_time *at)
 {
-	struct heard h = {};
+	struct rx_summary h = {};
 
 	net_wait(lan);
-	net_hear(lan, at ? *at : clock_boot(), &h);
+	net_collect(lan, at ? *at : clock_boottime(), &h);
 	return h;
 }
 
-static inline struct hb_link_stats lan_stats(struct hb_lan *lan, uint8_t peer, uint8_t link)
+static inline struct hb_link_stats lan_stats(struct hb_udp *lan, uint8_t peer, uint8_t link)
 {
 	struct hb_link_stats s;
 
-	hb_lan_link_stats(lan, peer, link, &s);
+	hb_udp_get_link_stats(lan, peer, link, &s);
 	return s;
 }
 
@@ -251,22 +251,22 @@ static inline struct hb_link_stats net_stats(struct net *net, uint8_t peer, uint
  * Receives until all that was sent before has been looked at: node 2 sends a mark by each link,
  * behind all the rest in its socket. Node 2's part of the result is thus of no interest.
  */
-static inline struct heard net_receive_all(struct net *net)
+static inline struct rx_summary net_receive_all(struct net *net)
 {
-	static uint64_t mark = 1ULL << 40;
+	static uint64_t marker = 1ULL << 40;
 	uint64_t before[NET_LINKS];
-	struct vector v = net->v;
-	struct heard sum = {};
+	struct heartbeat v = net->v;
+	struct rx_summary sum = {};
 
 	for (uint8_t k = 0; k < NET_LINKS; k++) {
 		before[k] = net_stats(net, 2, k).received;
-		net_beat(net, 2, ++mark, 1U << k);
+		net_send_heartbeat(net, 2, ++marker, 1U << k);
 	}
 	net->v = v;
 	UNTIL (net_stats(net, 2, 0).received > before[0] &&
 	       net_stats(net, 2, 1).received > before[1]) {
 		net_wait(net->lan);
-		net_hear(net->lan, clock_boot(), &sum);
+		net_collect(net->lan, clock_boottime(), &sum);
 	}
 	return sum;
 }

@@ -66,7 +66,7 @@ static inline void probe_sign(uint8_t data[HB_PROBE_BYTES], const struct hb_prob
 
 /* Makes of the probe in `data` the answer that `answer` says, with its keys. */
 static inline void probe_make_answer(uint8_t data[HB_PROBE_BYTES],
-				     const struct probe_answer *answer,
+				     const struct bpf_probe_reply *answer,
 				     const struct hb_probe_keys *keys)
 {
 	uint8_t from = data[PROBE_AT_FROM];
@@ -74,8 +74,8 @@ static inline void probe_make_answer(uint8_t data[HB_PROBE_BYTES],
 	data[PROBE_AT_TYPE] = 2;
 	data[PROBE_AT_FROM] = data[PROBE_AT_TO];
 	data[PROBE_AT_TO] = from;
-	data[PROBE_AT_FLAGS] = (uint8_t)((answer->grant ? 1 : 0) | (answer->gone ? 4 : 0) |
-					 (answer->leased ? 8 : 0) | (answer->dark ? 16 : 0));
+	data[PROBE_AT_FLAGS] = (uint8_t)((answer->grant ? 1 : 0) | (answer->daemon_gone ? 4 : 0) |
+					 (answer->lease_valid ? 8 : 0) | (answer->fips_blocked_epoch ? 16 : 0));
 	probe_put(data, PROBE_AT_TO_INCARNATION, answer->from_incarnation);
 	probe_put(data, PROBE_AT_TOKEN, answer->token);
 	probe_put(data, PROBE_AT_LEASE, answer->lease_us);

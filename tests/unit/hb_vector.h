@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-static const struct hb_limits SMALL = {.cluster_id = 7,
+static const struct hb_limits SMALL_LIMITS = {.cluster_id = 7,
 				       .n_nodes = 3,
 				       .n_groups = 2,
 				       .n_resources = 5,
@@ -17,7 +17,7 @@ static const struct hb_limits SMALL = {.cluster_id = 7,
 				       .n_volumes = 2};
 
 /* Of one digit each; `second`: 0 if there is one key only. */
-static inline struct hb_keys keys_of(char first, char second)
+static inline struct hb_keys make_test_keys(char first, char second)
 {
 	char text[130], error[HB_ERROR_SIZE];
 	struct hb_keys keys;
@@ -91,7 +91,7 @@ static inline void rng_request_id(struct rng *rng, const struct hb_limits *limit
 }
 
 /* What each row of intents begins with. */
-static inline void rng_row(struct rng *rng, const struct hb_limits *limits, struct version *version,
+static inline void rng_record_header(struct rng *rng, const struct hb_limits *limits, struct record_version *version,
 			   struct request_id *id)
 {
 	version->epoch = rng_number(rng);
@@ -112,16 +112,16 @@ static inline void rng_view(struct rng *rng, const struct hb_limits *limits, str
 }
 
 static inline void rng_cluster(struct rng *rng, const struct hb_limits *limits,
-			       struct cluster_intent *row)
+			       struct cluster_desired *row)
 {
-	rng_row(rng, limits, &row->version, &row->request);
+	rng_record_header(rng, limits, &row->version, &row->request);
 	row->mode = (uint8_t)rng_below(rng, CLUSTER_MODE_COUNT_);
 	row->ratio = (uint16_t)rng_below(rng, RATIO_MAX + 1);
 	row->config_generation = rng_number(rng);
 	row->config_hash = rng_next(rng);
 }
 
-static inline void rng_peers(struct rng *rng, const struct hb_limits *limits, struct vector_head *h)
+static inline void rng_peers(struct rng *rng, const struct hb_limits *limits, struct heartbeat_header *h)
 {
 	h->n_peers = limits->n_nodes;
 	for (unsigned int i = 0; i < limits->n_nodes; i++) {
@@ -130,14 +130,14 @@ static inline void rng_peers(struct rng *rng, const struct hb_limits *limits, st
 		p->incarnation = rng_number(rng);
 		p->stamp.us = rng_number(rng);
 		p->age_us = (uint32_t)rng_next(rng);
-		p->clear_us = (uint32_t)rng_next(rng);
+		p->grant_expiry_us = (uint32_t)rng_next(rng);
 		p->paths = (uint8_t)rng_next(rng);
-		p->heard = rng_below(rng, 2);
+		p->reachable = rng_below(rng, 2);
 		p->grant = rng_below(rng, 2);
 	}
 }
 
-static inline void rng_head(struct rng *rng, const struct hb_limits *limits, struct vector_head *h)
+static inline void rng_header(struct rng *rng, const struct hb_limits *limits, struct heartbeat_header *h)
 {
 	memset(h, 0, sizeof *h);
 	h->incarnation = 1 + rng_number(rng) % (EPOCH_MAX - 1);
@@ -150,29 +150,29 @@ static inline void rng_head(struct rng *rng, const struct hb_limits *limits, str
 	h->promised = rng_number(rng);
 	rng_view(rng, limits, &h->accepted);
 	rng_view(rng, limits, &h->installed);
-	h->wanted = rng_members(rng, limits);
+	h->proposed = rng_members(rng, limits);
 	h->quarantined = rng_members(rng, limits);
 	h->released = rng_members(rng, limits);
-	h->left_out = (uint16_t)rng_next(rng);
+	h->left_out_epochs = (uint16_t)rng_next(rng);
 	h->lease_us = rng_number(rng);
 	h->lease_epoch = rng_number(rng);
 	h->timeout_us = rng_number(rng);
 	h->ratio_left_us = rng_next(rng) % (RATIO_TIME_MAX_US + 1);
 	rng_cluster(rng, limits, &h->cluster);
-	h->intent_digest = rng_next(rng);
+	h->desired_digest = rng_next(rng);
 	h->durable_digest = rng_next(rng);
-	h->actual_digest = rng_next(rng);
+	h->observed_digest = rng_next(rng);
 	h->node = rng_node(rng, limits, false);
 	h->mode = (uint8_t)(1 + rng_below(rng, NODE_MODE_COUNT_ - 1));
-	h->warm = rng_below(rng, 2);
+	h->startup_done = rng_below(rng, 2);
 	h->store_failed = rng_below(rng, 2);
 	h->agreed = rng_below(rng, 2);
-	h->empty = rng_below(rng, 2);
-	h->forgetful = rng_below(rng, 2);
-	h->blank = rng_below(rng, 2);
-	h->on_disk = rng_below(rng, 2);
-	h->on_record = rng_below(rng, 2);
-	h->site_left = (uint16_t)rng_next(rng);
+	h->holds_nothing = rng_below(rng, 2);
+	h->lost_state = rng_below(rng, 2);
+	h->never_joined = rng_below(rng, 2);
+	h->qdisk_ok = rng_below(rng, 2);
+	h->etcd_ok = rng_below(rng, 2);
+	h->site_lease_left = (uint16_t)rng_next(rng);
 	h->cluster.site = (uint8_t)rng_below(rng, SITE_ROLE_COUNT_);
 	h->cluster.site_term = (uint32_t)rng_next(rng);
 	rng_peers(rng, limits, h);
@@ -203,7 +203,7 @@ static inline void rng_operands(struct rng *rng, const struct hb_limits *limits,
 }
 
 static inline void rng_requests(struct rng *rng, const struct hb_limits *limits, bool most,
-				struct vector_head *h)
+				struct heartbeat_header *h)
 {
 	if (most || rng_below(rng, 2)) {
 		rng_request_id(rng, limits, &h->request.id);
@@ -212,10 +212,10 @@ static inline void rng_requests(struct rng *rng, const struct hb_limits *limits,
 		h->request.target = rng_node(rng, limits, true);
 		rng_operands(rng, limits, &h->request);
 	}
-	h->n_answers = most ? limits->n_nodes : (uint8_t)rng_below(rng, limits->n_nodes + 1U);
-	for (unsigned int i = 0; i < h->n_answers; i++) {
-		rng_request_id(rng, limits, &h->answers[i].id);
-		h->answers[i].code = (uint8_t)rng_below(rng, ANSWER_CODE_COUNT_);
+	h->n_replies = most ? limits->n_nodes : (uint8_t)rng_below(rng, limits->n_nodes + 1U);
+	for (unsigned int i = 0; i < h->n_replies; i++) {
+		rng_request_id(rng, limits, &h->replies[i].id);
+		h->replies[i].code = (uint8_t)rng_below(rng, REPLY_CODE_COUNT_);
 	}
 }
 
@@ -231,11 +231,11 @@ static inline void rng_stopped(struct rng *rng, const struct hb_limits *limits, 
 
 /* Most rows that nobody wrote, and monitors that are well. */
 static inline void rng_monitors(struct rng *rng, const struct hb_limits *limits,
-				struct vector_rows *rows)
+				struct heartbeat_records *rows)
 {
 	for (unsigned int i = 0; i < limits->n_monitors; i++) {
-		struct monitor_intent *intent = &rows->monitor_intents[i];
-		struct monitor_actual *actual = &rows->monitor_actuals[i];
+		struct monitor_desired *intent = &rows->desired_monitors[i];
+		struct monitor_observed *actual = &rows->observed_monitors[i];
 
 		if (rng_below(rng, 4) == 0) {
 			intent->version.epoch = 1 + rng_number(rng) % (EPOCH_MAX - 1);
@@ -252,15 +252,15 @@ static inline void rng_monitors(struct rng *rng, const struct hb_limits *limits,
 }
 
 static inline void rng_groups(struct rng *rng, const struct hb_limits *limits,
-			      struct vector_rows *rows)
+			      struct heartbeat_records *rows)
 {
 	for (unsigned int i = 0; i < limits->n_groups; i++) {
-		struct group_intent *intent = &rows->group_intents[i];
-		struct group_actual *actual = &rows->group_actuals[i];
+		struct group_desired *intent = &rows->desired_groups[i];
+		struct group_observed *actual = &rows->observed_groups[i];
 
-		rng_row(rng, limits, &intent->version, &intent->request);
-		intent->wanted = (uint8_t)rng_below(rng, WANTED_COUNT_);
-		intent->paused = intent->wanted == WANTED_ONLINE && rng_below(rng, 2);
+		rng_record_header(rng, limits, &intent->version, &intent->request);
+		intent->target_state = (uint8_t)rng_below(rng, TARGET_STATE_COUNT_);
+		intent->paused = intent->target_state == TARGET_ONLINE && rng_below(rng, 2);
 		intent->owner = rng_node(rng, limits, true);
 		intent->target = rng_node(rng, limits, true);
 		intent->cause = (uint8_t)rng_below(rng, CAUSE_COUNT_);
@@ -272,69 +272,69 @@ static inline void rng_groups(struct rng *rng, const struct hb_limits *limits,
 		actual->failed_attempt = (uint8_t)rng_next(rng);
 		actual->by_monitor = rng_below(rng, 2);
 		actual->halted = rng_below(rng, 2);
-		actual->found = (uint8_t)rng_below(rng, FOUND_COUNT_);
+		actual->unmanaged = (uint8_t)rng_below(rng, UNMANAGED_COUNT_);
 	}
 }
 
 /* Half of the vectors say nothing, as without fence devices. */
 static inline void rng_fences(struct rng *rng, const struct hb_limits *limits,
-			      struct vector_rows *rows)
+			      struct heartbeat_records *rows)
 {
 	bool none = rng_below(rng, 2);
 
 	for (unsigned int i = 0; i < limits->n_nodes; i++) {
-		struct fence_row *row = &rows->fences[i];
+		struct fence_target_record *row = &rows->fences[i];
 
-		row->by = NODE_NONE;
+		row->executor = NODE_NONE;
 		if (none || rng_below(rng, 4) == 0)
 			continue;
 		row->state = (uint8_t)rng_below(rng, FENCE_STATE_COUNT_);
 		row->check = (uint8_t)rng_below(rng, FENCE_CHECK_COUNT_);
-		row->off = rng_number(rng);
+		row->off_incarnation = rng_number(rng);
 		if (rng_below(rng, 2)) {
-			row->by = rng_node(rng, limits, false);
-			row->by_epoch = 1 + rng_number(rng) % (EPOCH_MAX - 1);
+			row->executor = rng_node(rng, limits, false);
+			row->executor_epoch = 1 + rng_number(rng) % (EPOCH_MAX - 1);
 		}
 	}
 }
 
 static inline void rng_volumes(struct rng *rng, const struct hb_limits *limits,
-			       struct vector_rows *rows)
+			       struct heartbeat_records *rows)
 {
 	for (unsigned int i = 0; i < limits->n_volumes; i++) {
-		struct volume_intent *intent = &rows->volume_intents[i];
-		struct volume_actual *actual = &rows->volume_actuals[i];
+		struct volume_desired *intent = &rows->desired_volumes[i];
+		struct volume_observed *actual = &rows->observed_volumes[i];
 
-		rng_row(rng, limits, &intent->version, &intent->request);
-		intent->current = rng_members(rng, limits);
-		intent->by = rng_node(rng, limits, true);
-		intent->word = rng_number(rng);
+		rng_record_header(rng, limits, &intent->version, &intent->request);
+		intent->up_to_date = rng_members(rng, limits);
+		intent->last_owner = rng_node(rng, limits, true);
+		intent->report_seq = rng_number(rng);
 		intent->lost_s = rng_next(rng);
 		intent->force = rng_below(rng, 2);
-		actual->word = rng_number(rng);
+		actual->report_seq = rng_number(rng);
 		actual->lost_s = rng_next(rng);
-		actual->with = rng_members(rng, limits);
-		actual->copy = (uint8_t)rng_below(rng, COPY_STATE_COUNT_);
+		actual->in_sync = rng_members(rng, limits);
+		actual->replica_state = (uint8_t)rng_below(rng, REPLICA_STATE_COUNT_);
 		actual->percent = (uint8_t)rng_below(rng, 101);
-		actual->doubt = (uint8_t)rng_below(rng, DOUBT_COUNT_);
+		actual->maybe_stale = (uint8_t)rng_below(rng, MAYBE_STALE_COUNT_);
 	}
 }
 
-static inline void rng_rows(struct rng *rng, const struct hb_limits *limits,
-			    struct vector_rows *rows)
+static inline void rng_records(struct rng *rng, const struct hb_limits *limits,
+			    struct heartbeat_records *rows)
 {
 	memset(rows, 0, sizeof *rows);
 	rng_groups(rng, limits, rows);
 	for (unsigned int i = 0; i < limits->n_resources; i++) {
-		rows->resource_actuals[i].state = (uint8_t)rng_below(rng, RESOURCE_STATE_COUNT_);
-		rows->resource_actuals[i].failures = (uint8_t)rng_next(rng);
+		rows->observed_resources[i].state = (uint8_t)rng_below(rng, RESOURCE_STATE_COUNT_);
+		rows->observed_resources[i].failures = (uint8_t)rng_next(rng);
 	}
 	for (unsigned int i = 0; i < limits->n_nodes; i++) {
-		struct node_intent *row = &rows->node_intents[i];
+		struct node_desired *row = &rows->desired_nodes[i];
 
-		rng_row(rng, limits, &row->version, &row->request);
+		rng_record_header(rng, limits, &row->version, &row->request);
 		row->incarnation = rng_number(rng);
-		row->wanted = (uint8_t)rng_below(rng, WANTED_COUNT_);
+		row->target_state = (uint8_t)rng_below(rng, TARGET_STATE_COUNT_);
 		row->power = (uint8_t)rng_below(rng, POWER_ACTION_COUNT_);
 	}
 	rng_monitors(rng, limits, rows);
@@ -343,27 +343,27 @@ static inline void rng_rows(struct rng *rng, const struct hb_limits *limits,
 }
 
 /* A vector with all rows; `most`: with a request and as many answers as there can be. */
-static inline void rng_vector(struct rng *rng, const struct hb_limits *limits, bool most,
-			      struct vector_rows *rows, struct vector *v)
+static inline void rng_heartbeat(struct rng *rng, const struct hb_limits *limits, bool most,
+			      struct heartbeat_records *rows, struct heartbeat *v)
 {
-	*v = (struct vector){.n_groups = limits->n_groups,
+	*v = (struct heartbeat){.n_groups = limits->n_groups,
 			     .n_resources = limits->n_resources,
 			     .n_nodes = limits->n_nodes,
 			     .n_monitors = limits->n_monitors,
 			     .n_fences = limits->n_nodes,
 			     .n_volumes = limits->n_volumes,
-			     .group_intents = rows->group_intents,
-			     .group_actuals = rows->group_actuals,
-			     .resource_actuals = rows->resource_actuals,
-			     .node_intents = rows->node_intents,
-			     .monitor_intents = rows->monitor_intents,
-			     .monitor_actuals = rows->monitor_actuals,
+			     .desired_groups = rows->desired_groups,
+			     .observed_groups = rows->observed_groups,
+			     .observed_resources = rows->observed_resources,
+			     .desired_nodes = rows->desired_nodes,
+			     .desired_monitors = rows->desired_monitors,
+			     .observed_monitors = rows->observed_monitors,
 			     .fences = rows->fences,
-			     .volume_intents = rows->volume_intents,
-			     .volume_actuals = rows->volume_actuals};
-	rng_head(rng, limits, &v->head);
-	rng_requests(rng, limits, most, &v->head);
-	rng_rows(rng, limits, rows);
+			     .desired_volumes = rows->desired_volumes,
+			     .observed_volumes = rows->observed_volumes};
+	rng_header(rng, limits, &v->header);
+	rng_requests(rng, limits, most, &v->header);
+	rng_records(rng, limits, rows);
 }
 
 /*
@@ -371,10 +371,10 @@ static inline void rng_vector(struct rng *rng, const struct hb_limits *limits, b
  * which shows a field that it does not set; but only GCC can clear what is left of that in padding.
  */
 #if __has_builtin(__builtin_clear_padding)
-#define DIRT		 0xa5
+#define POISON_BYTE		 0xa5
 #define clear_padding(p) __builtin_clear_padding(p)
 #else
-#define DIRT		 0
+#define POISON_BYTE		 0
 #define clear_padding(p) (void)(p)
 #endif
 
@@ -386,27 +386,27 @@ static inline void rng_vector(struct rng *rng, const struct hb_limits *limits, b
 	}
 
 /* But for the answers, of which a part has only some. */
-static inline void assert_same_head(struct vector_head *a, struct vector_head *b)
+static inline void assert_same_header(struct heartbeat_header *a, struct heartbeat_header *b)
 {
 	clear_padding(a);
 	clear_padding(b);
-	assert_memory_equal(a, b, offsetof(struct vector_head, peer));
+	assert_memory_equal(a, b, offsetof(struct heartbeat_header, peer));
 	ASSERT_SAME(a->peer, b->peer, a->n_peers);
 	ASSERT_SAME(&a->request, &b->request, 1);
 }
 
-static inline void assert_same_rows(struct vector_rows *a, struct vector_rows *b,
+static inline void assert_same_records(struct heartbeat_records *a, struct heartbeat_records *b,
 				    const struct hb_limits *limits)
 {
-	ASSERT_SAME(a->group_intents, b->group_intents, limits->n_groups);
-	ASSERT_SAME(a->group_actuals, b->group_actuals, limits->n_groups);
-	ASSERT_SAME(a->resource_actuals, b->resource_actuals, limits->n_resources);
-	ASSERT_SAME(a->node_intents, b->node_intents, limits->n_nodes);
-	ASSERT_SAME(a->monitor_intents, b->monitor_intents, limits->n_monitors);
-	ASSERT_SAME(a->monitor_actuals, b->monitor_actuals, limits->n_monitors);
+	ASSERT_SAME(a->desired_groups, b->desired_groups, limits->n_groups);
+	ASSERT_SAME(a->observed_groups, b->observed_groups, limits->n_groups);
+	ASSERT_SAME(a->observed_resources, b->observed_resources, limits->n_resources);
+	ASSERT_SAME(a->desired_nodes, b->desired_nodes, limits->n_nodes);
+	ASSERT_SAME(a->desired_monitors, b->desired_monitors, limits->n_monitors);
+	ASSERT_SAME(a->observed_monitors, b->observed_monitors, limits->n_monitors);
 	ASSERT_SAME(a->fences, b->fences, limits->n_nodes);
-	ASSERT_SAME(a->volume_intents, b->volume_intents, limits->n_volumes);
-	ASSERT_SAME(a->volume_actuals, b->volume_actuals, limits->n_volumes);
+	ASSERT_SAME(a->desired_volumes, b->desired_volumes, limits->n_volumes);
+	ASSERT_SAME(a->observed_volumes, b->observed_volumes, limits->n_volumes);
 }
 
 #endif

@@ -8,53 +8,53 @@
 #include "agent/queue.h"
 #include "tests/unit/test.h"
 
-#define SAID_MAX 16
+#define LOGGED_EVENTS_MAX 16
 
-struct host_world {
-	struct host host; /* first: it is found by this */
-	struct queue queue;
-	struct event said[SAID_MAX];
-	unsigned int n_said;
+struct context_fixture {
+	struct daemon_context host; /* first: it is found by this */
+	struct event_queue queue;
+	struct event events[LOGGED_EVENTS_MAX];
+	unsigned int n_events;
 };
 
-static void world_record(struct host *host, const struct event *event)
+static void fixture_log_event(struct daemon_context *host, const struct event *event)
 {
-	struct host_world *world = (struct host_world *)host;
+	struct context_fixture *fixture = (struct context_fixture *)host;
 
-	if (world->n_said < SAID_MAX)
-		world->said[world->n_said++] = *event;
+	if (fixture->n_events < LOGGED_EVENTS_MAX)
+		fixture->events[fixture->n_events++] = *event;
 }
 
-static void world_post(struct host *host, const struct core_event *event)
+static void fixture_post_event(struct daemon_context *host, const struct core_event *event)
 {
-	queue_add(&((struct host_world *)host)->queue, event);
+	event_queue_push(&((struct context_fixture *)host)->queue, event);
 }
 
-static void world_stays(struct host *host)
+static void fixture_noop(struct daemon_context *host)
 {
 	(void)host; /* nothing is stepped */
 }
 
 /* With a loop, and the process that starts programs. */
-static void world_begin(struct host_world *world, struct config *config)
+static void context_fixture_init(struct context_fixture *fixture, struct config *config)
 {
-	struct host *host = &world->host;
+	struct daemon_context *host = &fixture->host;
 
 	host->config = config;
-	host->record = world_record;
-	host->post = world_post;
-	host->turn = host->publish = world_stays;
-	assert_int_equal(queue_init(&world->queue, config), 0);
+	host->log_event = fixture_log_event;
+	host->post_event = fixture_post_event;
+	host->run_iteration = host->publish_events = fixture_noop;
+	assert_int_equal(event_queue_init(&fixture->queue, config), 0);
 	assert_true(sd_event_new(&host->event) >= 0);
 	assert_int_equal(proc_jobs_new(host->event, 0, NULL, &host->jobs), 0);
 }
 
-static void world_end(struct host_world *world)
+static void context_fixture_done(struct context_fixture *fixture)
 {
-	(void)proc_jobs_free(world->host.jobs);
-	(void)core_free(world->host.core);
-	sd_event_unref(world->host.event);
-	queue_done(&world->queue);
+	(void)proc_jobs_free(fixture->host.jobs);
+	(void)core_free(fixture->host.core);
+	sd_event_unref(fixture->host.event);
+	event_queue_destroy(&fixture->queue);
 }
 
 #endif

@@ -71,7 +71,7 @@ static inline void frame_address(uint8_t ret[16], uint8_t node, uint8_t link)
 	ret[15] = (uint8_t)(node + 1);
 }
 
-static inline void frame_state(struct kernel_state *s)
+static inline void init_test_state_map(struct kernel_state *s)
 {
 	memset(s, 0, sizeof(*s));
 	s->abi = KERNEL_ABI;
@@ -110,7 +110,7 @@ static inline uint16_t sum_fold(uint32_t sum)
 }
 
 /* Of the pseudo header and what is behind the network header. */
-static inline uint16_t frame_transport_sum(const struct frame *f, uint8_t protocol)
+static inline uint16_t frame_transport_checksum(const struct frame *f, uint8_t protocol)
 {
 	const uint8_t *ip = f->bytes + f->network;
 	size_t n = f->n - f->transport;
@@ -121,7 +121,7 @@ static inline uint16_t frame_transport_sum(const struct frame *f, uint8_t protoc
 }
 
 /* Sums both headers anew; a UDP sum of 0 stays if `keep_zero`. */
-static inline void frame_sums(struct frame *f, bool keep_zero)
+static inline void frame_update_checksums(struct frame *f, bool keep_zero)
 {
 	uint8_t *ip = f->bytes + f->network, *sum = f->bytes + f->transport + 6;
 	uint16_t v;
@@ -133,7 +133,7 @@ static inline void frame_sums(struct frame *f, bool keep_zero)
 	if (keep_zero && get_be(sum, 2) == 0)
 		return;
 	put16(sum, 0);
-	v = frame_transport_sum(f, 17);
+	v = frame_transport_checksum(f, 17);
 	put16(sum, v ? v : 0xffff);
 }
 
@@ -262,7 +262,7 @@ static inline struct frame frame_probe(uint8_t from, uint8_t link, unsigned int 
 	put64(p + AT_STAMP, stamp);
 	put64(p + AT_TO_INCARNATION, FRAME_INCARNATION);
 	frame_sign(f);
-	frame_sums(f, false);
+	frame_update_checksums(f, false);
 	return probe;
 }
 

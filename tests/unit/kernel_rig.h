@@ -23,73 +23,73 @@
 #define NONE   KERNEL_COUNT_COUNT_ /* nothing is counted */
 #define SECOND 1000000ULL
 
-enum rig_program { RIG_INGRESS, RIG_EGRESS, RIG_INGRESS_L3, RIG_EGRESS_L3, RIG_PROGRAMS };
+enum test_program { PROG_INGRESS, PROG_EGRESS, PROG_INGRESS_L3, PROG_EGRESS_L3, PROG_COUNT };
 
 static struct {
 	struct bpf_object *object;
-	struct bpf_program *program[RIG_PROGRAMS];
+	struct bpf_program *program[PROG_COUNT];
 	struct kernel_state *state;
 	int addresses; /* the map */
-} rig;
+} bpf_fixture;
 
-static const char *const rig_names[] = {"hf_ingress", "hf_egress", "hf_ingress_l3", "hf_egress_l3"};
+static const char *const program_names[] = {"hf_ingress", "hf_egress", "hf_ingress_l3", "hf_egress_l3"};
 
 /* 0, or -errno with a line on stderr. */
-static inline int rig_load(void)
+static inline int load_bpf_object(void)
 {
 	LIBBPF_OPTS(bpf_object_open_opts, opts, .object_name = "holdfast");
 	struct bpf_map *map;
 	void *memory;
 	int r;
 
-	rig.object = bpf_object__open_mem(hb_bpf_object, hb_bpf_object_bytes, &opts);
-	if (!rig.object)
+	bpf_fixture.object = bpf_object__open_mem(hb_bpf_object, hb_bpf_object_bytes, &opts);
+	if (!bpf_fixture.object)
 		return -errno;
-	r = bpf_object__load(rig.object);
+	r = bpf_object__load(bpf_fixture.object);
 	if (r < 0)
 		return r;
-	for (int i = 0; i < RIG_PROGRAMS; i++) {
-		rig.program[i] = bpf_object__find_program_by_name(rig.object, rig_names[i]);
-		if (!rig.program[i])
+	for (int i = 0; i < PROG_COUNT; i++) {
+		bpf_fixture.program[i] = bpf_object__find_program_by_name(bpf_fixture.object, program_names[i]);
+		if (!bpf_fixture.program[i])
 			return -ENOENT;
 	}
-	map = bpf_object__find_map_by_name(rig.object, "hf_state");
+	map = bpf_object__find_map_by_name(bpf_fixture.object, "hf_state");
 	if (!map || bpf_map__value_size(map) != sizeof(struct kernel_state))
 		return -EINVAL;
 	memory = mmap(NULL, sizeof(struct kernel_state), PROT_READ | PROT_WRITE, MAP_SHARED,
 		      bpf_map__fd(map), 0);
 	if (memory == MAP_FAILED)
 		return -errno;
-	rig.state = memory;
-	rig.addresses = bpf_object__find_map_fd_by_name(rig.object, "hf_addresses");
-	return rig.addresses < 0 ? -ENOENT : 0;
+	bpf_fixture.state = memory;
+	bpf_fixture.addresses = bpf_object__find_map_fd_by_name(bpf_fixture.object, "hf_addresses");
+	return bpf_fixture.addresses < 0 ? -ENOENT : 0;
 }
 
 /* What the verifier said. */
-static inline void rig_print(void)
+static inline void print_verifier_stats(void)
 {
-	for (int i = 0; i < RIG_PROGRAMS; i++) {
+	for (int i = 0; i < PROG_COUNT; i++) {
 		struct bpf_prog_info info = {};
 		__u32 n = sizeof(info);
 
-		if (bpf_obj_get_info_by_fd(bpf_program__fd(rig.program[i]), &info, &n) < 0)
+		if (bpf_obj_get_info_by_fd(bpf_program__fd(bpf_fixture.program[i]), &info, &n) < 0)
 			continue;
 		printf("%s: %u instructions, %u bytes of machine code, %u verified, "
 		       "loaded within %.1f ms\n",
-		       rig_names[i], info.xlated_prog_len / 8, info.jited_prog_len,
+		       program_names[i], info.xlated_prog_len / 8, info.jited_prog_len,
 		       info.verified_insns,
-		       (double)(clock_boot().us - info.load_time / 1000) / 1e3);
+		       (double)(clock_boottime().us - info.load_time / 1000) / 1e3);
 	}
 }
 
 /* Runs a program on the frame, which becomes what it has made of it. Returns its verdict, or
  * -errno. */
-static inline int rig_run(enum rig_program program, struct frame *f)
+static inline int run_bpf_program(enum test_program program, struct frame *f)
 {
 	static uint8_t out[4096];
 	LIBBPF_OPTS(bpf_test_run_opts, opts, .data_in = f->bytes, .data_size_in = (__u32)f->n,
 		    .data_out = out, .data_size_out = sizeof(out), .repeat = 1);
-	int r = bpf_prog_test_run_opts(bpf_program__fd(rig.program[program]), &opts);
+	int r = bpf_prog_test_run_opts(bpf_program__fd(bpf_fixture.program[program]), &opts);
 
 	if (r < 0)
 		return r;
@@ -99,13 +99,13 @@ static inline int rig_run(enum rig_program program, struct frame *f)
 }
 
 /* `how`: 1, or KERNEL_ADDRESS_MUTED. */
-static inline void rig_protect(const uint8_t fip[16], __u32 how)
+static inline void protect_address(const uint8_t fip[16], __u32 how)
 {
-	lease_hint_set(rig.state, fip);
-	assert_int_equal(bpf_map_update_elem(rig.addresses, fip, &how, BPF_ANY), 0);
+	lease_set_hint_bit(bpf_fixture.state, fip);
+	assert_int_equal(bpf_map_update_elem(bpf_fixture.addresses, fip, &how, BPF_ANY), 0);
 }
 
-static inline void rig_swap(uint8_t *a, uint8_t *b, size_t n)
+static inline void swap_bytes(uint8_t *a, uint8_t *b, size_t n)
 {
 	while (n-- > 0) {
 		uint8_t v = *a;
@@ -116,47 +116,47 @@ static inline void rig_swap(uint8_t *a, uint8_t *b, size_t n)
 }
 
 /* What is to come of the probe, but for the time in `token`. */
-static inline struct frame rig_expected(const struct frame *probe, uint64_t token, uint8_t flags)
+static inline struct frame build_expected_reply(const struct frame *probe, uint64_t token, uint8_t flags)
 {
 	struct frame f = *probe;
 	uint8_t *ip = f.bytes + f.network, *p = frame_payload(&f);
 	uint64_t now = token & KERNEL_TIME_MASK;
 
 	if (f.network)
-		rig_swap(f.bytes, f.bytes + 6, 6);
+		swap_bytes(f.bytes, f.bytes + 6, 6);
 	if (f.v6)
-		rig_swap(ip + 8, ip + 24, 16);
+		swap_bytes(ip + 8, ip + 24, 16);
 	else
-		rig_swap(ip + 12, ip + 16, 4);
+		swap_bytes(ip + 12, ip + 16, 4);
 	ip[f.v6 ? 7 : 8] = 64;
 	p[AT_TYPE] = 2;
-	rig_swap(p + AT_FROM, p + AT_TO, 1);
+	swap_bytes(p + AT_FROM, p + AT_TO, 1);
 	p[AT_FLAGS] = flags;
 	put64(p + AT_TO_INCARNATION, FRAME_INCARNATION);
 	put64(p + AT_TOKEN, token);
-	put64(p + AT_LEASE, flags & KERNEL_FLAG_GRANT ? rig.state->grant_lease_us : 0);
-	put64(p + AT_TO_LEASE_EPOCH, rig.state->lease_epoch);
-	put64(p + AT_PROGRESS, rig.state->progress);
-	put64(p + AT_AGE, now > rig.state->progress_at ? now - rig.state->progress_at : 0);
+	put64(p + AT_LEASE, flags & KERNEL_FLAG_GRANT ? bpf_fixture.state->grant_lease_us : 0);
+	put64(p + AT_TO_LEASE_EPOCH, bpf_fixture.state->lease_epoch);
+	put64(p + AT_PROGRESS, bpf_fixture.state->progress);
+	put64(p + AT_AGE, now > bpf_fixture.state->progress_at ? now - bpf_fixture.state->progress_at : 0);
 	frame_sign(&f);
-	frame_sums(&f, true);
+	frame_update_checksums(&f, true);
 	return f;
 }
 
 /* ---- what the programs make of a frame, and of the state ---- */
 
-static inline int begin(void **)
+static inline int reset_state_map(void **)
 {
-	frame_state(rig.state);
-	rig.state->progress = 4711;
-	rig.state->progress_at = clock_boot().us - 5000;
+	init_test_state_map(bpf_fixture.state);
+	bpf_fixture.state->progress = 4711;
+	bpf_fixture.state->progress_at = clock_boottime().us - 5000;
 	return 0;
 }
 
 /* All counters, and all the rest of the state, but for `count` are as in `was`. */
-static inline void check_state(const char *name, const struct kernel_state *was, unsigned int count)
+static inline void check_state_unchanged(const char *name, const struct kernel_state *was, unsigned int count)
 {
-	struct kernel_state is = *rig.state;
+	struct kernel_state is = *bpf_fixture.state;
 
 	for (unsigned int i = 0; i < KERNEL_COUNT_COUNT_; i++)
 		if (is.count[i] != was->count[i] + (i == count))
@@ -168,15 +168,15 @@ static inline void check_state(const char *name, const struct kernel_state *was,
 }
 
 /* `got` is, byte by byte, the answer to `probe`, made after `before`. Returns its flags. */
-static inline uint8_t check_bytes(const char *name, const struct frame *probe,
+static inline uint8_t check_reply_bytes(const char *name, const struct frame *probe,
 				  const struct frame *got, uint64_t before)
 {
 	const uint8_t *payload = got->bytes + probe->transport + 8;
 	uint64_t token = get_be(payload + AT_TOKEN, 8);
-	struct frame want = rig_expected(probe, token, payload[AT_FLAGS]);
+	struct frame want = build_expected_reply(probe, token, payload[AT_FLAGS]);
 
-	assert_int_equal(token >> KERNEL_TIME_BITS, rig.state->word >> KERNEL_TIME_BITS);
-	assert_in_range(token & KERNEL_TIME_MASK, before, clock_boot().us);
+	assert_int_equal(token >> KERNEL_TIME_BITS, bpf_fixture.state->lease >> KERNEL_TIME_BITS);
+	assert_in_range(token & KERNEL_TIME_MASK, before, clock_boottime().us);
 	assert_int_equal(got->n, want.n);
 	for (size_t i = 0; i < got->n; i++)
 		if (got->bytes[i] != want.bytes[i])
@@ -186,16 +186,16 @@ static inline uint8_t check_bytes(const char *name, const struct frame *probe,
 }
 
 /* Runs an authentic probe, and returns the flags of its answer. */
-static inline uint8_t check_answer(const char *name, struct frame probe)
+static inline uint8_t check_probe_answered(const char *name, struct frame probe)
 {
-	uint64_t before = clock_boot().us, answered = rig.state->count[KERNEL_COUNT_ANSWERED];
+	uint64_t before = clock_boottime().us, answered = bpf_fixture.state->count[KERNEL_COUNT_ANSWERED];
 	struct frame got = probe;
-	int r = rig_run(RIG_INGRESS, &got);
+	int r = run_bpf_program(PROG_INGRESS, &got);
 
 	if (r != ANSWER)
 		fail_msg("%s: verdict %d, no answer", name, r);
-	assert_int_equal(rig.state->count[KERNEL_COUNT_ANSWERED], answered + 1);
-	return check_bytes(name, &probe, &got, before);
+	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_ANSWERED], answered + 1);
+	return check_reply_bytes(name, &probe, &got, before);
 }
 
 int main(void)
@@ -208,13 +208,13 @@ int main(void)
 		fprintf(stderr, "SKIPPED: needs root, network namespaces and iproute2\n");
 		return 77;
 	}
-	r = rig_load();
+	r = load_bpf_object();
 	if (r < 0) {
 		fprintf(stderr, "%s: %s\n", r == -EPERM ? "SKIPPED: BPF is refused" : "load",
 			strerror(-r));
 		return r == -EPERM ? 77 : 1;
 	}
-	rig_print();
+	print_verifier_stats();
 	(void)libbpf_set_print(NULL);
 	return tests_run(NULL, NULL);
 }

@@ -25,10 +25,10 @@
 #define KW_CLUSTER 77
 #define LONG_US	   (600 * USEC_PER_SEC)
 
-struct kernel_world {
-	struct world *w;
-	struct hb_kernel *kernel;
-	struct hb_kernel_config config; /* of the next agent */
+struct bpf_net_fixture {
+	struct netns_fixture *w;
+	struct hb_bpf *kernel;
+	struct hb_bpf_config config; /* of the next agent */
 	char error[HB_ERROR_SIZE];
 	struct hb_keys hb_keys;
 	struct hb_probe_keys keys;
@@ -37,7 +37,7 @@ struct kernel_world {
 	uint64_t stamp;
 };
 
-static inline const char *kw_ip(unsigned int node, unsigned int link)
+static inline const char *node_link_ip(unsigned int node, unsigned int link)
 {
 	static const char *const ips[KW_NODES][KW_LINKS] = {
 		{"10.0.0.1", "fd00::1"}, {"10.0.0.2", "fd00::2"}, {"10.0.0.3", "fd00::3"}};
@@ -45,34 +45,34 @@ static inline const char *kw_ip(unsigned int node, unsigned int link)
 	return ips[node][link];
 }
 
-static inline int kw_socket(unsigned int node, unsigned int link)
+static inline int open_node_socket(unsigned int node, unsigned int link)
 {
-	int fd = socket_at(SOCK_DGRAM, kw_ip(node, link), KW_PORT), size = 1 << 22;
+	int fd = socket_at(SOCK_DGRAM, node_link_ip(node, link), KW_PORT), size = 1 << 22;
 
 	assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof size), 0);
 	return fd;
 }
 
-static inline int kw_new(struct kernel_world *k)
+static inline int try_load_datapath(struct bpf_net_fixture *k)
 {
-	return hb_kernel_new(&k->config, &k->kernel, k->error);
+	return hb_bpf_new(&k->config, &k->kernel, k->error);
 }
 
-static inline int kw_attach(struct kernel_world *k)
+static inline int try_attach_datapath(struct bpf_net_fixture *k)
 {
-	return hb_kernel_attach(k->kernel, k->error);
+	return hb_bpf_attach_all(k->kernel, k->error);
 }
 
 /* A new agent: loads, attaches, begins. */
-static inline void kw_start(struct kernel_world *k, uint64_t incarnation)
+static inline void start_datapath(struct bpf_net_fixture *k, uint64_t incarnation)
 {
-	if (kw_new(k) < 0 || kw_attach(k) < 0)
+	if (try_load_datapath(k) < 0 || try_attach_datapath(k) < 0)
 		fail_msg("%s", k->error);
-	hb_kernel_begin(k->kernel, incarnation);
+	hb_bpf_set_incarnation(k->kernel, incarnation);
 }
 
 /* Addresses of all nodes on `here` and `there`. */
-static inline void kw_addresses(struct kernel_world *k, const char *here, const char *there)
+static inline void add_node_addresses(struct bpf_net_fixture *k, const char *here, const char *there)
 {
 	shell("ip addr add 10.0.0.1/24 dev %s && ip addr add fd00::1/64 dev %s nodad", here, here);
 	shell_there(k->w,
@@ -81,13 +81,13 @@ static inline void kw_addresses(struct kernel_world *k, const char *here, const 
 		    there, there);
 }
 
-static inline void kw_open_ours(struct kernel_world *k)
+static inline void open_local_sockets(struct bpf_net_fixture *k)
 {
 	for (unsigned int l = 0; l < KW_LINKS; l++)
-		k->ours[l] = kw_socket(0, l);
+		k->ours[l] = open_node_socket(0, l);
 }
 
-static inline void kw_close_ours(struct kernel_world *k)
+static inline void close_local_sockets(struct bpf_net_fixture *k)
 {
 	for (unsigned int l = 0; l < KW_LINKS; l++) {
 		close(k->ours[l]);
@@ -95,24 +95,24 @@ static inline void kw_close_ours(struct kernel_world *k)
 	}
 }
 
-static inline void kw_open_peers(struct kernel_world *k)
+static inline void open_peer_sockets(struct bpf_net_fixture *k)
 {
-	enter(k->w->there);
+	enter_netns(k->w->there);
 	for (unsigned int n = 1; n < KW_NODES; n++)
 		for (unsigned int l = 0; l < KW_LINKS; l++)
-			k->peer[n][l] = kw_socket(n, l);
-	enter(k->w->here);
+			k->peer[n][l] = open_node_socket(n, l);
+	enter_netns(k->w->here);
 }
 
 /* Namespaces and keys; no addresses yet. */
-static inline int kw_setup_bare(void **state)
+static inline int bpf_net_setup_bare(void **state)
 {
-	static struct kernel_world world;
-	struct kernel_world *k = *state = &world;
+	static struct bpf_net_fixture world;
+	struct bpf_net_fixture *k = *state = &world;
 	char text[64];
 
-	*k = (struct kernel_world){.ours = {-1, -1}, .peer = {{-1, -1}, {-1, -1}, {-1, -1}}};
-	k->config = (struct hb_kernel_config){.cluster_id = KW_CLUSTER,
+	*k = (struct bpf_net_fixture){.ours = {-1, -1}, .peer = {{-1, -1}, {-1, -1}, {-1, -1}}};
+	k->config = (struct hb_bpf_config){.cluster_id = KW_CLUSTER,
 					      .n_nodes = KW_NODES,
 					      .n_links = KW_LINKS,
 					      .port = KW_PORT,
@@ -120,56 +120,56 @@ static inline int kw_setup_bare(void **state)
 					      .keys = &k->hb_keys};
 	for (unsigned int n = 0; n < KW_NODES; n++)
 		for (unsigned int l = 0; l < KW_LINKS; l++)
-			k->config.address[n][l] = endpoint(kw_ip(n, l), KW_PORT);
+			k->config.address[n][l] = endpoint(node_link_ip(n, l), KW_PORT);
 	memset(text, '1', sizeof text);
 	assert_int_equal(hb_keys_parse(text, sizeof text, &k->hb_keys, k->error), 0);
 	hb_probe_keys_derive(&k->hb_keys, &k->keys);
-	return world_setup((void **)&k->w);
+	return netns_setup((void **)&k->w);
 }
 
 /* All nodes are up, on these interfaces. */
-static inline void kw_begin(struct kernel_world *k, const char *here, const char *there)
+static inline void bring_up_nodes(struct bpf_net_fixture *k, const char *here, const char *there)
 {
-	kw_addresses(k, here, there);
-	kw_open_ours(k);
-	kw_open_peers(k);
-	kw_start(k, KW_INC);
+	add_node_addresses(k, here, there);
+	open_local_sockets(k);
+	open_peer_sockets(k);
+	start_datapath(k, KW_INC);
 }
 
-static inline int kw_setup(void **state)
+static inline int bpf_net_setup(void **state)
 {
-	kw_setup_bare(state);
-	kw_begin(*state, "left", "right");
+	bpf_net_setup_bare(state);
+	bring_up_nodes(*state, "left", "right");
 	return 0;
 }
 
-static inline int kw_teardown(void **state)
+static inline int bpf_net_teardown(void **state)
 {
-	struct kernel_world *k = *state;
+	struct bpf_net_fixture *k = *state;
 
 	if (!k)
 		return 0;
-	k->kernel = hb_kernel_free(k->kernel);
-	kw_close_ours(k);
+	k->kernel = hb_bpf_free(k->kernel);
+	close_local_sockets(k);
 	for (unsigned int n = 1; n < KW_NODES; n++)
 		for (unsigned int l = 0; l < KW_LINKS; l++)
 			close(k->peer[n][l]);
-	return world_teardown((void **)&k->w);
+	return netns_teardown((void **)&k->w);
 }
 
-#define KERNEL_TEST(what) TEST_WITH(what, struct kernel_world *k, kw_setup, kw_teardown)
-#define BARE_TEST(what)	  TEST_WITH(what, struct kernel_world *k, kw_setup_bare, kw_teardown)
+#define KERNEL_TEST(what) TEST_WITH(what, struct bpf_net_fixture *k, bpf_net_setup, bpf_net_teardown)
+#define BARE_TEST(what)	  TEST_WITH(what, struct bpf_net_fixture *k, bpf_net_setup_bare, bpf_net_teardown)
 
-static inline uint64_t kw_count(const struct kernel_world *k, enum kernel_count what)
+static inline uint64_t datapath_counter(const struct bpf_net_fixture *k, enum kernel_count counter)
 {
-	return hb_kernel_count(k->kernel, what);
+	return hb_bpf_read_counter(k->kernel, counter);
 }
 
 /* ---- probes ---- */
 
-static inline ha_time kw_stamp(struct kernel_world *k)
+static inline ha_time next_probe_stamp(struct bpf_net_fixture *k)
 {
-	uint64_t now = clock_boot().us;
+	uint64_t now = clock_boottime().us;
 
 	k->stamp = now > k->stamp ? now : k->stamp + 1;
 	return (ha_time){k->stamp};
@@ -178,51 +178,51 @@ static inline ha_time kw_stamp(struct kernel_world *k)
 /* What node 1 or 2 asks, but for the fields that follow: PROBE(k, .outside = true). */
 #pragma GCC diagnostic ignored "-Woverride-init"
 #define PROBE(k, ...)                              \
-	(&(struct probe){.incarnation = KW_PEER,   \
-			 .stamp = kw_stamp(k),     \
+	(&(struct bpf_probe_request){.incarnation = KW_PEER,   \
+			 .stamp = next_probe_stamp(k),     \
 			 .lease_epoch = 3,         \
 			 .installed = 3,           \
 			 .to_incarnation = KW_INC, \
 			 __VA_ARGS__})
 
 /* The answer to such a probe of node 1 by link 0. */
-#define ASK(k, ...) kw_ask(k, 1, 0, PROBE(k, __VA_ARGS__))
+#define PROBE_REPLY(k, ...) probe_and_wait(k, 1, 0, PROBE(k, __VA_ARGS__))
 
-static inline struct hb_probe_route kw_route(unsigned int node, unsigned int link)
+static inline struct hb_probe_route probe_route_from(unsigned int node, unsigned int link)
 {
 	return (struct hb_probe_route){
 		.cluster_id = KW_CLUSTER, .from = (uint8_t)node, .to = 0, .link = (uint8_t)link};
 }
 
 /* The next probe of node 1, as it goes by `link`. */
-static inline void kw_encode(struct kernel_world *k, unsigned int link, uint8_t ret[HB_PROBE_BYTES])
+static inline void encode_next_probe(struct bpf_net_fixture *k, unsigned int link, uint8_t ret[HB_PROBE_BYTES])
 {
-	struct hb_probe_route route = kw_route(1, link);
+	struct hb_probe_route route = probe_route_from(1, link);
 
 	hb_probe_encode(&route, PROBE(k), &k->keys, ret);
 }
 
-static inline void kw_put(struct kernel_world *k, unsigned int node, unsigned int link,
+static inline void send_raw_from_peer(struct bpf_net_fixture *k, unsigned int node, unsigned int link,
 			  const void *data, size_t n)
 {
-	assert_true(sent_to(k->peer[node][link], kw_ip(0, link), KW_PORT, data, n));
+	assert_true(send_datagram_to(k->peer[node][link], node_link_ip(0, link), KW_PORT, data, n));
 }
 
-static inline void kw_send(struct kernel_world *k, unsigned int node, unsigned int link,
-			   const struct probe *probe)
+static inline void send_probe_from_peer(struct bpf_net_fixture *k, unsigned int node, unsigned int link,
+			   const struct bpf_probe_request *probe)
 {
-	struct hb_probe_route route = kw_route(node, link);
+	struct hb_probe_route route = probe_route_from(node, link);
 	uint8_t data[HB_PROBE_BYTES];
 
 	hb_probe_encode(&route, probe, &k->keys, data);
-	kw_put(k, node, link, data, sizeof data);
+	send_raw_from_peer(k, node, link, data, sizeof data);
 }
 
 /* The next answer that `node` gets by `link` within `ms`. */
-static inline bool kw_receive(struct kernel_world *k, unsigned int node, unsigned int link, int ms,
-			      struct probe_answer *ret)
+static inline bool receive_probe_reply(struct bpf_net_fixture *k, unsigned int node, unsigned int link, int ms,
+			      struct bpf_probe_reply *ret)
 {
-	struct hb_probe_route route = kw_route(node, link);
+	struct hb_probe_route route = probe_route_from(node, link);
 	uint8_t data[HB_PROBE_BYTES + 1];
 	struct hb_datagram datagram = {data, HB_PROBE_BYTES};
 	struct sockaddr_storage from = {};
@@ -233,22 +233,22 @@ static inline bool kw_receive(struct kernel_world *k, unsigned int node, unsigne
 		return false;
 	assert_int_equal(recvfrom(fd, data, sizeof data, 0, (void *)&from, &size), HB_PROBE_BYTES);
 	assert_memory_equal(&from, &k->config.address[0][link], size);
-	assert_int_equal(hb_probe_decode(&datagram, &route, &k->keys, ret), HB_OK);
+	assert_int_equal(hb_probe_decode_reply(&datagram, &route, &k->keys, ret), HB_OK);
 	return true;
 }
 
 /* Sends `probe`, and waits for its answer. */
-static inline struct probe_answer kw_ask(struct kernel_world *k, unsigned int node,
-					 unsigned int link, const struct probe *probe)
+static inline struct bpf_probe_reply probe_and_wait(struct bpf_net_fixture *k, unsigned int node,
+					 unsigned int link, const struct bpf_probe_request *probe)
 {
-	struct probe_answer answer;
+	struct bpf_probe_reply answer;
 
-	kw_send(k, node, link, probe);
-	if (!kw_receive(k, node, link, PATIENCE_MS, &answer)) {
-		for (unsigned int i = 0; k->kernel && hb_kernel_count_name(i); i++)
-			if (kw_count(k, i) > 0)
-				print_message("  %s %llu\n", hb_kernel_count_name(i),
-					      (unsigned long long)kw_count(k, i));
+	send_probe_from_peer(k, node, link, probe);
+	if (!receive_probe_reply(k, node, link, WAIT_LIMIT_MS, &answer)) {
+		for (unsigned int i = 0; k->kernel && hb_bpf_counter_name(i); i++)
+			if (datapath_counter(k, i) > 0)
+				print_message("  %s %llu\n", hb_bpf_counter_name(i),
+					      (unsigned long long)datapath_counter(k, i));
 		fail_msg("no answer to node %u by link %u", node, link);
 	}
 	assert_int_equal(answer.stamp.us, probe->stamp.us);
@@ -256,100 +256,100 @@ static inline struct probe_answer kw_ask(struct kernel_world *k, unsigned int no
 	return answer;
 }
 
-static inline void kw_ask_both(struct kernel_world *k)
+static inline void probe_on_both_links(struct bpf_net_fixture *k)
 {
 	for (unsigned int link = 0; link < KW_LINKS; link++)
-		kw_ask(k, 1, link, PROBE(k));
+		probe_and_wait(k, 1, link, PROBE(k));
 }
 
 /* Nothing came of what node 1 sent by link 0 before: what comes next is the answer to a plain
  * probe. A veth keeps the order. */
-static inline void kw_no_answer(struct kernel_world *k)
+static inline void assert_no_probe_reply(struct bpf_net_fixture *k)
 {
-	ASK(k);
+	PROBE_REPLY(k);
 	assert_false(readable(k->peer[1][0], 0));
 }
 
 /* ---- floating IPs under lease ---- */
 
 /* What the agent reads of its lease. */
-static inline struct hb_kernel_lease kw_lease(struct kernel_world *k)
+static inline struct hb_bpf_lease read_datapath_lease(struct bpf_net_fixture *k)
 {
-	struct hb_kernel_lease lease;
+	struct hb_bpf_lease lease;
 
-	hb_kernel_read(k->kernel, clock_boot(), &lease);
+	hb_bpf_read_lease(k->kernel, clock_boottime(), &lease);
 	return lease;
 }
 
 /* The kernel grants node 1 leases of `lease_us` from epoch `excluded` on; 0 us: it grants none.
  * Returns when it did so last. */
-static inline ha_time kw_delegate(struct kernel_world *k, uint64_t lease_us, uint64_t excluded)
+static inline ha_time delegate_grants(struct bpf_net_fixture *k, uint64_t lease_us, uint64_t excluded)
 {
 	struct delegation d = {.lease_us = lease_us,
 			       .incarnation[1] = lease_us ? KW_PEER : 0,
 			       .excluded[1] = excluded};
 	ha_time granted_at[NODES_MAX];
 
-	hb_kernel_delegate(k->kernel, &d, granted_at);
+	hb_bpf_delegate_grants(k->kernel, &d, granted_at);
 	return granted_at[1];
 }
 
-static inline int kw_protect(struct hb_kernel *kernel, const char *ip)
+static inline int protect_fip(struct hb_bpf *kernel, const char *ip)
 {
-	return hb_kernel_protect(kernel, ip_of(ip).family, ip_of(ip).bytes);
+	return hb_bpf_protect_address(kernel, parse_test_ip(ip).family, parse_test_ip(ip).bytes);
 }
 
 /* As the agent does: protected first, then added. */
-static inline void add_fip(struct kernel_world *k, const char *interface, const char *ip)
+static inline void add_fip(struct bpf_net_fixture *k, const char *interface, const char *ip)
 {
-	assert_int_equal(kw_protect(k->kernel, ip), 0);
+	assert_int_equal(protect_fip(k->kernel, ip), 0);
 	add_address(interface, ip);
 }
 
-static inline void add_fips(struct kernel_world *k)
+static inline void add_fips(struct bpf_net_fixture *k)
 {
 	add_fip(k, "left", V4);
 	add_fip(k, "left", V6);
 }
 
 /* Whether the host of `namespace` gets an answer. It waits for long only if one is `expected`. */
-static inline bool pings(struct kernel_world *k, int namespace, const char *ip, bool expected)
+static inline bool ping_succeeds(struct bpf_net_fixture *k, int namespace, const char *ip, bool expected)
 {
 	return succeeds_in(
 		namespace, k->w->here,
-		text_of("ping -c 1 -W %s %s >/dev/null 2>&1", expected ? "20" : "0.3", ip));
+		format_text("ping -c 1 -W %s %s >/dev/null 2>&1", expected ? "20" : "0.3", ip));
 }
 
 /* Of the other host; `known`: it need not ask for the hardware address. */
-static inline void check_ping(struct kernel_world *k, const char *ip, bool known, bool answered)
+static inline void check_ping(struct bpf_net_fixture *k, const char *ip, bool cached, bool answered)
 {
 	shell_there(k->w, "ip neigh flush dev right nud all");
-	if (known)
+	if (cached)
 		shell_there(k->w, "ip neigh replace %s lladdr " LEFT_MAC " dev right nud permanent",
 			    ip);
-	if (pings(k, k->w->there, ip, answered) != answered)
-		fail_msg("%s, %sknown, is %sanswered", ip, known ? "" : "un",
+	if (ping_succeeds(k, k->w->there, ip, answered) != answered)
+		fail_msg("%s, %sknown, is %sanswered", ip, cached ? "" : "un",
 			 answered ? "not " : "");
 }
 
 /* Neither floating IP is answered. */
-static inline void check_dark(struct kernel_world *k)
+static inline void check_fips_blocked(struct bpf_net_fixture *k)
 {
-	for (int known = 0; known < 2; known++) {
-		check_ping(k, V4, known, false);
-		check_ping(k, V6, known, false);
+	for (int cached = 0; cached < 2; cached++) {
+		check_ping(k, V4, cached, false);
+		check_ping(k, V6, cached, false);
 	}
 }
 
-static inline void lease_for(struct kernel_world *k, uint64_t number, uint64_t us)
+static inline void set_lease_duration(struct bpf_net_fixture *k, uint64_t number, uint64_t us)
 {
-	hb_kernel_lease(k->kernel, number, us ? ha_time_add(clock_boot(), us) : HA_TIME_ZERO, 3, 3);
+	hb_bpf_set_lease(k->kernel, number, us ? ha_time_add(clock_boottime(), us) : HA_TIME_ZERO, 3, 3);
 }
 
 static inline void send_announcement(const char *ip)
 {
 	uint8_t data[PACKET_ND_SIZE];
-	int r = broadcast("left", data, announcement(data, ip, false));
+	int r = send_broadcast("left", data, build_announcement(data, ip, false));
 
 	assert_true(r == 0 || r == -ENOBUFS); /* what is dropped on its way out may be told so */
 }
@@ -357,40 +357,40 @@ static inline void send_announcement(const char *ip)
 /* ---- where programs are attached ---- */
 
 /* Whether programs are at tcx; false: at tc, as on kernels without it. */
-static inline bool kw_tcx(void)
+static inline bool uses_tcx(void)
 {
-	struct kernel_seat seat;
+	struct hook_state seat;
 
-	return kernel_tcx_look(&(struct kernel_hook){.index = 1}, 0, &seat) >= 0;
+	return loader_query_tcx_hook(&(struct iface_hook){.index = 1}, 0, &seat) >= 0;
 }
 
 /* Somebody takes our programs away: `what` is "ingress", "egress" or "clsact" for both. */
-static inline void kw_take_away(const char *interface, const char *what)
+static inline void detach_externally(const char *interface, const char *hook_name)
 {
-	struct kernel_hook hook = {.index = (int)if_nametoindex(interface)};
+	struct iface_hook hook = {.index = (int)if_nametoindex(interface)};
 	char error[HB_ERROR_SIZE];
 
-	if (!kw_tcx()) {
-		shell("tc %s del dev %s %s", strcmp(what, "clsact") == 0 ? "qdisc" : "filter",
-		      interface, what);
+	if (!uses_tcx()) {
+		shell("tc %s del dev %s %s", strcmp(hook_name, "clsact") == 0 ? "qdisc" : "filter",
+		      interface, hook_name);
 		return;
 	}
-	if (strcmp(what, "egress") != 0)
-		assert_int_equal(kernel_hook_detach(&hook, NULL, error), 0);
+	if (strcmp(hook_name, "egress") != 0)
+		assert_int_equal(loader_detach_hook(&hook, NULL, error), 0);
 	hook.egress = true;
-	if (strcmp(what, "ingress") != 0)
-		assert_int_equal(kernel_hook_detach(&hook, NULL, error), 0);
+	if (strcmp(hook_name, "ingress") != 0)
+		assert_int_equal(loader_detach_hook(&hook, NULL, error), 0);
 }
 
 /* The id of our program on that way of the interface; 0: none. */
-static inline int kw_program_at(const char *interface, bool egress)
+static inline int attached_program_id(const char *interface, bool egress)
 {
-	return kernel_hook_query(
-		&(struct kernel_hook){.index = (int)if_nametoindex(interface), .egress = egress});
+	return loader_get_hook_program_id(
+		&(struct iface_hook){.index = (int)if_nametoindex(interface), .egress = egress});
 }
 
 /* A classifier of somebody else, which returns `verdict` for everything. */
-static inline int foreign_program(int verdict)
+static inline int load_foreign_program(int verdict)
 {
 	const struct bpf_insn code[] = {
 		{.code = BPF_ALU64 | BPF_MOV | BPF_K, .dst_reg = 0, .imm = verdict},
@@ -403,40 +403,40 @@ static inline int foreign_program(int verdict)
 }
 
 /* Such a one as a filter of tc on `left`. */
-static inline void foreign_filter(bool egress, uint32_t handle, uint32_t priority, int verdict)
+static inline void attach_foreign_filter(bool egress, uint32_t handle, uint32_t priority, int verdict)
 {
 	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)if_nametoindex("left"),
 		    .attach_point = egress ? BPF_TC_EGRESS : BPF_TC_INGRESS);
 	LIBBPF_OPTS(bpf_tc_opts, opts, .handle = handle, .priority = priority,
-		    .prog_fd = foreign_program(verdict));
+		    .prog_fd = load_foreign_program(verdict));
 
 	shell("tc qdisc show dev left | grep -q clsact || tc qdisc add dev left clsact");
 	assert_int_equal(bpf_tc_attach(&hook, &opts), 0);
 }
 
 /* Runs all tests with tcx, if this kernel has it, and as on one without. */
-static inline int kw_run_both(void)
+static inline int run_with_and_without_tcx(void)
 {
-	int failed = kw_tcx() ? tests_run(NULL, NULL) : 0;
+	int failed = uses_tcx() ? tests_run(NULL, NULL) : 0;
 
 	print_message("without tcx:\n");
 	return setenv(KERNEL_NO_TCX, "1", 1) < 0 ? 1 : failed + tests_run(NULL, NULL);
 }
 
-static inline bool kw_allowed(void)
+static inline bool bpf_tests_allowed(void)
 {
 	char error[HB_ERROR_SIZE];
 
 	if (!netns_allowed())
 		return false;
-	if (hb_kernel_detach(error) >= 0)
+	if (hb_bpf_detach_all(error) >= 0)
 		return true;
 	fprintf(stderr, "SKIPPED: %s\n", error);
 	return false;
 }
 
 /* Announces both floating IPs. Returns how many such announcements the other host has seen. */
-static inline unsigned int announce(struct kernel_world *k)
+static inline unsigned int announce_and_count(struct bpf_net_fixture *k)
 {
 	unsigned int before = count_announcements(k->w, "10.0.0.1");
 

@@ -18,26 +18,26 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define PATIENCE_US  (60 * USEC_PER_SEC) /* for what must happen: a loaded machine may be slow */
-#define VERDICTS_LOG 4096
+#define TEST_TIMEOUT_US  (60 * USEC_PER_SEC) /* for what must happen: a loaded machine may be slow */
+#define REPORTS_MAX 4096
 
-struct said {
+struct seen_report {
 	uint16_t monitor;
 	uint8_t status;
 	char text[EVENT_TEXT_SIZE];
 	ha_time at;
 };
 
-struct monitor_world {
+struct monitor_fixture {
 	struct config *config;
 	sd_event *event;
 	struct proc_jobs *jobs;
 	struct monitors *monitors;
-	struct said said[VERDICTS_LOG];
+	struct seen_report reports[REPORTS_MAX];
 	size_t n;
 	size_t read; /* up to there they were awaited */
 	unsigned int deaths;
-	uint64_t again_us;
+	uint64_t restart_delay_us;
 	char death[EVENT_TEXT_SIZE];
 	char directory[64];
 };
@@ -46,62 +46,62 @@ struct monitor_world {
 
 /* A configuration that was filled by hand has no text. So the text is "0" or "1": which of these it
  * is. They must be filled when the jobs are made, for those are copies of this process. */
-static const struct config *world_configs[2];
-static volatile pid_t *world_worker; /* the newest one, in shared memory */
+static const struct config *worker_configs[2];
+static volatile pid_t *worker_pid; /* the newest one, in shared memory */
 
-static inline int world_work(int, char **)
+static inline int fake_worker_main(int, char **)
 {
 	char which;
 
-	*world_worker = getpid();
-	return read(STDIN_FILENO, &which, 1) == 1 ? monitor_work(world_configs[which == '1']) : 1;
+	*worker_pid = getpid();
+	return read(STDIN_FILENO, &which, 1) == 1 ? monitor_run_event_loop(worker_configs[which == '1']) : 1;
 }
 
-static inline struct proc_jobs *world_jobs(sd_event *event, const struct config *config)
+static inline struct proc_jobs *create_worker_jobs(sd_event *event, const struct config *config)
 {
-	const struct proc_resident resident = {.argv = {"test-work"}, .work = world_work};
+	const struct proc_fork_server resident = {.argv = {"test-work"}, .job_main = fake_worker_main};
 	struct proc_jobs *jobs = NULL;
 
-	world_configs[0] = config;
-	world_worker = mmap(NULL, sizeof *world_worker, PROT_READ | PROT_WRITE,
+	worker_configs[0] = config;
+	worker_pid = mmap(NULL, sizeof *worker_pid, PROT_READ | PROT_WRITE,
 			    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	assert_true(world_worker != MAP_FAILED);
-	assert_int_equal(proc_jobs_new_resident(event, 0, &resident, &jobs), 0);
+	assert_true(worker_pid != MAP_FAILED);
+	assert_int_equal(proc_jobs_new_fork_server(event, 0, &resident, &jobs), 0);
 	return jobs;
 }
 
 /* ---- the world ---- */
 
-static inline void world_verdict(uint16_t monitor, uint8_t status, const char *text, void *userdata)
+static inline void on_monitor_result(uint16_t monitor, uint8_t status, const char *text, void *userdata)
 {
-	struct monitor_world *w = userdata;
-	struct said *s;
+	struct monitor_fixture *w = userdata;
+	struct seen_report *s;
 
-	assert_true(w->n < VERDICTS_LOG);
-	s = &w->said[w->n++];
+	assert_true(w->n < REPORTS_MAX);
+	s = &w->reports[w->n++];
 	s->monitor = monitor;
 	s->status = status;
-	s->at = clock_boot();
+	s->at = clock_boottime();
 	(void)snprintf(s->text, sizeof s->text, "%s", text);
 }
 
-static inline void world_settled(void *userdata)
+static inline void on_monitors_settled(void *userdata)
 {
 	(void)userdata;
 }
 
-static inline void world_died(const char *text, uint64_t again_us, void *userdata)
+static inline void on_worker_died(const char *text, uint64_t again_us, void *userdata)
 {
-	struct monitor_world *w = userdata;
+	struct monitor_fixture *w = userdata;
 
 	w->deaths++;
-	w->again_us = again_us;
+	w->restart_delay_us = again_us;
 	(void)snprintf(w->death, sizeof w->death, "%s", text);
 }
 
-static inline int monitor_world_setup(void **state)
+static inline int monitor_fixture_setup(void **state)
 {
-	struct monitor_world *w = calloc(1, sizeof *w);
+	struct monitor_fixture *w = calloc(1, sizeof *w);
 
 	assert_non_null(w);
 	w->config = calloc(1, sizeof *w->config);
@@ -114,9 +114,9 @@ static inline int monitor_world_setup(void **state)
 	return 0;
 }
 
-static inline int monitor_world_teardown(void **state)
+static inline int monitor_fixture_teardown(void **state)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	char command[128];
 
 	if (!w)
@@ -132,7 +132,7 @@ static inline int monitor_world_teardown(void **state)
 }
 
 /* A monitor that checks often, to be filled in; the defaults of the file where it matters. */
-static inline struct monitor_config *add_monitor(struct monitor_world *w, enum monitor_type type)
+static inline struct monitor_config *add_monitor(struct monitor_fixture *w, enum monitor_type type)
 {
 	struct monitor_config *m = &w->config->monitors[w->config->n_monitors];
 
@@ -146,7 +146,7 @@ static inline struct monitor_config *add_monitor(struct monitor_world *w, enum m
 }
 
 /* `script` for /bin/sh; "D" is the test's directory. */
-static inline struct monitor_config *add_script(struct monitor_world *w, const char *script)
+static inline struct monitor_config *add_script(struct monitor_fixture *w, const char *script)
 {
 	struct monitor_config *m = add_monitor(w, MONITOR_SCRIPT);
 	static char texts[16][1024];
@@ -162,86 +162,86 @@ static inline struct monitor_config *add_script(struct monitor_world *w, const c
 	return m;
 }
 
-static inline void start_with(struct monitor_world *w, const char *text)
+static inline void start_monitors_with(struct monitor_fixture *w, const char *text)
 {
 	const struct monitors_config config = {.event = w->event,
 					       .jobs = w->jobs,
 					       .config = w->config,
 					       .text = text,
-					       .verdict = world_verdict,
-					       .settled = world_settled,
-					       .died = world_died,
+					       .on_result = on_monitor_result,
+					       .on_batch_end = on_monitors_settled,
+					       .on_process_died = on_worker_died,
 					       .userdata = w};
 
 	assert_int_equal(monitor_new(&config, &w->monitors), 0);
 }
 
-static inline void start_monitors(struct monitor_world *w)
+static inline void start_monitors(struct monitor_fixture *w)
 {
-	w->jobs = world_jobs(w->event, w->config);
-	start_with(w, "0");
+	w->jobs = create_worker_jobs(w->event, w->config);
+	start_monitors_with(w, "0");
 }
 
-static inline void run_all(struct monitor_world *w)
+static inline void enable_all_monitors(struct monitor_fixture *w)
 {
 	start_monitors(w);
 	for (uint16_t i = 0; i < w->config->n_monitors; i++)
-		monitor_order(w->monitors, i, true, false);
+		monitor_set_running(w->monitors, i, true, false);
 }
 
 /* One turn of the loop, as the agent does it, of at most `us`. */
-static inline void world_turn(struct monitor_world *w, uint64_t us)
+static inline void run_loop_once(struct monitor_fixture *w, uint64_t us)
 {
-	uint64_t left_us = ha_time_since(monitor_deadline(w->monitors), clock_boot());
+	uint64_t left_us = ha_time_since(monitor_deadline(w->monitors), clock_boottime());
 
 	assert_true(sd_event_run(w->event, left_us < us ? left_us : us) >= 0);
-	if (ha_time_reached(monitor_deadline(w->monitors), clock_boot()))
-		monitor_dispatch(w->monitors, clock_boot());
+	if (ha_time_reached(monitor_deadline(w->monitors), clock_boottime()))
+		monitor_run_timers(w->monitors, clock_boottime());
 }
 
-static inline void run_world(struct monitor_world *w, uint64_t us)
+static inline void run_loop_for(struct monitor_fixture *w, uint64_t us)
 {
-	ha_time until = ha_time_add(clock_boot(), us);
+	ha_time until = ha_time_add(clock_boottime(), us);
 
-	while (ha_time_before(clock_boot(), until))
-		world_turn(w, 10000);
+	while (ha_time_before(clock_boottime(), until))
+		run_loop_once(w, 10000);
 }
 
 /* The monitor process, once there is one that lives. */
-static inline pid_t await_worker(struct monitor_world *w)
+static inline pid_t await_worker(struct monitor_fixture *w)
 {
-	ha_time until = ha_time_add(clock_boot(), PATIENCE_US);
+	ha_time until = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 
-	while (*world_worker == 0 || kill(*world_worker, 0) < 0) {
-		assert_true(ha_time_before(clock_boot(), until));
-		world_turn(w, 10000);
+	while (*worker_pid == 0 || kill(*worker_pid, 0) < 0) {
+		assert_true(ha_time_before(clock_boottime(), until));
+		run_loop_once(w, 10000);
 	}
-	return *world_worker;
+	return *worker_pid;
 }
 
 /* The next verdict of this monitor that was not awaited yet. */
-static inline const struct said *await_verdict(struct monitor_world *w, uint16_t monitor)
+static inline const struct seen_report *await_result(struct monitor_fixture *w, uint16_t monitor)
 {
-	ha_time until = ha_time_add(clock_boot(), PATIENCE_US);
+	ha_time until = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 
 	for (;;) {
 		for (; w->read < w->n; w->read++)
-			if (w->said[w->read].monitor == monitor)
-				return &w->said[w->read++];
-		if (!ha_time_before(clock_boot(), until))
+			if (w->reports[w->read].monitor == monitor)
+				return &w->reports[w->read++];
+		if (!ha_time_before(clock_boottime(), until))
 			fail_msg("monitor %u says nothing", monitor);
-		world_turn(w, 20000);
+		run_loop_once(w, 20000);
 	}
 }
 
 /* Waits until it says this; others between are passed over. */
-static inline const struct said *await_status(struct monitor_world *w, uint16_t monitor,
+static inline const struct seen_report *await_status(struct monitor_fixture *w, uint16_t monitor,
 					      enum monitor_status status)
 {
-	ha_time until = ha_time_add(clock_boot(), PATIENCE_US);
+	ha_time until = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 
-	while (ha_time_before(clock_boot(), until)) {
-		const struct said *s = await_verdict(w, monitor);
+	while (ha_time_before(clock_boottime(), until)) {
+		const struct seen_report *s = await_result(w, monitor);
 
 		if (s->status == status)
 			return s;
@@ -251,25 +251,25 @@ static inline const struct said *await_status(struct monitor_world *w, uint16_t 
 	return NULL;
 }
 
-static inline void expect_good(struct monitor_world *w, uint16_t monitor)
+static inline void expect_healthy(struct monitor_fixture *w, uint16_t monitor)
 {
-	const struct said *s = await_verdict(w, monitor);
+	const struct seen_report *s = await_result(w, monitor);
 
 	if (s->status != MONITOR_NORMAL)
 		fail_msg("monitor %u: %u \"%s\"", monitor, s->status, s->text);
 }
 
 /* The next verdict is an error with exactly this text. */
-static inline void expect_error(struct monitor_world *w, uint16_t monitor, const char *text)
+static inline void expect_error(struct monitor_fixture *w, uint16_t monitor, const char *text)
 {
-	const struct said *s = await_verdict(w, monitor);
+	const struct seen_report *s = await_result(w, monitor);
 
 	if (s->status != MONITOR_ERROR || strcmp(s->text, text) != 0)
 		fail_msg("monitor %u: %u \"%s\", not error \"%s\"", monitor, s->status, s->text,
 			 text);
 }
 
-static inline void write_file(const struct monitor_world *w, const char *name, const char *text)
+static inline void write_file(const struct monitor_fixture *w, const char *name, const char *text)
 {
 	char path[256], temporary[300];
 	FILE *file;
@@ -283,7 +283,7 @@ static inline void write_file(const struct monitor_world *w, const char *name, c
 	assert_int_equal(rename(temporary, path), 0);
 }
 
-static inline char *path_of(const struct monitor_world *w, const char *name)
+static inline char *fixture_path(const struct monitor_fixture *w, const char *name)
 {
 	static char path[4][256];
 	static unsigned int next;
@@ -293,18 +293,18 @@ static inline char *path_of(const struct monitor_world *w, const char *name)
 	return p;
 }
 
-static inline bool file_exists(const struct monitor_world *w, const char *name)
+static inline bool file_exists(const struct monitor_fixture *w, const char *name)
 {
-	return access(path_of(w, name), F_OK) == 0;
+	return access(fixture_path(w, name), F_OK) == 0;
 }
 
-static inline struct monitor_stats stats_of(struct monitor_world *w, uint16_t monitor)
+static inline struct monitor_stats fetch_monitor_stats(struct monitor_fixture *w, uint16_t monitor)
 {
 	struct monitor_stats stats;
 
 	monitor_stats_refresh(w->monitors);
-	run_world(w, 200000);
-	monitor_stats(w->monitors, monitor, &stats);
+	run_loop_for(w, 200000);
+	monitor_get_stats(w->monitors, monitor, &stats);
 	return stats;
 }
 

@@ -39,7 +39,7 @@ struct seen_packet {
 	uint8_t data[128];
 };
 
-struct world {
+struct netns_fixture {
 	int here, there; /* namespaces */
 	int sniffer;	 /* on `right` */
 	struct net *net;
@@ -51,7 +51,7 @@ struct world {
 	size_t trace_n;
 };
 
-static inline void enter(int namespace)
+static inline void enter_netns(int namespace)
 {
 	assert_int_equal(setns(namespace, CLONE_NEWNET), 0);
 }
@@ -61,14 +61,14 @@ static inline bool succeeds_in(int namespace, int back, const char *command)
 {
 	bool ok;
 
-	enter(namespace);
+	enter_netns(namespace);
 	ok = succeeds("%s", command);
-	enter(back);
+	enter_netns(back);
 	return ok;
 }
 
 /* In the shell of the other host. */
-#define shell_there(w, ...) assert_true(succeeds_in((w)->there, (w)->here, text_of(__VA_ARGS__)))
+#define shell_there(w, ...) assert_true(succeeds_in((w)->there, (w)->here, format_text(__VA_ARGS__)))
 
 static inline int namespace_new(void)
 {
@@ -101,7 +101,7 @@ static inline int sniffer_open(const char *interface)
 }
 
 /* Lays the cable, whose ends are up. */
-static inline void connect_hosts(struct world *w)
+static inline void connect_hosts(struct netns_fixture *w)
 {
 	shell("ip link add left address " LEFT_MAC " type veth peer name right");
 	shell("ip link set right address " RIGHT_MAC " netns /proc/self/fd/%d", w->there);
@@ -110,26 +110,26 @@ static inline void connect_hosts(struct world *w)
 }
 
 /* Links without addresses of IPv4; IPv6 has its link-local ones. */
-static inline int world_setup(void **state)
+static inline int netns_setup(void **state)
 {
-	struct world *w = calloc(1, sizeof(*w));
+	struct netns_fixture *w = calloc(1, sizeof(*w));
 
 	assert_non_null(w);
 	w->there = namespace_new();
 	w->here = namespace_new();
 	connect_hosts(w);
-	enter(w->there);
+	enter_netns(w->there);
 	w->sniffer = sniffer_open("right");
-	enter(w->here);
+	enter_netns(w->here);
 	WAIT_FOR(succeeds("ip -o link show dev left | grep -q LOWER_UP.*'state UP'"));
 	assert_int_equal(net_new(&w->net), 0);
 	*state = w;
 	return 0;
 }
 
-static inline int world_teardown(void **state)
+static inline int netns_teardown(void **state)
 {
-	struct world *w = *state;
+	struct netns_fixture *w = *state;
 
 	if (!w) /* the setup failed */
 		return 0;
@@ -142,14 +142,14 @@ static inline int world_teardown(void **state)
 }
 
 /* Two lines that every test starts with: an address of its own on each side. */
-static inline void give_addresses(struct world *w)
+static inline void add_host_addresses(struct netns_fixture *w)
 {
 	shell("ip addr add 10.0.0.1/24 dev left && ip addr add fd00::1/64 dev left nodad");
 	shell_there(w, "ip addr add 10.0.0.2/24 dev right &&"
 		       "ip addr add fd00::2/64 dev right nodad");
 }
 
-static inline struct net_fip_config config_of(const char *ip)
+static inline struct net_fip_config fip_config_for(const char *ip)
 {
 	struct net_fip_config c = {.family = strchr(ip, ':') ? AF_INET6 : AF_INET};
 
@@ -158,40 +158,40 @@ static inline struct net_fip_config config_of(const char *ip)
 }
 
 /* The i-th of many in 10.0.0.0/16, from 10.0.1.0 on. */
-static inline const char *one_of_many(unsigned int i)
+static inline const char *nth_test_address(unsigned int i)
 {
-	return text_of("10.0.%u.%u", 1 + i / 256, i % 256);
+	return format_text("10.0.%u.%u", 1 + i / 256, i % 256);
 }
 
-static inline const char *cidr_of(const char *ip)
+static inline const char *with_prefix_length(const char *ip)
 {
-	return text_of("%s/%d", ip, strchr(ip, ':') ? 64 : 24);
+	return format_text("%s/%d", ip, strchr(ip, ':') ? 64 : 24);
 }
 
 /* An address that can be used at once. */
 static inline void add_address(const char *interface, const char *ip)
 {
-	shell("ip addr add %s dev %s %s", cidr_of(ip), interface, strchr(ip, ':') ? "nodad" : "");
+	shell("ip addr add %s dev %s %s", with_prefix_length(ip), interface, strchr(ip, ':') ? "nodad" : "");
 }
 
 /* The other host has it, and answers for it: the kernel joins the group in which an IPv6 address
  * is asked for (RFC 4291, 2.7.1) some time after `ip` has returned. */
-static inline void give_there(struct world *w, const char *ip)
+static inline void add_remote_address(struct netns_fixture *w, const char *ip)
 {
-	const struct net_fip_config c = config_of(ip);
+	const struct net_fip_config c = fip_config_for(ip);
 	const uint8_t *b = c.address.v6.s6_addr;
 
-	enter(w->there);
+	enter_netns(w->there);
 	add_address("right", ip);
 	if (c.family == AF_INET6)
 		WAIT_FOR(succeeds("grep -q ff0200000000000000000001ff%02x%02x%02x /proc/net/igmp6",
 				  b[13], b[14], b[15]));
-	enter(w->here);
+	enter_netns(w->here);
 }
 
-static inline struct net_ip ip_of(const char *ip)
+static inline struct net_ip parse_test_ip(const char *ip)
 {
-	struct net_fip_config c = config_of(ip);
+	struct net_fip_config c = fip_config_for(ip);
 
 	return net_ip_from(c.family, &c.address);
 }
@@ -201,10 +201,10 @@ static inline ha_time stamp_to_boot(const struct timespec *t)
 {
 	int64_t stamp = t->tv_sec * 1000000LL + t->tv_nsec / 1000;
 
-	return (ha_time){(uint64_t)(stamp - (int64_t)clock_wall_us() + (int64_t)clock_boot().us)};
+	return (ha_time){(uint64_t)(stamp - (int64_t)clock_wall_us() + (int64_t)clock_boottime().us)};
 }
 
-static inline void sniff(struct world *w)
+static inline void capture_packets(struct netns_fixture *w)
 {
 	for (;;) {
 		struct seen_packet *p = &w->trace[w->trace_n];
@@ -243,17 +243,17 @@ static inline void sniff(struct world *w)
 }
 
 /* What was started, as the agent does it behind each step. */
-static inline void add_started(struct world *w)
+static inline void add_started_fips(struct netns_fixture *w)
 {
-	while (net_add(w->net, clock_boot())) {
+	while (net_add_pending_fips(w->net, clock_boottime())) {
 	}
 }
 
-static inline void take_events(struct world *w)
+static inline void collect_net_events(struct netns_fixture *w)
 {
 	struct net_event e;
 
-	add_started(w);
+	add_started_fips(w);
 	while (net_next_event(w->net, &e) > 0) {
 		if (e.type == NET_EVENT_ADDRESSES_CHANGED) {
 			w->changes++;
@@ -269,32 +269,32 @@ static inline void take_events(struct world *w)
 }
 
 /* One turn of the event loop, as the agent does it, waiting at most until `until`. */
-static inline void turn(struct world *w, ha_time until)
+static inline void run_net_loop_once(struct netns_fixture *w, ha_time until)
 {
 	struct pollfd fds[2] = {{.fd = net_fd(w->net), .events = POLLIN},
 				{.fd = w->sniffer, .events = POLLIN}};
-	ha_time now = clock_boot(), at = ha_time_min(net_deadline(w->net), until);
+	ha_time now = clock_boottime(), at = ha_time_min(net_deadline(w->net), until);
 	uint64_t us = ha_time_since(at, now);
 	struct timespec wait = {.tv_sec = (time_t)(us / USEC_PER_SEC),
 				.tv_nsec = (long)(us % USEC_PER_SEC) * 1000};
 
 	assert_true(ppoll(fds, 2, &wait, NULL) >= 0 || errno == EINTR);
-	net_dispatch(w->net, clock_boot());
-	take_events(w);
-	sniff(w);
+	net_dispatch(w->net, clock_boottime());
+	collect_net_events(w);
+	capture_packets(w);
 }
 
-static inline void run_for(struct world *w, unsigned int ms)
+static inline void run_for(struct netns_fixture *w, unsigned int ms)
 {
 	ha_time until = in_ms(ms);
 
-	take_events(w);
-	while (ha_time_before(clock_boot(), until))
-		turn(w, until);
+	collect_net_events(w);
+	while (ha_time_before(clock_boottime(), until))
+		run_net_loop_once(w, until);
 }
 
 /* The `nth` (from 0) event of `type` for `fip`, or NULL. */
-static inline const struct net_event *find_event(const struct world *w, uint16_t fip,
+static inline const struct net_event *find_event(const struct netns_fixture *w, uint16_t fip,
 						 enum net_event_type type, unsigned int nth)
 {
 	for (size_t i = 0; i < w->log_n; i++)
@@ -303,7 +303,7 @@ static inline const struct net_event *find_event(const struct world *w, uint16_t
 	return NULL;
 }
 
-static inline void print_log(const struct world *w)
+static inline void print_log(const struct netns_fixture *w)
 {
 	static const char *const names[] = {"STARTED",	"FAILED", "ANNOUNCED",	"REPAIRED",
 					    "CONFLICT", "ASKED",  "ROUTE_BACK", "ROUTE_MISSING"};
@@ -314,16 +314,16 @@ static inline void print_log(const struct world *w)
 }
 
 /* Waits for it. Fails the test if it does not come. */
-static inline const struct net_event *await(struct world *w, uint16_t fip, enum net_event_type type,
+static inline const struct net_event *await_net_event(struct netns_fixture *w, uint16_t fip, enum net_event_type type,
 					    unsigned int nth)
 {
-	ha_time until = in_ms(PATIENCE_MS);
+	ha_time until = in_ms(WAIT_LIMIT_MS);
 	const struct net_event *e;
 
-	take_events(w);
-	sniff(w);
-	while (!(e = find_event(w, fip, type, nth)) && ha_time_before(clock_boot(), until))
-		turn(w, until);
+	collect_net_events(w);
+	capture_packets(w);
+	while (!(e = find_event(w, fip, type, nth)) && ha_time_before(clock_boottime(), until))
+		run_net_loop_once(w, until);
 	if (!e) {
 		print_log(w);
 		fail_msg("no event %d (number %u) of floating IP %u", type, nth, fip);
@@ -332,7 +332,7 @@ static inline const struct net_event *await(struct world *w, uint16_t fip, enum 
 }
 
 /* The `nth` broadcast or multicast packet from `left` with exactly these bytes, or NULL. */
-static inline const struct seen_packet *find_packet(const struct world *w, const uint8_t *data,
+static inline const struct seen_packet *find_packet(const struct netns_fixture *w, const uint8_t *data,
 						    size_t size, unsigned int nth)
 {
 	for (size_t i = 0; i < w->trace_n; i++) {
@@ -346,9 +346,9 @@ static inline const struct seen_packet *find_packet(const struct world *w, const
 }
 
 /* The announcement that is expected of `ip`; `reply`: of IPv4 the other form. */
-static inline size_t announcement(uint8_t ret[PACKET_ND_SIZE], const char *ip, bool reply)
+static inline size_t build_announcement(uint8_t ret[PACKET_ND_SIZE], const char *ip, bool reply)
 {
-	struct net_ip address = ip_of(ip);
+	struct net_ip address = parse_test_ip(ip);
 
 	if (address.family == AF_INET6) {
 		packet_build_advertisement(ret, &address, left_mac, false);
@@ -359,10 +359,10 @@ static inline size_t announcement(uint8_t ret[PACKET_ND_SIZE], const char *ip, b
 	return PACKET_ARP_SIZE;
 }
 
-static inline unsigned int count_announcements(const struct world *w, const char *ip)
+static inline unsigned int count_announcements(const struct netns_fixture *w, const char *ip)
 {
 	uint8_t want[PACKET_ND_SIZE];
-	size_t size = announcement(want, ip, false);
+	size_t size = build_announcement(want, ip, false);
 	unsigned int n = 0;
 
 	while (find_packet(w, want, size, n))
@@ -370,34 +370,34 @@ static inline unsigned int count_announcements(const struct world *w, const char
 	return n;
 }
 
-static inline const struct seen_packet *await_announcement(struct world *w, const char *ip,
+static inline const struct seen_packet *await_announcement(struct netns_fixture *w, const char *ip,
 							   bool reply, unsigned int nth)
 {
 	uint8_t want[PACKET_ND_SIZE];
-	size_t size = announcement(want, ip, reply);
+	size_t size = build_announcement(want, ip, reply);
 
-	sniff(w);
+	capture_packets(w);
 	UNTIL (find_packet(w, want, size, nth))
-		turn(w, in_ms(1000));
+		run_net_loop_once(w, in_ms(1000));
 	return find_packet(w, want, size, nth);
 }
 
 /* ---- what the kernel has, asked with iproute2 and not with the code under test ---- */
 
-static inline bool is_there(const char *interface, const char *cidr)
+static inline bool interface_has_address(const char *interface, const char *cidr)
 {
 	return succeeds("ip -o addr show dev %s | grep -qF ' %s '", interface, cidr);
 }
 
 /* A TCP connection from the other host to `ip`, where a listener waits. */
-static inline bool answers(struct world *w, const char *ip)
+static inline bool accepts_tcp(struct netns_fixture *w, const char *ip)
 {
 	struct timeval limit = {.tv_sec = 2};
 	int listener = listener_at(ip, 7777), client, r;
 
-	enter(w->there);
-	client = socket(config_of(ip).family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	enter(w->here);
+	enter_netns(w->there);
+	client = socket(fip_config_for(ip).family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	enter_netns(w->here);
 	assert_int_equal(setsockopt(client, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)), 0);
 	r = connect_to(client, ip, 7777);
 	close(client);
@@ -406,7 +406,7 @@ static inline bool answers(struct world *w, const char *ip)
 }
 
 /* Sends ARP, or with PACKET_ND_SIZE bytes IPv6, to all. Returns 0 or -errno. */
-static inline int broadcast(const char *interface, const uint8_t *data, size_t n)
+static inline int send_broadcast(const char *interface, const uint8_t *data, size_t n)
 {
 	struct sockaddr_ll to = {.sll_family = AF_PACKET,
 				 .sll_protocol =
@@ -421,24 +421,24 @@ static inline int broadcast(const char *interface, const uint8_t *data, size_t n
 	return r;
 }
 
-static inline void broadcast_there(struct world *w, const uint8_t *data, size_t n)
+static inline void broadcast_from_remote(struct netns_fixture *w, const uint8_t *data, size_t n)
 {
-	enter(w->there);
-	assert_int_equal(broadcast("right", data, n), 0);
-	enter(w->here);
+	enter_netns(w->there);
+	assert_int_equal(send_broadcast("right", data, n), 0);
+	enter_netns(w->here);
 }
 
 /* A claim as the other host sends it when it takes the address. */
-static inline void claim_from_there(struct world *w, const char *text)
+static inline void announce_from_remote(struct netns_fixture *w, const char *text)
 {
-	struct net_ip ip = ip_of(text);
+	struct net_ip ip = parse_test_ip(text);
 	uint8_t packet[PACKET_ND_SIZE];
 
 	if (ip.family == AF_INET)
 		packet_build_arp(packet, PACKET_ARP_ANNOUNCE_REQUEST, &ip, right_mac);
 	else
 		packet_build_advertisement(packet, &ip, right_mac, false);
-	broadcast_there(w, packet, ip.family == AF_INET ? PACKET_ARP_SIZE : PACKET_ND_SIZE);
+	broadcast_from_remote(w, packet, ip.family == AF_INET ? PACKET_ARP_SIZE : PACKET_ND_SIZE);
 }
 
 /* Runs the group, or says why not. */

@@ -14,27 +14,27 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define PATIENCE_US (20 * USEC_PER_SEC)
+#define TEST_TIMEOUT_US (20 * USEC_PER_SEC)
 
 struct fixture {
 	sd_event *event;
 	struct proc_jobs *jobs;
 	char dir[64];
-	unsigned int answers;
+	unsigned int completions;
 	uint32_t job; /* of the last answer */
-	struct proc_end end;
+	struct proc_result end;
 };
 
-static inline void done(uint32_t job, const struct proc_end *end, void *userdata)
+static inline void on_job_done(uint32_t job, const struct proc_result *end, void *userdata)
 {
 	struct fixture *f = userdata;
 
-	f->answers++;
+	f->completions++;
 	f->job = job;
 	f->end = *end;
 }
 
-static inline int setup(void **state)
+static inline int proc_fixture_setup(void **state)
 {
 	struct fixture *f = calloc(1, sizeof *f);
 
@@ -48,7 +48,7 @@ static inline int setup(void **state)
 	return 0;
 }
 
-static inline int teardown(void **state)
+static inline int proc_fixture_teardown(void **state)
 {
 	struct fixture *f = *state;
 	char command[128];
@@ -62,23 +62,23 @@ static inline int teardown(void **state)
 }
 
 /* Runs the loop until `n` answers were given. */
-static inline void wait_answers(struct fixture *f, unsigned int n)
+static inline void wait_for_completions(struct fixture *f, unsigned int n)
 {
-	ha_time end = ha_time_add(clock_boot(), PATIENCE_US);
+	ha_time end = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 
-	while (f->answers < n) {
-		assert_true(ha_time_before(clock_boot(), end));
+	while (f->completions < n) {
+		assert_true(ha_time_before(clock_boottime(), end));
 		assert_true(sd_event_run(f->event, 10000) >= 0);
 	}
 }
 
-static inline int start(struct fixture *f, const struct proc_program *program)
+static inline int start_job(struct fixture *f, const struct proc_program *program)
 {
-	return proc_job_run(f->jobs, program, done, f);
+	return proc_job_start(f->jobs, program, on_job_done, f);
 }
 
 /* `program` with a script for /bin/sh, where $D is the directory. */
-static inline int run_with(struct fixture *f, const char *script, struct proc_program program)
+static inline int run_script_with(struct fixture *f, const char *script, struct proc_program program)
 {
 	char dir[80], *env[] = {dir, (char[]){"PATH=/usr/bin:/bin"}, NULL};
 	char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, (char *)(uintptr_t)script, NULL};
@@ -87,16 +87,16 @@ static inline int run_with(struct fixture *f, const char *script, struct proc_pr
 	program.name = "test";
 	program.argv = argv;
 	program.env = env;
-	return start(f, &program);
+	return start_job(f, &program);
 }
 
-static inline int run(struct fixture *f, const char *script)
+static inline int run_script(struct fixture *f, const char *script)
 {
-	return run_with(f, script, (struct proc_program){});
+	return run_script_with(f, script, (struct proc_program){});
 }
 
 /* First line of a file that a script wrote, without its end. */
-static inline const char *content(const struct fixture *f, const char *name)
+static inline const char *read_first_line(const struct fixture *f, const char *name)
 {
 	static char line[512];
 	char path[128];
@@ -113,7 +113,7 @@ static inline const char *content(const struct fixture *f, const char *name)
 	return line;
 }
 
-static inline bool exists(const struct fixture *f, const char *name)
+static inline bool output_exists(const struct fixture *f, const char *name)
 {
 	char path[128];
 
@@ -121,17 +121,17 @@ static inline bool exists(const struct fixture *f, const char *name)
 	return access(path, F_OK) == 0;
 }
 
-static inline void wait_file(struct fixture *f, const char *name)
+static inline void wait_for_file(struct fixture *f, const char *name)
 {
-	ha_time end = ha_time_add(clock_boot(), PATIENCE_US);
+	ha_time end = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 
-	while (!exists(f, name)) {
-		assert_true(ha_time_before(clock_boot(), end));
+	while (!output_exists(f, name)) {
+		assert_true(ha_time_before(clock_boottime(), end));
 		assert_true(sd_event_run(f->event, 10000) >= 0);
 	}
 }
 
-static inline bool alive(pid_t pid)
+static inline bool is_process_alive(pid_t pid)
 {
 	char path[64], state = 'X';
 	FILE *stat;

@@ -28,22 +28,22 @@
 	"$6$rounds=1000$testsalt$kgcsb8fBoIyKLnjsGud8LFJHZP2ezns5gY4pTIqmYvGSy.v2ScZLwCFznuJP4Xf" \
 	"3ZyANPuqYYTiqi.9ba8oES/"
 
-static char users_folder[] = "/tmp/rest-users-XXXXXX";
+static char users_directory[] = "/tmp/rest-users-XXXXXX";
 
 /* A path below the folder; valid until the 8th call from now. */
-static inline const char *in_folder(const char *name)
+static inline const char *users_path(const char *name)
 {
 	static char path[8][128];
 	static unsigned int i;
 	char *to = path[i++ % 8];
 
-	snprintf(to, sizeof path[0], "%s/%s", users_folder, name);
+	snprintf(to, sizeof path[0], "%s/%s", users_directory, name);
 	return to;
 }
 
-static inline void put_mode(const char *name, const char *text, mode_t mode)
+static inline void write_users_file_mode(const char *name, const char *text, mode_t mode)
 {
-	int fd = open(in_folder(name), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode);
+	int fd = open(users_path(name), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode);
 
 	assert_true(fd >= 0);
 	assert_int_equal(file_write_all(fd, text, strlen(text)), 0);
@@ -51,14 +51,14 @@ static inline void put_mode(const char *name, const char *text, mode_t mode)
 	close(fd);
 }
 
-static inline void put(const char *name, const char *text)
+static inline void write_users_file(const char *name, const char *text)
 {
-	put_mode(name, text, 0644);
+	write_users_file_mode(name, text, 0644);
 }
 
-static inline void lay_over(const char *name, const char *target)
+static inline void bind_mount_over(const char *name, const char *target)
 {
-	assert_int_equal(mount(in_folder(name), target, NULL, MS_BIND, NULL), 0);
+	assert_int_equal(mount(users_path(name), target, NULL, MS_BIND, NULL), 0);
 }
 
 /* clang-format off */
@@ -67,9 +67,9 @@ static inline void lay_over(const char *name, const char *target)
 static inline int users_setup(void **state)
 {
 	(void)state;
-	assert_non_null(mkdtemp(users_folder));
-	assert_int_equal(chmod(users_folder, 0755), 0);
-	put("passwd", "root:x:0:0::/root:/bin/sh\n"
+	assert_non_null(mkdtemp(users_directory));
+	assert_int_equal(chmod(users_directory, 0755), 0);
+	write_users_file("passwd", "root:x:0:0::/root:/bin/sh\n"
 		      "nobody:x:65534:65534::/nonexistent:/bin/false\n"
 		      "holdfast-rest:x:7100:7100::/:/bin/false\n"
 		      "first:x:7001:7200::/:/bin/sh\n"	/* holdfast is the primary group */
@@ -80,9 +80,9 @@ static inline int users_setup(void **state)
 		      "expired:x:7006:7200::/:/bin/sh\n"
 		      "renew:x:7007:7200::/:/bin/sh\n"
 		      "open:x:7008:7200::/:/bin/sh\n");
-	put("group", "root:x:0:\nusers:x:100:\nnogroup:x:65534:\nholdfast-rest:x:7100:\n"
+	write_users_file("group", "root:x:0:\nusers:x:100:\nnogroup:x:65534:\nholdfast-rest:x:7100:\n"
 		     "holdfast:x:7200:second,holdfast-rest\nholdfast-view:x:7201:viewer\n");
-	put_mode("shadow", SHADOW("root", "*", "19000", "")
+	write_users_file_mode("shadow", SHADOW("root", "*", "19000", "")
 			   SHADOW("holdfast-rest", "!*", "19000", "")
 			   SHADOW("first", PASSWORD_HASH, "19000", "")
 			   SHADOW("second", PASSWORD_HASH, "19000", "")
@@ -92,14 +92,14 @@ static inline int users_setup(void **state)
 			   SHADOW("expired", PASSWORD_HASH, "19000", "19001")
 			   SHADOW("renew", PASSWORD_HASH, "0", "")
 			   SHADOW("open", "", "19000", ""), 0600);
-	assert_int_equal(mkdir(in_folder("pam.d"), 0755), 0);
-	put("pam.d/holdfast-rest", "auth required pam_unix.so nullok\n"
+	assert_int_equal(mkdir(users_path("pam.d"), 0755), 0);
+	write_users_file("pam.d/holdfast-rest", "auth required pam_unix.so nullok\n"
 				   "account required pam_unix.so\n");
-	put("pam.d/other", "auth required pam_deny.so\naccount required pam_deny.so\n");
-	lay_over("passwd", "/etc/passwd");
-	lay_over("group", "/etc/group");
-	lay_over("shadow", "/etc/shadow");
-	lay_over("pam.d", "/etc/pam.d");
+	write_users_file("pam.d/other", "auth required pam_deny.so\naccount required pam_deny.so\n");
+	bind_mount_over("passwd", "/etc/passwd");
+	bind_mount_over("group", "/etc/group");
+	bind_mount_over("shadow", "/etc/shadow");
+	bind_mount_over("pam.d", "/etc/pam.d");
 	return 0;
 }
 /* clang-format on */
@@ -109,7 +109,7 @@ static inline int users_teardown(void **state)
 	char command[64];
 
 	(void)state;
-	snprintf(command, sizeof command, "rm -r %s", users_folder);
+	snprintf(command, sizeof command, "rm -r %s", users_directory);
 	return system(command);
 }
 

@@ -27,7 +27,7 @@ enum target_fault {
 	FAULT_NOT_DONE,	      /* an error, and nothing happened */
 	FAULT_LOST,	      /* it did not arrive: of an order the library says "good" */
 	FAULT_ATTENTION,
-	FAULT_FORGETS, /* it restarted just before */
+	FAULT_RESTARTED, /* it restarted just before */
 	FAULT_COUNT_
 };
 
@@ -36,9 +36,9 @@ struct target {
 	int holder;		    /* host; -1: no reservation */
 	uint8_t type;
 	uint32_t generation;
-	bool away;	 /* nothing reaches it */
-	bool forgetful;	 /* refuses APTPL */
-	bool gentle;	 /* knows PREEMPT, but not PREEMPT AND ABORT, as tgt */
+	bool unreachable;	 /* nothing reaches it */
+	bool no_aptpl;	 /* refuses APTPL */
+	bool no_preempt_abort;	 /* knows PREEMPT, but not PREEMPT AND ABORT, as tgt */
 	uint32_t length; /* that each answer says it has, whatever it has; 0: the right one */
 	/* Of the test: */
 	int host;		 /* who sends the commands */
@@ -52,7 +52,7 @@ struct target {
 
 static struct target target;
 
-static void target_forget(void)
+static void target_clear_state(void)
 {
 	memset(target.key, 0, sizeof target.key);
 	target.holder = -1;
@@ -63,7 +63,7 @@ static void target_forget(void)
 static void target_reset(void)
 {
 	target = (struct target){0};
-	target_forget();
+	target_clear_state();
 }
 
 /* Removes a registration, and the reservation with that of its holder. */
@@ -74,9 +74,9 @@ static void target_remove(int host)
 		target.holder = -1;
 }
 
-static int target_register(uint64_t new_key, bool lasts)
+static int target_register(uint64_t new_key, bool persistent)
 {
-	if (lasts && target.forgetful)
+	if (persistent && target.no_aptpl)
 		return SG_LIB_CAT_ILLEGAL_REQ;
 	if (new_key)
 		target.key[target.host] = new_key;
@@ -113,11 +113,11 @@ static int target_preempt(uint64_t victim, unsigned int type)
 	return 0;
 }
 
-static int target_obey(int action, unsigned int type, const uint8_t *p)
+static int target_execute_pr_out(int action, unsigned int type, const uint8_t *p)
 {
 	uint64_t key = sg_get_unaligned_be64(p), other = sg_get_unaligned_be64(p + 8);
 
-	if (action == 5 && target.gentle)
+	if (action == 5 && target.no_preempt_abort)
 		return SG_LIB_CAT_ILLEGAL_REQ;
 	target.generation++;
 	if (action == 6)
@@ -130,22 +130,22 @@ static int target_obey(int action, unsigned int type, const uint8_t *p)
 }
 
 /* What is wrong with this command. */
-static enum target_fault target_count(void)
+static enum target_fault target_next_fault(void)
 {
 	target.commands++;
 	if (target.commands != target.at)
 		return FAULT_NONE;
 	if (target.before)
 		target.before(target.userdata);
-	if (target.fault == FAULT_FORGETS)
-		target_forget();
+	if (target.fault == FAULT_RESTARTED)
+		target_clear_state();
 	return target.fault;
 }
 
 int sg_ll_persistent_reserve_out(int fd, int action, int scope, unsigned int type, void *param,
 				 int size, bool noisy, int verbose)
 {
-	enum target_fault fault = target_count();
+	enum target_fault fault = target_next_fault();
 	int answer;
 
 	(void)fd, (void)scope, (void)size, (void)noisy, (void)verbose;
@@ -155,9 +155,9 @@ int sg_ll_persistent_reserve_out(int fd, int action, int scope, unsigned int typ
 		return SG_LIB_CAT_MEDIUM_HARD;
 	if (fault == FAULT_ATTENTION)
 		return SG_LIB_CAT_UNIT_ATTENTION;
-	if (fault == FAULT_LOST || target.away)
+	if (fault == FAULT_LOST || target.unreachable)
 		return 0;
-	answer = target_obey(action, type, param);
+	answer = target_execute_pr_out(action, type, param);
 	return fault == FAULT_DONE_BUT_ERROR ? SG_LIB_CAT_NOT_READY : answer;
 }
 
@@ -206,7 +206,7 @@ int get_scsi_pt_os_err(const struct sg_pt_base *command)
 	return 0;
 }
 
-static void target_answer(struct sg_pt_base *command)
+static void target_fill_pr_in(struct sg_pt_base *command)
 {
 	uint8_t *at = command->ret;
 	uint32_t n = 0;
@@ -233,13 +233,13 @@ int do_scsi_pt(struct sg_pt_base *command, int fd, int timeout_s, int verbose)
 		[FAULT_ATTENTION] = SG_LIB_CAT_UNIT_ATTENTION,
 		[FAULT_NOT_DONE] = SG_LIB_CAT_MEDIUM_HARD,
 	};
-	enum target_fault fault = target.away ? FAULT_LOST : target_count();
+	enum target_fault fault = target.unreachable ? FAULT_LOST : target_next_fault();
 
 	(void)fd, (void)timeout_s, (void)verbose;
 	command->category = categories[fault];
 	command->n = command->category ? -2 : -1;
 	if (!command->category && fault != FAULT_LOST)
-		target_answer(command);
+		target_fill_pr_in(command);
 	return 0;
 }
 

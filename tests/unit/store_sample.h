@@ -34,7 +34,7 @@ static inline uint8_t sample_node(struct sample_random *random)
 	return sample_next(random) % 4 ? (uint8_t)(sample_next(random) % NODES_MAX) : NODE_NONE;
 }
 
-static inline void sample_row_head(struct sample_random *random, struct version *version,
+static inline void sample_record_header(struct sample_random *random, struct record_version *version,
 				   struct request_id *request)
 {
 	version->epoch = sample_next(random) % (EPOCH_MAX + 1);
@@ -45,9 +45,9 @@ static inline void sample_row_head(struct sample_random *random, struct version 
 }
 
 /* The rest of sample_state(). */
-static inline void sample_more(struct sample_random *random, struct durable_state *state)
+static inline void sample_remaining_state(struct sample_random *random, struct durable_state *state)
 {
-	sample_row_head(random, &state->cluster.version, &state->cluster.request);
+	sample_record_header(random, &state->cluster.version, &state->cluster.request);
 	state->cluster.mode = (uint8_t)(sample_next(random) % CLUSTER_MODE_COUNT_);
 	state->cluster.ratio = (uint16_t)(sample_next(random) % (RATIO_MAX + 1));
 	state->cluster.config_generation = sample_next(random) % (EPOCH_MAX + 1);
@@ -56,7 +56,7 @@ static inline void sample_more(struct sample_random *random, struct durable_stat
 	state->cluster.site_term = (uint32_t)sample_next(random);
 	state->ratio_left_us = sample_next(random) % (RATIO_TIME_MAX_US + 1);
 	for (unsigned int i = 0; i < state->n_groups; i++) {
-		struct group_intent *row = &state->group_intents[i];
+		struct group_desired *row = &state->desired_groups[i];
 		unsigned int bytes =
 			(unsigned int)(sample_next(random) % 65) >> sample_next(random) % 7;
 
@@ -65,12 +65,12 @@ static inline void sample_more(struct sample_random *random, struct durable_stat
 			row->stopped[k] = (uint8_t)sample_next(random);
 	}
 	for (unsigned int i = 0; i < state->n_nodes; i++) {
-		state->node_intents[i].power = (uint8_t)(sample_next(random) % POWER_ACTION_COUNT_);
-		state->known[i] = sample_next(random) % (EPOCH_MAX + 1);
-		state->known_stamp[i].us = sample_next(random) % (EPOCH_MAX + 1);
-		state->known_blank[i] = sample_next(random) % 2;
+		state->desired_nodes[i].power = (uint8_t)(sample_next(random) % POWER_ACTION_COUNT_);
+		state->last_seen[i] = sample_next(random) % (EPOCH_MAX + 1);
+		state->last_seen_stamp[i].us = sample_next(random) % (EPOCH_MAX + 1);
+		state->last_seen_never_joined[i] = sample_next(random) % 2;
 	}
-	state->forgetful = sample_next(random) % 2;
+	state->lost_state = sample_next(random) % 2;
 	state->n_resources = (uint16_t)(sample_next(random) % (RESOURCES_MAX + 1));
 	if (state->n_groups == 0)
 		state->n_resources = 0;
@@ -80,25 +80,25 @@ static inline void sample_more(struct sample_random *random, struct durable_stat
 	}
 	state->n_monitors = (uint16_t)(sample_next(random) % (MONITORS_MAX + 1));
 	for (unsigned int i = 0; i < state->n_monitors; i++) {
-		struct monitor_intent *row = &state->monitor_intents[i];
+		struct monitor_desired *row = &state->desired_monitors[i];
 
 		(void)snprintf(state->monitor_names[i], NAME_SIZE, "monitor-%u", i);
 		if (i % 5)
 			continue; /* nobody wrote that row */
-		sample_row_head(random, &row->version, &row->request);
+		sample_record_header(random, &row->version, &row->request);
 		row->suspended = (node_mask)sample_next(random);
 		row->failing = (node_mask)sample_next(random);
 	}
 	state->n_volumes = (uint16_t)(sample_next(random) % (VOLUMES_MAX + 1));
 	for (unsigned int i = 0; i < state->n_volumes; i++) {
-		struct volume_intent *row = &state->volumes[i].intent;
+		struct volume_desired *row = &state->volumes[i].desired;
 
 		(void)snprintf(state->volumes[i].name, NAME_SIZE, "volume-%u", i);
 		state->volumes[i].id = (uint32_t)sample_next(random);
-		sample_row_head(random, &row->version, &row->request);
-		row->current = (node_mask)sample_next(random);
-		row->by = sample_node(random);
-		row->word = sample_next(random) % (EPOCH_MAX + 1);
+		sample_record_header(random, &row->version, &row->request);
+		row->up_to_date = (node_mask)sample_next(random);
+		row->last_owner = sample_node(random);
+		row->report_seq = sample_next(random) % (EPOCH_MAX + 1);
 		row->lost_s = sample_next(random);
 		row->force = sample_next(random) % 2;
 	}
@@ -117,26 +117,26 @@ static inline void sample_state(uint64_t generation, struct durable_state *state
 	state->n_groups = (uint16_t)(sample_next(&random) % (GROUPS_MAX + 1));
 	state->n_nodes = (uint16_t)(sample_next(&random) % (NODES_MAX + 1));
 	for (unsigned int i = 0; i < state->n_groups; i++) {
-		struct group_intent *row = &state->group_intents[i];
+		struct group_desired *row = &state->desired_groups[i];
 
 		(void)snprintf(state->group_names[i], NAME_SIZE, "group-%u", i);
-		sample_row_head(&random, &row->version, &row->request);
-		row->wanted = (uint8_t)(sample_next(&random) % WANTED_COUNT_);
-		row->paused = row->wanted == WANTED_ONLINE && sample_next(&random) % 2;
+		sample_record_header(&random, &row->version, &row->request);
+		row->target_state = (uint8_t)(sample_next(&random) % TARGET_STATE_COUNT_);
+		row->paused = row->target_state == TARGET_ONLINE && sample_next(&random) % 2;
 		row->owner = sample_node(&random);
 		row->target = sample_node(&random);
 		row->cause = (uint8_t)(sample_next(&random) % CAUSE_COUNT_);
 		row->attempt = (uint8_t)sample_next(&random);
 	}
 	for (unsigned int i = 0; i < state->n_nodes; i++) {
-		struct node_intent *row = &state->node_intents[i];
+		struct node_desired *row = &state->desired_nodes[i];
 
 		(void)snprintf(state->node_names[i], NAME_SIZE, "node-%u", i);
-		sample_row_head(&random, &row->version, &row->request);
+		sample_record_header(&random, &row->version, &row->request);
 		row->incarnation = sample_next(&random);
-		row->wanted = (uint8_t)(sample_next(&random) % WANTED_COUNT_);
+		row->target_state = (uint8_t)(sample_next(&random) % TARGET_STATE_COUNT_);
 	}
-	sample_more(&random, state);
+	sample_remaining_state(&random, state);
 }
 
 /* One record alone. */
@@ -145,15 +145,15 @@ static inline void ring_record_encode(const struct ring_record *record,
 {
 	struct codec w = codec_writer(out, EVENT_RECORD_BYTES);
 
-	ring_record_code(&w, codec_source(record));
+	codec_ring_record(&w, codec_unconst(record));
 }
 
 static inline int ring_record_decode(const uint8_t in[EVENT_RECORD_BYTES], struct ring_record *ret)
 {
 	struct codec r = codec_reader(in, EVENT_RECORD_BYTES);
 
-	ring_record_code(&r, ret);
-	return r.bad ? -EBADMSG : 0;
+	codec_ring_record(&r, ret);
+	return r.failed ? -EBADMSG : 0;
 }
 
 static inline void event_record_encode(const struct event_record *record,
@@ -161,7 +161,7 @@ static inline void event_record_encode(const struct event_record *record,
 {
 	struct codec w = codec_writer(out, EVENT_RECORD_BYTES);
 
-	event_record_code(&w, codec_source(record));
+	codec_event_record(&w, codec_unconst(record));
 }
 
 static inline int event_record_decode(const uint8_t in[EVENT_RECORD_BYTES],
@@ -169,8 +169,8 @@ static inline int event_record_decode(const uint8_t in[EVENT_RECORD_BYTES],
 {
 	struct codec r = codec_reader(in, EVENT_RECORD_BYTES);
 
-	event_record_code(&r, ret);
-	return r.bad ? -EBADMSG : 0;
+	codec_event_record(&r, ret);
+	return r.failed ? -EBADMSG : 0;
 }
 
 /* An event; whatever its seed, store_append_event() must make it valid. */
@@ -205,9 +205,9 @@ static inline void sample_record(uint64_t number, struct event_record *record)
 	record->origin_number = number * 2;
 	record->origin_incarnation = number / 10;
 	record->wall_us = number * 1000003;
-	record->here_wall_us = number * 3;
-	record->here_us = 1000 - (int64_t)number * 7;
-	record->here_incarnation = number / 3;
+	record->local_wall_us = number * 3;
+	record->local_us = 1000 - (int64_t)number * 7;
+	record->local_incarnation = number / 3;
 	memset(record->names, (int)number, sizeof record->names);
 	event_record_sanitize(record);
 }
@@ -228,8 +228,8 @@ static inline bool sample_same_state(const struct durable_state *a, const struct
 
 	if (a->generation != b->generation || memcmp(a, b, sizeof *a) == 0)
 		return a->generation == b->generation;
-	state_encode(a, 0, x);
-	state_encode(b, 0, y);
+	state_encode_slot(a, 0, x);
+	state_encode_slot(b, 0, y);
 	return memcmp(x, y, sizeof x) == 0;
 }
 

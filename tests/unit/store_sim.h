@@ -83,7 +83,7 @@ static bool sim_inode_used(const struct sim *sim, int inode)
 }
 
 /* Counts a call. 0: go on; otherwise it fails. */
-static int sim_enter(struct sim *sim, bool writes)
+static int sim_begin_call(struct sim *sim, bool writes)
 {
 	while (writes && sim->hang)
 		(void)usleep(1000);
@@ -104,7 +104,7 @@ static int sim_enter(struct sim *sim, bool writes)
 	return sim->fault == SIM_EIO || sim->crashed ? -EIO : 0;
 }
 
-static int sim_leave(struct sim *sim, int r)
+static int sim_end_call(struct sim *sim, int r)
 {
 	if (!sim->cut_after)
 		return r;
@@ -116,13 +116,13 @@ static int sim_open(void *userdata, const char *name, int flags)
 {
 	struct sim *sim = userdata;
 	struct sim_name *entry;
-	int r = sim_enter(sim, flags & O_CREAT), inode;
+	int r = sim_begin_call(sim, flags & O_CREAT), inode;
 
 	if (r < 0)
 		return r;
 	entry = sim_find(sim->cache, name);
 	if (!entry && !(flags & O_CREAT))
-		return sim_leave(sim, -ENOENT);
+		return sim_end_call(sim, -ENOENT);
 	if (flags & O_TRUNC) { /* as a new file */
 		for (inode = 0; sim_inode_used(sim, inode); inode++)
 			if (inode + 1 == SIM_INODES)
@@ -133,14 +133,14 @@ static int sim_open(void *userdata, const char *name, int flags)
 		entry->inode = inode;
 	}
 	sim->open = entry->inode;
-	return sim_leave(sim, 100 + sim->open);
+	return sim_end_call(sim, 100 + sim->open);
 }
 
 static ssize_t sim_pread(void *userdata, int fd, void *buf, size_t n, uint64_t offset)
 {
 	struct sim *sim = userdata;
 	struct sim_inode *inode = &sim->inode[fd - 100];
-	int r = sim_enter(sim, false);
+	int r = sim_begin_call(sim, false);
 
 	if (r < 0)
 		return r;
@@ -150,10 +150,10 @@ static ssize_t sim_pread(void *userdata, int fd, void *buf, size_t n, uint64_t o
 		n = inode->cache_size - offset;
 	n = sim->is_short ? (n + 1) / 2 : n;
 	memcpy(buf, inode->cache + offset, n);
-	return sim_leave(sim, (int)n);
+	return sim_end_call(sim, (int)n);
 }
 
-static void sim_put(struct sim_inode *inode, const void *buf, size_t n, uint64_t offset)
+static void sim_write_cache(struct sim_inode *inode, const void *buf, size_t n, uint64_t offset)
 {
 	if (offset + n > SIM_BYTES)
 		abort();
@@ -170,13 +170,13 @@ static ssize_t sim_pwrite(void *userdata, int fd, const void *buf, size_t n, uin
 {
 	struct sim *sim = userdata;
 	struct sim_inode *inode = &sim->inode[fd - 100];
-	int r = sim_enter(sim, true);
+	int r = sim_begin_call(sim, true);
 
 	if (r == -EIO && !sim->crashed) {
 		size_t done = sample_next(&sim->random) % (n + 1);
 
 		/* the page cache takes pages, never a part of a sector */
-		sim_put(inode, buf, done - (done < n ? done % SIM_SECTOR : 0), offset);
+		sim_write_cache(inode, buf, done - (done < n ? done % SIM_SECTOR : 0), offset);
 	}
 	if (r < 0)
 		return r;
@@ -184,8 +184,8 @@ static ssize_t sim_pwrite(void *userdata, int fd, const void *buf, size_t n, uin
 		n = n / 2 + (n == 1);
 		sim->full_next = sim->fault == SIM_SHORT_FULL;
 	}
-	sim_put(inode, buf, n, offset);
-	return sim_leave(sim, (int)n);
+	sim_write_cache(inode, buf, n, offset);
+	return sim_end_call(sim, (int)n);
 }
 
 static int sim_sync(void *userdata, int fd)
@@ -193,7 +193,7 @@ static int sim_sync(void *userdata, int fd)
 	struct sim *sim = userdata;
 	struct sim_inode *inode = &sim->inode[fd - 100];
 	bool faulty = sim->fail_at && sim->calls >= sim->fail_at;
-	int r = sim_enter(sim, true);
+	int r = sim_begin_call(sim, true);
 
 	if (faulty && sim->cut_syncs && --sim->cut_syncs == 0)
 		sim->crashed = true;
@@ -206,25 +206,25 @@ static int sim_sync(void *userdata, int fd)
 		inode->dirty[i] = false; /* after an error too: the page counts as clean */
 	}
 	inode->platter_size = inode->cache_size;
-	return r < 0 ? r : sim_leave(sim, 0);
+	return r < 0 ? r : sim_end_call(sim, 0);
 }
 
 static int sim_size(void *userdata, int fd, uint64_t *ret_bytes)
 {
 	struct sim *sim = userdata;
-	int r = sim_enter(sim, false);
+	int r = sim_begin_call(sim, false);
 
 	if (r < 0)
 		return r;
 	*ret_bytes = sim->inode[fd - 100].cache_size;
-	return sim_leave(sim, 0);
+	return sim_end_call(sim, 0);
 }
 
 static int sim_rename(void *userdata, const char *from, const char *to)
 {
 	struct sim *sim = userdata;
 	struct sim_name *source, *target;
-	int r = sim_enter(sim, true);
+	int r = sim_begin_call(sim, true);
 
 	if (r < 0)
 		return r;
@@ -235,7 +235,7 @@ static int sim_rename(void *userdata, const char *from, const char *to)
 	if (target)
 		target->inode = -1;
 	(void)snprintf(source->name, sizeof source->name, "%s", to);
-	return sim_leave(sim, 0);
+	return sim_end_call(sim, 0);
 }
 
 static int sim_link(void *, const char *, const char *)
@@ -246,12 +246,12 @@ static int sim_link(void *, const char *, const char *)
 static int sim_sync_directory(void *userdata)
 {
 	struct sim *sim = userdata;
-	int r = sim_enter(sim, true);
+	int r = sim_begin_call(sim, true);
 
 	if (r < 0)
 		return r;
 	memcpy(sim->platter, sim->cache, sizeof sim->cache);
-	return sim_leave(sim, 0);
+	return sim_end_call(sim, 0);
 }
 
 static void sim_close(void *userdata, int)
@@ -289,7 +289,7 @@ static inline void sim_power_cut(struct sim *sim, enum sim_cut cut, unsigned int
 }
 
 /* The `call`-th from now on fails. */
-static inline void sim_fail(struct sim *sim, unsigned int call, enum sim_fault fault)
+static inline void sim_inject_fault(struct sim *sim, unsigned int call, enum sim_fault fault)
 {
 	sim->fail_at = sim->calls + call;
 	sim->fault = fault;

@@ -40,7 +40,7 @@
 /* ---- texts ---- */
 
 /* Takes memory from malloc(), which then lasts as long as the program, and is no leak. */
-static inline char *lasting(char *text)
+static inline char *keep_until_exit(char *text)
 {
 	static char **all;
 	static size_t n;
@@ -50,7 +50,7 @@ static inline char *lasting(char *text)
 	return all[n++] = text;
 }
 
-__attribute__((format(printf, 1, 2))) static inline char *text_of(const char *format, ...)
+__attribute__((format(printf, 1, 2))) static inline char *format_text(const char *format, ...)
 {
 	char *text = NULL;
 	va_list args;
@@ -58,10 +58,10 @@ __attribute__((format(printf, 1, 2))) static inline char *text_of(const char *fo
 	va_start(args, format);
 	assert_true(vasprintf(&text, format, args) >= 0);
 	va_end(args);
-	return lasting(text);
+	return keep_until_exit(text);
 }
 
-static inline void check_part(const char *text, const char *part, bool wanted, const char *file,
+static inline void check_substring(const char *text, const char *part, bool wanted, const char *file,
 			      int line)
 {
 	if (text && wanted == !!strstr(text, part))
@@ -70,26 +70,26 @@ static inline void check_part(const char *text, const char *part, bool wanted, c
 	_fail(file, line);
 }
 
-#define assert_has(text, part)	 check_part(text, part, true, __FILE__, __LINE__)
-#define assert_lacks(text, part) check_part(text, part, false, __FILE__, __LINE__)
+#define assert_has(text, part)	 check_substring(text, part, true, __FILE__, __LINE__)
+#define assert_lacks(text, part) check_substring(text, part, false, __FILE__, __LINE__)
 
 /* ---- waiting ---- */
 
-#define PATIENCE_MS 60000 /* for what must happen: a loaded machine may be slow */
+#define WAIT_LIMIT_MS 60000 /* for what must happen: a loaded machine may be slow */
 
 static inline ha_time in_ms(uint64_t ms)
 {
-	return ha_time_add(clock_boot(), ms * USEC_PER_MSEC);
+	return ha_time_add(clock_boottime(), ms * USEC_PER_MSEC);
 }
 
 static inline uint64_t us_since(ha_time begin)
 {
-	return ha_time_since(clock_boot(), begin);
+	return ha_time_since(clock_boottime(), begin);
 }
 
-static inline void check_patience(ha_time end, const char *condition, const char *file, int line)
+static inline void check_deadline(ha_time end, const char *condition, const char *file, int line)
 {
-	if (ha_time_before(clock_boot(), end))
+	if (ha_time_before(clock_boottime(), end))
 		return;
 	print_error("waited in vain for %s\n", condition);
 	_fail(file, line);
@@ -97,8 +97,8 @@ static inline void check_patience(ha_time end, const char *condition, const char
 
 /* A loop that ends when `condition` holds, and fails the test if that takes too long. */
 #define UNTIL(condition)                                          \
-	for (ha_time patience = in_ms(PATIENCE_MS); !(condition); \
-	     check_patience(patience, #condition, __FILE__, __LINE__))
+	for (ha_time patience = in_ms(WAIT_LIMIT_MS); !(condition); \
+	     check_deadline(patience, #condition, __FILE__, __LINE__))
 
 /* For what another process brings about. */
 #define WAIT_FOR(condition) \
@@ -107,15 +107,15 @@ static inline void check_patience(ha_time end, const char *condition, const char
 
 /* ---- commands and processes ---- */
 
-#define succeeds(...) (system(text_of(__VA_ARGS__)) == 0)
+#define succeeds(...) (system(format_text(__VA_ARGS__)) == 0)
 
 #define shell(...)                                                    \
 	do {                                                          \
 		if (!succeeds(__VA_ARGS__))                           \
-			fail_msg("failed: %s", text_of(__VA_ARGS__)); \
+			fail_msg("failed: %s", format_text(__VA_ARGS__)); \
 	} while (0)
 
-static inline pid_t forked(void)
+static inline pid_t must_fork(void)
 {
 	pid_t pid = fork();
 
@@ -124,7 +124,7 @@ static inline pid_t forked(void)
 }
 
 /* Waits for the end of a child. Returns its exit code, or minus the signal that has ended it. */
-static inline int exit_of(pid_t pid)
+static inline int wait_exit_code(pid_t pid)
 {
 	int status = 0;
 
@@ -135,13 +135,13 @@ static inline int exit_of(pid_t pid)
 static inline void kill_child(pid_t pid)
 {
 	assert_int_equal(kill(pid, SIGKILL), 0);
-	(void)exit_of(pid);
+	(void)wait_exit_code(pid);
 }
 
 /* ---- files ---- */
 
 /* "" if the file is empty or not there. */
-static inline char *content_of(const char *path)
+static inline char *read_text_file(const char *path)
 {
 	FILE *in = fopen(path, "re");
 	char *text = NULL;
@@ -151,9 +151,9 @@ static inline char *content_of(const char *path)
 	if (in)
 		(void)fclose(in);
 	if (some)
-		return lasting(text);
+		return keep_until_exit(text);
 	free(text);
-	return text_of("%s", "");
+	return format_text("%s", "");
 }
 
 /* The folder for a test's files, from scratch_new() to scratch_remove(). Both are fixtures, too. */
@@ -173,12 +173,12 @@ static inline int scratch_remove(__attribute__((unused)) void **state)
 
 static inline char *in_scratch(const char *name)
 {
-	return text_of("%s/%s", scratch, name);
+	return format_text("%s/%s", scratch, name);
 }
 
 static inline char *scratch_read(const char *name)
 {
-	return content_of(in_scratch(name));
+	return read_text_file(in_scratch(name));
 }
 
 static inline void scratch_write_bytes(const char *name, const void *data, size_t n, mode_t mode)
@@ -244,7 +244,7 @@ static inline int connect_to(int fd, const char *ip, uint16_t port)
 	return connect(fd, (struct sockaddr *)&to, sizeof to) < 0 ? -errno : 0;
 }
 
-static inline bool sent_to(int fd, const char *ip, uint16_t port, const void *data, size_t n)
+static inline bool send_datagram_to(int fd, const char *ip, uint16_t port, const void *data, size_t n)
 {
 	struct sockaddr_storage to = endpoint(ip, port);
 

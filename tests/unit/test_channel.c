@@ -4,12 +4,12 @@
 #include "tests/unit/channel_nodes.h"
 
 #define BIG	     60000
-#define MOST_BLOCKED (64U << 20)
+#define BUFFERED_BYTES_MAX (64U << 20)
 
-static void expect_who(const struct test_node *from, const char *name, const char *me)
+static void expect_call_reaches(const struct test_node *from, const char *name, const char *me)
 {
-	struct ctl_client *client = reach(from, name);
-	json_t *reply = call(client, "io.test.Who", NULL);
+	struct varlink_client *client = connect_when_ready(from, name);
+	json_t *reply = call_expect_ok(client, "io.test.Who", NULL);
 
 	assert_string_equal(json_string_value(json_object_get(reply, "me")), me);
 	assert_string_equal(json_string_value(json_object_get(reply, "origin")),
@@ -17,165 +17,165 @@ static void expect_who(const struct test_node *from, const char *name, const cha
 	assert_int_equal(json_integer_value(json_object_get(reply, "uid")), 0);
 	assert_int_equal(json_integer_value(json_object_get(reply, "pid")), 0);
 	json_decref(reply);
-	ctl_client_free(client);
+	varlink_client_free(client);
 }
 
-CHANNEL_TEST(calls)
+PROXY_TEST(calls_reach_remote_agent)
 {
-	struct ctl_client *client = reach(node1, "node2");
+	struct varlink_client *client = connect_when_ready(node1, "node2");
 	json_t *reply = NULL;
 	int n = 0;
 
-	json_decref(call(client, "io.test.Change", json_pack("{s:i}", "x", 1)));
+	json_decref(call_expect_ok(client, "io.test.Change", json_pack("{s:i}", "x", 1)));
 	/* many replies to one call */
 	assert_int_equal(
-		ctl_client_call_more(client, "io.test.Count", json_pack("{s:i}", "n", 500)), 0);
-	while (ctl_client_next(client, GENEROUS_US, &reply) == 1) {
+		varlink_client_call_more(client, "io.test.Count", json_pack("{s:i}", "n", 500)), 0);
+	while (varlink_client_next_reply(client, TEST_TIMEOUT_US, &reply) == 1) {
 		assert_int_equal(json_integer_value(json_object_get(reply, "i")), ++n);
 		json_decref(reply);
 	}
 	assert_int_equal(n, 500);
-	ctl_client_free(client);
-	expect_who(node1, "node2", "node2");
-	expect_who(node2, "node1", "node1");
-	expect_who(node2, "127.5.0.1", "node1"); /* by its address */
-	expect_who(node1, "node1", "node1"); /* to itself: no way over the network, but the same */
+	varlink_client_free(client);
+	expect_call_reaches(node1, "node2", "node2");
+	expect_call_reaches(node2, "node1", "node1");
+	expect_call_reaches(node2, "127.5.0.1", "node1"); /* by its address */
+	expect_call_reaches(node1, "node1", "node1"); /* to itself: no way over the network, but the same */
 }
 
 /* ---- rights ---- */
 
 static int child_view(void)
 {
-	struct ctl_client *client;
+	struct varlink_client *client;
 	json_t *reply = NULL;
 
 	if (connect_host(node1, "node2", &client) < 0)
 		return 10;
-	if (ctl_client_call(client, "io.test.Echo", NULL, GENEROUS_US, &reply) < 0)
+	if (varlink_client_call(client, "io.test.Echo", NULL, TEST_TIMEOUT_US, &reply) < 0)
 		return 11;
 	json_decref(reply);
-	if (ctl_client_call(client, "io.test.Change", NULL, GENEROUS_US, &reply) != -EREMOTEIO ||
-	    strcmp(ctl_client_error(client), "io.holdfast.Agent.PermissionDenied") != 0)
+	if (varlink_client_call(client, "io.test.Change", NULL, TEST_TIMEOUT_US, &reply) != -EREMOTEIO ||
+	    strcmp(varlink_client_error(client), "io.holdfast.Agent.PermissionDenied") != 0)
 		return 12;
 	/* Once lowered, nothing raises it again. */
-	if (ctl_client_call(
+	if (varlink_client_call(
 		    client, "io.holdfast.Agent.Lower",
 		    json_pack("{s:s, s:s, s:i}", "access", "operate", "origin", "node9", "uid", 0),
-		    GENEROUS_US, &reply) != -EREMOTEIO)
+		    TEST_TIMEOUT_US, &reply) != -EREMOTEIO)
 		return 13;
-	if (ctl_client_call(client, "io.test.Who", NULL, GENEROUS_US, &reply) < 0)
+	if (varlink_client_call(client, "io.test.Who", NULL, TEST_TIMEOUT_US, &reply) < 0)
 		return 14;
 	if (json_integer_value(json_object_get(reply, "uid")) != NOBODY)
 		return 15;
 	json_decref(reply);
-	ctl_client_free(client);
+	varlink_client_free(client);
 	return 0;
 }
 
-static int child_stranger(void)
+static int child_unauthorized(void)
 {
-	struct ctl_client *client;
+	struct varlink_client *client;
 
 	if (connect_host(node1, "node2", &client) != -EREMOTEIO)
 		return 10;
-	return strstr(why_not, "no right to view") ? 0 : 11;
+	return strstr(connect_error, "no right to view") ? 0 : 11;
 }
 
 static void run_as(gid_t gid, int (*child)(void))
 {
-	pid_t pid = forked();
+	pid_t pid = must_fork();
 
 	if (pid == 0)
 		_exit(setgroups(0, NULL) < 0 || setgid(gid) < 0 || seteuid(NOBODY) < 0 ? 99
 										       : child());
-	assert_int_equal(exit_of(pid), 0);
+	assert_int_equal(wait_exit_code(pid), 0);
 }
 
 /* Readers hold as many connections to a node as they can; who may do more still has some. */
 static int child_readers(void)
 {
-	struct ctl_client *client;
+	struct varlink_client *client;
 
-	for (int i = 0; i < CHANNEL_READERS_NODE_MAX; i++)
+	for (int i = 0; i < PROXY_READERS_NODE_MAX; i++)
 		if (connect_host(node1, "node2", &client) < 0)
 			return 10 + i;
 	if (connect_host(node1, "node2", &client) != -EREMOTEIO ||
-	    !strstr(why_not, "who may only read"))
+	    !strstr(connect_error, "who may only read"))
 		return 20;
 	return seteuid(0) < 0 || connect_host(node1, "node2", &client) < 0 ? 22 : 0;
 }
 
 /* pytest: root */
-CHANNEL_TEST(readers)
+PROXY_TEST(read_only_connections_are_limited)
 {
 	run_as(getgrnam("nogroup")->gr_gid, child_readers);
 }
 
 /* pytest: root */
-CHANNEL_TEST(rights)
+PROXY_TEST(access_level_is_forwarded)
 {
 	run_as(getgrnam("nogroup")->gr_gid, child_view);
-	run_as(12345, child_stranger);
+	run_as(12345, child_unauthorized);
 }
 
 /* ---- no way ---- */
 
-static void expect_no_way(const char *name, const char *words)
+static void expect_connect_error(const char *name, const char *words)
 {
-	struct ctl_client *client;
+	struct varlink_client *client;
 
 	assert_int_equal(connect_host(node1, name, &client),
 			 strstr(words, "address '") ? -ENXIO : -EREMOTEIO);
-	assert_has(why_not, words);
+	assert_has(connect_error, words);
 }
 
-CHANNEL_TEST(no_way)
+PROXY_TEST(connect_errors_are_explained)
 {
-	expect_no_way("nobody", "there is no node with the name or address 'nobody'");
-	expect_no_way("127.5.0.99", "name or address '127.5.0.99'");
-	expect_no_way("no body", "this is no name or address of a node");
-	expect_no_way("node3", "link 1 (127.5.0.3:");
-	expect_no_way("node3", "Connection refused");
+	expect_connect_error("nobody", "there is no node with the name or address 'nobody'");
+	expect_connect_error("127.5.0.99", "name or address '127.5.0.99'");
+	expect_connect_error("no body", "this is no name or address of a node");
+	expect_connect_error("node3", "link 1 (127.5.0.3:");
+	expect_connect_error("node3", "Connection refused");
 	/* The channel is there, its agent has gone. */
 	kill_agent(node2);
-	expect_no_way("node2", "cannot reach holdfastd on node2");
+	expect_connect_error("node2", "cannot reach holdfastd on node2");
 }
 
 /* A caller that goes away is noticed by the far agent at once, though it waits for nothing. */
-CHANNEL_TEST(client_goes)
+PROXY_TEST(client_disconnect_reaches_agent)
 {
-	struct ctl_client *client = reach(node1, "node2"), *other;
+	struct varlink_client *client = connect_when_ready(node1, "node2"), *other;
 
-	assert_int_equal(ctl_client_call_more(client, "io.test.Hold", NULL), 0);
-	other = reach(node1, "node2"); /* node2 has taken the call in before this one */
-	json_decref(call(other, "io.test.Echo", NULL));
-	ctl_client_free(other);
-	ctl_client_free(client);
+	assert_int_equal(varlink_client_call_more(client, "io.test.Hold", NULL), 0);
+	other = connect_when_ready(node1, "node2"); /* node2 has taken the call in before this one */
+	json_decref(call_expect_ok(other, "io.test.Echo", NULL));
+	varlink_client_free(other);
+	varlink_client_free(client);
 	wait_for_log("a caller of node2 has gone");
 }
 
 /* An agent that ends is the end for its callers. */
-CHANNEL_TEST(agent_goes)
+PROXY_TEST(agent_exit_resets_clients)
 {
-	struct ctl_client *client = reach(node1, "node2");
+	struct varlink_client *client = connect_when_ready(node1, "node2");
 	json_t *reply;
 
-	json_decref(call(client, "io.test.Echo", NULL));
+	json_decref(call_expect_ok(client, "io.test.Echo", NULL));
 	kill_agent(node2);
-	assert_int_equal(ctl_client_call(client, "io.test.Echo", NULL, GENEROUS_US, &reply),
+	assert_int_equal(varlink_client_call(client, "io.test.Echo", NULL, TEST_TIMEOUT_US, &reply),
 			 -ECONNRESET);
-	ctl_client_free(client);
+	varlink_client_free(client);
 }
 
 /* ---- amounts ---- */
 
 /* Requests far beyond all queues while nothing is read, then the replies: none is lost or mixed. */
-CHANNEL_TEST(slow_reader)
+PROXY_TEST(slow_reader_loses_no_replies)
 {
 	char *out = malloc(BIG + 200), *in = malloc(4 * BIG);
-	int fd = carried_to("node2");
+	int fd = open_proxied_socket("node2");
 	size_t sent = 0, got = 0, n = 0, length, blocked = 0;
-	size_t requests = MOST_BLOCKED / BIG; /* the kernel decides how much it keeps */
+	size_t requests = BUFFERED_BYTES_MAX / BIG; /* the kernel decides how much it keeps */
 
 	length = (size_t)snprintf(out, BIG + 200,
 				  "{\"method\":\"io.test.Echo\",\"parameters\":{\"x\":\"%0*d\"}}",
@@ -227,19 +227,19 @@ CHANNEL_TEST(slow_reader)
 	free(out);
 }
 
-CHANNEL_TEST(many_clients)
+PROXY_TEST(connections_per_node_are_limited)
 {
-	struct ctl_client *client[CHANNEL_INBOUND_NODE_MAX], *late;
+	struct varlink_client *client[PROXY_INBOUND_NODE_MAX], *late;
 
-	for (int i = 0; i < CHANNEL_INBOUND_NODE_MAX; i++)
-		client[i] = reach(node1, "node2");
+	for (int i = 0; i < PROXY_INBOUND_NODE_MAX; i++)
+		client[i] = connect_when_ready(node1, "node2");
 	assert_int_equal(connect_host(node1, "node2", &late), -EREMOTEIO);
-	assert_string_equal(why_not, "node2 has too many connections of node1");
-	ctl_client_free(client[0]);
+	assert_string_equal(connect_error, "node2 has too many connections of node1");
+	varlink_client_free(client[0]);
 	WAIT_FOR(connect_host(node1, "node2", &client[0]) == 0);
-	for (int i = 0; i < CHANNEL_INBOUND_NODE_MAX; i++) {
-		json_decref(call(client[i], "io.test.Echo", NULL));
-		ctl_client_free(client[i]);
+	for (int i = 0; i < PROXY_INBOUND_NODE_MAX; i++) {
+		json_decref(call_expect_ok(client[i], "io.test.Echo", NULL));
+		varlink_client_free(client[i]);
 	}
 }
 
@@ -247,14 +247,14 @@ CHANNEL_TEST(many_clients)
 
 /* node1 has the new key and the former one, node2 only the former one; then node2 gets the new one
  * too while it runs, and node1 forgets the old one. */
-CHANNEL_TEST(rotation)
+PROXY_TEST(key_rotation_keeps_connectivity)
 {
 	set_secret(&node1->settings, 0, 2);
 	set_secret(&node1->settings, 1, 1);
 	send_settings(node1);
 	for (int i = 0; i < 2; i++) {
-		ctl_client_free(reach(node1, "node2"));
-		ctl_client_free(reach(node2, "node1"));
+		varlink_client_free(connect_when_ready(node1, "node2"));
+		varlink_client_free(connect_when_ready(node2, "node1"));
 	}
 	node2->settings.secret[1] = node2->settings.secret[0];
 	set_secret(&node2->settings, 0, 2);
@@ -262,59 +262,59 @@ CHANNEL_TEST(rotation)
 	send_settings(node2);
 	node1->settings.n_secrets = 1;
 	send_settings(node1);
-	ctl_client_free(reach(node1, "node2"));
-	ctl_client_free(reach(node2, "node1"));
+	varlink_client_free(connect_when_ready(node1, "node2"));
+	varlink_client_free(connect_when_ready(node2, "node1"));
 }
 
-CHANNEL_TEST(wrong_key)
+PROXY_TEST(wrong_key_is_rejected)
 {
 	set_secret(&node2->settings, 0, 9);
 	send_settings(node2);
 	/* The settings of node2 arrive when they arrive: until then the old key is right. */
-	UNTIL (log_count("which is not in our key file") > 0) {
-		struct ctl_client *client = NULL;
+	UNTIL (count_in_log("which is not in our key file") > 0) {
+		struct varlink_client *client = NULL;
 
 		(void)connect_host(node1, "node2", &client);
-		ctl_client_free(client);
+		varlink_client_free(client);
 	}
-	expect_no_way("node2", "does not accept our key");
+	expect_connect_error("node2", "does not accept our key");
 	wait_for_log("connection of node1 (127.5.0.1:");
 	wait_for_log("it uses the key 00000001, which is not in our key file");
 	/* the same id, another key: cannot happen by accident, but must fail too */
 	node2->settings.secret[0].id = 1;
 	send_settings(node2);
-	UNTIL (log_count("its key of this id is another one") > 0)
-		expect_no_way("node2", "link 1");
+	UNTIL (count_in_log("its key of this id is another one") > 0)
+		expect_connect_error("node2", "link 1");
 }
 
 /* ---- links ---- */
 
-TEST(second_link, NULL, world_done)
+TEST(falls_back_to_second_link, NULL, proxy_fixture_teardown)
 {
-	world_new(2);
+	proxy_fixture_init(2);
 	/* node1 knows node2's first link under an address where nobody listens */
 	node1->settings.node[1].link[0] = endpoint("127.5.9.9", 1);
 	start_node(node1);
 	start_node(node2);
-	expect_who(node1, "node2", "node2");
+	expect_call_reaches(node1, "node2", "node2");
 	stop_node(node1);
 	/* ... and where somebody accepts and says nothing */
-	world.taken = listener_at("127.5.9.9", world.port);
+	fixture.taken = listener_at("127.5.9.9", fixture.port);
 	(void)unlink(node1->settings.agent_socket);
 	start_node(node1);
-	expect_who(node1, "node2", "node2");
-	(void)close(world.taken);
+	expect_call_reaches(node1, "node2", "node2");
+	(void)close(fixture.taken);
 }
 
 /* An address that is in use when the channel starts is listened on as soon as it is free. */
-TEST(late_listener, NULL, world_done)
+TEST(listens_once_address_is_free, NULL, proxy_fixture_teardown)
 {
-	world_new(1);
-	world.taken = listener_at("127.5.0.2", world.port);
+	proxy_fixture_init(1);
+	fixture.taken = listener_at("127.5.0.2", fixture.port);
 	start_node(node1);
 	start_node(node2);
 	wait_for_log(" is in use by ");
-	(void)close(world.taken);
+	(void)close(fixture.taken);
 	wait_for_log("listening on 127.5.0.2:");
 	expect_alive();
 }

@@ -5,11 +5,11 @@
 #include "tests/unit/channel_nodes.h"
 
 /* A TCP connection to node2's channel from this address. */
-static int knock(const char *from)
+static int connect_from(const char *from)
 {
 	int fd = socket_at(SOCK_STREAM, from, 0);
 
-	assert_int_equal(connect_to(fd, "127.5.0.2", world.port), 0);
+	assert_int_equal(connect_to(fd, "127.5.0.2", fixture.port), 0);
 	return fd;
 }
 
@@ -26,9 +26,9 @@ static void expect_closed(int fd)
 	(void)close(fd);
 }
 
-CHANNEL_TEST(plain_text)
+PROXY_TEST(plain_text_is_rejected)
 {
-	int fd = knock("127.5.0.3");
+	int fd = connect_from("127.5.0.3");
 
 	assert_int_equal(send(fd, "{\"method\":\"io.test.Change\"}", 28, MSG_NOSIGNAL), 28);
 	expect_closed(fd);
@@ -37,12 +37,12 @@ CHANNEL_TEST(plain_text)
 	expect_alive();
 }
 
-CHANNEL_TEST(truncated)
+PROXY_TEST(truncated_handshake_is_rejected)
 {
 	static const uint8_t head[] = {22, 3, 1, 0x02, 0x00, 1, 0, 1, 0xfc, 3, 3};
 
 	for (size_t n = 0; n <= sizeof head; n++) {
-		int fd = knock("127.5.0.3");
+		int fd = connect_from("127.5.0.3");
 
 		assert_int_equal(send(fd, head, n, MSG_NOSIGNAL), n);
 		assert_int_equal(shutdown(fd, SHUT_WR), 0);
@@ -53,10 +53,10 @@ CHANNEL_TEST(truncated)
 }
 
 /* Half a handshake and then silence: it has its time, no more. */
-CHANNEL_TEST(silent)
+PROXY_TEST(stalled_handshake_times_out)
 {
 	static const uint8_t head[] = {22, 3, 1, 0x02, 0x00, 1};
-	int fd = knock("127.5.0.3");
+	int fd = connect_from("127.5.0.3");
 
 	assert_int_equal(send(fd, head, sizeof head, MSG_NOSIGNAL), sizeof head);
 	expect_closed(fd);
@@ -74,14 +74,14 @@ static struct {
 /* Does the handshake; its result. */
 static int tls_open(const char *client, const char *server, const char *priority)
 {
-	uint8_t bytes[CHANNEL_SECRET_BYTES];
+	uint8_t bytes[PROXY_SECRET_BYTES];
 	const gnutls_datum_t key = {bytes, sizeof bytes};
-	char identity[CHANNEL_IDENTITY_SIZE];
+	char identity[PROXY_IDENTITY_SIZE];
 	int r;
 
-	channel_identity(&node1->settings.secret[0], client, server, identity);
-	channel_key_derive(&node1->settings.secret[0], client, server, bytes);
-	tls.fd = knock("127.5.0.3");
+	proxy_format_psk_identity(&node1->settings.secret[0], client, server, identity);
+	proxy_derive_psk(&node1->settings.secret[0], client, server, bytes);
+	tls.fd = connect_from("127.5.0.3");
 	assert_int_equal(gnutls_init(&tls.session, GNUTLS_CLIENT), 0);
 	assert_int_equal(gnutls_priority_set_direct(tls.session, priority, NULL), 0);
 	assert_int_equal(gnutls_psk_allocate_client_credentials(&tls.credentials), 0);
@@ -98,13 +98,13 @@ static int tls_open(const char *client, const char *server, const char *priority
 }
 
 /* Returns the reply. */
-static const char *ask(const char *text, size_t n)
+static const char *tls_exchange(const char *text, size_t n)
 {
 	char reply[1024] = "";
 
 	assert_int_equal(gnutls_record_send(tls.session, text, n), n);
 	assert_true(gnutls_record_recv(tls.session, reply, sizeof reply - 1) > 0);
-	return text_of("%s", reply);
+	return format_text("%s", reply);
 }
 
 static void tls_done(void)
@@ -116,7 +116,7 @@ static void tls_done(void)
 
 #define TLS13 "NORMAL:-VERS-ALL:+VERS-TLS1.3:+ECDHE-PSK:+DHE-PSK:+PSK"
 
-CHANNEL_TEST(tls13_only)
+PROXY_TEST(only_tls13_with_ephemeral_psk)
 {
 	static const struct {
 		const char *priority, *log;
@@ -129,11 +129,11 @@ CHANNEL_TEST(tls13_only)
 	};
 
 	EACH (row, rows) {
-		unsigned int before = log_count("connection of node3");
+		unsigned int before = count_in_log("connection of node3");
 
 		assert_true(tls_open("node3", "node2", row->priority) < 0);
 		tls_done();
-		WAIT_FOR(log_count("connection of node3") > before);
+		WAIT_FOR(count_in_log("connection of node3") > before);
 		wait_for_log(row->log);
 	}
 	/* the same with the one right way */
@@ -146,7 +146,7 @@ CHANNEL_TEST(tls13_only)
 }
 
 /* The key of the cluster, but of other nodes than those that speak. */
-CHANNEL_TEST(wrong_pair)
+PROXY_TEST(key_of_other_node_pair_is_rejected)
 {
 	static const char *const pairs[][2] = {
 		{"node2", "node3"}, /* what node2 itself would use: reflected */
@@ -164,9 +164,9 @@ CHANNEL_TEST(wrong_pair)
 }
 
 /* A member that says other things than it should. */
-CHANNEL_TEST(lines)
+PROXY_TEST(malformed_open_line_is_rejected)
 {
-	static char long_line[2 * CHANNEL_LINE_MAX];
+	static char long_line[2 * PROXY_LINE_MAX];
 	static const struct {
 		const char *line, *reply;
 	} rows[] = {
@@ -181,7 +181,7 @@ CHANNEL_TEST(lines)
 	memset(long_line, 'x', sizeof long_line - 1);
 	EACH (row, rows) {
 		assert_int_equal(tls_open("node3", "node2", TLS13), 0);
-		assert_string_equal(ask(row->line, strlen(row->line)), row->reply);
+		assert_string_equal(tls_exchange(row->line, strlen(row->line)), row->reply);
 		tls_done();
 	}
 	wait_for_log("connection of node3 (127.5.0.3:");
@@ -190,7 +190,7 @@ CHANNEL_TEST(lines)
 }
 
 /* What a view-only user of a node that is believed may do there. */
-CHANNEL_TEST(lowered)
+PROXY_TEST(remote_viewer_cannot_escalate)
 {
 	static const char change[] = "{\"method\":\"io.test.Change\"}";
 	static const char lower[] =
@@ -198,43 +198,43 @@ CHANNEL_TEST(lowered)
 		"\"origin\":\"node1\",\"uid\":0}}";
 
 	assert_int_equal(tls_open("node3", "node2", TLS13), 0);
-	assert_string_equal(ask("open 1 view 5\n", 14), "ok\n");
-	assert_has(ask(change, sizeof change), "PermissionDenied");
-	assert_has(ask(lower, sizeof lower), "PermissionDenied");
+	assert_string_equal(tls_exchange("open 1 view 5\n", 14), "ok\n");
+	assert_has(tls_exchange(change, sizeof change), "PermissionDenied");
+	assert_has(tls_exchange(lower, sizeof lower), "PermissionDenied");
 	tls_done();
 }
 
 /* ---- floods ---- */
 
 /* Strangers by the hundred: closed at once, a few lines in the log, no slot taken. */
-CHANNEL_TEST(strangers)
+PROXY_TEST(flood_from_unknown_address)
 {
 	int fd[200];
 
 	for (int round = 0; round < 3; round++) {
 		for (size_t i = 0; i < COUNT(fd); i++)
-			fd[i] = knock("127.5.0.77");
+			fd[i] = connect_from("127.5.0.77");
 		expect_alive();
 		for (size_t i = 0; i < COUNT(fd); i++)
 			expect_closed(fd[i]);
 	}
 	wait_for_log("connection of 127.5.0.77:");
 	/* ten in ten seconds */
-	assert_true(log_count("connection of 127.5.0.77:") <= 60);
+	assert_true(count_in_log("connection of 127.5.0.77:") <= 60);
 }
 
 /* Handshakes that one member's address never ends: the others have theirs, and so has it. */
-CHANNEL_TEST(half_open)
+PROXY_TEST(half_open_flood_blocks_no_member)
 {
 	int fd[100];
 
 	for (size_t i = 0; i < COUNT(fd); i++) {
-		fd[i] = knock("127.5.0.3");
+		fd[i] = connect_from("127.5.0.3");
 		assert_int_equal(send(fd[i], "\026\003\001", 3, MSG_NOSIGNAL), 3);
 	}
 	expect_alive();
 	assert_int_equal(tls_open("node3", "node2", TLS13), 0);
-	assert_string_equal(ask("open 1 view 5\n", 14), "ok\n");
+	assert_string_equal(tls_exchange("open 1 view 5\n", 14), "ok\n");
 	tls_done();
 	wait_for_log("opens too many connections without logging in");
 	for (size_t i = 0; i < COUNT(fd); i++)
@@ -244,10 +244,10 @@ CHANNEL_TEST(half_open)
 /* ---- who does not wait for an answer ---- */
 
 /* Carries a connection of node1 to itself, which ends within the answer to what is no call. */
-static void leave_early(void)
+static void disconnect_mid_reply(void)
 {
 	static const char more[200 * 1024];
-	int fd = carried_to("node1");
+	int fd = open_proxied_socket("node1");
 
 	assert_int_equal(send(fd, "{}", 3, MSG_NOSIGNAL), 3);
 	(void)!send(fd, more, sizeof more, MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -255,21 +255,21 @@ static void leave_early(void)
 }
 
 /* Both ends have gone, each before it could be told so by the other one: no process is left. */
-CHANNEL_TEST(both_gone)
+PROXY_TEST(no_process_left_after_disconnect)
 {
 	for (int i = 0; i < 50; i++)
-		leave_early();
+		disconnect_mid_reply();
 	WAIT_FOR(
-		!*content_of(text_of("/proc/%d/task/%d/children", node1->channel, node1->channel)));
+		!*read_text_file(format_text("/proc/%d/task/%d/children", node1->channel, node1->channel)));
 }
 
 /* ---- the settings socket ---- */
 
-CHANNEL_TEST(bad_settings)
+PROXY_TEST(invalid_settings_end_proxy)
 {
 	node1->settings.n_nodes = NODES_MAX + 1;
 	send_settings(node1);
-	assert_int_equal(exit_of(node1->channel), 1);
+	assert_int_equal(wait_exit_code(node1->channel), 1);
 	node1->channel = 0;
 	wait_for_log("holdfastd has another version");
 }

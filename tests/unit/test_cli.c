@@ -7,71 +7,71 @@
 
 #include <limits.h>
 
-TEST(usage)
+TEST(usage_errors_and_help)
 {
-	expect("", CLI_USAGE, NULL, "Usage: holdfast COMMAND");
-	expect("--help", CLI_OK, "group move NAME [NODE]", NULL);
-	expect("help", CLI_OK, "group move NAME [NODE]", NULL);
-	expect("help group", CLI_OK, "group stop NAME", NULL);
-	expect("help group move", CLI_OK, "Usage: holdfast group move [OPTION...] NAME", NULL);
-	expect("group move --help", CLI_OK, "--timeout S", NULL);
-	expect("help staus", CLI_USAGE, NULL, "did you mean 'status'?");
-	expect("--version", CLI_OK, "holdfast " HOLDFAST_VERSION "\n", NULL);
-	expect("version", CLI_OK, "holdfast " HOLDFAST_VERSION "\n", NULL);
-	expect("staus", CLI_USAGE, NULL, "unknown command 'staus'; did you mean 'status'?");
-	expect("frobnicate", CLI_USAGE, NULL, "unknown command 'frobnicate'\n");
-	expect("group", CLI_USAGE, NULL, "'group' needs one more word");
-	expect("group strat web", CLI_USAGE, NULL, "did you mean 'group start'?");
-	expect("group start", CLI_USAGE, NULL, "needs an argument: NAME [NODE]");
-	expect("group stop a b", CLI_USAGE, NULL, "'b' is one argument too many");
-	expect("status --wacth", CLI_USAGE, NULL, "did you mean '--watch'?");
-	expect("status --frobnicate", CLI_USAGE, NULL,
+	expect_cli("", CLI_USAGE, NULL, "Usage: holdfast COMMAND");
+	expect_cli("--help", CLI_OK, "group move NAME [NODE]", NULL);
+	expect_cli("help", CLI_OK, "group move NAME [NODE]", NULL);
+	expect_cli("help group", CLI_OK, "group stop NAME", NULL);
+	expect_cli("help group move", CLI_OK, "Usage: holdfast group move [OPTION...] NAME", NULL);
+	expect_cli("group move --help", CLI_OK, "--timeout S", NULL);
+	expect_cli("help staus", CLI_USAGE, NULL, "did you mean 'status'?");
+	expect_cli("--version", CLI_OK, "holdfast " HOLDFAST_VERSION "\n", NULL);
+	expect_cli("version", CLI_OK, "holdfast " HOLDFAST_VERSION "\n", NULL);
+	expect_cli("staus", CLI_USAGE, NULL, "unknown command 'staus'; did you mean 'status'?");
+	expect_cli("frobnicate", CLI_USAGE, NULL, "unknown command 'frobnicate'\n");
+	expect_cli("group", CLI_USAGE, NULL, "'group' needs one more word");
+	expect_cli("group strat web", CLI_USAGE, NULL, "did you mean 'group start'?");
+	expect_cli("group start", CLI_USAGE, NULL, "needs an argument: NAME [NODE]");
+	expect_cli("group stop a b", CLI_USAGE, NULL, "'b' is one argument too many");
+	expect_cli("status --wacth", CLI_USAGE, NULL, "did you mean '--watch'?");
+	expect_cli("status --frobnicate", CLI_USAGE, NULL,
 	       "unknown option '--frobnicate'\nTry 'holdfast status --help'.");
-	expect("status -x", CLI_USAGE, NULL, "unknown option '-x'");
-	expect("status -h other", CLI_NO_AGENT, NULL, "cannot reach other nodes through peer.sock");
-	expect("-h other status", CLI_NO_AGENT, NULL, "cannot reach other nodes through peer.sock");
-	expect("status -h", CLI_USAGE, NULL, "option '--host' needs an argument");
-	expect("status --host=", CLI_USAGE, NULL, "--host needs the name or address of a node");
-	expect("status -g -m", CLI_USAGE, NULL, "choose one of --groups and --monitors");
-	expect("status web", CLI_USAGE, NULL, "--summary takes no name: 'web' is one argument");
-	expect("status -m web", CLI_USAGE, NULL, "--monitors takes no name");
-	expect("status --cl web", CLI_USAGE, NULL, "--cl takes no name");
-	expect("status --grp --mon", CLI_USAGE, NULL, "choose one of --grp and --mon");
-	expect("toratio", CLI_USAGE, NULL, "'toratio' needs one more word");
-	expect("toratio set", CLI_USAGE, NULL, "needs an argument: RATIO [TIME]");
-	expect("toratio set 3", CLI_USAGE, NULL, "say after how long, as in 'toratio set 3 2m'");
-	expect("toratio set 1 2m", CLI_USAGE, NULL, "takes no time");
-	expect("toratio set 0 2m", CLI_USAGE, NULL, "'0' is not a ratio from 1 to 10000");
-	expect("toratio set 10001 2m", CLI_USAGE, NULL, "'10001' is not a ratio");
-	expect("toratio set 2.5 2m", CLI_USAGE, NULL, "'2.5' is not a ratio");
-	expect("toratio set 2 31d", CLI_USAGE, NULL, "'31d' is not a time of up to 30 days");
-	expect("toratio set 2 0", CLI_USAGE, NULL, "'0' is not a time");
-	expect("toratio set 2 soon", CLI_USAGE, NULL, "'soon' is not a time");
-	expect("toratio set 2 90", CLI_USAGE, NULL, "'90' is not a time");
-	expect("cluster stop web", CLI_USAGE, NULL, "'web' is one argument too many");
-	expect("monitor fail", CLI_USAGE, NULL, "needs an argument: NAME");
-	expect("resource start fip1 beta", CLI_USAGE, NULL, "'beta' is one argument too many");
-	expect("status --json=yes", CLI_USAGE, NULL, "takes no argument");
-	expect("status --watch=never", CLI_USAGE, NULL, "--watch: 'never' is not a time");
-	expect("status --watch=0", CLI_USAGE, NULL, "longer than 0");
-	expect("status --watch=10ms", CLI_USAGE, NULL, "at least 0.1");
-	expect("status --socket", CLI_USAGE, NULL, "'--socket' needs an argument: PATH");
-	expect("status --socket=", CLI_USAGE, NULL, "--socket needs a path");
-	expect("events --since x", CLI_USAGE, NULL, "--since: 'x' is not a number");
-	expect("events -n -5", CLI_USAGE, NULL, "--lines: '-5' is not a number");
-	expect("events --severity bad", CLI_USAGE, NULL, "'bad' is none of info");
-	expect("explain web --event 5", CLI_USAGE, NULL, "not both");
-	expect("group stop web --timeout soon", CLI_USAGE, NULL, "'soon' is not a time");
-	expect("status \x1b[2J", CLI_USAGE, NULL, "'\\x1b[2J' is one argument too many");
-	expect("status a b", CLI_USAGE, NULL, "'b' is one argument too many");
-	expect("disk init", CLI_USAGE, NULL, "needs an argument: DEVICE");
-	expect("disk init /dev/x --cluster c --name a/b", CLI_USAGE, NULL,
+	expect_cli("status -x", CLI_USAGE, NULL, "unknown option '-x'");
+	expect_cli("status -h other", CLI_NO_AGENT, NULL, "cannot reach other nodes through peer.sock");
+	expect_cli("-h other status", CLI_NO_AGENT, NULL, "cannot reach other nodes through peer.sock");
+	expect_cli("status -h", CLI_USAGE, NULL, "option '--host' needs an argument");
+	expect_cli("status --host=", CLI_USAGE, NULL, "--host needs the name or address of a node");
+	expect_cli("status -g -m", CLI_USAGE, NULL, "choose one of --groups and --monitors");
+	expect_cli("status web", CLI_USAGE, NULL, "--summary takes no name: 'web' is one argument");
+	expect_cli("status -m web", CLI_USAGE, NULL, "--monitors takes no name");
+	expect_cli("status --cl web", CLI_USAGE, NULL, "--cl takes no name");
+	expect_cli("status --grp --mon", CLI_USAGE, NULL, "choose one of --grp and --mon");
+	expect_cli("toratio", CLI_USAGE, NULL, "'toratio' needs one more word");
+	expect_cli("toratio set", CLI_USAGE, NULL, "needs an argument: RATIO [TIME]");
+	expect_cli("toratio set 3", CLI_USAGE, NULL, "say after how long, as in 'toratio set 3 2m'");
+	expect_cli("toratio set 1 2m", CLI_USAGE, NULL, "takes no time");
+	expect_cli("toratio set 0 2m", CLI_USAGE, NULL, "'0' is not a ratio from 1 to 10000");
+	expect_cli("toratio set 10001 2m", CLI_USAGE, NULL, "'10001' is not a ratio");
+	expect_cli("toratio set 2.5 2m", CLI_USAGE, NULL, "'2.5' is not a ratio");
+	expect_cli("toratio set 2 31d", CLI_USAGE, NULL, "'31d' is not a time of up to 30 days");
+	expect_cli("toratio set 2 0", CLI_USAGE, NULL, "'0' is not a time");
+	expect_cli("toratio set 2 soon", CLI_USAGE, NULL, "'soon' is not a time");
+	expect_cli("toratio set 2 90", CLI_USAGE, NULL, "'90' is not a time");
+	expect_cli("cluster stop web", CLI_USAGE, NULL, "'web' is one argument too many");
+	expect_cli("monitor fail", CLI_USAGE, NULL, "needs an argument: NAME");
+	expect_cli("resource start fip1 beta", CLI_USAGE, NULL, "'beta' is one argument too many");
+	expect_cli("status --json=yes", CLI_USAGE, NULL, "takes no argument");
+	expect_cli("status --watch=never", CLI_USAGE, NULL, "--watch: 'never' is not a time");
+	expect_cli("status --watch=0", CLI_USAGE, NULL, "longer than 0");
+	expect_cli("status --watch=10ms", CLI_USAGE, NULL, "at least 0.1");
+	expect_cli("status --socket", CLI_USAGE, NULL, "'--socket' needs an argument: PATH");
+	expect_cli("status --socket=", CLI_USAGE, NULL, "--socket needs a path");
+	expect_cli("events --since x", CLI_USAGE, NULL, "--since: 'x' is not a number");
+	expect_cli("events -n -5", CLI_USAGE, NULL, "--lines: '-5' is not a number");
+	expect_cli("events --severity bad", CLI_USAGE, NULL, "'bad' is none of info");
+	expect_cli("explain web --event 5", CLI_USAGE, NULL, "not both");
+	expect_cli("group stop web --timeout soon", CLI_USAGE, NULL, "'soon' is not a time");
+	expect_cli("status \x1b[2J", CLI_USAGE, NULL, "'\\x1b[2J' is one argument too many");
+	expect_cli("status a b", CLI_USAGE, NULL, "'b' is one argument too many");
+	expect_cli("disk init", CLI_USAGE, NULL, "needs an argument: DEVICE");
+	expect_cli("disk init /dev/x --cluster c --name a/b", CLI_USAGE, NULL,
 	       "--name: 'a/b' is not a name");
-	expect("disk wipe /dev/x --host other", CLI_USAGE, NULL, "disks are prepared on the node");
+	expect_cli("disk wipe /dev/x --host other", CLI_USAGE, NULL, "disks are prepared on the node");
 }
 
 /* Every command and option is in the manual and in all completions. */
-TEST(documents)
+TEST(commands_are_documented)
 {
 	static const char *const files[] = {
 		"docs/man/holdfast.8", "packaging/completions/holdfast.bash",
@@ -172,23 +172,23 @@ TEST(bash_completion)
 	}
 }
 
-TEST(no_agent)
+TEST(unreachable_daemon_is_reported)
 {
 	json_t *json;
 
 	agent_stop();
-	expect("status", CLI_NO_AGENT, NULL, "holdfastd not reachable at /tmp/test_cli");
-	expect("status", CLI_NO_AGENT, NULL, "To start it: systemctl start holdfast");
-	expect("status --socket /no/such/socket", CLI_NO_AGENT, NULL,
+	expect_cli("status", CLI_NO_AGENT, NULL, "holdfastd not reachable at /tmp/test_cli");
+	expect_cli("status", CLI_NO_AGENT, NULL, "To start it: systemctl start holdfast");
+	expect_cli("status --socket /no/such/socket", CLI_NO_AGENT, NULL,
 	       "holdfastd not reachable at /no/such/socket: No such file");
-	expect("group stop web", CLI_NO_AGENT, NULL, "holdfastd not reachable");
-	expect("server stop web", CLI_NO_AGENT, NULL, "holdfastd not reachable");
-	expect("cluster stop", CLI_NO_AGENT, NULL, "holdfastd not reachable");
-	expect("cluster suspend", CLI_NO_AGENT, NULL, "holdfastd not reachable");
-	expect("toratio show", CLI_NO_AGENT, NULL, "holdfastd not reachable");
-	expect("toratio set 2 1m", CLI_NO_AGENT, NULL, "holdfastd not reachable");
-	expect("events -f", CLI_NO_AGENT, NULL, "holdfastd not reachable");
-	json = run_json("status --json", CLI_NO_AGENT);
+	expect_cli("group stop web", CLI_NO_AGENT, NULL, "holdfastd not reachable");
+	expect_cli("server stop web", CLI_NO_AGENT, NULL, "holdfastd not reachable");
+	expect_cli("cluster stop", CLI_NO_AGENT, NULL, "holdfastd not reachable");
+	expect_cli("cluster suspend", CLI_NO_AGENT, NULL, "holdfastd not reachable");
+	expect_cli("toratio show", CLI_NO_AGENT, NULL, "holdfastd not reachable");
+	expect_cli("toratio set 2 1m", CLI_NO_AGENT, NULL, "holdfastd not reachable");
+	expect_cli("events -f", CLI_NO_AGENT, NULL, "holdfastd not reachable");
+	json = run_cli_json("status --json", CLI_NO_AGENT);
 	assert_string_equal(
 		json_string_value(json_object_get(json_object_get(json, "error"), "name")),
 		"NoAgent");
@@ -196,7 +196,7 @@ TEST(no_agent)
 }
 
 /* The program itself, from a folder where a script stands in for holdfast-tool. Its exit code. */
-static int run_beside(const char *line, char *out, size_t size)
+static int run_copied_binary(const char *line, char *out, size_t size)
 {
 	char command[512];
 	FILE *f;
@@ -212,7 +212,7 @@ static int run_beside(const char *line, char *out, size_t size)
 }
 
 /* `first`: what the tool says of group failover1. */
-static void check_future(const char *tool, const char *status, const char *first, const char *said)
+static void check_stop_prediction(const char *tool, const char *status, const char *first, const char *expected)
 {
 	char line[200], text[512];
 	FILE *f = fopen(tool, "w");
@@ -227,25 +227,25 @@ static void check_future(const char *tool, const char *status, const char *first
 	fclose(f);
 	agent_start(status);
 	snprintf(line, sizeof(line), "--socket %s server stop beta", path);
-	assert_int_equal(run_beside(line, text, sizeof(text)), CLI_USAGE);
-	assert_ptr_equal(strstr(text, said), text);
+	assert_int_equal(run_copied_binary(line, text, sizeof(text)), CLI_USAGE);
+	assert_ptr_equal(strstr(text, expected), text);
 }
 
 /* Where groups go is what the tool says that decides as the agent does. */
-static void check_futures(const char *tool)
+static void check_stop_predictions(const char *tool)
 {
-	check_future(tool, "node-down", "\"text\": \"group failover1 will probably move to gamma\"",
+	check_stop_prediction(tool, "node-down", "\"text\": \"group failover1 will probably move to gamma\"",
 		     "  group failover1 will probably move to gamma\n"
 		     "  group failover2 will stop: no other node can run it\n");
-	check_future(tool, "healthy", "\"text\": \"group failover1 will stop on alpha, too\"",
+	check_stop_prediction(tool, "healthy", "\"text\": \"group failover1 will stop on alpha, too\"",
 		     "  group failover1 will stop on alpha, too\n"
 		     "  group failover2 will stop: no other node can run it\n");
-	check_future(tool, "healthy", "\"text\": \"\"",
+	check_stop_prediction(tool, "healthy", "\"text\": \"\"",
 		     "  group failover2 will stop: no other node can run it\n");
 }
 
 /* holdfast-disk does the work, and says why not. */
-static void check_disk(void)
+static void check_disk_commands(void)
 {
 	char program[160], text[512];
 	FILE *f;
@@ -265,18 +265,18 @@ static void check_disk(void)
 	fclose(f);
 	assert_int_equal(chmod(program, 0755), 0);
 	if (geteuid() == 0) {
-		assert_int_equal(run_beside("disk init /dev/x --name q --cluster c --force", text,
+		assert_int_equal(run_copied_binary("disk init /dev/x --name q --cluster c --force", text,
 					    sizeof(text)),
 				 CLI_OK);
 		assert_non_null(strstr(text, "\nquorum_disk = { device = \"/dev/holdfast/q\"; "
 					     "id = \"0123456789abcdef\"; timeout = \"60s\"; };\n"));
-		assert_int_equal(run_beside("disk wipe /dev/x", text, sizeof(text)), CLI_FAILED);
+		assert_int_equal(run_copied_binary("disk wipe /dev/x", text, sizeof(text)), CLI_FAILED);
 		assert_string_equal(text, "holdfast: /dev/x is mounted\n");
 	}
 	unlink(program);
 }
 
-TEST(tool)
+TEST(helper_programs_get_arguments)
 {
 	char self[PATH_MAX] = "", program[160], tool[160], command[PATH_MAX + 200], text[512];
 	FILE *f;
@@ -287,38 +287,38 @@ TEST(tool)
 	snprintf(tool, sizeof(tool), "%s/holdfast-tool", directory);
 	snprintf(command, sizeof(command), "cp %s/../bin/holdfast %s", self, program);
 	assert_int_equal(system(command), 0);
-	assert_int_equal(run_beside("config check x.conf", text, sizeof(text)), CLI_FAILED);
+	assert_int_equal(run_copied_binary("config check x.conf", text, sizeof(text)), CLI_FAILED);
 	assert_non_null(strstr(text, "cannot run holdfast-tool"));
 	f = fopen(tool, "w");
 	assert_non_null(f);
 	fputs("#!/bin/sh\necho \"$#:$1:$2:$3\"\nexit 78\n", f);
 	fclose(f);
 	assert_int_equal(chmod(tool, 0755), 0);
-	assert_int_equal(run_beside("config check x.conf", text, sizeof(text)), 78);
+	assert_int_equal(run_copied_binary("config check x.conf", text, sizeof(text)), 78);
 	assert_string_equal(text, "2:check:x.conf:\n");
-	assert_int_equal(run_beside("config check --print x.conf", text, sizeof(text)), 78);
+	assert_int_equal(run_copied_binary("config check --print x.conf", text, sizeof(text)), 78);
 	assert_string_equal(text, "3:check:x.conf:--print\n");
-	assert_int_equal(run_beside("config check --json -- -x", text, sizeof(text)), 78);
+	assert_int_equal(run_copied_binary("config check --json -- -x", text, sizeof(text)), 78);
 	assert_string_equal(text, "3:check:./-x:--json\n");
 	snprintf(program, sizeof(program), "%s/holdfast-import", directory);
 	assert_int_equal(rename(tool, program), 0);
-	assert_int_equal(run_beside("import old.conf", text, sizeof(text)), 78);
+	assert_int_equal(run_copied_binary("import old.conf", text, sizeof(text)), 78);
 	assert_string_equal(text, "2:--:old.conf:\n");
-	assert_int_equal(run_beside("import", text, sizeof(text)), 78);
+	assert_int_equal(run_copied_binary("import", text, sizeof(text)), 78);
 	assert_string_equal(text, "1:--::\n");
-	assert_int_equal(run_beside("import -o new.conf --json -- -x y z", text, sizeof(text)), 78);
+	assert_int_equal(run_copied_binary("import -o new.conf --json -- -x y z", text, sizeof(text)), 78);
 	assert_string_equal(text, "7:--output:new.conf:--json\n");
-	assert_int_equal(run_beside("beside --for 10m --run-checks", text, sizeof(text)), 78);
+	assert_int_equal(run_copied_binary("beside --for 10m --run-checks", text, sizeof(text)), 78);
 	assert_string_equal(text, "5:--beside:--for:600.000\n");
 	assert_int_equal(rename(program, tool), 0);
 	snprintf(program, sizeof(program), "%s/holdfast", directory);
-	check_futures(tool);
-	check_disk();
+	check_stop_predictions(tool);
+	check_disk_commands();
 	unlink(tool);
 	unlink(program);
 }
 
-TEST(keygen)
+TEST(keygen_creates_and_rotates_key)
 {
 	char file[160], line[256];
 	struct stat st;
@@ -326,23 +326,23 @@ TEST(keygen)
 
 	snprintf(file, sizeof(file), "%s/key", directory);
 	snprintf(line, sizeof(line), "keygen %s", file);
-	expect(line, CLI_OK, "key written", NULL);
+	expect_cli(line, CLI_OK, "key written", NULL);
 	assert_int_equal(stat(file, &st), 0);
 	assert_int_equal(st.st_mode & 0777, 0600);
-	expect(line, CLI_FAILED, NULL, "exists. To add a new key to it");
+	expect_cli(line, CLI_FAILED, NULL, "exists. To add a new key to it");
 	snprintf(line, sizeof(line), "keygen --rotate --json %s", file);
-	json = run_json(line, CLI_OK);
+	json = run_cli_json(line, CLI_OK);
 	assert_true(json_is_true(json_object_get(json, "rotated")));
 	json_decref(json);
-	expect("keygen /no/such/folder/key", CLI_FAILED, NULL, "/no/such/folder/key");
+	expect_cli("keygen /no/such/folder/key", CLI_FAILED, NULL, "/no/such/folder/key");
 	unlink(file);
 }
 
 /* A usual configuration is one message; whatever is in it, none is too long. */
-TEST(parts_of_a_text)
+TEST(config_chunks_fit_in_a_message)
 {
 	static const char *const fill[] = {"a", "\n", "\"", "\x01", "\xc3\xa4", "\xf0\x9f\x98\x80"};
-	static char text[2 * CTL_MESSAGE_MAX + 1];
+	static char text[2 * VARLINK_MESSAGE_MAX + 1];
 
 	for (size_t i = 0; i < sizeof fill / sizeof *fill; i++) {
 		size_t one = strlen(fill[i]), n = 0, part;
@@ -352,21 +352,21 @@ TEST(parts_of_a_text)
 			memcpy(text + n, fill[i], one);
 			n += one;
 		}
-		part = transaction_part(text, n);
+		part = config_txn_chunk_length(text, n);
 		assert_int_equal(part % one, 0);
-		assert_int_equal(transaction_part(text, 5 * one), 5 * one);
+		assert_int_equal(config_txn_chunk_length(text, 5 * one), 5 * one);
 		json_t *string = json_stringn(text, part);
 		json = json_dumps(string, JSON_ENCODE_ANY | JSON_ENSURE_ASCII);
 		assert_non_null(json);
-		assert_in_range(strlen(json), CTL_MESSAGE_MAX / 8, CTL_MESSAGE_MAX - 2048);
+		assert_in_range(strlen(json), VARLINK_MESSAGE_MAX / 8, VARLINK_MESSAGE_MAX - 2048);
 		free(json);
 		json_decref(string);
 	}
 	memset(text, 'a', sizeof text);
-	assert_in_range(transaction_part(text, sizeof text), 50000, CTL_MESSAGE_MAX);
+	assert_in_range(config_txn_chunk_length(text, sizeof text), 50000, VARLINK_MESSAGE_MAX);
 }
 
 int main(void)
 {
-	return tests_run(prepare, clean);
+	return tests_run(cli_group_setup, cli_group_teardown);
 }

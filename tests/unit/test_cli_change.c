@@ -8,141 +8,141 @@
 
 #define NOBODY 65534
 
-TEST(changes)
+TEST(group_and_node_commands)
 {
 	json_t *json;
 
 	agent_start("healthy");
-	expect("group start web", CLI_OK, "group web: accepted by the cluster\n", NULL);
-	expect("group start web beta", CLI_OK, "group web: accepted", NULL);
-	expect("group stop idle", CLI_OK, "group idle is online on alpha: nothing to do\n", NULL);
-	expect("group move nope", CLI_FAILED, NULL, "there is no group 'nope'");
-	expect("server stop nope", CLI_FAILED, NULL, "there is no node 'nope'");
-	expect("group move refused", CLI_FAILED, NULL,
+	expect_cli("group start web", CLI_OK, "group web: accepted by the cluster\n", NULL);
+	expect_cli("group start web beta", CLI_OK, "group web: accepted", NULL);
+	expect_cli("group stop idle", CLI_OK, "group idle is online on alpha: nothing to do\n", NULL);
+	expect_cli("group move nope", CLI_FAILED, NULL, "there is no group 'nope'");
+	expect_cli("server stop nope", CLI_FAILED, NULL, "there is no node 'nope'");
+	expect_cli("group move refused", CLI_FAILED, NULL,
 	       "refused: no server can take group refused\n");
-	expect("server start alpha", CLI_FAILED, NULL, "holdfastd does not know 'server start'");
-	expect("group stop slow --timeout 0.05", CLI_TIMEOUT, NULL,
+	expect_cli("server start alpha", CLI_FAILED, NULL, "holdfastd does not know 'server start'");
+	expect_cli("group stop slow --timeout 0.05", CLI_TIMEOUT, NULL,
 	       "group 'slow': not answered in time");
-	json = run_json("group start web --json", CLI_OK);
+	json = run_cli_json("group start web --json", CLI_OK);
 	assert_string_equal(json_string_value(json_object_get(json, "answer")), "accepted");
 	json_decref(json);
-	json = run_json("group start refused --json", CLI_FAILED);
+	json = run_cli_json("group start refused --json", CLI_FAILED);
 	assert_string_equal(
 		json_string_value(json_object_get(json_object_get(json, "error"), "name")),
 		"no-target");
 	json_decref(json);
 }
 
-TEST(operations)
+TEST(cluster_resource_monitor_commands)
 {
 	json_t *json;
 
 	agent_start("monitors");
-	expect("cluster start", CLI_OK, "cluster: accepted by the cluster\n", NULL);
-	expect("cluster suspend --wait", CLI_OK, "cluster: done\n", NULL);
-	expect("cluster resume", CLI_OK, "cluster: accepted", NULL);
-	expect("resource start fip1", CLI_OK, "resource fip1: accepted", NULL);
-	expect("resource stop idle", CLI_OK, "is online on alpha: nothing to do\n", NULL);
-	expect("resource start bad --wait", CLI_FAILED, "resource bad: starting fip1",
+	expect_cli("cluster start", CLI_OK, "cluster: accepted by the cluster\n", NULL);
+	expect_cli("cluster suspend --wait", CLI_OK, "cluster: done\n", NULL);
+	expect_cli("cluster resume", CLI_OK, "cluster: accepted", NULL);
+	expect_cli("resource start fip1", CLI_OK, "resource fip1: accepted", NULL);
+	expect_cli("resource stop idle", CLI_OK, "is online on alpha: nothing to do\n", NULL);
+	expect_cli("resource start bad --wait", CLI_FAILED, "resource bad: starting fip1",
 	       "resource start failed");
-	expect("resource stop nope", CLI_FAILED, NULL,
+	expect_cli("resource stop nope", CLI_FAILED, NULL,
 	       "there is no resource 'nope'. To list them: holdfast resource list");
-	expect("resource stop slow --timeout 50ms", CLI_TIMEOUT, NULL,
+	expect_cli("resource stop slow --timeout 50ms", CLI_TIMEOUT, NULL,
 	       "resource 'slow': not answered in time");
-	expect("monitor suspend disk", CLI_OK, "monitor disk: {\"monitor\":\"disk\"}\n", NULL);
-	expect("monitor resume disk --server alpha", CLI_OK,
+	expect_cli("monitor suspend disk", CLI_OK, "monitor disk: {\"monitor\":\"disk\"}\n", NULL);
+	expect_cli("monitor resume disk --server alpha", CLI_OK,
 	       "{\"monitor\":\"disk\",\"server\":\"alpha\"}\n", NULL);
-	expect("monitor fail nope", CLI_FAILED, NULL, "there is no monitor 'nope'");
-	expect("monitor unfail disk", CLI_OK, "monitor disk: ", NULL);
-	json = run_json("monitor fail disk --json", CLI_OK);
+	expect_cli("monitor fail nope", CLI_FAILED, NULL, "there is no monitor 'nope'");
+	expect_cli("monitor unfail disk", CLI_OK, "monitor disk: ", NULL);
+	json = run_cli_json("monitor fail disk --json", CLI_OK);
 	assert_string_equal(json_string_value(json_object_get(json, "monitor")), "disk");
 	json_decref(json);
-	json = run_json("cluster resume --json", CLI_OK);
+	json = run_cli_json("cluster resume --json", CLI_OK);
 	assert_string_equal(json_string_value(json_object_get(json, "command")), "cluster resume");
 	json_decref(json);
 }
 
-TEST(ratio)
+TEST(timeout_ratio_commands)
 {
 	json_t *json;
 
 	agent_start("healthy");
-	expect("toratio show", CLI_OK,
+	expect_cli("toratio show", CLI_OK,
 	       "present toratio : 1\ntimeout         : 1000 ms\nlease           : 1200 ms\n", NULL);
 	agent_start("monitors");
-	expect("toratio show", CLI_OK,
+	expect_cli("toratio show", CLI_OK,
 	       "present toratio : 3\ntime left       : 2 h\ntimeout         : 3000 ms\n"
 	       "lease           : 3600 ms\n",
 	       NULL);
-	json = run_json("toratio show --json", CLI_OK);
+	json = run_cli_json("toratio show --json", CLI_OK);
 	assert_int_equal(json_integer_value(json_object_get(json, "ratio")), 3);
 	json_decref(json);
-	expect("toratio set 3 2m", CLI_OK, "timeout ratio: {\"ratio\":3,\"time_us\":120000000}\n",
+	expect_cli("toratio set 3 2m", CLI_OK, "timeout ratio: {\"ratio\":3,\"time_us\":120000000}\n",
 	       NULL);
-	expect("toratio set 10000 30d", CLI_OK, "\"time_us\":2592000000000}", NULL);
-	expect("toratio set 2 4h --wait", CLI_FAILED,
+	expect_cli("toratio set 10000 30d", CLI_OK, "\"time_us\":2592000000000}", NULL);
+	expect_cli("toratio set 2 4h --wait", CLI_FAILED,
 	       "{\"ratio\":2,\"time_us\":14400000000,\"wait\":true}",
 	       "before the command "
 	       "was done");
-	expect("toratio set 1", CLI_OK, "timeout ratio: {\"ratio\":1}\n", NULL);
-	expect("toratio reset", CLI_OK, "timeout ratio: {}\n", NULL);
+	expect_cli("toratio set 1", CLI_OK, "timeout ratio: {\"ratio\":1}\n", NULL);
+	expect_cli("toratio reset", CLI_OK, "timeout ratio: {}\n", NULL);
 }
 
-TEST(wait)
+TEST(wait_reports_progress_and_result)
 {
 	json_t *json;
 
 	agent_start("healthy");
-	expect("group start web --wait", CLI_OK,
+	expect_cli("group start web --wait", CLI_OK,
 	       "group web: accepted by the cluster\ngroup web: starting fip1\ngroup web: done\n",
 	       NULL);
-	expect("group start idle --wait", CLI_OK, "group idle is online on alpha\n", NULL);
-	expect("group start bad --wait", CLI_FAILED, "group bad: starting fip1\n",
+	expect_cli("group start idle --wait", CLI_OK, "group idle is online on alpha\n", NULL);
+	expect_cli("group start bad --wait", CLI_FAILED, "group bad: starting fip1\n",
 	       "group start failed: fip1 is broken\n");
-	json = run_json("group start bad --wait --json", CLI_FAILED);
+	json = run_cli_json("group start bad --wait --json", CLI_FAILED);
 	assert_string_equal(json_string_value(json_object_get(json, "reason")), "fip1 is broken");
 	json_decref(json);
-	expect("group start unfinished --wait", CLI_FAILED, "starting",
+	expect_cli("group start unfinished --wait", CLI_FAILED, "starting",
 	       "stopped reporting before the command was done");
-	expect("group start nope --wait", CLI_FAILED, NULL, "there is no group 'nope'");
-	expect("group start slow --wait --timeout 50ms", CLI_TIMEOUT, "group slow: stopping\n",
+	expect_cli("group start nope --wait", CLI_FAILED, NULL, "there is no group 'nope'");
+	expect_cli("group start slow --wait --timeout 50ms", CLI_TIMEOUT, "group slow: stopping\n",
 	       "not finished in time");
-	json = run_json("group move web --wait --json", CLI_OK);
+	json = run_cli_json("group move web --wait --json", CLI_OK);
 	assert_true(json_is_true(json_object_get(json, "done")));
 	assert_true(json_is_false(json_object_get(json, "failed")));
 	json_decref(json);
 }
 
-TEST(confirmation)
+TEST(disruptive_commands_need_yes)
 {
 	agent_start("stopped");
-	expect("server stop alpha", CLI_OK, "node alpha: accepted", NULL); /* it runs nothing */
+	expect_cli("server stop alpha", CLI_OK, "node alpha: accepted", NULL); /* it runs nothing */
 	agent_start("node-down");
-	expect("server stop beta", CLI_USAGE, NULL,
+	expect_cli("server stop beta", CLI_USAGE, NULL,
 	       "  group failover1 will move, or stop if no other node can run it\n"
 	       "  group failover2 will move, or stop if no other node can run it\n"
 	       "holdfast: 'server stop' was not confirmed. To do this without a terminal: "
 	       "--yes");
-	expect("server stop beta --yes", CLI_OK, "node beta: accepted", NULL);
-	expect("server stop -y beta --wait", CLI_OK, "node beta: done", NULL);
-	expect("server shutdown beta", CLI_USAGE, NULL,
+	expect_cli("server stop beta --yes", CLI_OK, "node beta: accepted", NULL);
+	expect_cli("server stop -y beta --wait", CLI_OK, "node beta: done", NULL);
+	expect_cli("server shutdown beta", CLI_USAGE, NULL,
 	       "  group failover1 will move, or stop if no other node can run it\n"
 	       "  group failover2 will move, or stop if no other node can run it\n"
 	       "  node beta will be powered off\n");
-	expect("server reboot gamma", CLI_USAGE, NULL, "  node gamma will be rebooted\n");
-	expect("server reboot gamma --yes", CLI_OK, "node gamma: accepted", NULL);
-	expect("server shutdown nope", CLI_FAILED, NULL, "there is no node 'nope'");
-	expect("cluster stop", CLI_USAGE, NULL,
+	expect_cli("server reboot gamma", CLI_USAGE, NULL, "  node gamma will be rebooted\n");
+	expect_cli("server reboot gamma --yes", CLI_OK, "node gamma: accepted", NULL);
+	expect_cli("server shutdown nope", CLI_FAILED, NULL, "there is no node 'nope'");
+	expect_cli("cluster stop", CLI_USAGE, NULL,
 	       "  group failover1 will stop\n  group failover2 will stop\n"
 	       "holdfast: 'cluster stop' was not confirmed");
-	expect("cluster shutdown", CLI_USAGE, NULL,
+	expect_cli("cluster shutdown", CLI_USAGE, NULL,
 	       "  node beta will be powered off\n  node gamma will be powered off\nholdfast: ");
-	expect("cluster reboot --yes --wait", CLI_OK, "cluster: done\n", NULL);
-	expect("cluster stop -y", CLI_OK, "cluster: accepted", NULL);
+	expect_cli("cluster reboot --yes --wait", CLI_OK, "cluster: done\n", NULL);
+	expect_cli("cluster stop -y", CLI_OK, "cluster: accepted", NULL);
 }
 
 /* On a terminal it asks. */
-static void answer_on_terminal(const char *line, const char *answer, enum cli_exit code,
+static void check_prompt_on_terminal(const char *line, const char *answer, enum cli_exit code,
 			       const char *out, const char *question)
 {
 	int master = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC);
@@ -153,11 +153,11 @@ static void answer_on_terminal(const char *line, const char *answer, enum cli_ex
 	in = fopen(ptsname(master), "r+");
 	assert_non_null(in);
 	assert_int_equal(write(master, answer, strlen(answer)), (ssize_t)strlen(answer));
-	r = run_with(in, line);
+	r = run_cli_with_input(in, line);
 	assert_int_equal(r.code, code);
 	assert_string_equal(r.out, out);
 	assert_non_null(strstr(r.err, question));
-	done(&r);
+	result_free(&r);
 	fclose(in);
 	close(master);
 }
@@ -165,25 +165,25 @@ static void answer_on_terminal(const char *line, const char *answer, enum cli_ex
 TEST(confirmation_on_terminal)
 {
 	agent_start("node-down");
-	answer_on_terminal("server stop beta", "y\n", CLI_OK,
+	check_prompt_on_terminal("server stop beta", "y\n", CLI_OK,
 			   "node beta: accepted by the cluster\n",
 			   "  group failover2 will move, or stop if no other node can run it\n"
 			   "Stop node beta? [y/N] ");
-	answer_on_terminal("server stop beta", "n\n", CLI_FAILED, "", "Stop node beta? ");
-	answer_on_terminal("server stop beta", "\n", CLI_FAILED, "", "Stop node beta? ");
-	answer_on_terminal("server stop beta", "\x04", CLI_FAILED, "", "?"); /* end of file */
-	answer_on_terminal("fence off beta", "y\n", CLI_OK,
+	check_prompt_on_terminal("server stop beta", "n\n", CLI_FAILED, "", "Stop node beta? ");
+	check_prompt_on_terminal("server stop beta", "\n", CLI_FAILED, "", "Stop node beta? ");
+	check_prompt_on_terminal("server stop beta", "\x04", CLI_FAILED, "", "?"); /* end of file */
+	check_prompt_on_terminal("fence off beta", "y\n", CLI_OK,
 			   "beta: level 1: bmc: off: ok, ordered \\x1b (0.21 s)\n"
 			   "beta: is off, confirmed (3.20 s)\n",
 			   "Switch off node beta? [y/N] ");
-	answer_on_terminal("fence off beta", "n\n", CLI_FAILED, "", "nothing was changed");
-	answer_on_terminal("fence reset beta", "\n", CLI_FAILED, "", "Reset node beta? [y/N] ");
-	answer_on_terminal("fence cycle beta", "\x04", CLI_FAILED, "",
+	check_prompt_on_terminal("fence off beta", "n\n", CLI_FAILED, "", "nothing was changed");
+	check_prompt_on_terminal("fence reset beta", "\n", CLI_FAILED, "", "Reset node beta? [y/N] ");
+	check_prompt_on_terminal("fence cycle beta", "\x04", CLI_FAILED, "",
 			   "Cycle the power of node beta? [y/N] ");
 }
 
 /* pytest: root */
-TEST(permission)
+TEST(viewer_cannot_give_commands)
 {
 	int status;
 	pid_t pid;
@@ -199,10 +199,10 @@ TEST(permission)
 		if (setgroups(0, NULL) < 0 || setresgid(2, 2, 2) < 0 || /* bin: may view */
 		    setresuid(NOBODY, NOBODY, NOBODY) < 0)
 			_exit(99);
-		r = run("status");
+		r = run_cli("status");
 		if (r.code != CLI_OK)
 			_exit(98);
-		r = run("group stop web");
+		r = run_cli("group stop web");
 		if (r.code != CLI_DENIED ||
 		    !strstr(r.err,
 			    "permission denied: 'group stop' needs the right to give commands, "
@@ -217,5 +217,5 @@ TEST(permission)
 
 int main(void)
 {
-	return tests_run(prepare, clean);
+	return tests_run(cli_group_setup, cli_group_teardown);
 }

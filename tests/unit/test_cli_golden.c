@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FOLDER "tests/golden/cli"
+#define GOLDEN_DIR "tests/golden/cli"
 
 static const struct view {
 	const char *suffix;
@@ -22,33 +22,33 @@ static const struct view {
 	bool detail;
 	const char *only;
 } views[] = {
-	{"summary", true, render_summary, 0, false, NULL},
-	{"groups", false, render_groups, 0, false, NULL},
-	{"heartbeats", false, render_heartbeats, 0, false, NULL},
-	{"monitors", false, render_monitors, 0, false, NULL},
-	{"info", false, render_info, 0, false, NULL},
+	{"summary", true, render_status_summary, 0, false, NULL},
+	{"groups", false, render_group_map, 0, false, NULL},
+	{"heartbeats", false, render_heartbeat_map, 0, false, NULL},
+	{"monitors", false, render_monitor_map, 0, false, NULL},
+	{"info", false, render_config_list, 0, false, NULL},
 };
 
 /* Of some states only. */
 static const struct view more_views[] = {
-	{"summary-detail", true, render_summary, 0, true, NULL},
-	{"monitors-detail", false, render_monitors, 0, true, NULL},
-	{"info-detail", false, render_info, 0, true, NULL},
-	{"heartbeats-detail", false, render_heartbeats, 0, true, NULL},
-	{"cl", false, render_info, RENDER_CLUSTER, false, NULL},
-	{"sv", false, render_info, RENDER_SERVERS, false, "beta"},
-	{"hb", false, render_info, RENDER_HEARTBEATS, false, NULL},
-	{"grp", false, render_info, RENDER_GROUPS, false, "failover2"},
-	{"rsc", false, render_info, RENDER_RESOURCES, false, "exec1"},
-	{"mon", false, render_info, RENDER_MONITORS, false, NULL},
-	{"xcl", false, render_info, RENDER_EXCLUSIONS, false, NULL},
+	{"summary-detail", true, render_status_summary, 0, true, NULL},
+	{"monitors-detail", false, render_monitor_map, 0, true, NULL},
+	{"info-detail", false, render_config_list, 0, true, NULL},
+	{"heartbeats-detail", false, render_heartbeat_map, 0, true, NULL},
+	{"cl", false, render_config_list, RENDER_CLUSTER, false, NULL},
+	{"sv", false, render_config_list, RENDER_SERVERS, false, "beta"},
+	{"hb", false, render_config_list, RENDER_HEARTBEATS, false, NULL},
+	{"grp", false, render_config_list, RENDER_GROUPS, false, "failover2"},
+	{"rsc", false, render_config_list, RENDER_RESOURCES, false, "exec1"},
+	{"mon", false, render_config_list, RENDER_MONITORS, false, NULL},
+	{"xcl", false, render_config_list, RENDER_EXCLUSIONS, false, NULL},
 };
-static const char *const states_of_more[] = {"monitors", "suspended", "kernel"};
+static const char *const states_with_more_views[] = {"monitors", "suspended", "kernel"};
 
 /* Of replies about fencing. */
 static const struct view fence_views[] = {
-	{"fence", false, render_fence, 0, false, NULL},
-	{"fence-beta", false, render_fence, 0, false, "beta"},
+	{"fence", false, render_fence_status, 0, false, NULL},
+	{"fence-beta", false, render_fence_status, 0, false, "beta"},
 };
 static const struct view history_views[] = {
 	{"lines", false, render_fence_history, 0, false, NULL},
@@ -70,7 +70,7 @@ static char *read_file(const char *path)
 	return text;
 }
 
-static char *print(const struct view *view, const json_t *status)
+static char *render_to_string(const struct view *view, const json_t *status)
 {
 	char *text = NULL;
 	size_t n = 0;
@@ -81,14 +81,14 @@ static char *print(const struct view *view, const json_t *status)
 
 	assert_non_null(render.out);
 	if (view->verdict)
-		render_verdict(&render, status);
+		render_health_report(&render, status);
 	view->render(&render, status);
 	assert_int_equal(fclose(render.out), 0);
 	assert_int_equal(strlen(text), n);
 	return text;
 }
 
-static size_t line_of_difference(const char *a, const char *b)
+static size_t first_differing_line(const char *a, const char *b)
 {
 	size_t line = 1;
 
@@ -97,7 +97,7 @@ static size_t line_of_difference(const char *a, const char *b)
 	return line;
 }
 
-static void update(const char *path, const char *text)
+static void update_golden_file(const char *path, const char *text)
 {
 	FILE *f = fopen(path, "w");
 
@@ -106,31 +106,31 @@ static void update(const char *path, const char *text)
 	assert_int_equal(fclose(f), 0);
 }
 
-static void check(const char *name, const json_t *status, const struct view *view)
+static void check_golden_view(const char *name, const json_t *status, const struct view *view)
 {
 	char path[256];
-	char *want, *got = print(view, status);
+	char *want, *got = render_to_string(view, status);
 
-	snprintf(path, sizeof(path), FOLDER "/%s.%s", name, view->suffix);
+	snprintf(path, sizeof(path), GOLDEN_DIR "/%s.%s", name, view->suffix);
 	want = read_file(path);
 	if (strcmp(want, got) != 0) {
-		size_t line = line_of_difference(want, got);
+		size_t line = first_differing_line(want, got);
 
 		if (getenv("UPDATE_GOLDEN"))
-			update(path, got);
+			update_golden_file(path, got);
 		fail_msg("%s: line %zu differs; printed was:\n%s", path, line, got);
 	}
 	free(want);
 	free(got);
 }
 
-static json_t *load(const char *name)
+static json_t *load_golden_json(const char *name)
 {
 	char path[256];
 	json_error_t error;
 	json_t *status;
 
-	snprintf(path, sizeof(path), FOLDER "/%s.json", name);
+	snprintf(path, sizeof(path), GOLDEN_DIR "/%s.json", name);
 	status = json_load_file(path, 0, &error);
 	if (!status)
 		fail_msg("%s: %s", path, error.text);
@@ -139,14 +139,14 @@ static json_t *load(const char *name)
 
 static void check_golden(const char *name)
 {
-	json_t *status = load(name);
+	json_t *status = load_golden_json(name);
 
 	for (size_t i = 0; i < sizeof(views) / sizeof(*views); i++)
-		check(name, status, &views[i]);
-	for (size_t i = 0; i < sizeof(states_of_more) / sizeof(*states_of_more); i++)
+		check_golden_view(name, status, &views[i]);
+	for (size_t i = 0; i < sizeof(states_with_more_views) / sizeof(*states_with_more_views); i++)
 		for (size_t k = 0; k < sizeof(more_views) / sizeof(*more_views); k++)
-			if (strcmp(name, states_of_more[i]) == 0)
-				check(name, status, &more_views[k]);
+			if (strcmp(name, states_with_more_views[i]) == 0)
+				check_golden_view(name, status, &more_views[k]);
 	json_decref(status);
 }
 
@@ -154,7 +154,7 @@ static void check_columns(const char *name, const char *suffix)
 {
 	char path[256], *text, *line;
 
-	snprintf(path, sizeof(path), FOLDER "/%s.%s", name, suffix);
+	snprintf(path, sizeof(path), GOLDEN_DIR "/%s.%s", name, suffix);
 	text = read_file(path);
 	for (line = strtok(text, "\n"); line; line = strtok(NULL, "\n"))
 		if (strlen(line) > 80 && !strchr(line, '\\'))
@@ -164,12 +164,12 @@ static void check_columns(const char *name, const char *suffix)
 
 static void check_fence(const char *name)
 {
-	json_t *reply = load(name);
+	json_t *reply = load_golden_json(name);
 	bool history = strcmp(name, "fence-history") == 0;
 	const struct view *all = history ? history_views : fence_views;
 
 	for (size_t i = 0; i < 2; i++) {
-		check(name, reply, &all[i]);
+		check_golden_view(name, reply, &all[i]);
 		check_columns(name, all[i].suffix);
 	}
 	json_decref(reply);
@@ -177,10 +177,10 @@ static void check_fence(const char *name)
 
 static void check_disk(const char *name)
 {
-	static const struct view view = {"disk", false, render_disk, 0, false, NULL};
-	json_t *disk = load(name);
+	static const struct view view = {"disk", false, render_quorum_disk, 0, false, NULL};
+	json_t *disk = load_golden_json(name);
 
-	check(name, disk, &view);
+	check_golden_view(name, disk, &view);
 	check_columns(name, view.suffix);
 	json_decref(disk);
 }
@@ -249,14 +249,14 @@ static const struct {
 	 "1\n"},
 };
 
-TEST(parsers)
+TEST(scripts_can_parse_output)
 {
 	for (size_t i = 0; i < sizeof(parsers) / sizeof(*parsers); i++) {
 		char command[512], got[4096];
 		size_t n;
 		FILE *f;
 
-		snprintf(command, sizeof(command), "LC_ALL=C; cat " FOLDER "/%s | %s",
+		snprintf(command, sizeof(command), "LC_ALL=C; cat " GOLDEN_DIR "/%s | %s",
 			 parsers[i].file, parsers[i].script);
 		f = popen(command, "r");
 		assert_non_null(f);

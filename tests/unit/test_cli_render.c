@@ -12,7 +12,7 @@
 
 typedef void (*render_function)(const struct render *render, const json_t *status);
 
-static char *print(render_function f, const json_t *status, bool color, bool long_names)
+static char *render_to_string(render_function f, const json_t *status, bool color, bool long_names)
 {
 	char *text = NULL;
 	size_t n = 0;
@@ -25,7 +25,7 @@ static char *print(render_function f, const json_t *status, bool color, bool lon
 	return text;
 }
 
-static json_t *parse(const char *text)
+static json_t *parse_json(const char *text)
 {
 	json_error_t error;
 	json_t *json = json_loads(text, 0, &error);
@@ -53,14 +53,14 @@ static json_t *captured_status(const char *more_groups)
 	char text[2048];
 
 	snprintf(text, sizeof(text), CAPTURED_STATUS, more_groups);
-	return parse(text);
+	return parse_json(text);
 }
 
 /* As captured, with this product's heartbeat in the place of the kernel mode one. */
 TEST(summary_layout)
 {
 	json_t *status = captured_status("");
-	char *text = print(render_summary, status, false, false);
+	char *text = render_to_string(render_status_summary, status, false, false);
 
 	assert_string_equal(
 		text, " ========================  CLUSTER STATUS  ===========================\n"
@@ -87,7 +87,7 @@ TEST(group_map_layout)
 					 "\"current\":\"117rhel94\",\"resources\":[]},"
 					 "{\"name\":\"failover3\",\"status\":\"Offline\","
 					 "\"current\":null,\"owner\":\"117rhel94\"}");
-	char *text = print(render_groups, status, false, false);
+	char *text = render_to_string(render_group_map, status, false, false);
 
 	assert_string_equal(
 		text, " ======================  GROUPMAP INFORMATION  =======================\n"
@@ -106,7 +106,7 @@ TEST(group_map_layout)
 TEST(info_layout)
 {
 	json_t *status = captured_status("");
-	char *text = print(render_info, status, false, false);
+	char *text = render_to_string(render_config_list, status, false, false);
 
 	assert_non_null(strstr(
 		text,
@@ -122,13 +122,13 @@ TEST(info_layout)
 TEST(heartbeat_map_layout)
 {
 	json_t *status =
-		parse("{\"cluster\":\"cluster\",\"servers\":["
+		parse_json("{\"cluster\":\"cluster\",\"servers\":["
 		      "{\"name\":\"server1\",\"self\":true,\"status\":\"Online\","
 		      "\"paths\":{\"server2\":[0]}},"
 		      "{\"name\":\"server2\",\"status\":\"Online\",\"paths\":{\"server1\":[0]},"
 		      "\"links\":["
 		      "{\"link\":0,\"status\":\"Normal\"},{\"link\":1,\"status\":\"Error\"}]}]}");
-	char *text = print(render_heartbeats, status, false, false);
+	char *text = render_to_string(render_heartbeat_map, status, false, false);
 
 	assert_string_equal(
 		text, " ================== HEARTBEAT RESOURCE STATUS ====================\n"
@@ -155,19 +155,19 @@ TEST(heartbeat_map_layout)
 	json_decref(status);
 }
 
-TEST(names_are_cut)
+TEST(long_names_are_truncated)
 {
 	json_t *status =
-		parse("{\"servers\":[{\"name\":\"0123456789abcdefg\",\"status\":\"Online\"}],"
+		parse_json("{\"servers\":[{\"name\":\"0123456789abcdefg\",\"status\":\"Online\"}],"
 		      "\"groups\":[{\"name\":\"container-recovery\",\"status\":\"Online\","
 		      "\"resources\":[\"0123456789abcde\"]}]}");
-	char *text = print(render_summary, status, false, false);
+	char *text = render_to_string(render_status_summary, status, false, false);
 
 	assert_non_null(strstr(text, "\n    container-recove : Online           \n"));
 	assert_non_null(strstr(text, "\n    0123456789abcdef : Online           \n"));
 	assert_non_null(strstr(text, "\n      0123456789abcd : Unknown          \n"));
 	free(text);
-	text = print(render_summary, status, false, true);
+	text = render_to_string(render_status_summary, status, false, true);
 	assert_non_null(strstr(text, "\n    container-recovery : Online           \n"));
 	assert_non_null(strstr(text, "\n      0123456789abcde: Unknown          \n"));
 	free(text);
@@ -189,18 +189,18 @@ static void strip_colors(char *text)
 }
 
 /* Colours change nothing else: not one column moves. */
-TEST(colors)
+TEST(colors_do_not_move_columns)
 {
-	static const render_function all[] = {render_verdict,	 render_summary,  render_groups,
-					      render_heartbeats, render_monitors, render_info};
+	static const render_function all[] = {render_health_report,	 render_status_summary,  render_group_map,
+					      render_heartbeat_map, render_monitor_map, render_config_list};
 	json_t *status = captured_status("");
 
 	for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++) {
-		char *plain = print(all[i], status, false, false);
-		char *color = print(all[i], status, true, false);
+		char *plain = render_to_string(all[i], status, false, false);
+		char *color = render_to_string(all[i], status, true, false);
 
 		assert_null(strchr(plain, '\x1b'));
-		if (all[i] == render_summary)
+		if (all[i] == render_status_summary)
 			assert_non_null(strstr(color, "\x1b[32mOnline\x1b[0m           \n"));
 		strip_colors(color);
 		assert_string_equal(plain, color);
@@ -210,7 +210,7 @@ TEST(colors)
 	json_decref(status);
 }
 
-TEST(status_words)
+TEST(unknown_status_word_is_replaced)
 {
 	static const char *const words[] = {"Unknown",	       "Normal",	 "Caution",
 					    "Error",	       "Unused",	 "Suspend",
@@ -218,17 +218,17 @@ TEST(status_words)
 					    "Offline Pending", "Online Failure", "Offline Failure"};
 
 	for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++)
-		assert_string_equal(render_status_word(words[i]), words[i]);
-	assert_string_equal(render_status_word("online"), "Unknown");
-	assert_string_equal(render_status_word(""), "Unknown");
+		assert_string_equal(render_normalize_status(words[i]), words[i]);
+	assert_string_equal(render_normalize_status("online"), "Unknown");
+	assert_string_equal(render_normalize_status(""), "Unknown");
 }
 
 /* ---- verdict ---- */
 
-static void first_line(const char *status_text, const char *expected)
+static void expect_health_line(const char *status_text, const char *expected)
 {
-	json_t *status = parse(status_text);
-	char *text = print(render_verdict, status, false, false);
+	json_t *status = parse_json(status_text);
+	char *text = render_to_string(render_health_report, status, false, false);
 
 	text[strcspn(text, "\n")] = '\0';
 	assert_string_equal(text, expected);
@@ -236,21 +236,21 @@ static void first_line(const char *status_text, const char *expected)
 	json_decref(status);
 }
 
-TEST(verdict)
+TEST(health_line)
 {
-	first_line("{\"verdict\":{\"level\":\"healthy\",\"text\":\"all is well\"}}",
+	expect_health_line("{\"verdict\":{\"level\":\"healthy\",\"text\":\"all is well\"}}",
 		   "healthy: all is well");
-	first_line("{\"verdict\":{\"level\":\"degraded\",\"text\":\"Degraded: one is down\"}}",
+	expect_health_line("{\"verdict\":{\"level\":\"degraded\",\"text\":\"Degraded: one is down\"}}",
 		   "Degraded: one is down");
-	first_line("{\"verdict\":{\"level\":\"down\"}}", "down");
-	first_line("{}", "unknown");
+	expect_health_line("{\"verdict\":{\"level\":\"down\"}}", "down");
+	expect_health_line("{}", "unknown");
 }
 
 /* ---- heartbeats ---- */
 
 /* Statuses of links 0 and 1 of the self server and two peers, all Online unless said. */
 struct heartbeat_case {
-	const char *what;
+	const char *description;
 	const char *status[3];
 	const char *pair[3][2]; /* of peers 1 and 2; "open": no status, but a socket */
 	const char *want[3][2];
@@ -297,7 +297,7 @@ static json_t *link_row(int link, const char *word)
 			 strcmp(word, "open") == 0);
 }
 
-static json_t *heartbeat_status_of(const struct heartbeat_case *c)
+static json_t *build_heartbeat_status(const struct heartbeat_case *c)
 {
 	json_t *servers = json_array();
 
@@ -309,21 +309,21 @@ static json_t *heartbeat_status_of(const struct heartbeat_case *c)
 	return json_pack("{s:o}", "servers", servers);
 }
 
-TEST(heartbeats)
+TEST(link_status_aggregation)
 {
 	for (size_t k = 0; k < sizeof(heartbeat_cases) / sizeof(*heartbeat_cases); k++) {
 		const struct heartbeat_case *c = &heartbeat_cases[k];
-		json_t *status = heartbeat_status_of(c);
-		const json_t *servers = field_array(status, "servers");
+		json_t *status = build_heartbeat_status(c);
+		const json_t *servers = field_get_array(status, "servers");
 
-		assert_int_equal(heartbeat_count(status), 2);
+		assert_int_equal(heartbeat_link_count(status), 2);
 		for (size_t i = 0; i < 3; i++)
 			for (unsigned int link = 0; link < 2; link++) {
 				const char *got =
-					heartbeat_status(status, json_array_get(servers, i), link);
+					heartbeat_get_status(status, json_array_get(servers, i), link);
 
 				if (strcmp(got, c->want[i][link]) != 0)
-					fail_msg("%s: server %zu link %u is %s", c->what, i, link,
+					fail_msg("%s: server %zu link %u is %s", c->description, i, link,
 						 got);
 			}
 		json_decref(status);
@@ -353,7 +353,7 @@ static const struct {
 	{"\xf4\x90\x80\x80", "\\xf4\\x90\\x80\\x80", 16},
 };
 
-static char *shown(const char *s, void (*put)(FILE *f, const char *s))
+static char *print_to_string(const char *s, void (*put)(FILE *f, const char *s))
 {
 	char *text = NULL;
 	size_t n = 0;
@@ -365,13 +365,13 @@ static char *shown(const char *s, void (*put)(FILE *f, const char *s))
 	return text;
 }
 
-TEST(text)
+TEST(unsafe_characters_are_escaped)
 {
 	for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
-		char *got = shown(texts[i].text, text_put);
+		char *got = print_to_string(texts[i].text, text_put_escaped);
 
 		assert_string_equal(got, texts[i].shown);
-		assert_int_equal(text_width(texts[i].text), texts[i].width);
+		assert_int_equal(text_display_width(texts[i].text), texts[i].width);
 		free(got);
 	}
 }
@@ -383,23 +383,23 @@ static void put_lines(FILE *f, const char *s)
 
 static void put_column(FILE *f, const char *s)
 {
-	text_put_column(f, s, 6, 8);
+	text_put_padded(f, s, 6, 8);
 }
 
-TEST(text_forms)
+TEST(escaping_in_lines_and_columns)
 {
-	char *got = shown("a\n\tb\r\x1b", put_lines);
+	char *got = print_to_string("a\n\tb\r\x1b", put_lines);
 
 	assert_string_equal(got, "a\n\tb\\x0d\\x1b");
 	free(got);
 	/* An escape is shown whole or not at all. */
-	got = shown("abc\x1bz", put_column);
+	got = print_to_string("abc\x1bz", put_column);
 	assert_string_equal(got, "abc     ");
 	free(got);
-	got = shown("ab\x1bz", put_column);
+	got = print_to_string("ab\x1bz", put_column);
 	assert_string_equal(got, "ab\\x1b  ");
 	free(got);
-	got = shown("abcdefghijk", put_column);
+	got = print_to_string("abcdefghijk", put_column);
 	assert_string_equal(got, "abcdef  ");
 	free(got);
 }

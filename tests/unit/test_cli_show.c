@@ -4,7 +4,7 @@
 #include "tests/unit/as_root.h"
 #include "tests/unit/cli_world.h"
 
-TEST(status_exit)
+TEST(status_exit_code_shows_health)
 {
 	static const struct {
 		const char *fixture;
@@ -22,13 +22,13 @@ TEST(status_exit)
 		struct result r;
 
 		agent_start(cases[i].fixture);
-		r = run("status");
+		r = run_cli("status");
 		assert_int_equal(r.code, cases[i].code);
 		assert_ptr_equal(r.out, strstr(r.out, cases[i].first));
 		assert_null(strchr(r.out, '\x1b'));
 		if (*r.err) /* without a quorum another node would be asked */
 			assert_non_null(strstr(r.err, "no node that is can be reached"));
-		done(&r);
+		result_free(&r);
 	}
 }
 
@@ -48,33 +48,33 @@ TEST(status_views)
 
 	agent_start("healthy");
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
-		struct result r = run(cases[i].line);
+		struct result r = run_cli(cases[i].line);
 
 		assert_int_equal(r.code, CLI_OK);
 		assert_ptr_equal(r.out, strstr(r.out, cases[i].begin));
-		done(&r);
+		result_free(&r);
 	}
 	agent_start("monitors");
-	expect("status --mon web-http", CLI_FAILED, "   On gamma ", NULL);
-	expect("status --mon db-unit --detail", CLI_FAILED,
+	expect_cli("status --mon web-http", CLI_FAILED, "   On gamma ", NULL);
+	expect_cli("status --mon db-unit --detail", CLI_FAILED,
 	       "   interval                                               : \"10s\"\n"
 	       "   retries                                                : 3\n"
 	       " ====",
 	       NULL);
-	expect("status --grp failover2", CLI_FAILED, " [Group1 : failover2]\n", NULL);
-	expect("status --sv gamma --detail", CLI_FAILED, ": disk-root web-http\n", NULL);
-	expect("status --xcl", CLI_FAILED, " [Exclusion0 : apart]\n", NULL);
-	expect("status --cl --detail", CLI_FAILED, ": 2 h\n", NULL);
-	expect("status -m --detail", CLI_FAILED, "[o] : Error, 1 restart, test failure\n", NULL);
-	expect("status -i --detail", CLI_FAILED, " [Monitor2 : db-unit]\n", NULL);
-	expect("status --mon nope", CLI_FAILED, NULL, "there is no monitor 'nope'");
-	json = run_json("status --mon db-unit --json", CLI_FAILED);
+	expect_cli("status --grp failover2", CLI_FAILED, " [Group1 : failover2]\n", NULL);
+	expect_cli("status --sv gamma --detail", CLI_FAILED, ": disk-root web-http\n", NULL);
+	expect_cli("status --xcl", CLI_FAILED, " [Exclusion0 : apart]\n", NULL);
+	expect_cli("status --cl --detail", CLI_FAILED, ": 2 h\n", NULL);
+	expect_cli("status -m --detail", CLI_FAILED, "[o] : Error, 1 restart, test failure\n", NULL);
+	expect_cli("status -i --detail", CLI_FAILED, " [Monitor2 : db-unit]\n", NULL);
+	expect_cli("status --mon nope", CLI_FAILED, NULL, "there is no monitor 'nope'");
+	json = run_cli_json("status --mon db-unit --json", CLI_FAILED);
 	assert_int_equal(json_object_size(json), 2);
 	assert_int_equal(json_array_size(json_object_get(json, "monitors")), 1);
 	json_decref(json);
 	agent_start("healthy");
 	/* JSON is the Status object and the schema, nothing else. */
-	json = run_json("status --json", CLI_OK);
+	json = run_cli_json("status --json", CLI_OK);
 	want = json_load_file("tests/golden/cli/healthy.json", 0, NULL);
 	json_object_del(json, "schema");
 	assert_true(json_equal(json, want));
@@ -82,32 +82,32 @@ TEST(status_views)
 	json_decref(want);
 }
 
-TEST(lists)
+TEST(list_commands)
 {
 	json_t *json;
 
 	agent_start("healthy");
-	expect("group list", CLI_OK,
+	expect_cli("group list", CLI_OK,
 	       "NAME       STATUS  CURRENT  WANTED  SERVERS\n"
 	       "failover1  Online  alpha    online  alpha,beta,gamma\n"
 	       "failover2  Online  beta     online  beta,gamma\n",
 	       NULL);
-	expect("server list beta", CLI_OK,
+	expect_cli("server list beta", CLI_OK,
 	       "NAME  STATUS  STATE   MODE    ROLE\n"
 	       "beta  Online  member  online  host\n",
 	       NULL);
-	expect("resource list fip1", CLI_OK,
+	expect_cli("resource list fip1", CLI_OK,
 	       "NAME  STATUS  CURRENT  TYPE  GROUP\n"
 	       "fip1  Online  alpha    fip   failover1\n",
 	       NULL);
-	expect("resource list nope", CLI_FAILED, NULL, "there is no resource 'nope'");
-	expect("monitor list nope", CLI_FAILED, NULL, "there is no monitor 'nope'");
-	expect("group list nope", CLI_FAILED, NULL, "there is no group 'nope'");
-	json = run_json("server list --json", CLI_OK);
+	expect_cli("resource list nope", CLI_FAILED, NULL, "there is no resource 'nope'");
+	expect_cli("monitor list nope", CLI_FAILED, NULL, "there is no monitor 'nope'");
+	expect_cli("group list nope", CLI_FAILED, NULL, "there is no group 'nope'");
+	json = run_cli_json("server list --json", CLI_OK);
 	assert_int_equal(json_array_size(json_object_get(json, "servers")), 3);
 	json_decref(json);
 	agent_start("monitors");
-	expect("monitor list web-http", CLI_OK,
+	expect_cli("monitor list web-http", CLI_OK,
 	       "NAME      STATUS   TYPE  RECOVERS   SERVERS\n"
 	       "web-http  Caution  http  failover1  alpha=Caution,beta=Offline,gamma=Error\n",
 	       NULL);
@@ -126,14 +126,14 @@ static size_t count_lines(const char *text)
 
 static void expect_lines(const char *line, size_t n, const char *begin)
 {
-	struct result r = run(line);
+	struct result r = run_cli(line);
 
 	if (r.code != CLI_OK || count_lines(r.out) != n || strstr(r.out, begin) != r.out)
 		fail_msg("holdfast %s: exit %d\n%s%s", line, (int)r.code, r.out, r.err);
-	done(&r);
+	result_free(&r);
 }
 
-TEST(events)
+TEST(events_paging_and_filters)
 {
 	json_t *json;
 	struct result r;
@@ -142,12 +142,12 @@ TEST(events)
 	expect_lines(
 		"events", 25,
 		"     1  2024-11-23 22:13:21.123  notice   alpha       something\\x0ahappened\n");
-	r = run("events -n 16");
+	r = run_cli("events -n 16");
 	assert_string_equal(r.err, "holdfast: the clock of node beta is 1 h ahead. The times shown "
 				   "are by the clock of this node\n");
 	assert_non_null(strstr(r.out, " beta "));
 	assert_true(strncmp(r.out, "    10  2024-11-23 22:13:22.623", 31) == 0);
-	done(&r);
+	result_free(&r);
 	expect_lines("events -n 3", 3, "    23  ");
 	expect_lines("events -n0", 0, "");
 	expect_lines("events --since 20", 5, "    21  ");
@@ -157,11 +157,11 @@ TEST(events)
 	expect_lines("events --follow", 13, "    16  ");
 	expect_lines("events -f -n 1", 4, "    25  ");
 	expect_lines("events -f --since 22 --severity error", 3, "    23  ");
-	json = run_json("events --json -n 2", CLI_OK);
+	json = run_cli_json("events --json -n 2", CLI_OK);
 	assert_int_equal(json_array_size(json_object_get(json, "events")), 2);
 	json_decref(json);
 
-	r = run("events --json --follow -n 2");
+	r = run_cli("events --json --follow -n 2");
 	assert_int_equal(count_lines(r.out), 5);
 	for (char *line = strtok(r.out, "\n"); line; line = strtok(NULL, "\n")) {
 		json = json_loads(line, 0, NULL);
@@ -169,36 +169,36 @@ TEST(events)
 		assert_true(json_is_integer(json_object_get(json, "number")));
 		json_decref(json);
 	}
-	done(&r);
+	result_free(&r);
 }
 
-TEST(explain)
+TEST(explain_prints_timeline)
 {
 	json_t *json;
 
 	agent_start("healthy");
-	expect("explain", CLI_OK,
+	expect_cli("explain", CLI_OK,
 	       "2024-11-23 22:13:20  the last failover\n  - beat 17 of beta\n\n"
 	       "Now:\n  - waits for beta\n",
 	       NULL);
-	expect("explain --detail", CLI_OK,
+	expect_cli("explain --detail", CLI_OK,
 	       "2024-11-23 22:13:20  the last failover\n  - beat 17 of beta\n\n"
 	       "       at ms    step ms  node                what\n"
 	       "       0.000     +0.000  alpha               last beat of beta\n"
 	       "    1234.568  +1234.568  a-long-server-name  address announced\n"
 	       "\nNow:\n  - waits for beta\n",
 	       NULL);
-	expect("explain web", CLI_OK, "2024-11-23 22:13:20  web\n  - ", NULL);
-	expect("explain --event 5", CLI_OK, "2024-11-23 22:13:20  the last failover\n", NULL);
-	expect("explain --event 5000", CLI_FAILED, NULL, "there is no event 5000");
-	expect("explain --list", CLI_OK,
+	expect_cli("explain web", CLI_OK, "2024-11-23 22:13:20  web\n  - ", NULL);
+	expect_cli("explain --event 5", CLI_OK, "2024-11-23 22:13:20  the last failover\n", NULL);
+	expect_cli("explain --event 5000", CLI_FAILED, NULL, "there is no event 5000");
+	expect_cli("explain --list", CLI_OK,
 	       "     7  2024-11-22 18:26:40  group db failed over\n"
 	       "    90  2024-11-23 22:13:20  group web moved\n",
 	       NULL);
-	expect("explain --list db", CLI_OK, "     7  2024-11-22 18:26:40  group db failed over\n",
+	expect_cli("explain --list db", CLI_OK, "     7  2024-11-22 18:26:40  group db failed over\n",
 	       NULL);
-	expect("explain --list --event 5", CLI_USAGE, NULL, "not both");
-	json = run_json("explain --json", CLI_OK);
+	expect_cli("explain --list --event 5", CLI_USAGE, NULL, "not both");
+	json = run_cli_json("explain --json", CLI_OK);
 	assert_int_equal(json_array_size(json_object_get(json, "steps")), 2);
 	json_decref(json);
 }
@@ -206,7 +206,7 @@ TEST(explain)
 TEST(config_show)
 {
 	agent_start("healthy");
-	expect("config show", CLI_OK, "a = 1;\n\tb = \"\\x1b\";\n", NULL);
+	expect_cli("config show", CLI_OK, "a = 1;\n\tb = \"\\x1b\";\n", NULL);
 }
 
 /* ---- watch ---- */
@@ -243,7 +243,7 @@ static pid_t start_watch(const char *option, int *ret_fd)
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 		close(p[0]);
 		alarm(30);
-		cli_run(argv, in, out, stderr);
+		cli_main(argv, in, out, stderr);
 	}
 	close(p[1]);
 	*ret_fd = p[0];
@@ -262,7 +262,7 @@ static void on_term(int)
 	_exit(CLI_TIMEOUT);
 }
 
-static enum cli_exit is_interrupted(struct cli *, const struct cli_args *args)
+static enum cli_exit signal_parent_and_pause(struct cli *, const struct cli_args *args)
 {
 	if (args)
 		(void)signal(SIGTERM, on_term);
@@ -271,7 +271,7 @@ static enum cli_exit is_interrupted(struct cli *, const struct cli_args *args)
 }
 
 /* As `node remove` runs `config apply`, which catches signals; and a command that does not. */
-TEST(a_signal_reaches_the_inner_command)
+TEST(signal_reaches_nested_command)
 {
 	struct cli cli = {.out = stdout, .err = stderr};
 	const struct cli_args args = {0};
@@ -281,14 +281,14 @@ TEST(a_signal_reaches_the_inner_command)
 		pid_t pid = fork();
 
 		if (pid == 0)
-			_exit((int)cli_apart(&cli, is_interrupted, catches ? &args : NULL, true));
+			_exit((int)cli_call_in_child(&cli, signal_parent_and_pause, catches ? &args : NULL, true));
 		assert_int_equal(waitpid(pid, &status, 0), pid);
 		assert_int_equal(status, catches ? W_EXITCODE(CLI_TIMEOUT, 0) : SIGTERM);
 	}
 }
 
 /* It goes on over restarts of the agent. */
-TEST(watch)
+TEST(watch_survives_daemon_restart)
 {
 	pid_t pid;
 	int fd;
@@ -311,16 +311,16 @@ TEST(watch)
 }
 
 /* An agent that takes the call and never answers is not reachable either. */
-TEST(hanging_agent)
+TEST(hanging_daemon_times_out)
 {
 	agent_start("healthy");
 	assert_int_equal(kill(agent, SIGSTOP), 0);
-	expect("status", CLI_NO_AGENT, NULL, "no answer from holdfastd in time");
+	expect_cli("status", CLI_NO_AGENT, NULL, "no answer from holdfastd in time");
 	assert_int_equal(kill(agent, SIGCONT), 0);
 }
 
 /* By the better link of each node, and only after a week. */
-TEST(advice)
+TEST(detection_time_advice)
 {
 	static const struct {
 		json_int_t days, gap_us;
@@ -344,7 +344,7 @@ TEST(advice)
 		FILE *f = open_memstream(&text, &n);
 
 		assert_non_null(status);
-		advice_print(f, status);
+		config_print_detection_hint(f, status);
 		assert_int_equal(fclose(f), 0);
 		assert_string_equal(text, cases[i].text);
 		free(text);
@@ -354,5 +354,5 @@ TEST(advice)
 
 int main(void)
 {
-	return tests_run(prepare, clean);
+	return tests_run(cli_group_setup, cli_group_teardown);
 }

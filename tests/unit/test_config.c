@@ -45,7 +45,7 @@
 
 /* ---- timing ---- */
 
-TEST(derive_values)
+TEST(timing_derived_from_detection_time)
 {
 	struct timing_config t = {.detection_us = 30000};
 
@@ -86,7 +86,7 @@ TEST(derive_values)
 	assert_int_equal(t.quarantine_max_us, 18000000000);
 }
 
-TEST(derive_keeps_what_is_set)
+TEST(explicit_timing_is_kept)
 {
 	const struct timing_config set = {{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14}, 15};
 	struct timing_config t = set;
@@ -96,9 +96,9 @@ TEST(derive_keeps_what_is_set)
 }
 
 /* Whatever the one number is, what follows from it fits together and is within the keys' ranges. */
-TEST(derive_always_fits)
+TEST(derived_timing_is_always_valid)
 {
-	struct config *config = load(CLUSTER "nodes = ( { name = \"n1\"; } );\n");
+	struct config *config = load_valid_config(CLUSTER "nodes = ( { name = \"n1\"; } );\n");
 
 	for (uint64_t d = 30000; d <= 600000000; d += d / 50 + 7) {
 		const struct config_key *key;
@@ -121,9 +121,9 @@ TEST(derive_always_fits)
 	config_free(config);
 }
 
-TEST(defaults_agree)
+TEST(default_values)
 {
-	struct config *config = load(CLUSTER "nodes = ( { name = \"n1\"; } );\n");
+	struct config *config = load_valid_config(CLUSTER "nodes = ( { name = \"n1\"; } );\n");
 	struct timing_config derived = {.detection_us = 250000};
 
 	config_derive_timing(&derived);
@@ -135,21 +135,21 @@ TEST(defaults_agree)
 	assert_string_equal(config->state_directory, "/var/lib/holdfast");
 	assert_string_equal(config->run_directory, "/run/holdfast");
 	assert_string_equal(config->socket_path, "/run/holdfast/agent.sock");
-	assert_string_equal(config->access_group[CTL_ACCESS_OPERATE], "holdfast");
-	assert_string_equal(config->access_group[CTL_ACCESS_VIEW], "holdfast-view");
+	assert_string_equal(config->access_group[VARLINK_ACCESS_OPERATE], "holdfast");
+	assert_string_equal(config->access_group[VARLINK_ACCESS_VIEW], "holdfast-view");
 	assert_true(config->realtime);
 	assert_int_equal(config->event_records, 8192);
 	config_free(config);
 }
 
 /* The budget, by hand: what is counted twice or forgotten would show here. */
-TEST(times)
+TEST(failover_time_estimates)
 {
-	struct config *config = load(CLUSTER NODES GROUPS);
-	struct config_times times;
+	struct config *config = load_valid_config(CLUSTER NODES GROUPS);
+	struct config_failover_times times;
 	bool programs;
 
-	config_times(config, &times);
+	config_compute_failover_times(config, &times);
 	assert_int_equal(times.detection.best_us, 900000);
 	assert_int_equal(times.detection.typical_us, 950000);
 	assert_int_equal(times.detection.worst_us, 1100000);
@@ -159,18 +159,18 @@ TEST(times)
 	assert_int_equal(times.takeover.best_us, 1161200);
 	assert_int_equal(times.takeover.worst_us, 1400000);
 	/* early (30 min), then late (3 s, up to three times); free runs beside them. */
-	assert_int_equal(config_group_start_limit(config, 0, &programs), 1809000000);
+	assert_int_equal(config_group_max_start_us(config, 0, &programs), 1809000000);
 	assert_true(programs);
-	assert_int_equal(config_group_start_limit(config, 1, &programs), 15000000);
+	assert_int_equal(config_group_max_start_us(config, 1, &programs), 15000000);
 	assert_false(programs);
 	config_free(config);
 }
 
 /* ---- content ---- */
 
-TEST(resources_sorted)
+TEST(resources_sorted_by_dependency)
 {
-	struct config *config = load(CLUSTER NODES GROUPS);
+	struct config *config = load_valid_config(CLUSTER NODES GROUPS);
 
 	assert_int_equal(config->n_resources, 4);
 	assert_string_equal(config->resources[0].name, "early");
@@ -182,9 +182,9 @@ TEST(resources_sorted)
 	config_free(config);
 }
 
-TEST(find)
+TEST(lookup_by_name_and_index)
 {
-	struct config *config = load(CLUSTER NODES GROUPS);
+	struct config *config = load_valid_config(CLUSTER NODES GROUPS);
 	struct event_names names;
 	char address[INET6_ADDRSTRLEN];
 
@@ -192,19 +192,19 @@ TEST(find)
 	assert_int_equal(config_find_node(config, "n"), -ENOENT);
 	assert_int_equal(config_find_group(config, "g2"), 1);
 	assert_int_equal(config_find_group(config, "n1"), -ENOENT);
-	names = names_of(config);
-	assert_string_equal(names_node(config, 1), "n2");
-	assert_null(names_node(config, NODE_NONE));
-	assert_string_equal(config_link_text(&config->nodes[1].link[0], address), "10.0.0.2");
-	assert_string_equal(config_link_text(&config->nodes[1].link[1], address), "");
-	assert_string_equal(event_name(&names, NAMED_GROUP, 1), "g2");
-	assert_null(event_name(&names, NAMED_MONITOR, UINT16_MAX));
+	names = config_event_names(config);
+	assert_string_equal(config_node_name(config, 1), "n2");
+	assert_null(config_node_name(config, NODE_NONE));
+	assert_string_equal(config_format_link(&config->nodes[1].link[0], address), "10.0.0.2");
+	assert_string_equal(config_format_link(&config->nodes[1].link[1], address), "");
+	assert_string_equal(event_resolve_object_name(&names, NAMED_GROUP, 1), "g2");
+	assert_null(event_resolve_object_name(&names, NAMED_MONITOR, UINT16_MAX));
 	config_free(config);
 }
 
-TEST(to_core)
+TEST(conversion_to_core_config)
 {
-	struct config *config = load(CLUSTER NODES GROUPS);
+	struct config *config = load_valid_config(CLUSTER NODES GROUPS);
 	static struct core_config core;
 
 	memset(&core, 0xff, sizeof core);
@@ -241,7 +241,7 @@ TEST(to_core)
 
 TEST(monitors_to_core)
 {
-	struct config *config = load(CLUSTER NODES GROUPS MONITORS);
+	struct config *config = load_valid_config(CLUSTER NODES GROUPS MONITORS);
 	static struct core_config core;
 
 	config_to_core(config, 0, &core);
@@ -255,12 +255,12 @@ TEST(monitors_to_core)
 	assert_int_equal(core.monitors[0].target, 3);
 	assert_int_equal(core.monitors[0].restarts, 3);
 	assert_int_equal(core.monitors[0].failovers, 2);
-	assert_int_equal(core.monitors[0].scripts, 1 << STAGE_FINAL);
+	assert_int_equal(core.monitors[0].scripts, 1 << RECOVERY_FINAL);
 	assert_int_equal(core.monitors[0].script_timeout_us, 180000000);
 	assert_true(core.monitors[0].critical);
 	assert_false(core.monitors[0].gate);
-	assert_int_equal(config_monitor_group(config, &config->monitors[0]),
-			 core.monitors[0].gated);
+	assert_int_equal(config_get_monitor_group(config, &config->monitors[0]),
+			 core.monitors[0].gated_group);
 	assert_int_equal(config->monitors[0].resource, 3);
 	assert_int_equal(core.monitors[1].nodes, 4);
 	assert_int_equal(core.monitors[1].active_resource, UINT16_MAX);
@@ -276,25 +276,25 @@ TEST(monitors_to_core)
 	config_free(config);
 }
 
-TEST(mount_point)
+TEST(only_disks_have_mount_point)
 {
 	struct config *config =
-		load(CLUSTER NODES "groups = ( { name = \"g\"; accept_split_brain_risk = true; "
+		load_valid_config(CLUSTER NODES "groups = ( { name = \"g\"; accept_split_brain_risk = true; "
 				   "resources = ( { type = \"disk\"; name = \"d\"; "
 				   "device = \"/dev/vg/d\"; mount_point = \"/srv/d\"; },\n"
 				   "  { type = \"fip\"; name = \"ip\"; "
 				   "address = \"10.0.0.9/24\"; } ); } );");
 
 	assert_string_equal(
-		config_mount_point(&config->resources[config_find_resource(config, "d")]),
+		config_get_mount_point(&config->resources[config_find_resource(config, "d")]),
 		"/srv/d");
-	assert_null(config_mount_point(&config->resources[config_find_resource(config, "ip")]));
+	assert_null(config_get_mount_point(&config->resources[config_find_resource(config, "ip")]));
 	config_free(config);
 }
 
 TEST(groups_to_core)
 {
-	struct config *config = load(CLUSTER NODES WAITING);
+	struct config *config = load_valid_config(CLUSTER NODES WAITING);
 	static struct core_config core;
 	const struct core_group_config *a = &core.groups[0];
 	const struct core_resource_config *u = &core.resources[0];
@@ -329,7 +329,7 @@ TEST(groups_to_core)
 }
 
 /* As many as there may be: names distinct, and each its own. */
-TEST(many_monitors)
+TEST(maximum_number_of_monitors)
 {
 	static struct core_config core;
 	struct config *config;
@@ -346,7 +346,7 @@ TEST(many_monitors)
 			i ? "," : "", i, i + 1);
 	fputs(");\n", out);
 	assert_int_equal(fclose(out), 0);
-	config = load(text);
+	config = load_valid_config(text);
 	config_to_core(config, 0, &core);
 	assert_int_equal(core.n_monitors, MONITORS_MAX);
 	assert_string_equal(core.monitors[MONITORS_MAX - 1].name, "m511");
@@ -361,18 +361,18 @@ TEST(many_monitors)
 }
 
 /* The public check sees all parts, in a struct that no parser made. */
-TEST(check_pure)
+TEST(check_works_on_modified_struct)
 {
-	struct config *config = load(CLUSTER NODES GROUPS);
+	struct config *config = load_valid_config(CLUSTER NODES GROUPS);
 
 	config->timing.lease_us = 1;
 	config->takeover = TAKEOVER_FENCE;
 	memcpy(config->groups[1].name, "g1", 3);
 	memset(&report, 0, sizeof report);
-	config_check(config, &report);
-	assert_true(reported("lease = \"1us\" must be at least \"1s\""));
-	assert_true(reported("without a fencing device"));
-	assert_true(reported("group \"g1\": the group in line"));
+	config_validate(config, &report);
+	assert_true(report_contains("lease = \"1us\" must be at least \"1s\""));
+	assert_true(report_contains("without a fencing device"));
+	assert_true(report_contains("group \"g1\": the group in line"));
 	config_free(config);
 }
 
@@ -382,21 +382,21 @@ TEST(check_pure)
 TEST(defaults_are_not_hashed)
 {
 	static const char set[] = CLUSTER NODES GROUPS MONITORS;
-	struct config *config = load(set);
+	struct config *config = load_valid_config(set);
 	const struct config_key *key;
 	const void *object;
 
 	for (int section = 0; section < CONFIG_SECTION_COUNT_; section++) {
-		for (size_t i = 0; (object = config_object(config, section, i)); i++) {
+		for (size_t i = 0; (object = config_get_object(config, section, i)); i++) {
 			for (key = NULL; (key = config_key_next(section, object, key));) {
-				struct config_printer printer = {.config = config, .brief = true};
+				struct config_printer printer = {.config = config, .omit_defaults = true};
 				size_t size;
 
 				printer.out = open_memstream(&printer.text, &size);
 				config_print_key(&printer, key, object, 0);
 				assert_int_equal(fclose(printer.out), 0);
-				if (size && key->fallback && !strstr(set, key->name))
-					fail_msg("default %s: %s", key->fallback, printer.text);
+				if (size && key->default_value && !strstr(set, key->name))
+					fail_msg("default %s: %s", key->default_value, printer.text);
 				free(printer.text);
 			}
 		}
@@ -409,9 +409,9 @@ TEST(defaults_are_not_hashed)
 #define SLOW "cluster = { name = \"c\"; detection_time = \"1s\"; };\n"
 
 /* However different they are, the text stays bounded, and says how much is left out. */
-TEST(many_differences)
+TEST(long_diff_is_truncated)
 {
-	struct config *from = load(SLOW NODES), *to;
+	struct config *from = load_valid_config(SLOW NODES), *to;
 	char *text = NULL, *differences;
 	size_t size, lines = 0;
 	FILE *out = open_memstream(&text, &size);
@@ -435,8 +435,8 @@ TEST(many_differences)
 			      m ? ", " : "", m);
 	(void)fputs(" );\n", out);
 	assert_int_equal(fclose(out), 0);
-	to = load(text);
-	differences = config_differences(from, to);
+	to = load_valid_config(text);
+	differences = config_format_differences(from, to);
 	for (const char *s = differences; *s; s++)
 		lines += *s == '\n';
 	assert_int_equal(lines, CONFIG_DIFFERENCES_MAX + 1);
@@ -447,7 +447,7 @@ TEST(many_differences)
 	config_free(to);
 }
 
-TEST(report_bounds)
+TEST(report_is_bounded_and_sanitized)
 {
 	memset(&report, 0, sizeof report);
 	for (unsigned int i = 0; i < CONFIG_PROBLEMS_MAX + 5; i++)
@@ -467,7 +467,7 @@ TEST(report_bounds)
 	assert_int_equal(report.errors, 0);
 }
 
-TEST(size_limit)
+TEST(file_size_limit)
 {
 	char *text = malloc(CONFIG_FILE_MAX + 2);
 	struct config *config = NULL;
@@ -476,11 +476,11 @@ TEST(size_limit)
 	memset(text, '\n', CONFIG_FILE_MAX + 1);
 	text[CONFIG_FILE_MAX + 1] = '\0';
 	assert_int_equal(config_load_text("big.conf", text, &config, &report), -EINVAL);
-	assert_true(reported("big.conf is larger than 1048576 bytes"));
+	assert_true(report_contains("big.conf is larger than 1048576 bytes"));
 	memcpy(text, CLUSTER, strlen(CLUSTER));
 	text[CONFIG_FILE_MAX] = '\0';
 	assert_int_equal(config_load_text("big.conf", text, &config, &report), -EINVAL);
-	assert_true(reported("key \"nodes\" is missing")); /* it was read */
+	assert_true(report_contains("key \"nodes\" is missing")); /* it was read */
 	assert_null(config);
 	free(text);
 }

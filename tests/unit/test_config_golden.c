@@ -12,10 +12,10 @@
 #include <glob.h>
 #include <string.h>
 
-#define FOLDER "tests/golden/config/"
+#define GOLDEN_DIR "tests/golden/config/"
 
 /* NULL if there is no such file. */
-static char *read_whole(const char *path)
+static char *read_file_or_null(const char *path)
 {
 	FILE *in = fopen(path, "r");
 	char *text;
@@ -31,9 +31,9 @@ static char *read_whole(const char *path)
 	return text;
 }
 
-static void add_resolved(const struct config *config, FILE *out)
+static void print_resolved_config(const struct config *config, FILE *out)
 {
-	char *print = config_print(config), *budget = config_budget(config);
+	char *print = config_print(config), *budget = config_format_failover_times(config);
 
 	assert_non_null(print);
 	assert_non_null(budget);
@@ -43,12 +43,12 @@ static void add_resolved(const struct config *config, FILE *out)
 }
 
 /* Text as it would be shown for the file, with its bare name. */
-static char *result_of(const char *path)
+static char *format_load_result(const char *path)
 {
 	const char *name = strrchr(path, '/') + 1;
 	static struct config_report report;
 	struct config *config = NULL;
-	char *text = read_whole(path), *ret = NULL;
+	char *text = read_file_or_null(path), *ret = NULL;
 	size_t size;
 	FILE *out = open_memstream(&ret, &size);
 	int r;
@@ -61,7 +61,7 @@ static char *result_of(const char *path)
 	assert_int_equal(r == 0, strncmp(name, "bad-", 4) != 0);
 	config_report_write(&report, name, out);
 	if (config)
-		add_resolved(config, out);
+		print_resolved_config(config, out);
 	fclose(out);
 	config_free(config);
 	free(text);
@@ -70,7 +70,7 @@ static char *result_of(const char *path)
 
 static void check_file(const char *path)
 {
-	char out_path[256], *expected, *got = result_of(path);
+	char out_path[256], *expected, *got = format_load_result(path);
 	FILE *out;
 
 	assert_true(strlen(path) < sizeof out_path);
@@ -82,7 +82,7 @@ static void check_file(const char *path)
 		fputs(got, out);
 		assert_int_equal(fclose(out), 0);
 	}
-	expected = read_whole(out_path);
+	expected = read_file_or_null(out_path);
 	if (!expected || strcmp(expected, got) != 0)
 		print_error("%s: expected:\n%s\ngot:\n%s\n", path,
 			    expected ? expected : "(no such file)", got);
@@ -92,12 +92,12 @@ static void check_file(const char *path)
 	free(got);
 }
 
-TEST(golden)
+TEST(output_matches_golden_files)
 {
 	size_t bad = 0;
 	glob_t found;
 
-	assert_int_equal(glob(FOLDER "*.conf", 0, NULL, &found), 0);
+	assert_int_equal(glob(GOLDEN_DIR "*.conf", 0, NULL, &found), 0);
 	for (size_t i = 0; i < found.gl_pathc; i++) {
 		check_file(found.gl_pathv[i]);
 		bad += strstr(found.gl_pathv[i], "/bad-") != NULL;
@@ -107,11 +107,11 @@ TEST(golden)
 }
 
 /* The example that is installed must be accepted without a warning. */
-TEST(example)
+TEST(installed_example_has_no_warnings)
 {
 	static struct config_report report;
 	struct config *config = NULL;
-	char *text = read_whole("packaging/holdfast.conf.example");
+	char *text = read_file_or_null("packaging/holdfast.conf.example");
 
 	assert_non_null(text);
 	assert_int_equal(config_load_text("example", text, &config, &report), 0);

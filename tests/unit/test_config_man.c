@@ -56,11 +56,11 @@ static const char *const headings[CONFIG_SECTION_COUNT_] = {
 	[CONFIG_NODE] = "nodes",	   [CONFIG_LEVEL] = "fence of nodes",
 	[CONFIG_GROUP] = "groups",	   [CONFIG_RESOURCE] = "resources of every type",
 	[CONFIG_EXCLUSION] = "exclusions", [CONFIG_MONITOR] = "monitors of every type",
-	[CONFIG_STORAGE] = "storage",	   [CONFIG_OWN_SITE] = "site",
+	[CONFIG_STORAGE] = "storage",	   [CONFIG_LOCAL_SITE] = "site",
 };
 
 /* Copies from `start` to the next of the two marks. */
-static char *part(const char *start, const char *mark, const char *other)
+static char *copy_until_marker(const char *start, const char *mark, const char *other)
 {
 	const char *end = strstr(start, mark), *end2 = other ? strstr(start, other) : NULL;
 
@@ -78,16 +78,16 @@ static char *section_text(const struct config_keys *keys)
 	if (keys->section >= CONFIG_MANAGED)
 		return NULL;
 	if (keys->type)
-		snprintf(heading, sizeof heading, "\n.SS %s of type %s\n", keys->place, keys->type);
+		snprintf(heading, sizeof heading, "\n.SS %s of type %s\n", keys->location, keys->type);
 	else
 		snprintf(heading, sizeof heading, "\n.SS %s\n", headings[keys->section]);
 	start = strstr(page, heading);
 	if (!start)
 		fail_msg("%s has no heading %s", PAGE, heading);
-	return part(start + strlen(heading) - 1, "\n.SS ", "\n.SH ");
+	return copy_until_marker(start + strlen(heading) - 1, "\n.SS ", "\n.SH ");
 }
 
-static void expect(const char *entry, const struct config_key *key, const char *text)
+static void expect_in_entry(const char *entry, const struct config_key *key, const char *text)
 {
 	if (!strstr(entry, text))
 		fail_msg("%s: the entry of \"%s\" does not say \"%s\":\n%s", PAGE, key->name, text,
@@ -110,7 +110,7 @@ static void expect_range(const char *entry, const struct config_key *key)
 		snprintf(text, sizeof text, "%" PRIu64, key->max);
 	else
 		return;
-	expect(entry, key, text);
+	expect_in_entry(entry, key, text);
 }
 
 static void expect_default(const char *entry, const struct config_key *key)
@@ -118,14 +118,14 @@ static void expect_default(const char *entry, const struct config_key *key)
 	char text[80];
 
 	if (key->required) {
-		expect(entry, key, "required");
+		expect_in_entry(entry, key, "required");
 		return;
 	}
-	if (!key->fallback)
+	if (!key->default_value)
 		return;
 	snprintf(text, sizeof text,
-		 key->type->kinds & KIND_STRING ? "default \"%s\"" : "default %s", key->fallback);
-	expect(entry, key, text);
+		 key->type->kinds & KIND_STRING ? "default \"%s\"" : "default %s", key->default_value);
+	expect_in_entry(entry, key, text);
 }
 
 static void check_key(const char *section, const struct config_keys *keys,
@@ -137,8 +137,8 @@ static void check_key(const char *section, const struct config_keys *keys,
 	snprintf(head, sizeof head, "\n.TP\n.B %s\n", key->name);
 	start = strstr(section, head);
 	if (!start)
-		fail_msg("%s does not describe key \"%s\" of %s", PAGE, key->name, keys->place);
-	entry = part(start + strlen(head), "\n.TP", NULL);
+		fail_msg("%s does not describe key \"%s\" of %s", PAGE, key->name, keys->location);
+	entry = copy_until_marker(start + strlen(head), "\n.TP", NULL);
 	for (char *p = entry; *p; p++)
 		if (*p == '\n')
 			*p = ' ';
@@ -147,11 +147,11 @@ static void check_key(const char *section, const struct config_keys *keys,
 	free(entry);
 }
 
-TEST(every_key)
+TEST(every_key_is_documented)
 {
 	struct config_keys keys;
 
-	for (size_t i = CONFIG_FILE + 1; config_keys_at(i, &keys); i++) {
+	for (size_t i = CONFIG_FILE + 1; config_get_key_table(i, &keys); i++) {
 		char *section = section_text(&keys);
 
 		if (!section)
@@ -170,11 +170,11 @@ static bool has_key(const struct config_keys *keys, const char *name)
 	return false;
 }
 
-TEST(no_other_key)
+TEST(no_unknown_key_is_documented)
 {
 	struct config_keys keys;
 
-	for (size_t i = CONFIG_FILE + 1; config_keys_at(i, &keys); i++) {
+	for (size_t i = CONFIG_FILE + 1; config_get_key_table(i, &keys); i++) {
 		char *section = section_text(&keys);
 		char name[64];
 
@@ -184,7 +184,7 @@ TEST(no_other_key)
 			assert_int_equal(sscanf(p, " .TP .B %63[^\n]", name), 1);
 			if (!has_key(&keys, name))
 				fail_msg("%s describes \"%s\", which is no key of %s", PAGE, name,
-					 keys.place);
+					 keys.location);
 		}
 		free(section);
 	}
@@ -199,7 +199,7 @@ static size_t load_examples(const char *path, const char *p, const char *first)
 	assert_non_null(p);
 	for (; (p = strstr(p, "\n.EX\n")); p++) {
 		struct config *config = NULL;
-		char *text = part(p + strlen("\n.EX\n"), "\n.EE", NULL);
+		char *text = copy_until_marker(p + strlen("\n.EX\n"), "\n.EE", NULL);
 
 		if (strncmp(text, first, strlen(first)) == 0) {
 			if (config_load_text("example", text, &config, &report) < 0) {
@@ -214,7 +214,7 @@ static size_t load_examples(const char *path, const char *p, const char *first)
 	return n;
 }
 
-TEST(examples)
+TEST(manual_examples_load)
 {
 	char *two_nodes = read_page(TWO_NODES), *firewalls = read_page(FIREWALLS);
 

@@ -7,41 +7,41 @@
 
 #define FILE_PATH "tests/golden/config/good-volumes.conf"
 
-TEST(own_groups)
+TEST(volume_gets_implicit_group)
 {
-	struct config *config = load(content(FILE_PATH));
+	struct config *config = load_valid_config(read_file_text(FILE_PATH));
 	int db = config_find_group(config, "db");
 
 	assert_int_equal(config->n_groups, 2);
 	assert_int_equal(db, 1);
-	assert_true(config_group_is_own(&config->groups[db]));
-	assert_false(config_group_is_own(&config->groups[0]));
+	assert_true(config_group_is_implicit(&config->groups[db]));
+	assert_false(config_group_is_implicit(&config->groups[0]));
 	assert_int_equal(config->groups[db].nodes[0], 1);
-	assert_int_equal(config_volume_resource(config, 1), config_find_resource(config, "db"));
-	assert_int_equal(config_volume_resource(config, 2), UINT16_MAX);
-	assert_ptr_equal(config_volume_of(config, (uint16_t)config_find_resource(config, "data")),
+	assert_int_equal(config_get_volume_resource(config, 1), config_find_resource(config, "db"));
+	assert_int_equal(config_get_volume_resource(config, 2), UINT16_MAX);
+	assert_ptr_equal(config_get_resource_volume(config, (uint16_t)config_find_resource(config, "data")),
 			 &config->volumes[0]);
 	assert_int_equal(config_find_volume(config, "2"), 1);
-	assert_int_equal(config_volume_by_id(config, 2), 1);
-	assert_true(config_volume_by_id(config, 77) < 0);
-	assert_null(config_volume_pair(config, 1));
+	assert_int_equal(config_find_volume_by_id(config, 2), 1);
+	assert_true(config_find_volume_by_id(config, 77) < 0);
+	assert_null(config_get_volume_pair(config, 1));
 	assert_int_equal(config_find_volume(config, "old"), 2);
 	config_free(config);
 }
 
 /* Rule U17: what each node has of the volume at each step, also after it was printed and read. */
-TEST(moves)
+TEST(replica_roles_during_move)
 {
 	static const struct {
 		const char *nodes, *from, *to;
-		enum config_move move;
-		enum config_copy second, third; /* of n2, n3 */
+		enum config_move_phase move;
+		enum config_replica_role second, third; /* of n2, n3 */
 	} rows[] = {
-		{"n1\", \"n2", "", "", CONFIG_MOVE_NONE, CONFIG_COPY_USED, CONFIG_COPY_NONE},
-		{"n1\", \"n2", "n2", "n3", CONFIG_MOVE_MAKES, CONFIG_COPY_USED, CONFIG_COPY_COMES},
-		{"n1\", \"n3", "n2", "n3", CONFIG_MOVE_COPIES, CONFIG_COPY_GOES, CONFIG_COPY_USED},
-		{"n1\", \"n3", "n2", "", CONFIG_MOVE_REMOVES, CONFIG_COPY_GOES, CONFIG_COPY_USED},
-		{"n1\", \"n3", "", "", CONFIG_MOVE_NONE, CONFIG_COPY_NONE, CONFIG_COPY_USED},
+		{"n1\", \"n2", "", "", CONFIG_MOVE_NONE, CONFIG_REPLICA_ACTIVE, CONFIG_REPLICA_NONE},
+		{"n1\", \"n2", "n2", "n3", CONFIG_MOVE_CREATING, CONFIG_REPLICA_ACTIVE, CONFIG_REPLICA_INCOMING},
+		{"n1\", \"n3", "n2", "n3", CONFIG_MOVE_SYNCING, CONFIG_REPLICA_OUTGOING, CONFIG_REPLICA_ACTIVE},
+		{"n1\", \"n3", "n2", "", CONFIG_MOVE_REMOVING, CONFIG_REPLICA_OUTGOING, CONFIG_REPLICA_ACTIVE},
+		{"n1\", \"n3", "", "", CONFIG_MOVE_NONE, CONFIG_REPLICA_NONE, CONFIG_REPLICA_ACTIVE},
 	};
 
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -66,33 +66,33 @@ TEST(moves)
 			n += (size_t)snprintf(text + n, sizeof text - n, "to = \"%s\"; ",
 					      rows[i].to);
 		(void)snprintf(text + n, sizeof text - n, "} );\n");
-		config = load(text);
+		config = load_valid_config(text);
 		printed = config_print_file(config);
 		config_free(config);
-		config = load(printed);
+		config = load_valid_config(printed);
 		free(printed);
-		assert_int_equal(config_move_of(config, &config->volumes[0]), rows[i].move);
-		assert_int_equal(config_copy_of(config, &config->volumes[0], 0), CONFIG_COPY_USED);
-		assert_int_equal(config_copy_of(config, &config->volumes[0], 1), rows[i].second);
-		assert_int_equal(config_copy_of(config, &config->volumes[0], 2), rows[i].third);
+		assert_int_equal(config_get_move_phase(config, &config->volumes[0]), rows[i].move);
+		assert_int_equal(config_get_replica_role(config, &config->volumes[0], 0), CONFIG_REPLICA_ACTIVE);
+		assert_int_equal(config_get_replica_role(config, &config->volumes[0], 1), rows[i].second);
+		assert_int_equal(config_get_replica_role(config, &config->volumes[0], 2), rows[i].third);
 		config_free(config);
 	}
 }
 
 /* What is printed, as a whole or as a file, means the same. */
-TEST(printed)
+TEST(printed_config_has_same_hash)
 {
-	struct config *config = load(content(FILE_PATH)), *again;
+	struct config *config = load_valid_config(read_file_text(FILE_PATH)), *again;
 	char *whole = config_print(config), *file = config_print_file(config);
 	char *managed = config_print_managed(config);
 
 	assert_non_null(strstr(whole, "name = \"db\";"));
-	again = load(whole);
+	again = load_valid_config(whole);
 	assert_int_equal(again->hash, config->hash);
 	config_free(again);
 	assert_null(strstr(file, "type = \"volume\";\n\t\t\t\tvolume = \"db\""));
 	assert_non_null(strstr(file, "# Holdfast writes what follows."));
-	again = load(file);
+	again = load_valid_config(file);
 	assert_int_equal(again->hash, config->hash);
 	config_free(again);
 	assert_string_equal(strstr(file, "# Holdfast writes what follows."), managed);
@@ -102,7 +102,7 @@ TEST(printed)
 	free(managed);
 }
 
-TEST(join)
+TEST(join_replaces_managed_part)
 {
 	static const struct {
 		const char *text, *from, *joined;
@@ -116,7 +116,7 @@ TEST(join)
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		char *joined = config_join(cases[i].text, cases[i].from);
+		char *joined = config_replace_managed_part(cases[i].text, cases[i].from);
 
 		assert_string_equal(joined, cases[i].joined);
 		free(joined);
@@ -124,12 +124,12 @@ TEST(join)
 }
 
 /* Its heading goes and comes with it. */
-TEST(heading)
+TEST(heading_moves_with_managed_part)
 {
-	char *text = content(FILE_PATH), *joined = config_join("a = 1;\n", text), *again;
+	char *text = read_file_text(FILE_PATH), *joined = config_replace_managed_part("a = 1;\n", text), *again;
 
 	assert_int_equal(strncmp(joined, "a = 1;\n# Holdfast writes what follows.", 38), 0);
-	again = config_join(joined, text);
+	again = config_replace_managed_part(joined, text);
 	assert_string_equal(again, joined);
 	free(joined);
 	free(again);

@@ -11,7 +11,7 @@
 #define GONE "{ name = \"n2\"; removed = true; }"
 
 /* Behind the last one, whatever else there is. */
-TEST(added_node)
+TEST(add_node_appends_to_list)
 {
 	static const struct {
 		const char *before, *after;
@@ -37,14 +37,14 @@ TEST(added_node)
 		assert_true(asprintf(&text, "%s%s", cases[i].before, cases[i].after) > 0);
 		assert_true(asprintf(&wanted, "%s,\n\t{ new }%s", cases[i].before, cases[i].after) >
 			    0);
-		next = config_add_node(text, "new", "{ new }");
+		next = config_text_add_node(text, "new", "{ new }");
 		assert_string_equal(next, wanted);
 	}
 	for (size_t i = 0; i < sizeof none / sizeof *none; i++)
-		assert_null(config_add_node(none[i], "new", "{ new }"));
+		assert_null(config_text_add_node(none[i], "new", "{ new }"));
 }
 
-TEST(removed_text)
+TEST(remove_node_leaves_placeholder)
 {
 	static const struct {
 		const char *before, *entry, *after;
@@ -69,16 +69,16 @@ TEST(removed_text)
 		assert_true(asprintf(&text, "%s%s%s", cases[i].before, cases[i].entry,
 				     cases[i].after) > 0);
 		assert_true(asprintf(&wanted, "%s%s%s", cases[i].before, GONE, cases[i].after) > 0);
-		next = config_remove_node(text, "n2");
+		next = config_text_remove_node(text, "n2");
 		assert_string_equal(next, wanted);
-		again = config_add_node(next, "n2", cases[i].entry); /* its number is free again */
+		again = config_text_add_node(next, "n2", cases[i].entry); /* its number is free again */
 		assert_string_equal(again, text);
 	}
 	for (size_t i = 0; i < sizeof none / sizeof *none; i++)
-		assert_null(config_remove_node(none[i], "n2"));
+		assert_null(config_text_remove_node(none[i], "n2"));
 }
 
-TEST(one_more_group)
+TEST(add_group_appends_to_list)
 {
 	static const char *const cases[][2] = {
 		{"groups = ( {a=1;} # )\n);", "groups = ( {a=1;},\n\tNEW # )\n);"},
@@ -88,7 +88,7 @@ TEST(one_more_group)
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		_cleanup_free_ char *next = config_add_group(cases[i][0], "NEW");
+		_cleanup_free_ char *next = config_text_add_group(cases[i][0], "NEW");
 
 		assert_string_equal(next, cases[i][1]);
 	}

@@ -3,7 +3,7 @@
 #include "include/config_key.h"
 #include "tests/unit/config_text.h"
 
-#define WHOLE                                                                                  \
+#define SAMPLE_CONFIG                                                                                  \
 	"cluster = { name = \"c\"; };\n"                                                       \
 	"nodes = ( { name = \"n1\"; links = \"10.0.0.1\"; }, { name = \"n2\"; links = "        \
 	"\"10.0.0.2\"; },\n  { name = \"n3\"; links = \"10.0.0.3\"; } );\n"                    \
@@ -11,7 +11,7 @@
 	"\"10.0.0.9\"; } ); }, { name = \"h\"; } );\n"
 
 /* `key` puts something into it: its text. */
-static char *printed(void (*put)(struct config_slot *slot), int depth)
+static char *capture_slot_output(void (*put)(struct config_slot *slot), int depth)
 {
 	static const struct config_key key = {.name = "k"};
 	struct config_slot slot = {.key = &key, .depth = depth};
@@ -36,30 +36,30 @@ static void put_text(struct config_slot *slot)
 }
 
 /* What stands beside the field: its type may look there. */
-static void put_neighbour(struct config_slot *slot)
+static void put_adjacent_field(struct config_slot *slot)
 {
 	static struct {
 		uint8_t n, field[2];
-	} own = {5, {1, 2}};
-	const struct config_key key = {.offset = 1, .beside = 0};
+	} object = {5, {1, 2}};
+	const struct config_key key = {.offset = 1, .aux_offset = 0};
 
-	slot->field = own.field;
+	slot->field = object.field;
 	slot->key = &key;
-	config_put_plain(slot, "%u", *(uint8_t *)config_beside(slot));
+	config_put_unquoted(slot, "%u", *(uint8_t *)config_get_aux_field(slot));
 }
 
 static void put_plain(struct config_slot *slot)
 {
-	config_put_plain(slot, "%d", 7);
+	config_put_unquoted(slot, "%d", 7);
 }
 
 static void put_elements(struct config_slot *slot)
 {
-	config_put_element(slot, "a");
-	config_put_element(slot, "b");
+	config_put_list_element(slot, "a");
+	config_put_list_element(slot, "b");
 }
 
-TEST(put)
+TEST(value_printing)
 {
 	static const struct {
 		void (*put)(struct config_slot *slot);
@@ -70,46 +70,46 @@ TEST(put)
 		{put_text, -1, "\"a \\\"b\\\"\\n\\\\\""},
 		{put_text, 2, "\t\tk = \"a \\\"b\\\"\\n\\\\\""},
 		{put_plain, 0, "k = 7"},
-		{put_neighbour, -1, "5"},
+		{put_adjacent_field, -1, "5"},
 		{put_elements, -1, "[ \"a\", \"b\""},
 	};
 
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-		char *text = printed(rows[i].put, rows[i].depth);
+		char *text = capture_slot_output(rows[i].put, rows[i].depth);
 
 		assert_string_equal(text, rows[i].text);
 		free(text);
 	}
 }
 
-TEST(objects)
+TEST(object_lookup_by_section)
 {
-	struct config *config = load(WHOLE);
+	struct config *config = load_valid_config(SAMPLE_CONFIG);
 
 	assert_string_equal(config_section_to_string(CONFIG_GROUP), "group");
-	assert_ptr_equal(config_object(config, CONFIG_NODE, 1), &config->nodes[1]);
-	assert_null(config_object(config, CONFIG_NODE, 3));
-	assert_null(config_object(&config->nodes[0], CONFIG_LEVEL, 0));
-	assert_ptr_equal(config_object(config, CONFIG_CLUSTER, 0), config);
-	assert_null(config_object(config, CONFIG_CLUSTER, 1));
-	assert_int_equal(config_find(config, CONFIG_GROUP, "h"), 1);
-	assert_int_equal(config_find(config, CONFIG_RESOURCE, "h"), -ENOENT);
+	assert_ptr_equal(config_get_object(config, CONFIG_NODE, 1), &config->nodes[1]);
+	assert_null(config_get_object(config, CONFIG_NODE, 3));
+	assert_null(config_get_object(&config->nodes[0], CONFIG_LEVEL, 0));
+	assert_ptr_equal(config_get_object(config, CONFIG_CLUSTER, 0), config);
+	assert_null(config_get_object(config, CONFIG_CLUSTER, 1));
+	assert_int_equal(config_find_object(config, CONFIG_GROUP, "h"), 1);
+	assert_int_equal(config_find_object(config, CONFIG_RESOURCE, "h"), -ENOENT);
 	assert_false(config_relies_on_watchdogs(config));
 	(void)config_free(config);
 }
 
-TEST(one_object)
+TEST(print_single_object)
 {
-	struct config *config = load(WHOLE);
+	struct config *config = load_valid_config(SAMPLE_CONFIG);
 	struct config_printer printer = {.config = config};
-	char *text = config_print_by(&printer, CONFIG_GROUP, &config->groups[1]);
+	char *text = config_print_with_options(&printer, CONFIG_GROUP, &config->groups[1]);
 
 	assert_int_equal(strncmp(text, "name = \"h\";\nnodes = [ \"n1\",", 27), 0);
 	free(text);
 	(void)config_free(config);
 }
 
-TEST(addresses)
+TEST(address_parsing)
 {
 	static const struct {
 		const char *text;
@@ -132,29 +132,29 @@ TEST(addresses)
 	}
 }
 
-TEST(texts)
+TEST(string_quoting_and_validation)
 {
 	char *text = NULL;
 	size_t size;
 	FILE *out = open_memstream(&text, &size);
 
-	config_print_string("a\t\"", out);
+	config_print_quoted("a\t\"", out);
 	assert_int_equal(fclose(out), 0);
 	assert_string_equal(text, "\"a\\t\\\"\"");
 	free(text);
-	assert_true(config_text_valid("\xc3\xa9", false));
-	assert_false(config_text_valid("\xc3", false));
-	assert_false(config_text_valid("a\nb", false));
-	assert_true(config_text_valid("a\nb", true));
-	assert_true(config_interface_valid("eth0.5"));
-	assert_false(config_interface_valid("a/b"));
-	assert_true(config_interface_valid("sixteen-letters-")); /* an alternative name */
+	assert_true(config_is_valid_text("\xc3\xa9", false));
+	assert_false(config_is_valid_text("\xc3", false));
+	assert_false(config_is_valid_text("a\nb", false));
+	assert_true(config_is_valid_text("a\nb", true));
+	assert_true(config_is_valid_interface("eth0.5"));
+	assert_false(config_is_valid_interface("a/b"));
+	assert_true(config_is_valid_interface("sixteen-letters-")); /* an alternative name */
 }
 
 /* With name and line of what it is about. */
-TEST(about)
+TEST(problems_name_their_object)
 {
-	struct config *config = load(WHOLE);
+	struct config *config = load_valid_config(SAMPLE_CONFIG);
 
 	memset(&report, 0, sizeof report);
 	config_error(&report, CONFIG_NODE, &config->nodes[2], "%d legs", 3);
@@ -177,22 +177,22 @@ struct lamp {
 static const struct config_type type_colour = {.expect = "a colour",
 					       .kinds = KIND_STRING,
 					       .width = 4,
-					       .words = (const char *const[]){"red", "green", NULL},
-					       .parse = config_parse_word,
-					       .print = config_print_word};
-static int parse_room(const struct config_slot *slot, const char *text, struct config_why *)
+					       .choices = (const char *const[]){"red", "green", NULL},
+					       .parse = config_parse_keyword,
+					       .print = config_print_keyword};
+static int parse_room(const struct config_slot *slot, const char *text, struct config_errmsg *)
 {
-	return config_add_word(slot, text);
+	return config_append_string(slot, text);
 }
 
 static const struct config_type type_rooms = {.expect = "rooms",
 					      .kinds = KIND_LIST,
 					      .parse = parse_room,
-					      .print = config_print_words,
-					      .free = config_free_words};
+					      .print = config_print_string_list,
+					      .free = config_free_string_list};
 static const struct config_key lamp_keys[] = {
-	{.name = "colour", .type = &type_colour, AT(lamp, colour), .fallback = "green"},
-	{.name = "rooms", .type = &type_rooms, AT(lamp, rooms), .max = 2, .fallback = "a b"},
+	{.name = "colour", .type = &type_colour, AT(lamp, colour), .default_value = "green"},
+	{.name = "rooms", .type = &type_rooms, AT(lamp, rooms), .max = 2, .default_value = "a b"},
 	{.name = NULL},
 };
 static const struct config_plain lamps = {"lamp", "lamp(5)", lamp_keys};
@@ -210,10 +210,10 @@ static void expect_lamp(const char *text, const char *printed)
 	config_plain_free(&lamps, &lamp);
 }
 
-TEST(plain)
+TEST(flat_key_file)
 {
 	struct lamp lamp = {0};
-	json_t *said;
+	json_t *json;
 	char *text;
 	mode_t mode;
 
@@ -225,14 +225,14 @@ TEST(plain)
 		-EINVAL);
 	config_plain_free(&lamps, &lamp);
 	config_report_log(&report, "l");
-	said = config_report_to_json(&report);
-	text = json_dumps(said, JSON_COMPACT);
+	json = config_report_to_json(&report);
+	text = json_dumps(json, JSON_COMPACT);
 	assert_string_equal(text, "[{\"severity\":\"error\",\"line\":1,\"text\":\"lamp: colour = "
 				  "\\\"blue\\\": must be \\\"red\\\" or \\\"green\\\"\"},"
 				  "{\"severity\":\"error\",\"line\":2,\"text\":\"lamp: unknown key "
 				  "\\\"color\\\". All keys are listed in lamp(5)\"}]");
 	free(text);
-	json_decref(said);
+	json_decref(json);
 	assert_int_equal(config_text_load_input("/none", &text, &mode, &report), -ENOENT);
 	memset(&report, 0, sizeof report);
 	assert_int_equal(config_text_load("/none", &text, &mode, &report), -ENOENT);

@@ -8,7 +8,7 @@
 
 static uint64_t seed;
 
-static unsigned int pick(unsigned int n)
+static unsigned int random_below(unsigned int n)
 {
 	seed ^= seed << 13;
 	seed ^= seed >> 7;
@@ -16,9 +16,9 @@ static unsigned int pick(unsigned int n)
 	return (unsigned int)(seed >> 20) % n;
 }
 
-static bool coin(void)
+static bool random_bool(void)
 {
-	return pick(2) != 0;
+	return random_below(2) != 0;
 }
 
 static void write_string(FILE *out, const char *key)
@@ -28,8 +28,8 @@ static void write_string(FILE *out, const char *key)
 		"//", "{",    "}",    "=",	  ";", "%s", "\xf0\x9f\x98\x80"};
 
 	fprintf(out, "%s = \"", key);
-	for (unsigned int n = pick(20); n > 0; n--)
-		fputs(bits[pick(sizeof bits / sizeof *bits)], out);
+	for (unsigned int n = random_below(20); n > 0; n--)
+		fputs(bits[random_below(sizeof bits / sizeof *bits)], out);
 	fputs("\";\n", out);
 }
 
@@ -38,33 +38,33 @@ static void write_command(FILE *out, const char *key)
 	static const char *const words[] = {"",		 "-x",	 "two words",	"line\\nbreak\\t",
 					    "\\\"q\\\"", "$(x)", "\xe2\x82\xac"};
 
-	fprintf(out, "%s = [ \"/bin/p%u\"", key, pick(9));
-	for (unsigned int n = pick(6); n > 0; n--)
-		fprintf(out, ", \"%s\"", words[pick(sizeof words / sizeof *words)]);
+	fprintf(out, "%s = [ \"/bin/p%u\"", key, random_below(9));
+	for (unsigned int n = random_below(6); n > 0; n--)
+		fprintf(out, ", \"%s\"", words[random_below(sizeof words / sizeof *words)]);
 	fputs(" ];\n", out);
 }
 
 static void write_cluster(FILE *out)
 {
-	unsigned int d = 30 + pick(5000);
+	unsigned int d = 30 + random_below(5000);
 
-	fprintf(out, "cluster = { name = \"c%u\"; detection_time = \"%ums\";\n", pick(99), d);
-	if (coin())
+	fprintf(out, "cluster = { name = \"c%u\"; detection_time = \"%ums\";\n", random_below(99), d);
+	if (random_bool())
 		fprintf(out, "port = %u; flap_limit = 2; late_warning = \"%u%%\";\n",
-			1 + pick(65535), 50 + pick(49));
-	if (coin())
+			1 + random_below(65535), 50 + random_below(49));
+	if (random_bool())
 		fprintf(out, "lease = \"%u.%03us\"; drift = %u;\n", 2 * d / 1000, 2 * d % 1000,
-			10 + pick(5000));
+			10 + random_below(5000));
 	fputs("};\n", out);
-	if (coin())
-		fprintf(out, "agent = { run_directory = \"/r%u\"; realtime = %s; };\n", pick(9),
-			coin() ? "true" : "FALSE");
+	if (random_bool())
+		fprintf(out, "agent = { run_directory = \"/r%u\"; realtime = %s; };\n", random_below(9),
+			random_bool() ? "true" : "FALSE");
 }
 
 /* Returns how many nodes host groups; those come first. */
 static unsigned int write_nodes(FILE *out)
 {
-	unsigned int hosts = 3 + pick(6), n = hosts + pick(3), links = 1 + pick(4);
+	unsigned int hosts = 3 + random_below(6), n = hosts + random_below(3), links = 1 + random_below(4);
 
 	fputs("nodes = (\n", out);
 	for (unsigned int i = 0; i < n; i++) {
@@ -86,63 +86,63 @@ static void write_depends(FILE *out, unsigned int group, const unsigned int *ran
 
 	fputs("depends = [ ", out);
 	for (unsigned int k = 0; k < n && written < DEPS_MAX; k++)
-		if (rank[k] < rank[i] && pick(3) == 0)
+		if (rank[k] < rank[i] && random_below(3) == 0)
 			fprintf(out, "%s\"r%u-%u\"", written++ ? ", " : "", group, k);
 	fputs(" ];\n", out);
 }
 
 /* A unit or an agent. */
-static void write_outside(FILE *out, unsigned int group, unsigned int i)
+static void write_systemd_or_ocf(FILE *out, unsigned int group, unsigned int i)
 {
-	if (coin()) {
+	if (random_bool()) {
 		fprintf(out, "type = \"systemd\"; unit = \"u%u@%u.service\"; }\n", group, i);
 		return;
 	}
 	fputs("type = \"ocf\"; agent = \"heartbeat:Dummy\"; parameters = {\n", out);
-	for (unsigned int n = pick(4); n > 0; n--) {
+	for (unsigned int n = random_below(4); n > 0; n--) {
 		char key[16];
 
 		snprintf(key, sizeof key, "p%u", n);
 		write_string(out, key);
 	}
-	fprintf(out, "}; start_timeout = \"%us\"; }\n", 1 + pick(600));
+	fprintf(out, "}; start_timeout = \"%us\"; }\n", 1 + random_below(600));
 }
 
 static void write_resource(FILE *out, unsigned int group, const unsigned int *rank, unsigned int n,
 			   unsigned int i)
 {
 	fprintf(out, "%s{ name = \"r%u-%u\"; start_retries = %u;\n", i ? "," : "", group, i,
-		pick(4));
+		random_below(4));
 	write_depends(out, group, rank, n, i);
-	if (coin())
+	if (random_bool())
 		write_string(out, "comment");
-	if (coin())
+	if (random_bool())
 		fprintf(out, "stop_retries = %u; failovers = %u; on_stop_failure = \"reboot\";\n",
-			pick(101), pick(101));
-	if (pick(4) == 0) {
-		write_outside(out, group, i);
+			random_below(101), random_below(101));
+	if (random_below(4) == 0) {
+		write_systemd_or_ocf(out, group, i);
 		return;
 	}
-	if (coin()) {
+	if (random_bool()) {
 		fprintf(out, "type = \"fip\"; address = \"10.9.%u.%u%s\"; check = \"%ums\"; }\n",
-			group, i + 1, coin() ? "/16" : "", pick(5000));
+			group, i + 1, random_bool() ? "/16" : "", random_below(5000));
 		return;
 	}
 	fputs("type = \"exec\";\n", out);
 	write_command(out, "start");
 	write_command(out, "stop");
-	fprintf(out, "start_timeout = \"%us\"; %s }\n", 1 + pick(86400),
-		coin() ? "user = \"www\";" : "");
+	fprintf(out, "start_timeout = \"%us\"; %s }\n", 1 + random_below(86400),
+		random_bool() ? "user = \"www\";" : "");
 }
 
 static void write_group(FILE *out, unsigned int group, unsigned int hosts)
 {
-	unsigned int rank[12], n = pick(13);
+	unsigned int rank[12], n = random_below(13);
 
 	for (unsigned int i = 0; i < n; i++)
 		rank[i] = i;
 	for (unsigned int i = n; i > 1; i--) {
-		unsigned int k = pick(i), other = rank[k];
+		unsigned int k = random_below(i), other = rank[k];
 
 		rank[k] = rank[i - 1];
 		rank[i - 1] = other;
@@ -150,17 +150,17 @@ static void write_group(FILE *out, unsigned int group, unsigned int hosts)
 	fprintf(out, "%s{ name = \"g%u\"; accept_split_brain_risk = true;\n", group ? "," : "",
 		group);
 	write_string(out, "comment");
-	if (coin())
-		fprintf(out, "nodes = [ \"n%u\", \"n%u\" ];\n", hosts - 1, pick(hosts - 1));
+	if (random_bool())
+		fprintf(out, "nodes = [ \"n%u\", \"n%u\" ];\n", hosts - 1, random_below(hosts - 1));
 	/* Backwards only, so that there is no circle. */
-	if (group > 0 && coin())
+	if (group > 0 && random_bool())
 		fprintf(out,
 			"start_after = \"g%u\"; stop_after = ( \"g%u\" ); start_wait = \"%us\";\n",
-			pick(group), pick(group), 1 + pick(999));
-	if (coin())
+			random_below(group), random_below(group), 1 + random_below(999));
+	if (random_bool())
 		fprintf(out, "failover = \"%s\"; failback = \"%s\"; failover_limit = %u;\n",
-			coin() ? "auto" : "manual", coin() ? "auto" : "manual", pick(101));
-	if (coin())
+			random_bool() ? "auto" : "manual", random_bool() ? "auto" : "manual", random_below(101));
+	if (random_bool())
 		fputs("stop_wait_on = [ \"server\", \"cluster\" ];\n", out);
 	fputs("resources = (\n", out);
 	for (unsigned int i = 0; i < n; i++)
@@ -184,18 +184,18 @@ static void write_monitor(FILE *out, unsigned int i, unsigned int groups)
 	static const char *const finals[] = {"none", "reboot", "panic", "shutdown", "bmc-nmi"};
 
 	fprintf(out, "%s{ name = \"m%u\"; %s\n", i ? "," : "", i,
-		kinds[pick(sizeof kinds / sizeof *kinds)]);
+		kinds[random_below(sizeof kinds / sizeof *kinds)]);
 	write_string(out, "comment");
-	if (coin())
+	if (random_bool())
 		write_command(out, "before_final");
-	if (groups && coin())
-		fprintf(out, "target = \"g%u\"; timing = \"%s\";\n", pick(groups),
-			coin() ? "active" : "always");
-	if (coin())
+	if (groups && random_bool())
+		fprintf(out, "target = \"g%u\"; timing = \"%s\";\n", random_below(groups),
+			random_bool() ? "active" : "always");
+	if (random_bool())
 		fprintf(out, "recovery = \"%s\"; final_action = \"%s\";\n",
-			coin() ? "server" : "none", finals[pick(sizeof finals / sizeof *finals)]);
-	fprintf(out, "interval = \"%ums\"; critical = %s; restarts = %u; }\n", 100 + pick(9999),
-		coin() ? "true" : "false", pick(101));
+			random_bool() ? "server" : "none", finals[random_below(sizeof finals / sizeof *finals)]);
+	fprintf(out, "interval = \"%ums\"; critical = %s; restarts = %u; }\n", 100 + random_below(9999),
+		random_bool() ? "true" : "false", random_below(101));
 }
 
 static char *random_text(void)
@@ -203,7 +203,7 @@ static char *random_text(void)
 	char *text = NULL;
 	size_t size;
 	FILE *out = open_memstream(&text, &size);
-	unsigned int hosts, n = pick(6);
+	unsigned int hosts, n = random_below(6);
 
 	assert_non_null(out);
 	write_cluster(out);
@@ -215,14 +215,14 @@ static char *random_text(void)
 	if (n > 1)
 		fputs("exclusions = ( { name = \"x\"; groups = ( \"g1\", \"g0\" ); } );\n", out);
 	fputs("monitors = (\n", out);
-	for (unsigned int i = 0, monitors = pick(9); i < monitors; i++)
+	for (unsigned int i = 0, monitors = random_below(9); i < monitors; i++)
 		write_monitor(out, i, n);
 	fputs(");\n", out);
 	fclose(out);
 	return text;
 }
 
-static void check_order(const struct config *config)
+static void check_dependency_order(const struct config *config)
 {
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *resource = &config->resources[i];
@@ -236,7 +236,7 @@ static void check_order(const struct config *config)
 	}
 }
 
-TEST(print_parses_back)
+TEST(printed_config_round_trips)
 {
 	for (unsigned int i = 1; i <= SEEDS; i++) {
 		struct config *first, *second;
@@ -244,12 +244,12 @@ TEST(print_parses_back)
 
 		seed = i * 0x9e3779b97f4a7c15ULL;
 		text = random_text();
-		first = load(text);
-		check_order(first);
+		first = load_valid_config(text);
+		check_dependency_order(first);
 		print = config_print(first);
 		assert_non_null(print);
-		second = load(print);
-		check_order(second);
+		second = load_valid_config(print);
+		check_dependency_order(second);
 		again = config_print(second);
 		assert_non_null(again);
 		assert_string_equal(print, again);

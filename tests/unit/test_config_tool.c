@@ -18,30 +18,30 @@
 	GOOD "groups = ( { name = \"g\"; resources = ( { type = \"exec\"; name = \"x\";\n" \
 	     " start = [ \"/nowhere/start\" ]; stop = [ \"/bin/true\" ]; } ); } );\n"
 
-static char folder[] = "/tmp/test-config-XXXXXX";
+static char directory[] = "/tmp/test-config-XXXXXX";
 static char path[64], out_path[64], err_path[64];
 
-static int make_folder(void **state)
+static int make_directory(void **state)
 {
 	(void)state;
-	if (!mkdtemp(folder))
+	if (!mkdtemp(directory))
 		return -1;
-	snprintf(path, sizeof path, "%s/conf", folder);
-	snprintf(out_path, sizeof out_path, "%s/out", folder);
-	snprintf(err_path, sizeof err_path, "%s/err", folder);
+	snprintf(path, sizeof path, "%s/conf", directory);
+	snprintf(out_path, sizeof out_path, "%s/out", directory);
+	snprintf(err_path, sizeof err_path, "%s/err", directory);
 	return 0;
 }
 
-static int remove_folder(void **state)
+static int remove_directory(void **state)
 {
 	(void)state;
 	(void)unlink(path);
 	(void)unlink(out_path);
 	(void)unlink(err_path);
-	return rmdir(folder);
+	return rmdir(directory);
 }
 
-static void put(const void *data, size_t n, mode_t mode)
+static void write_config_bytes(const void *data, size_t n, mode_t mode)
 {
 	FILE *out = fopen(path, "w");
 
@@ -51,67 +51,67 @@ static void put(const void *data, size_t n, mode_t mode)
 	assert_int_equal(chmod(path, mode), 0);
 }
 
-static void put_text(const char *text)
+static void write_config_text(const char *text)
 {
-	put(text, strlen(text), 0600);
+	write_config_bytes(text, strlen(text), 0600);
 }
 
 /* holdfastd gets no advice; and an error reaches it also behind more warnings than have room. */
-TEST(for_holdfastd)
+TEST(daemon_gets_errors_but_no_advice)
 {
 	static const char text[] = "cluster = { name = \"c\"; }; nodes = ( { name = \"n1\"; } );\n"
 				   "groups = ( { name = \"empty\"; } );\n";
 	_cleanup_free_ char *lines = NULL;
 	struct config *config = NULL;
 
-	assert_true(config_take_text(text, &config, &report) == 0 && report.n == 0);
+	assert_true(config_load_validated_text(text, &config, &report) == 0 && report.n == 0);
 	while (!report.truncated)
-		config_check(config, &report);
+		config_validate(config, &report);
 	config_report_error(&report, 1, "lost");
 	lines = config_report_to_lines(&report);
 	memset(&report, 0, sizeof report);
 	config_report_add_lines(&report, lines);
-	assert_true(report.errors == 1 && reported("without resources does nothing"));
-	assert_int_equal(config_take_text("nodes = 1;", &config, &report), -EINVAL);
-	assert_non_null(strstr(config_report_brief(&report, (char[CONFIG_BRIEF_SIZE]){0}), "line"));
+	assert_true(report.errors == 1 && report_contains("without resources does nothing"));
+	assert_int_equal(config_load_validated_text("nodes = 1;", &config, &report), -EINVAL);
+	assert_non_null(strstr(config_report_first_error(&report, (char[CONFIG_BRIEF_SIZE]){0}), "line"));
 	(void)config_free(config);
 }
 
-TEST(load_files)
+TEST(load_reports_file_problems)
 {
 	struct config *config = NULL;
 	char *text = NULL;
 
-	put_text(GOOD);
-	assert_int_equal(config_load_keep(path, &config, &report, &text), 0);
+	write_config_text(GOOD);
+	assert_int_equal(config_load_with_text(path, &config, &report, &text), 0);
 	assert_string_equal(text, GOOD);
 	free(text);
 	assert_int_equal(report.n, 0);
 	assert_string_equal(config->cluster_name, "demo");
 	config = config_free(config);
 
-	put(GOOD, strlen(GOOD), 0620);
+	write_config_bytes(GOOD, strlen(GOOD), 0620);
 	assert_int_equal(config_load(path, &config, &report), 0);
 	assert_int_equal(report.n, 1);
-	assert_true(reported("other users can change this file"));
+	assert_true(report_contains("other users can change this file"));
 	config = config_free(config);
 
-	put_text(PROGRAMS);
+	write_config_text(PROGRAMS);
 	assert_int_equal(config_load(path, &config, &report), 0);
 	assert_int_equal(report.n, 1);
-	assert_true(reported("start = \"/nowhere/start\" cannot be executed on this machine"));
+	assert_true(report_contains("start = \"/nowhere/start\" cannot be executed on this machine"));
 	config = config_free(config);
 
-	put(GOOD "\0", sizeof GOOD, 0600);
+	write_config_bytes(GOOD "\0", sizeof GOOD, 0600);
 	assert_int_equal(config_load(path, &config, &report), -EINVAL);
-	assert_true(reported("NUL byte"));
+	assert_true(report_contains("NUL byte"));
 	assert_int_equal(config_load("/nowhere/conf", &config, &report), -ENOENT);
-	assert_true(reported("cannot read this file: No such file"));
-	assert_int_equal(config_load(folder, &config, &report), -EISDIR);
+	assert_true(report_contains("cannot read this file: No such file"));
+	assert_int_equal(config_load(directory, &config, &report), -EISDIR);
 	assert_null(config);
 }
 
-#define OUTSIDE                                                                               \
+#define MISSING_PROGRAMS                                                                               \
 	"agent = { power_command = \"/bin/echo\"; };\n" GOOD                                  \
 	"groups = ( { name = \"g\"; resources = (\n"                                          \
 	"  { type = \"ocf\"; name = \"x\"; agent = \"heartbeat:No-Such-Agent\"; } ); } );\n"  \
@@ -120,33 +120,33 @@ TEST(load_files)
 	"  before_final = [ \"/bin/true\" ]; } );\n"
 
 /* What may be right on another node is a warning. */
-TEST(surroundings)
+TEST(missing_programs_are_warnings)
 {
 	struct config *config = NULL;
 	char *text = NULL;
 
-	put_text(OUTSIDE);
-	assert_int_equal(config_load_keep(path, &config, &report, &text), 0);
-	assert_string_equal(text, OUTSIDE);
+	write_config_text(MISSING_PROGRAMS);
+	assert_int_equal(config_load_with_text(path, &config, &report, &text), 0);
+	assert_string_equal(text, MISSING_PROGRAMS);
 	free(text);
 	assert_int_equal(report.n, 5);
 	assert_int_equal(report.errors, 0);
-	assert_true(reported("power_command = \"/bin/echo\" is run instead"));
-	assert_true(reported("resource \"x\": agent \"heartbeat:No-Such-Agent\""));
-	assert_true(reported(
+	assert_true(report_contains("power_command = \"/bin/echo\" is run instead"));
+	assert_true(report_contains("resource \"x\": agent \"heartbeat:No-Such-Agent\""));
+	assert_true(report_contains(
 		"/usr/lib/ocf/resource.d/heartbeat/No-Such-Agent, which cannot be executed on this "
 		"machine: No such file"));
-	assert_true(reported("monitor \"m\": command = \"/nowhere/check\" cannot be executed"));
-	assert_true(reported("monitor \"m\": before_restart = \"/nowhere/a\""));
-	assert_true(reported("monitor \"m\": before_failover = \"/nowhere/b\""));
+	assert_true(report_contains("monitor \"m\": command = \"/nowhere/check\" cannot be executed"));
+	assert_true(report_contains("monitor \"m\": before_restart = \"/nowhere/a\""));
+	assert_true(report_contains("monitor \"m\": before_failover = \"/nowhere/b\""));
 	report.n = 0;
-	config_check_surroundings(config, 0602, &report);
+	config_check_local_machine(config, 0602, &report);
 	assert_int_equal(report.n, 6);
-	assert_true(reported("other users can change this file"));
+	assert_true(report_contains("other users can change this file"));
 	config = config_free(config);
 }
 
-TEST(secret_names)
+TEST(secret_parameter_names)
 {
 	static const char *const secret[] = {
 		"password", "passwd",	  "snmp_priv_passwd", "passphrase", "Community", "api_key",
@@ -156,13 +156,13 @@ TEST(secret_names)
 		"token_file", "passwd_script", "username",  "identity_file"};
 
 	for (size_t i = 0; i < sizeof secret / sizeof *secret; i++)
-		assert_true(config_names_secret(secret[i], strlen(secret[i])));
+		assert_true(config_is_secret_name(secret[i], strlen(secret[i])));
 	for (size_t i = 0; i < sizeof plain / sizeof *plain; i++)
-		assert_false(config_names_secret(plain[i], strlen(plain[i])));
+		assert_false(config_is_secret_name(plain[i], strlen(plain[i])));
 }
 
 /* What is missing or open on this machine is said, and does not stop it. */
-TEST(secrets_here)
+TEST(secret_file_problems_are_warnings)
 {
 	char file[] = "/tmp/test-secret-XXXXXX", text[512];
 	int fd = mkstemp(file);
@@ -175,20 +175,20 @@ TEST(secrets_here)
 			    "secrets = { password = \"%s\"; x = \"/none/such\"; y = \"/\"; }; }, "
 			    "{ name = \"b\"; agent = \"fence_none_such\"; } ); };\n",
 		       file);
-	config = load(text);
+	config = load_valid_config(text);
 	assert_int_equal(chmod(file, 0640), 0);
 	memset(&report, 0, sizeof report);
-	config_check_surroundings(config, 0600, &report);
+	config_check_local_machine(config, 0600, &report);
 	assert_int_equal(report.errors, 0);
 	assert_int_equal(report.n, 4);
-	assert_true(reported("other users can read"));
-	assert_true(reported("/none/such: No such file"));
-	assert_true(reported("not a regular file"));
-	assert_true(reported("agent = \"fence_none_such\" cannot be executed on this machine"));
+	assert_true(report_contains("other users can read"));
+	assert_true(report_contains("/none/such: No such file"));
+	assert_true(report_contains("not a regular file"));
+	assert_true(report_contains("agent = \"fence_none_such\" cannot be executed on this machine"));
 	assert_int_equal(chmod(file, 0600), 0);
 	memset(&report, 0, sizeof report);
-	config_check_surroundings(config, 0600, &report);
-	assert_false(reported("other users can read"));
+	config_check_local_machine(config, 0600, &report);
+	assert_false(report_contains("other users can read"));
 	config_free(config);
 	(void)unlink(file);
 }
@@ -199,7 +199,7 @@ TEST(secrets_here)
 	"}"
 
 /* DRBD as it was set up for Pacemaker freezes without that. */
-TEST(drbd_of_pacemaker)
+TEST(warns_of_crm_fence_peer_handler)
 {
 	static const struct {
 		const char *line;
@@ -210,8 +210,8 @@ TEST(drbd_of_pacemaker)
 	char other[sizeof path + 8];
 	struct config *config = NULL;
 
-	(void)snprintf(other, sizeof other, "%s/r0.res", folder);
-	put_text(GOOD "groups = ( { name = \"g\"; resources = ( " ADM(
+	(void)snprintf(other, sizeof other, "%s/r0.res", directory);
+	write_config_text(GOOD "groups = ( { name = \"g\"; resources = ( " ADM(
 		"db", "start_retries = 20; ") " ); } );\n");
 	assert_int_equal(config_load(path, &config, &report), 0);
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -221,45 +221,45 @@ TEST(drbd_of_pacemaker)
 		(void)fprintf(f, "resource r0 {\n handlers {\n  %s\n }\n}\n", cases[i].line);
 		assert_int_equal(fclose(f), 0);
 		report.n = 0;
-		resource_check_drbd(config, folder, &report);
+		resource_check_drbd_config(config, directory, &report);
 		assert_int_equal(report.n, cases[i].bad);
-		assert_int_equal(reported("resource \"db\": DRBD calls crm-fence-peer"),
+		assert_int_equal(report_contains("resource \"db\": DRBD calls crm-fence-peer"),
 				 cases[i].bad);
 	}
 	assert_int_equal(unlink(other), 0);
-	resource_check_drbd(config, "/nowhere", &report);
+	resource_check_drbd_config(config, "/nowhere", &report);
 	assert_int_equal(report.n, 0);
 	config = config_free(config);
 }
 
 /* It refuses while it takes the other node for alive, which Holdfast has fenced by then. */
-TEST(drbd_is_late)
+TEST(warns_of_drbd_without_start_retries)
 {
 	struct config *config = NULL;
 
-	put_text(GOOD "groups = ( { name = \"g\"; resources = ( " ADM("db", "") " ); } );\n");
+	write_config_text(GOOD "groups = ( { name = \"g\"; resources = ( " ADM("db", "") " ); } );\n");
 	assert_int_equal(config_load(path, &config, &report), 0);
 	report.n = 0;
-	resource_check_drbd(config, "/nowhere", &report);
+	resource_check_drbd_config(config, "/nowhere", &report);
 	assert_int_equal(report.n, 1);
-	assert_true(reported("the other node has failed, and refuses to start until then. Add "
+	assert_true(report_contains("the other node has failed, and refuses to start until then. Add "
 			     "start_retries = 20"));
 	config = config_free(config);
 }
 
 /* The agent reads the configuration before udev may have found the disk, and tells of it itself. */
-TEST(quorum_device)
+TEST(quorum_device_is_checked_separately)
 {
 	struct config *config = NULL;
 
-	put_text("cluster = { name = \"c\"; };\n"
+	write_config_text("cluster = { name = \"c\"; };\n"
 		 "quorum_disk = { device = \"/nowhere/disk\"; id = \"0123456789abcdef\"; };\n"
 		 "nodes = ( { name = \"a\"; links = [ \"10.0.0.1\" ]; },\n"
 		 "  { name = \"b\"; links = [ \"10.0.0.2\" ]; } );\n");
 	assert_int_equal(config_load(path, &config, &report), 0);
-	assert_false(reported("/nowhere/disk"));
+	assert_false(report_contains("/nowhere/disk"));
 	config_check_quorum_device(config, &report);
-	assert_true(reported("\"/nowhere/disk\" cannot be used on this machine: No such file"));
+	assert_true(report_contains("\"/nowhere/disk\" cannot be used on this machine: No such file"));
 	resource_check_quorum_disk(config, false, &report); /* it has no label to be read */
 	assert_int_equal(report.n, 1);
 	config = config_free(config);
@@ -272,7 +272,7 @@ TEST(load_fifo_does_not_hang)
 	assert_int_equal(unlink(path), 0);
 	assert_int_equal(mkfifo(path, 0600), 0);
 	assert_int_equal(config_load(path, &config, &report), -EINVAL);
-	assert_true(reported("\"cluster\" is missing"));
+	assert_true(report_contains("\"cluster\" is missing"));
 	assert_int_equal(unlink(path), 0);
 }
 
@@ -284,14 +284,14 @@ TEST(load_too_large)
 
 	assert_non_null(text);
 	memset(text, ' ', n);
-	put(text, n, 0600);
+	write_config_bytes(text, n, 0600);
 	free(text);
 	assert_int_equal(config_load(path, &config, &report), -EINVAL);
-	assert_true(reported("is larger than 1048576 bytes"));
+	assert_true(report_contains("is larger than 1048576 bytes"));
 }
 
 /* Runs the command with both outputs in files. */
-static int check(const char *file, const char *how)
+static int run_config_check(const char *file, const char *how)
 {
 	char *argv[] = {(char *)"check", (char *)(uintptr_t)file, (char *)(uintptr_t)how, NULL};
 	int out = dup(STDOUT_FILENO), err = dup(STDERR_FILENO), r;
@@ -299,7 +299,7 @@ static int check(const char *file, const char *how)
 	fflush(NULL);
 	assert_non_null(freopen(out_path, "w", stdout));
 	assert_non_null(freopen(err_path, "w", stderr));
-	r = check_main(how ? 3 : 2, argv);
+	r = config_check_main(how ? 3 : 2, argv);
 	fflush(NULL);
 	assert_true(dup2(out, STDOUT_FILENO) >= 0 && dup2(err, STDERR_FILENO) >= 0);
 	close(out);
@@ -335,99 +335,99 @@ static json_t *remove_n2(const char *state)
 	fflush(NULL);
 	assert_non_null(freopen(path, "r", stdin));
 	assert_non_null(freopen(out_path, "w", stdout));
-	r = remove_main(1, NULL);
+	r = edit_remove_node_main(1, NULL);
 	assert_true(dup2(out, STDOUT_FILENO) >= 0);
 	close(out);
 	assert_int_equal(r, EX_OK);
 	return json_load_file(out_path, 0, NULL);
 }
 
-TEST(remove_with_copy)
+TEST(node_with_replica_cannot_be_removed)
 {
-	json_t *answer = remove_n2(DELETED);
+	json_t *reply = remove_n2(DELETED);
 	const char *text =
-		json_string_value(json_object_get(json_object_get(answer, "error"), "message"));
+		json_string_value(json_object_get(json_object_get(reply, "error"), "message"));
 
 	assert_non_null(strstr(text, "n2 has a copy of volume db"));
-	json_decref(answer);
-	answer = remove_n2(DELETED PURGED);
-	text = json_string_value(json_object_get(answer, "text"));
+	json_decref(reply);
+	reply = remove_n2(DELETED PURGED);
+	text = json_string_value(json_object_get(reply, "text"));
 	if (!text)
-		fail_msg("%s", json_dumps(answer, 0));
+		fail_msg("%s", json_dumps(reply, 0));
 	assert_null(strstr(text, "\"db\""));
-	assert_int_equal(json_integer_value(json_array_get(json_object_get(answer, "purged"), 0)),
+	assert_int_equal(json_integer_value(json_array_get(json_object_get(reply, "purged"), 0)),
 			 7);
-	json_decref(answer);
+	json_decref(reply);
 }
 
-TEST(check_storage)
+TEST(volume_group_change_is_rejected)
 {
 	static const char *const groups[] = {VOLUMES("nowhere0"), VOLUMES("nowhere1")};
 	char present[80], *how = (char *)"";
 	char *argv[] = {(char *)"check", path, how, present, NULL};
 	struct config *from = NULL, *to = NULL;
 
-	snprintf(present, sizeof present, "%s/present", folder);
+	snprintf(present, sizeof present, "%s/present", directory);
 	for (size_t i = 0; i < 2; i++) {
-		put_text(groups[0]);
+		write_config_text(groups[0]);
 		assert_int_equal(rename(path, present), 0);
-		put_text(groups[i]);
+		write_config_text(groups[i]);
 		fflush(NULL);
-		assert_int_equal(check_main(4, argv), i ? CHECK_EXIT_ERRORS : 0);
+		assert_int_equal(config_check_main(4, argv), i ? CHECK_EXIT_ERRORS : 0);
 	}
 	(void)unlink(present);
 	assert_int_equal(config_load_text("from", groups[0], &from, &report), 0);
 	assert_int_equal(config_load_text("to", groups[1], &to, &report), 0);
 	report = (struct config_report){0};
-	config_check_storage(from, to, 2, &report); /* it has no copy */
+	config_check_storage_change(from, to, 2, &report); /* it has no copy */
 	assert_int_equal(report.errors, 0);
-	config_check_storage(from, to, 1, &report);
-	assert_true(reported("would hide the data of volume \"db\", which are in volume group "
+	config_check_storage_change(from, to, 1, &report);
+	assert_true(report_contains("would hide the data of volume \"db\", which are in volume group "
 			     "\"nowhere0\""));
 	from->n_volumes = 0;
 	report = (struct config_report){0};
-	config_check_storage(from, to, 1, &report);
+	config_check_storage_change(from, to, 1, &report);
 	assert_int_equal(report.errors, 0);
 	(void)config_free(from);
 	(void)config_free(to);
 }
 
-TEST(check_text)
+TEST(check_text_output)
 {
 	char expect[200];
 
-	put_text(GOOD);
-	assert_int_equal(check(path, NULL), 0);
-	assert_string_equal(content(err_path), "");
-	assert_non_null(strstr(content(out_path), "Failover times of cluster \"demo\""));
-	assert_int_equal(check(path, "--print"), 0);
-	assert_non_null(strstr(content(out_path), "detection_time = \"250ms\";"));
+	write_config_text(GOOD);
+	assert_int_equal(run_config_check(path, NULL), 0);
+	assert_string_equal(read_file_text(err_path), "");
+	assert_non_null(strstr(read_file_text(out_path), "Failover times of cluster \"demo\""));
+	assert_int_equal(run_config_check(path, "--print"), 0);
+	assert_non_null(strstr(read_file_text(out_path), "detection_time = \"250ms\";"));
 
-	put_text(PROGRAMS);
-	assert_int_equal(check(path, NULL), 0); /* a warning is no failure */
+	write_config_text(PROGRAMS);
+	assert_int_equal(run_config_check(path, NULL), 0); /* a warning is no failure */
 	snprintf(expect, sizeof expect, "%s:3: warning: resource \"x\"", path);
-	assert_ptr_equal(strstr(content(err_path), expect), content(err_path));
+	assert_ptr_equal(strstr(read_file_text(err_path), expect), read_file_text(err_path));
 
-	put_text(GOOD "colour = 1;\n");
-	assert_int_equal(check(path, NULL), CHECK_EXIT_ERRORS);
+	write_config_text(GOOD "colour = 1;\n");
+	assert_int_equal(run_config_check(path, NULL), CHECK_EXIT_ERRORS);
 	snprintf(expect, sizeof expect, "%s:3: error: the configuration: unknown key \"colour\"",
 		 path);
-	assert_non_null(strstr(content(err_path), expect));
-	assert_string_equal(content(out_path), "");
-	assert_int_equal(check("/nowhere/conf", NULL), EX_NOINPUT);
-	assert_non_null(strstr(content(err_path), "/nowhere/conf: error: cannot read"));
+	assert_non_null(strstr(read_file_text(err_path), expect));
+	assert_string_equal(read_file_text(out_path), "");
+	assert_int_equal(run_config_check("/nowhere/conf", NULL), EX_NOINPUT);
+	assert_non_null(strstr(read_file_text(err_path), "/nowhere/conf: error: cannot read"));
 }
 
-TEST(check_json)
+TEST(check_json_output)
 {
 	const char *file, *severity, *text;
 	int valid, errors, line;
 	json_int_t worst;
 	json_t *root;
 
-	put_text(PROGRAMS);
-	assert_int_equal(check(path, "--json"), 0);
-	root = json_loads(content(out_path), 0, NULL);
+	write_config_text(PROGRAMS);
+	assert_int_equal(run_config_check(path, "--json"), 0);
+	root = json_loads(read_file_text(out_path), 0, NULL);
 	assert_non_null(root);
 	assert_int_equal(json_unpack(root, "{s:s, s:b, s:i, s:[{s:s, s:i, s:s}], s:{s:{s:I}}}",
 				     "file", &file, "valid", &valid, "errors", &errors, "problems",
@@ -442,20 +442,20 @@ TEST(check_json)
 	assert_int_equal(worst, 1400000);
 	json_decref(root);
 
-	put_text("cluster = 1;\n");
-	assert_int_equal(check(path, "--json"), CHECK_EXIT_ERRORS);
-	assert_string_equal(content(err_path), "");
-	root = json_loads(content(out_path), 0, NULL);
+	write_config_text("cluster = 1;\n");
+	assert_int_equal(run_config_check(path, "--json"), CHECK_EXIT_ERRORS);
+	assert_string_equal(read_file_text(err_path), "");
+	root = json_loads(read_file_text(out_path), 0, NULL);
 	assert_non_null(root);
 	assert_int_equal(json_unpack(root, "{s:b, s:i}", "valid", &valid, "errors", &errors), 0);
 	assert_int_equal(valid, 0);
 	assert_int_equal(errors, 2);
 	assert_null(json_object_get(root, "budget"));
 	json_decref(root);
-	assert_int_equal(check("/nowhere/conf", "--json"), EX_NOINPUT);
+	assert_int_equal(run_config_check("/nowhere/conf", "--json"), EX_NOINPUT);
 }
 
 int main(void)
 {
-	return tests_run(make_folder, remove_folder);
+	return tests_run(make_directory, remove_directory);
 }

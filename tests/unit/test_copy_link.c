@@ -13,8 +13,8 @@
 #define STEP_US (100 * USEC_PER_MSEC)
 
 struct side {
-	struct copy_link link;
-	struct copy_link_facts facts;
+	struct link_selection link;
+	struct link_select_input facts;
 };
 
 struct pair {
@@ -24,33 +24,33 @@ struct pair {
 	int moves;
 };
 
-static struct pair make(void)
+static struct pair make_node_pair(void)
 {
 	struct pair p = {.now = {1000 * USEC_PER_SEC}};
 
 	for (int i = 0; i < 2; i++)
-		p.side[i].facts = (struct copy_link_facts){.links = {1, 0, 2},
+		p.side[i].facts = (struct link_select_input){.links = {1, 0, 2},
 							   .n = 3,
-							   .heard = 7,
-							   .hears = 7,
-							   .tries = true,
-							   .leads = i == 0};
+							   .working = 7,
+							   .receiving = 7,
+							   .should_connect = true,
+							   .is_leader = i == 0};
 	return p;
 }
 
-static void run(struct pair *p, uint64_t seconds)
+static void run_seconds(struct pair *p, uint64_t seconds)
 {
 	struct side *a = &p->side[0], *b = &p->side[1];
 
 	for (uint64_t i = 0; i < seconds * USEC_PER_SEC / STEP_US; i++) {
 		bool connected = a->link.chosen && b->link.chosen && a->link.link == b->link.link &&
-				 (a->facts.heard & (uint8_t)~p->blocked) >> a->link.link & 1;
+				 (a->facts.working & (uint8_t)~p->blocked) >> a->link.link & 1;
 
 		p->now = ha_time_add(p->now, STEP_US);
 		for (int k = 0; k < 2; k++) {
 			p->side[k].facts.connected = connected;
-			p->side[k].facts.apart = !connected;
-			p->moves += copy_link_choose(&p->side[k].link, &p->side[k].facts, p->now);
+			p->side[k].facts.disconnected = !connected;
+			p->moves += link_select_update(&p->side[k].link, &p->side[k].facts, p->now);
 		}
 	}
 }
@@ -63,108 +63,108 @@ static void assert_link(const struct pair *p, uint8_t link, int moves)
 	assert_int_equal(p->moves, moves);
 }
 
-static void hear(struct pair *p, uint8_t heard)
+static void set_reachable_links(struct pair *p, uint8_t reachable)
 {
 	for (int k = 0; k < 2; k++)
-		p->side[k].facts.heard = p->side[k].facts.hears = heard;
+		p->side[k].facts.working = p->side[k].facts.receiving = reachable;
 }
 
 /* The best link; when it fails the next one, and back when it has worked for a while. */
-TEST(failure)
+TEST(link_failover_and_failback)
 {
-	struct pair p = make();
+	struct pair p = make_node_pair();
 
-	run(&p, 100);
+	run_seconds(&p, 100);
 	assert_link(&p, 1, 0);
-	hear(&p, 5);
-	run(&p, 1);
+	set_reachable_links(&p, 5);
+	run_seconds(&p, 1);
 	assert_link(&p, 0, 2);
-	hear(&p, 7);
-	run(&p, 25);
+	set_reachable_links(&p, 7);
+	run_seconds(&p, 25);
 	assert_link(&p, 0, 2);
-	run(&p, 10);
+	run_seconds(&p, 10);
 	assert_link(&p, 1, 4);
-	hear(&p, 0); /* the other node has gone: there is nothing better */
-	run(&p, 100);
+	set_reachable_links(&p, 0); /* the other node has gone: there is nothing better */
+	run_seconds(&p, 100);
 	assert_int_equal(p.moves, 4);
 }
 
 /* Nodes that meet hear each other on one link first. */
-TEST(meeting)
+TEST(first_contact_causes_no_switch)
 {
-	struct pair p = make();
+	struct pair p = make_node_pair();
 
-	hear(&p, 0);
-	run(&p, 5);
-	hear(&p, 1);
-	copy_link_choose(&p.side[0].link, &p.side[0].facts, p.now);
-	hear(&p, 7);
-	run(&p, 5);
+	set_reachable_links(&p, 0);
+	run_seconds(&p, 5);
+	set_reachable_links(&p, 1);
+	link_select_update(&p.side[0].link, &p.side[0].facts, p.now);
+	set_reachable_links(&p, 7);
+	run_seconds(&p, 5);
 	assert_link(&p, 1, 0);
 }
 
 /* Another one is asked for: at once, unless it does not work. */
-TEST(asked_for)
+TEST(switch_to_newly_preferred_link)
 {
-	struct pair p = make();
+	struct pair p = make_node_pair();
 
-	run(&p, 5);
+	run_seconds(&p, 5);
 	for (int i = 0; i < 2; i++)
 		memcpy(p.side[i].facts.links, (uint8_t[]){2, 0, 1}, 3);
-	run(&p, 1);
+	run_seconds(&p, 1);
 	assert_link(&p, 2, 2);
-	hear(&p, 6);
+	set_reachable_links(&p, 6);
 	for (int i = 0; i < 2; i++)
 		memcpy(p.side[i].facts.links, (uint8_t[]){0, 1, 2}, 3);
-	run(&p, 1);
+	run_seconds(&p, 1);
 	assert_link(&p, 2, 2);
-	hear(&p, 7);
-	run(&p, 35);
+	set_reachable_links(&p, 7);
+	run_seconds(&p, 35);
 	assert_link(&p, 0, 4);
 }
 
 /* A firewall lets heartbeats pass, and not DRBD: another link is found, and kept. */
-TEST(blocked)
+TEST(link_that_blocks_drbd_is_avoided)
 {
-	struct pair p = make();
+	struct pair p = make_node_pair();
 
 	p.blocked = 1 << 1;
-	run(&p, 120);
+	run_seconds(&p, 120);
 	assert_link(&p, p.side[0].link.link, p.moves);
 	p.moves = 0;
-	run(&p, 1800);
+	run_seconds(&p, 1800);
 	assert_int_equal(p.moves, 0);
 }
 
 /* They disagree, as when one of them has just been restarted. */
-TEST(disagreement)
+TEST(nodes_converge_on_one_link)
 {
-	for (int who = 0; who < 2; who++)
+	for (int node = 0; node < 2; node++)
 		for (uint8_t link = 0; link < 3; link++) {
-			struct pair p = make();
+			struct pair p = make_node_pair();
 
-			run(&p, 5);
-			p.side[who].link.link = link;
-			run(&p, 60);
+			run_seconds(&p, 5);
+			p.side[node].link.link = link;
+			run_seconds(&p, 60);
 			assert_true(p.side[0].facts.connected);
 		}
 }
 
 /* The other copy is not there yet, or it may not be connected: nothing is tried for it. */
-TEST(alone)
+TEST(no_switch_without_peer_replica)
 {
-	struct pair p = make();
+	struct pair p = make_node_pair();
 
-	run(&p, 5);
+	run_seconds(&p, 5);
 	p.blocked = 7;
-	p.side[0].facts.tries = p.side[1].facts.tries = false;
-	run(&p, 600);
+	p.side[0].facts.should_connect = p.side[1].facts.should_connect = false;
+	run_seconds(&p, 600);
 	assert_int_equal(p.moves, 0);
 }
 
 /* ---- the order of the links ---- */
 
-static void set(struct config *c, uint8_t link, const char *address)
+static void set_link_addresses(struct config *c, uint8_t link, const char *address)
 {
 	for (int n = 0; n < 2; n++) {
 		struct sockaddr_in *a = (struct sockaddr_in *)&c->nodes[n].link[link];
@@ -176,54 +176,54 @@ static void set(struct config *c, uint8_t link, const char *address)
 }
 
 /* Links by which clients come are last, but for the one that a person has chosen. */
-TEST(order)
+TEST(client_links_are_ranked_last)
 {
 	static struct config config = {.n_nodes = 2, .n_links = 3, .n_resources = 2};
 	static struct net_fip_config fips[2] = {{.family = AF_INET}, {.family = AF_INET}};
 	const struct volume_config volume = {.n_nodes = 2, .nodes = {1, 0}};
 	uint8_t links[LINKS_MAX];
 
-	set(&config, 0, "192.168.1.1");
-	set(&config, 1, "192.168.2.1");
-	set(&config, 2, "10.0.0.1");
-	assert_int_equal(config_copy_links(&config, &volume, links), 3);
+	set_link_addresses(&config, 0, "192.168.1.1");
+	set_link_addresses(&config, 1, "192.168.2.1");
+	set_link_addresses(&config, 2, "10.0.0.1");
+	assert_int_equal(config_rank_replica_links(&config, &volume, links), 3);
 	assert_memory_equal(links, ((uint8_t[]){0, 1, 2}), 3);
 	assert_int_equal(inet_pton(AF_INET, "192.168.1.100", &fips[0].address), 1);
 	assert_int_equal(inet_pton(AF_INET, "172.16.0.1", &fips[1].address), 1); /* of no link */
 	config.resources[0].fip = &fips[0];
 	config.resources[1].fip = &fips[1];
-	assert_int_equal(config_copy_links(&config, &volume, links), 3);
+	assert_int_equal(config_rank_replica_links(&config, &volume, links), 3);
 	assert_memory_equal(links, ((uint8_t[]){1, 2, 0}), 3);
 	config.storage.link = 1;
-	assert_int_equal(config_copy_links(&config, &volume, links), 3);
+	assert_int_equal(config_rank_replica_links(&config, &volume, links), 3);
 	assert_memory_equal(links, ((uint8_t[]){0, 1, 2}), 3);
 }
 
 /* The agent of the other node has ended or hangs, and DRBD goes on: were the connection given up,
  * writes would wait for that agent. Found by make soak-volume. */
-TEST(agent_away)
+TEST(link_kept_while_peer_daemon_is_down)
 {
-	struct pair p = make();
+	struct pair p = make_node_pair();
 	struct side *left = &p.side[0];
 
-	run(&p, 60);
+	run_seconds(&p, 60);
 	left->facts.late = true;
-	left->facts.heard = 1;
-	assert_false(copy_link_choose(&left->link, &left->facts, p.now));
+	left->facts.working = 1;
+	assert_false(link_select_update(&left->link, &left->facts, p.now));
 	left->facts.late = false; /* it was the link after all */
-	assert_true(copy_link_choose(&left->link, &left->facts, p.now));
+	assert_true(link_select_update(&left->link, &left->facts, p.now));
 }
 
 /* The next process of an agent is heard on one link first, and just then the other agent makes room
  * for its own next one (rule J7). */
-TEST(successor)
+TEST(best_link_kept_after_hot_restart)
 {
-	struct pair p = make();
+	struct pair p = make_node_pair();
 	struct side *new = &p.side[0];
 
-	new->facts.heard = 1;
+	new->facts.working = 1;
 	for (int i = 0; i < 20; i++) {
-		assert_false(copy_link_choose(&new->link, &new->facts, p.now));
+		assert_false(link_select_update(&new->link, &new->facts, p.now));
 		assert_int_equal(new->link.link, 1);
 		p.now = ha_time_add(p.now, STEP_US);
 		new->facts.silence_us += STEP_US;
@@ -232,27 +232,27 @@ TEST(successor)
 
 /* An agent is restarted while the copies are connected by another link than the best one, which
  * works again. Found by make soak-volume. */
-TEST(restart)
+TEST(restart_keeps_current_link)
 {
-	for (int lasts = 0; lasts < 2; lasts++) {
-		struct pair p = make();
+	for (int peer_stays = 0; peer_stays < 2; peer_stays++) {
+		struct pair p = make_node_pair();
 		struct side *new = &p.side[0];
 
-		hear(&p, 5);
-		run(&p, 5);
-		hear(&p, 7);
-		run(&p, 10);
-		new->link = (struct copy_link){0};
-		new->facts.former = 1;
-		assert_false(copy_link_choose(&new->link, &new->facts, p.now));
-		if (lasts) {
-			run(&p, 15);
+		set_reachable_links(&p, 5);
+		run_seconds(&p, 5);
+		set_reachable_links(&p, 7);
+		run_seconds(&p, 10);
+		new->link = (struct link_selection){0};
+		new->facts.previous = 1;
+		assert_false(link_select_update(&new->link, &new->facts, p.now));
+		if (peer_stays) {
+			run_seconds(&p, 15);
 			assert_link(&p, 0, 0);
-			run(&p, 6); /* the other node goes back, and this one follows at once */
+			run_seconds(&p, 6); /* the other node goes back, and this one follows at once */
 		} else {
 			p.side[1].link.link = 1; /* it has gone back meanwhile */
-			run(&p, 1);
+			run_seconds(&p, 1);
 		}
-		assert_link(&p, 1, 1 + lasts);
+		assert_link(&p, 1, 1 + peer_stays);
 	}
 }

@@ -9,34 +9,34 @@
 
 /* ---- the kernel path ---- */
 
-static void note_lease(struct core *core, const struct core_event *event, ha_time now,
+static void collect_lease_actions(struct core *core, const struct core_event *event, ha_time now,
 		       struct core_action ret[], unsigned int *n)
 {
 	struct core_actions *list = calloc(1, sizeof *list);
 
 	assert_non_null(list);
 	core_step(core, event, now, list);
-	core_check(core);
+	core_assert_invariants(core);
 	for (size_t k = 0; k < list->n; k++)
 		if (list->action[k].type == CORE_ACTION_LEASE)
 			ret[(*n)++] = list->action[k];
 	free(list);
 }
 
-TEST(first_word_is_none)
+TEST(first_lease_action_clears_lease)
 {
 	struct world *w = world_new(3, 0);
-	struct core_action said[4];
+	struct core_action leases[4];
 	struct core *core;
 	unsigned int n = 0;
 
 	assert_int_equal(core_new(&w->config, NULL, NULL, w->now, &core), 0);
-	note_lease(core, &(struct core_event){.type = CORE_EVENT_TICK}, w->now, said, &n);
+	collect_lease_actions(core, &(struct core_event){.type = CORE_EVENT_TICK}, w->now, leases, &n);
 	assert_int_equal(n, 1);
-	assert_int_equal(said[0].lease.until.us, 0);
-	assert_int_equal(said[0].lease.number, 1);
-	assert_int_equal(said[0].lease.epoch, 0);
-	note_lease(core, &(struct core_event){.type = CORE_EVENT_TICK}, w->now, said, &n);
+	assert_int_equal(leases[0].lease.until.us, 0);
+	assert_int_equal(leases[0].lease.number, 1);
+	assert_int_equal(leases[0].lease.epoch, 0);
+	collect_lease_actions(core, &(struct core_event){.type = CORE_EVENT_TICK}, w->now, leases, &n);
 	assert_int_equal(n, 1);
 	core_free(core);
 	world_free(w);
@@ -44,28 +44,28 @@ TEST(first_word_is_none)
 
 /* ---- what is on disks ---- */
 
-static bool all_in(const struct world *w)
+static bool all_nodes_in_view(const struct world *w)
 {
 	for (uint8_t i = 0; i < w->n; i++)
-		if (self_at(w, i).view.members != (1U << w->n) - 1 || w->disk[i].forgetful)
+		if (self_at(w, i).view.members != (1U << w->n) - 1 || w->disk[i].lost_state)
 			return false;
 	return true;
 }
 
-static void hear_of_itself(struct world *w, ha_time stamp)
+static void send_forged_echo(struct world *w, ha_time stamp)
 {
-	struct vector v = *core_vector(w->core[0], w->now);
+	struct heartbeat v = *core_build_heartbeat(w->core[0], w->now);
 
-	v.head.peer[2] = (struct peer_entry){
-		.incarnation = self_at(w, 2).incarnation, .stamp = stamp, .heard = true};
-	step(w, 2, &(struct core_event){.type = CORE_EVENT_VECTOR, .vector.vector = &v});
+	v.header.peer[2] = (struct peer_entry){
+		.incarnation = self_at(w, 2).incarnation, .stamp = stamp, .reachable = true};
+	step(w, 2, &(struct core_event){.type = CORE_EVENT_HEARTBEAT, .heartbeat.heartbeat = &v});
 }
 
 /*
  * A life with the same number, on a machine that had run for just as long: who was paused knows
  * only that one, and would never hear this one.
  */
-TEST(same_number_and_time)
+TEST(reused_incarnation_is_detected)
 {
 	struct world *w = world_new(3, 0);
 	ha_time sent;
@@ -78,19 +78,19 @@ TEST(same_number_and_time)
 	isolate(w, 2, true);
 	boot(w, 2);
 	run_until(w, 300 * MS, NULL);
-	sent = core_vector(w->core[2], w->now)->head.stamp;
+	sent = core_build_heartbeat(w->core[2], w->now)->header.stamp;
 	run_until(w, 300 * MS, NULL);
-	hear_of_itself(w, sent);
+	send_forged_echo(w, sent);
 	assert_int_equal(w->seen[EVENT_STATE_LOST], 0);
-	hear_of_itself(w, ha_time_add(sent, 1));
+	send_forged_echo(w, ha_time_add(sent, 1));
 	assert_int_equal(w->seen[EVENT_STATE_LOST], 1);
 	isolate(w, 2, false);
-	assert_true(run_until(w, 2 * USEC_PER_SEC, all_in));
+	assert_true(run_until(w, 2 * USEC_PER_SEC, all_nodes_in_view));
 	world_free(w);
 }
 
 /* A copy of the machine that holds the quorum disk, with its state, must not take the vote. */
-TEST(copy_of_the_holder)
+TEST(cloned_machine_gets_no_qdisk_vote)
 {
 	struct world *w = world_new(2, 0);
 	struct world *copy = world_new(2, 0);
@@ -103,7 +103,7 @@ TEST(copy_of_the_holder)
 	run_until(w, 500000, NULL);
 	power_off(w, 1);
 	run_until(w, 500000, NULL);
-	assert_true(disk_at(w, 0).held);
+	assert_true(disk_at(w, 0).locked);
 	copy->config = w->config;
 	copy->now = w->now;
 	copy->disk[0] = w->disk[0];
@@ -118,7 +118,7 @@ TEST(copy_of_the_holder)
 		assert_int_equal(owner(w), 0);
 		assert_int_equal(owner(copy), -1);
 	}
-	assert_int_equal(disk_at(copy, 0).state, DISK_STATE_TAKEN);
+	assert_int_equal(disk_at(copy, 0).state, QDISK_STATE_SLOT_CONFLICT);
 	world_free(copy);
 	world_free(w);
 }

@@ -13,149 +13,149 @@
 #define STEP_US MS
 
 /* How long each step takes, by node. */
-struct pace {
+struct step_delays {
 	uint64_t apply_us[N_MAX]; /* after the configuration is agreed on */
-	uint64_t look_us, make_us[2], connect_us;
+	uint64_t first_report_us, make_us[2], connect_us;
 };
 
-struct made {
-	const struct pace *pace;
+struct creation_state {
+	const struct step_delays *delays;
 	struct core_config before, after;
 	bool applied[N_MAX], killed[N_MAX]; /* only the agent */
-	uint64_t life[N_MAX];
-	ha_time apply_at[N_MAX], begun[2]; /* the program beside the agent */
-	bool there[2], up[2], whole[2];	   /* metadata; the resource in the kernel; data */
-	ha_time meet_at;		   /* NEVER: no link on one side */
-	struct copy_report said[2];
+	uint64_t incarnation[N_MAX];
+	ha_time apply_at[N_MAX], helper_started_at[2]; /* the program beside the agent */
+	bool has_metadata[2], up[2], consistent[2];	   /* metadata; the resource in the kernel; data */
+	ha_time connect_at;		   /* NEVER: no link on one side */
+	struct replica_report reports[2];
 };
-static struct made made;
+static struct creation_state creation;
 
-static bool lives(const struct world *w, uint8_t i)
+static bool is_node_alive(const struct world *w, uint8_t i)
 {
 	return w->core[i] && !w->dead[i];
 }
 
-static void apply(struct world *w, uint8_t i)
+static void apply_new_config(struct world *w, uint8_t i)
 {
 	reconfigure(w, i);
-	made.applied[i] = true;
+	creation.applied[i] = true;
 	if (i < 2)
-		made.begun[i] = w->now;
+		creation.helper_started_at[i] = w->now;
 }
 
 /* With the configuration that it had; whoever was powered off and on by others has the new one. */
 static void start_agent(struct world *w, uint8_t i)
 {
-	w->config = made.applied[i] ? made.after : made.before;
+	w->config = creation.applied[i] ? creation.after : creation.before;
 	boot(w, i);
-	made.life[i] = life_of(w, i);
-	made.killed[i] = false;
-	w->config = made.after;
+	creation.incarnation[i] = life_of(w, i);
+	creation.killed[i] = false;
+	w->config = creation.after;
 	if (i < 2) {
-		made.begun[i] = w->now;
+		creation.helper_started_at[i] = w->now;
 		memset(&w->clearance[i], 0, sizeof w->clearance[i]);
-		memset(&made.said[i], 0, sizeof made.said[i]);
+		memset(&creation.reports[i], 0, sizeof creation.reports[i]);
 	}
 }
 
-static void note_lives(struct world *w)
+static void detect_reboots(struct world *w)
 {
 	for (uint8_t i = 0; i < w->n; i++) {
-		if (!lives(w, i) || made.life[i] == life_of(w, i))
+		if (!is_node_alive(w, i) || creation.incarnation[i] == life_of(w, i))
 			continue;
-		made.applied[i] = true;
+		creation.applied[i] = true;
 		start_agent(w, i);
 	}
 }
 
-static bool links(const struct world *w, uint8_t i)
+static bool may_connect(const struct world *w, uint8_t i)
 {
-	return lives(w, i) && made.up[i] && w->clearance[i].link;
+	return is_node_alive(w, i) && creation.up[i] && w->clearance[i].may_connect;
 }
 
 static bool is_connected(const struct world *w)
 {
-	return ha_time_reached(made.meet_at, w->now);
+	return ha_time_reached(creation.connect_at, w->now);
 }
 
-static void work_links(struct world *w)
+static void simulate_drbd_connection(struct world *w)
 {
-	bool can = links(w, 0) && links(w, 1) && !w->cut[0][1];
+	bool can = may_connect(w, 0) && may_connect(w, 1) && !w->cut[0][1];
 
 	if (!can)
-		made.meet_at = HA_TIME_NEVER;
-	else if (made.meet_at.us == UINT64_MAX)
-		made.meet_at = ha_time_add(w->now, made.pace->connect_us);
+		creation.connect_at = HA_TIME_NEVER;
+	else if (creation.connect_at.us == UINT64_MAX)
+		creation.connect_at = ha_time_add(w->now, creation.delays->connect_us);
 	if (!is_connected(w))
 		return;
-	if (!made.whole[0] && !made.whole[1] && w->clearance[0].fresh && !w->frozen[0])
-		made.whole[0] = made.whole[1] = true; /* STEP_DECLARE */
-	else if (made.whole[0] || made.whole[1])
-		made.whole[0] = made.whole[1] = true; /* by a resync */
+	if (!creation.consistent[0] && !creation.consistent[1] && w->clearance[0].never_used && !w->frozen[0])
+		creation.consistent[0] = creation.consistent[1] = true; /* STEP_DECLARE */
+	else if (creation.consistent[0] || creation.consistent[1])
+		creation.consistent[0] = creation.consistent[1] = true; /* by a resync */
 }
 
-static void work(struct world *w, uint8_t i)
+static void simulate_volume_helper(struct world *w, uint8_t i)
 {
-	struct copy_report *said = &made.said[i], now = {0};
+	struct replica_report *last_report = &creation.reports[i], now = {0};
 	node_mask other = node_bit(1U - i);
-	uint64_t ago = lives(w, i) ? ha_time_since(w->now, made.begun[i]) : 0;
+	uint64_t ago = is_node_alive(w, i) ? ha_time_since(w->now, creation.helper_started_at[i]) : 0;
 
-	if (!lives(w, i)) {
-		made.up[i] = made.up[i] && made.killed[i];
-		memset(said, 0, sizeof *said);
+	if (!is_node_alive(w, i)) {
+		creation.up[i] = creation.up[i] && creation.killed[i];
+		memset(last_report, 0, sizeof *last_report);
 		memset(&w->clearance[i], 0, sizeof w->clearance[i]);
 		return;
 	}
-	if (!made.applied[i] || w->frozen[i] || ago < made.pace->look_us)
+	if (!creation.applied[i] || w->frozen[i] || ago < creation.delays->first_report_us)
 		return;
-	if (ago >= made.pace->make_us[i])
-		made.there[i] = made.up[i] = true;
-	now.copy = !made.there[i] ? COPY_NONE : made.whole[i] ? COPY_WHOLE : COPY_PARTIAL;
+	if (ago >= creation.delays->make_us[i])
+		creation.has_metadata[i] = creation.up[i] = true;
+	now.state = !creation.has_metadata[i] ? REPLICA_NONE : creation.consistent[i] ? REPLICA_CONSISTENT : REPLICA_PARTIAL;
 	now.connected = is_connected(w) ? other : 0;
-	now.in_sync = now.connected && made.whole[0] ? other : 0;
+	now.in_sync = now.connected && creation.consistent[0] ? other : 0;
 	now.promoted = w->running[i][0] ? node_bit(i) : 0;
 	now.promoted |= now.connected && w->running[1 - i][0] ? other : 0;
-	now.frozen = now.promoted & node_bit(i) && !now.connected && !w->clearance[i].go_on &&
+	now.frozen = now.promoted & node_bit(i) && !now.connected && !w->clearance[i].resume_io &&
 		     !w->alone[i];
-	now.change = said->change;
-	now.clearance = said->clearance;
-	if (!now.change || memcmp(&now, said, sizeof now) != 0)
-		now.change++;
-	else if (said->clearance == w->clearance[i].number)
+	now.seq = last_report->seq;
+	now.applied_directive = last_report->applied_directive;
+	if (!now.seq || memcmp(&now, last_report, sizeof now) != 0)
+		now.seq++;
+	else if (last_report->applied_directive == w->clearance[i].number)
 		return;
-	now.clearance = w->clearance[i].number;
-	*said = now;
+	now.applied_directive = w->clearance[i].number;
+	*last_report = now;
 	step(w, i, &(struct core_event){.type = CORE_EVENT_VOLUME, .volume = now});
 }
 
-static void run(struct world *w, uint64_t us)
+static void run_simulation(struct world *w, uint64_t us)
 {
 	for (uint64_t at = 0; at < us; at += STEP_US) {
 		run_until(w, STEP_US, NULL);
-		note_lives(w);
+		detect_reboots(w);
 		for (uint8_t i = 0; i < w->n; i++)
-			if (lives(w, i) && !w->frozen[i] && !made.applied[i] &&
-			    ha_time_reached(made.apply_at[i], w->now))
-				apply(w, i);
-		work_links(w);
-		work(w, 0);
-		work(w, 1);
+			if (is_node_alive(w, i) && !w->frozen[i] && !creation.applied[i] &&
+			    ha_time_reached(creation.apply_at[i], w->now))
+				apply_new_config(w, i);
+		simulate_drbd_connection(w);
+		simulate_volume_helper(w, 0);
+		simulate_volume_helper(w, 1);
 	}
 }
 
 /* ---- clusters ---- */
 
-enum kind { LEASES, FENCED, DISK, FOUR, KINDS };
+enum cluster_kind { LEASES, FENCED, DISK, FOUR, KINDS };
 
-static struct world *make(enum kind kind, const struct pace *pace)
+static struct world *create_cluster(enum cluster_kind kind, const struct step_delays *delays)
 {
 	static const uint8_t nodes[] = {3, 2, 2, 4};
 	struct world *w = world_new(nodes[kind], kind == LEASES);
 	struct core_config *c = &w->config;
 
-	memset(&made, 0, sizeof made);
-	made.pace = pace;
-	made.meet_at = HA_TIME_NEVER;
+	memset(&creation, 0, sizeof creation);
+	creation.delays = delays;
+	creation.connect_at = HA_TIME_NEVER;
 	c->resources[0].address = false;
 	c->groups[0].n_nodes = 2;
 	if (kind != LEASES) {
@@ -172,28 +172,28 @@ static struct world *make(enum kind kind, const struct pace *pace)
 	if (kind == DISK)
 		c->disk_timeout_us = c->stall_timeout_us = 100 * MS;
 	c->n_volumes = 1;
-	c->volumes[0] = (struct core_volume_config){.name = "db", .copies = BOTH, .id = 1};
+	c->volumes[0] = (struct core_volume_config){.name = "db", .replica_nodes = BOTH, .id = 1};
 	c->config_hash = c->objects_hash = 2;
-	made.after = *c;
+	creation.after = *c;
 	c->n_groups = c->n_resources = c->n_volumes = 0;
 	c->config_hash = c->objects_hash = 1;
-	made.before = *c;
+	creation.before = *c;
 	for (uint8_t i = 0; i < w->n; i++)
-		made.apply_at[i] = HA_TIME_NEVER;
+		creation.apply_at[i] = HA_TIME_NEVER;
 	for (uint8_t i = 0; i < w->n; i++)
 		start_agent(w, i);
-	run(w, 3 * SECOND);
+	run_simulation(w, 3 * SECOND);
 	for (uint8_t i = 0; i < w->n; i++)
-		made.apply_at[i] = ha_time_add(w->now, pace->apply_us[i]);
+		creation.apply_at[i] = ha_time_add(w->now, delays->apply_us[i]);
 	return w;
 }
 
 static bool is_ready(const struct world *w)
 {
 	for (uint8_t i = 0; i < w->n; i++)
-		if (!lives(w, i) || w->frozen[i])
+		if (!is_node_alive(w, i) || w->frozen[i])
 			return false;
-	return volume_at(w, 0, 0).complete == BOTH && owner(w) >= 0;
+	return volume_at(w, 0, 0).up_to_date == BOTH && owner(w) >= 0;
 }
 
 /* ---- what happens meanwhile ---- */
@@ -210,7 +210,7 @@ static void begin_fault(struct world *w, enum fault fault, uint8_t node)
 		if (!concerned)
 			continue;
 		if (fault == AGENT || fault == ALL_AGENTS)
-			w->dead[i] = made.killed[i] = true;
+			w->dead[i] = creation.killed[i] = true;
 		if (fault == POWER || fault == ALL_POWER)
 			power_off(w, i);
 		if (fault == CUT)
@@ -239,13 +239,13 @@ static void end_fault(struct world *w, enum fault fault, uint8_t node)
 }
 
 /* What happens, to which node, how long after the configuration was agreed on, and for how long. */
-struct trouble {
+struct scheduled_fault {
 	enum fault fault;
 	uint8_t node;
 	uint64_t at_us, us;
 };
 
-static void show(const struct world *w, const struct trouble *t, size_t n)
+static void print_failed_schedule(const struct world *w, const struct scheduled_fault *t, size_t n)
 {
 	struct core_volume_info info = volume_at(w, 0, 0);
 
@@ -254,20 +254,20 @@ static void show(const struct world *w, const struct trouble *t, size_t n)
 			      (unsigned long long)(t[i].at_us / MS),
 			      (unsigned long long)(t[i].us / MS));
 	print_message("%u nodes: owner %d, current %x, complete %x, blocked %d\n", w->n, owner(w),
-		      (unsigned int)info.intent.current, (unsigned int)info.complete,
+		      (unsigned int)info.desired.up_to_date, (unsigned int)info.up_to_date,
 		      group_at(w, 0, 0).blocked);
-	print_message("doubt %d %u %u, whole %d %d\n", info.doubt, info.on[0].doubt,
-		      info.on[1].doubt, made.whole[0], made.whole[1]);
+	print_message("doubt %d %u %u, whole %d %d\n", info.maybe_stale, info.on[0].maybe_stale,
+		      info.on[1].maybe_stale, creation.consistent[0], creation.consistent[1]);
 }
 
 /* Faults in the order of their beginnings. */
-static bool creates(enum kind kind, const struct pace *pace, const struct trouble *t, size_t n)
+static bool volume_becomes_usable(enum cluster_kind kind, const struct step_delays *delays, const struct scheduled_fault *t, size_t n)
 {
-	struct world *w = make(kind, pace);
+	struct world *w = create_cluster(kind, delays);
 	bool ready = false;
 
 	for (uint64_t at = 0; at < 30 * SECOND && !ready; at += STEP_US) {
-		run(w, STEP_US);
+		run_simulation(w, STEP_US);
 		for (size_t i = 0; i < n; i++) {
 			if (t[i].node >= w->n)
 				continue;
@@ -283,40 +283,40 @@ static bool creates(enum kind kind, const struct pace *pace, const struct troubl
 		ready = at > SECOND && at % (100 * MS) == 0 && is_ready(w);
 	}
 	if (!ready)
-		show(w, t, n);
+		print_failed_schedule(w, t, n);
 	world_free(w);
 	return ready;
 }
 
-static uint64_t any(unsigned int *seed, uint64_t below)
+static uint64_t random_below(unsigned int *seed, uint64_t below)
 {
 	return (uint64_t)rand_r(seed) % below;
 }
 
 /* SEED and RUNS repeat what was found, or look for more. */
-TEST(any_trouble)
+TEST(creation_survives_random_faults)
 {
 	const char *runs = getenv("RUNS"), *first = getenv("SEED");
 	unsigned int from = first ? (unsigned int)atoi(first) : 1, bad = 0;
 
 	for (unsigned int k = from; k < from + (runs ? (unsigned int)atoi(runs) : 250); k++) {
 		unsigned int seed = k * 7919U;
-		struct pace pace = {.look_us = any(&seed, 30) * MS,
-				    .connect_us = any(&seed, 50) * MS};
-		struct trouble t[3];
-		size_t n = 1 + any(&seed, 3);
+		struct step_delays delays = {.first_report_us = random_below(&seed, 30) * MS,
+				    .connect_us = random_below(&seed, 50) * MS};
+		struct scheduled_fault t[3];
+		size_t n = 1 + random_below(&seed, 3);
 
 		for (int i = 0; i < N_MAX; i++)
-			pace.apply_us[i] = any(&seed, any(&seed, 2) ? 200 : 5) * MS;
+			delays.apply_us[i] = random_below(&seed, random_below(&seed, 2) ? 200 : 5) * MS;
 		for (int i = 0; i < 2; i++)
-			pace.make_us[i] = pace.look_us + any(&seed, 200) * MS;
+			delays.make_us[i] = delays.first_report_us + random_below(&seed, 200) * MS;
 		for (size_t i = 0; i < n; i++) {
-			t[i].fault = 1 + (enum fault)any(&seed, FAULTS - 1);
-			t[i].node = (uint8_t)any(&seed, N_MAX);
-			t[i].at_us = any(&seed, 500) * MS;
-			t[i].us = (1 + any(&seed, 200)) * MS;
+			t[i].fault = 1 + (enum fault)random_below(&seed, FAULTS - 1);
+			t[i].node = (uint8_t)random_below(&seed, N_MAX);
+			t[i].at_us = random_below(&seed, 500) * MS;
+			t[i].us = (1 + random_below(&seed, 200)) * MS;
 		}
-		if (creates((enum kind)any(&seed, KINDS), &pace, t, n))
+		if (volume_becomes_usable((enum cluster_kind)random_below(&seed, KINDS), &delays, t, n))
 			continue;
 		print_message("seed %u\n", k);
 		bad++;
@@ -325,22 +325,22 @@ TEST(any_trouble)
 }
 
 /* Two empty copies of one that was used are no new volume: its data are lost, and people decide. */
-TEST(both_disks_replaced)
+TEST(two_empty_replicas_are_not_new)
 {
-	static const struct pace pace = {.look_us = MS, .connect_us = MS};
-	struct world *w = make(LEASES, &pace);
+	static const struct step_delays delays = {.first_report_us = MS, .connect_us = MS};
+	struct world *w = create_cluster(LEASES, &delays);
 
-	run(w, 2 * SECOND);
+	run_simulation(w, 2 * SECOND);
 	assert_true(is_ready(w));
 	for (uint8_t i = 0; i < 2; i++) {
 		power_off(w, i);
-		made.whole[i] = false;
+		creation.consistent[i] = false;
 	}
-	run(w, SECOND / 10);
+	run_simulation(w, SECOND / 10);
 	for (uint8_t i = 0; i < 2; i++)
 		start_agent(w, i);
-	run(w, 5 * SECOND);
-	assert_false(w->clearance[0].fresh || made.whole[0]);
+	run_simulation(w, 5 * SECOND);
+	assert_false(w->clearance[0].never_used || creation.consistent[0]);
 	assert_int_equal(owner(w), -1);
 	world_free(w);
 }

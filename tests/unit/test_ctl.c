@@ -52,7 +52,7 @@ static const struct {
 };
 
 /* All on one connection: an error reply does not end it. */
-TEST(conversations, setup, teardown)
+TEST(replies_to_single_requests, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
@@ -66,7 +66,7 @@ TEST(conversations, setup, teardown)
 }
 
 /* Another process replies to a call by the client's own connection. */
-TEST(reply_of_another_process, setup, teardown)
+TEST(reply_sent_by_another_process, server_setup, server_teardown)
 {
 	static const char reply[] = "{\"parameters\":{\"by\":\"another\"}}";
 	struct fixture *f = *state;
@@ -75,22 +75,22 @@ TEST(reply_of_another_process, setup, teardown)
 	raw_send_text(f, &raw, "{\"method\":\"io.test.Keep\"}");
 	raw_send_text(f, &raw, "{\"method\":\"io.test.Echo\"}"); /* has to wait for it */
 	while (!f->kept)
-		assert_true(sd_event_run(f->event, GENEROUS_US) > 0);
-	assert_false(ctl_call_is_oneway(f->kept));
-	assert_int_equal(send(ctl_call_socket(f->kept), reply, sizeof reply, 0), sizeof reply);
-	ctl_replied(TAKE_PTR(f->kept), true);
+		assert_true(sd_event_run(f->event, TEST_TIMEOUT_US) > 0);
+	assert_false(varlink_call_is_oneway(f->kept));
+	assert_int_equal(send(varlink_call_get_socket(f->kept), reply, sizeof reply, 0), sizeof reply);
+	varlink_finish_delegated_call(TAKE_PTR(f->kept), true);
 	expect_reply(f, &raw, reply);
 	expect_reply(f, &raw, "{\"parameters\":{}}");
 
 	raw_send_text(f, &raw, "{\"method\":\"io.test.Keep\"}");
 	while (!f->kept)
-		assert_true(sd_event_run(f->event, GENEROUS_US) > 0);
-	ctl_replied(TAKE_PTR(f->kept), false);
+		assert_true(sd_event_run(f->event, TEST_TIMEOUT_US) > 0);
+	varlink_finish_delegated_call(TAKE_PTR(f->kept), false);
 	run_until_clients(f, 0);
 	raw_close(&raw);
 }
 
-static json_t *describe(struct fixture *f, struct raw *raw, const char *interface)
+static json_t *get_interface_description(struct fixture *f, struct raw *raw, const char *interface)
 {
 	char request[256];
 	json_t *reply, *text;
@@ -100,66 +100,66 @@ static json_t *describe(struct fixture *f, struct raw *raw, const char *interfac
 		 "\"parameters\":{\"interface\":\"%s\"}}",
 		 interface);
 	raw_send_text(f, raw, request);
-	reply = raw_next(f, raw);
+	reply = raw_next_reply(f, raw);
 	text = json_incref(json_object_get(json_object_get(reply, "parameters"), "description"));
 	assert_true(json_is_string(text));
 	json_decref(reply);
 	return text;
 }
 
-TEST(descriptions, setup, teardown)
+TEST(interface_descriptions, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
-	struct ctl_server_config config = test_config(f);
+	struct varlink_server_config config = test_config(f);
 	struct raw raw = raw_connect();
-	json_t *text = describe(f, &raw, "io.test");
+	json_t *text = get_interface_description(f, &raw, "io.test");
 
 	assert_string_equal(json_string_value(text), DESCRIPTION);
 	json_decref(text);
-	text = describe(f, &raw, "org.varlink.service");
+	text = get_interface_description(f, &raw, "org.varlink.service");
 	assert_non_null(strstr(json_string_value(text), "interface org.varlink.service\n"));
 	json_decref(text);
 	raw_close(&raw);
 
 	/* The built-in one is the whole file. */
-	f->server = ctl_server_free(f->server);
+	f->server = varlink_server_free(f->server);
 	config.interface_description = NULL;
-	assert_int_equal(ctl_server_new(f->event, &config, &f->server), 0);
+	assert_int_equal(varlink_server_new(f->event, &config, &f->server), 0);
 	raw = raw_connect();
-	text = describe(f, &raw, "io.holdfast.Agent");
+	text = get_interface_description(f, &raw, "io.holdfast.Agent");
 	assert_non_null(strstr(json_string_value(text), "\ninterface io.holdfast.Agent\n"));
 	assert_non_null(strstr(json_string_value(text), "error InvalidMessage (reason: string)\n"));
 	json_decref(text);
 	raw_close(&raw);
 
-	f->server = ctl_server_free(f->server);
+	f->server = varlink_server_free(f->server);
 	config.interface_description = "# no interface\ntype X (a: int)\n";
-	assert_int_equal(ctl_server_new(f->event, &config, &f->server), -EINVAL);
+	assert_int_equal(varlink_server_new(f->event, &config, &f->server), -EINVAL);
 }
 
 /* One letter too few would have the cluster choose a node. */
-TEST(mistyped)
+TEST(unknown_parameter_is_detected)
 {
-	static const struct ctl_server_config config = {0};
+	static const struct varlink_server_config config = {0};
 	static const char *const right[] = {"group", "server"}, *const wrong[] = {"sever", "string",
 										  ""};
-	struct ctl_service service;
+	struct varlink_service service;
 
-	assert_int_equal(ctl_service_init(&service, &config), 0);
+	assert_int_equal(varlink_service_init(&service, &config), 0);
 	for (size_t i = 0; i < 5; i++) {
 		const char *name = i < 2 ? right[i] : wrong[i - 2];
 		json_t *parameters = json_pack("{s:s}", name, "x");
-		const char *strange =
-			ctl_service_strange(&service, "io.holdfast.Agent.GroupMove", parameters);
+		const char *unknown =
+			varlink_find_unknown_parameter(&service, "io.holdfast.Agent.GroupMove", parameters);
 
-		assert_int_equal(strange != NULL, i >= 2);
-		if (strange)
-			assert_string_equal(strange, name);
+		assert_int_equal(unknown != NULL, i >= 2);
+		if (unknown)
+			assert_string_equal(unknown, name);
 		json_decref(parameters);
 	}
 }
 
-TEST(partial_writes, setup, teardown)
+TEST(partial_writes, server_setup, server_teardown)
 {
 	static const char request[] = "{\"method\":\"io.test.Echo\",\"parameters\":{\"x\":7}}";
 	struct fixture *f = *state;
@@ -175,7 +175,7 @@ TEST(partial_writes, setup, teardown)
 	raw_close(&raw);
 }
 
-TEST(pipelining, setup, teardown)
+TEST(pipelining, server_setup, server_teardown)
 {
 	enum { N = 500 };
 	struct fixture *f = *state;
@@ -196,7 +196,7 @@ TEST(pipelining, setup, teardown)
 }
 
 /* What is kept for a client lasts as long as its connection, also between its calls. */
-TEST(client_gone, setup, teardown)
+TEST(client_identity_lasts_per_connection, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect(), other = raw_connect();
@@ -220,7 +220,7 @@ TEST(client_gone, setup, teardown)
 }
 
 /* A call that is kept holds up those behind it, of its own client only. */
-TEST(one_call_at_a_time, setup, teardown)
+TEST(one_call_at_a_time, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect(), other = raw_connect();
@@ -233,7 +233,7 @@ TEST(one_call_at_a_time, setup, teardown)
 		run_once(f);
 	assert_non_null(f->kept);
 	assert_int_equal(f->shouts, 0);
-	ctl_reply(TAKE_PTR(f->kept), json_pack("{s:s}", "late", "yes"));
+	varlink_reply(TAKE_PTR(f->kept), json_pack("{s:s}", "late", "yes"));
 	expect_reply(f, &raw, "{\"parameters\":{\"late\":\"yes\"}}");
 	expect_reply(f, &raw, "{\"parameters\":{}}");
 	assert_int_equal(f->shouts, 1);
@@ -241,7 +241,7 @@ TEST(one_call_at_a_time, setup, teardown)
 	raw_close(&other);
 }
 
-TEST(more, setup, teardown)
+TEST(streamed_replies, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
@@ -257,15 +257,15 @@ TEST(more, setup, teardown)
 	while (!f->kept)
 		run_once(f);
 	for (int i = 0; i < 3; i++) {
-		assert_true(ctl_reply_more(f->kept, NULL));
+		assert_true(varlink_reply_more(f->kept, NULL));
 		expect_reply(f, &raw, "{\"parameters\":{},\"continues\":true}");
 	}
-	ctl_reply_error(TAKE_PTR(f->kept), "io.test.Over", NULL);
+	varlink_reply_error(TAKE_PTR(f->kept), "io.test.Over", NULL);
 	expect_reply(f, &raw, "{\"error\":\"io.test.Over\",\"parameters\":{}}");
 	raw_close(&raw);
 }
 
-TEST(oneway, setup, teardown)
+TEST(oneway_calls_get_no_reply, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
@@ -287,7 +287,7 @@ TEST(oneway, setup, teardown)
 	assert_int_equal(f->shouts, 2);
 }
 
-TEST(half_closed, setup, teardown)
+TEST(half_closed_client_gets_replies, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
@@ -298,16 +298,16 @@ TEST(half_closed, setup, teardown)
 	for (int i = 0; i < 20; i++)
 		run_once(f);
 	assert_non_null(f->kept);
-	ctl_reply(TAKE_PTR(f->kept), json_pack("{s:i}", "a", 1));
+	varlink_reply(TAKE_PTR(f->kept), json_pack("{s:i}", "a", 1));
 	expect_reply(f, &raw, "{\"parameters\":{\"a\":1}}");
 	expect_reply(f, &raw, "{\"parameters\":{}}");
-	expect_end(f, &raw);
+	expect_disconnect(f, &raw);
 	raw_close(&raw);
 }
 
 /* ---- bad input ---- */
 
-static void expect_refusal(struct fixture *f, const char *data, size_t n, const char *reason)
+static void expect_invalid_message(struct fixture *f, const char *data, size_t n, const char *reason)
 {
 	struct raw raw = raw_connect();
 	char reply[256];
@@ -320,13 +320,13 @@ static void expect_refusal(struct fixture *f, const char *data, size_t n, const 
 		 "\"parameters\":{\"reason\":\"%s\"}}",
 		 reason);
 	expect_reply(f, &raw, reply);
-	expect_end(f, &raw);
+	expect_disconnect(f, &raw);
 	raw_close(&raw);
 	run_until_clients(f, 0);
 	assert_int_equal(f->shouts, 0);
 }
 
-TEST(bad_messages, setup, teardown)
+TEST(invalid_messages_close_connection, server_setup, server_teardown)
 {
 	static const struct {
 		const char *text, *reason;
@@ -351,10 +351,10 @@ TEST(bad_messages, setup, teardown)
 	struct fixture *f = *state;
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++)
-		expect_refusal(f, cases[i].text, strlen(cases[i].text) + 1, cases[i].reason);
+		expect_invalid_message(f, cases[i].text, strlen(cases[i].text) + 1, cases[i].reason);
 }
 
-TEST(deep_nesting, setup, teardown)
+TEST(deep_nesting_is_rejected, server_setup, server_teardown)
 {
 	enum { DEPTH = 20000 };
 	static const char head[] = "{\"method\":\"io.test.Echo\",\"parameters\":{\"a\":";
@@ -365,32 +365,32 @@ TEST(deep_nesting, setup, teardown)
 	memset(text + strlen(text), '[', DEPTH);
 	memset(text + strlen(text), ']', DEPTH);
 	strcat(text, "}}");
-	expect_refusal(*state, text, strlen(text) + 1,
+	expect_invalid_message(*state, text, strlen(text) + 1,
 		       "the message is not JSON, or nested too deeply");
 	free(text);
 }
 
 /* The largest message that is allowed, and one byte more. */
-TEST(message_size, setup, teardown)
+TEST(message_size_limit, server_setup, server_teardown)
 {
 	static const char head[] = "{\"method\":\"io.test.Shout\",\"parameters\":{\"a\":\"";
 	struct fixture *f = *state;
-	char *text = malloc(CTL_MESSAGE_MAX + 1);
+	char *text = malloc(VARLINK_MESSAGE_MAX + 1);
 	struct raw raw = raw_connect();
 
 	assert_non_null(text);
-	memset(text, 'x', CTL_MESSAGE_MAX + 1);
+	memset(text, 'x', VARLINK_MESSAGE_MAX + 1);
 	memcpy(text, head, sizeof(head) - 1);
-	memcpy(text + CTL_MESSAGE_MAX - 4, "\"}}", 4);
-	raw_send(f, &raw, text, CTL_MESSAGE_MAX);
+	memcpy(text + VARLINK_MESSAGE_MAX - 4, "\"}}", 4);
+	raw_send(f, &raw, text, VARLINK_MESSAGE_MAX);
 	expect_reply(f, &raw, "{\"parameters\":{}}");
 	assert_int_equal(f->shouts, 1);
 	f->shouts = 0;
 	raw_close(&raw);
 	run_until_clients(f, 0);
 
-	memset(text + CTL_MESSAGE_MAX - 4, 'x', 5);
-	expect_refusal(f, text, CTL_MESSAGE_MAX + 1, "the message is too long");
+	memset(text + VARLINK_MESSAGE_MAX - 4, 'x', 5);
+	expect_invalid_message(f, text, VARLINK_MESSAGE_MAX + 1, "the message is too long");
 	free(text);
 }
 

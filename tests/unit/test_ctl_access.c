@@ -10,41 +10,41 @@ static void need_root(void)
 		skip();
 }
 
-TEST(slots, setup, teardown)
+TEST(client_limit, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
-	struct raw raw[CTL_CLIENTS_MAX], late;
+	struct raw raw[VARLINK_CLIENTS_MAX], late;
 
-	for (size_t i = 0; i < CTL_CLIENTS_MAX; i++) {
+	for (size_t i = 0; i < VARLINK_CLIENTS_MAX; i++) {
 		raw[i] = raw_connect();
 		run_until_clients(f, i + 1);
 	}
 	late = raw_connect();
 	expect_reply(f, &late, "{\"error\":\"io.holdfast.Agent.Busy\",\"parameters\":{}}");
-	expect_end(f, &late);
+	expect_disconnect(f, &late);
 	raw_close(&late);
-	for (size_t i = 0; i < CTL_CLIENTS_MAX; i++) {
+	for (size_t i = 0; i < VARLINK_CLIENTS_MAX; i++) {
 		raw_send_text(f, &raw[i], "{\"method\":\"io.test.Echo\"}");
 		expect_reply(f, &raw[i], "{\"parameters\":{}}");
 	}
-	for (size_t i = 0; i < CTL_CLIENTS_MAX; i++)
+	for (size_t i = 0; i < VARLINK_CLIENTS_MAX; i++)
 		raw_close(&raw[i]);
 	run_until_clients(f, 0);
 }
 
-static bool may(struct ctl_client *client, const char *method, const char *needs, const char *group)
+static bool is_call_permitted(struct varlink_client *client, const char *method, const char *needs, const char *group)
 {
 	const json_t *parameters;
 	json_t *reply;
-	int r = ctl_client_call(client, method, NULL, GENEROUS_US, &reply);
+	int r = varlink_client_call(client, method, NULL, TEST_TIMEOUT_US, &reply);
 
 	if (r == 0) {
 		json_decref(reply);
 		return true;
 	}
-	parameters = ctl_client_error_parameters(client);
+	parameters = varlink_client_error_parameters(client);
 	if (r != -EREMOTEIO ||
-	    strcmp(ctl_client_error(client), "io.holdfast.Agent.PermissionDenied") != 0 ||
+	    strcmp(varlink_client_error(client), "io.holdfast.Agent.PermissionDenied") != 0 ||
 	    strcmp(json_string_value(json_object_get(parameters, "needs")), needs) != 0 ||
 	    strcmp(json_string_value(json_object_get(parameters, "group")), group) != 0)
 		_exit(98);
@@ -54,27 +54,27 @@ static bool may(struct ctl_client *client, const char *method, const char *needs
 /* Exit code: 1 may view, 2 may operate, 4 may change the configuration. */
 static int child_rights(void)
 {
-	struct ctl_client *client;
+	struct varlink_client *client;
 	int rights = 0;
 
-	if (ctl_client_connect(path, &client) < 0)
+	if (varlink_client_connect(path, &client) < 0)
 		return 97;
-	rights += may(client, "io.test.View", "view", VIEW_GROUP) ? 1 : 0;
-	rights += may(client, "io.test.Operate", "operate", OPERATE_GROUP) ? 2 : 0;
-	rights += may(client, "io.test.Admin", "admin", ADMIN_GROUP) ? 4 : 0;
-	if (!may(client, "io.test.Echo", "", ""))
+	rights += is_call_permitted(client, "io.test.View", "view", VIEW_GROUP) ? 1 : 0;
+	rights += is_call_permitted(client, "io.test.Operate", "operate", OPERATE_GROUP) ? 2 : 0;
+	rights += is_call_permitted(client, "io.test.Admin", "admin", ADMIN_GROUP) ? 4 : 0;
+	if (!is_call_permitted(client, "io.test.Echo", "", ""))
 		return 96;
-	ctl_client_free(client);
+	varlink_client_free(client);
 	return rights;
 }
 
-static int lower(struct ctl_client *client, const char *access, const char *origin, json_int_t uid)
+static int lower_access(struct varlink_client *client, const char *access, const char *origin, json_int_t uid)
 {
 	json_t *reply;
-	int r = ctl_client_call(
+	int r = varlink_client_call(
 		client, "io.test.Lower",
 		json_pack("{s:s, s:s, s:I}", "access", access, "origin", origin, "uid", uid),
-		GENEROUS_US, &reply);
+		TEST_TIMEOUT_US, &reply);
 
 	if (r == 0)
 		json_decref(reply);
@@ -82,23 +82,23 @@ static int lower(struct ctl_client *client, const char *access, const char *orig
 }
 
 /* For people: by its user, or by the name that it gave. */
-static bool is_called(struct ctl_client *client, const char *giver)
+static bool has_requester_name(struct varlink_client *client, const char *requester)
 {
 	json_t *reply;
-	bool so;
+	bool matches;
 
-	if (ctl_client_call(client, "io.test.Who", NULL, GENEROUS_US, &reply) < 0)
+	if (varlink_client_call(client, "io.test.Who", NULL, TEST_TIMEOUT_US, &reply) < 0)
 		return false;
-	so = strcmp(json_string_value(json_object_get(reply, "giver")), giver) == 0;
+	matches = strcmp(json_string_value(json_object_get(reply, "giver")), requester) == 0;
 	json_decref(reply);
-	return so;
+	return matches;
 }
 
-static int introduce(struct ctl_client *client, const char *user)
+static int introduce_user(struct varlink_client *client, const char *user)
 {
 	json_t *reply;
-	int r = ctl_client_call(client, "io.test.Introduce", json_pack("{s:s}", "user", user),
-				GENEROUS_US, &reply);
+	int r = varlink_client_call(client, "io.test.Introduce", json_pack("{s:s}", "user", user),
+				TEST_TIMEOUT_US, &reply);
 
 	if (r == 0)
 		json_decref(reply);
@@ -108,70 +108,70 @@ static int introduce(struct ctl_client *client, const char *user)
 /* Exit code: 0, or the number of the check that failed. */
 static int child_lower(void)
 {
-	struct ctl_client *client;
+	struct varlink_client *client;
 	json_t *reply;
 
-	if (ctl_client_connect(path, &client) < 0)
+	if (varlink_client_connect(path, &client) < 0)
 		return 1;
-	if (lower(client, "root", "node2", 5) == 0 || lower(client, "view", "../x", 5) == 0 ||
-	    lower(client, "view", "", 5) == 0 || lower(client, "view", "node2", -1) == 0 ||
-	    lower(client, "view", "node2", UINT32_MAX) == 0)
+	if (lower_access(client, "root", "node2", 5) == 0 || lower_access(client, "view", "../x", 5) == 0 ||
+	    lower_access(client, "view", "", 5) == 0 || lower_access(client, "view", "node2", -1) == 0 ||
+	    lower_access(client, "view", "node2", UINT32_MAX) == 0)
 		return 2;
-	if (!is_called(client, "root"))
+	if (!has_requester_name(client, "root"))
 		return 7;
-	if (!may(client, "io.test.Admin", "", "") || lower(client, "view", "node2", 5) != 0)
+	if (!is_call_permitted(client, "io.test.Admin", "", "") || lower_access(client, "view", "node2", 5) != 0)
 		return 3;
-	if (may(client, "io.test.Operate", "operate", OPERATE_GROUP) ||
-	    !may(client, "io.test.View", "", ""))
+	if (is_call_permitted(client, "io.test.Operate", "operate", OPERATE_GROUP) ||
+	    !is_call_permitted(client, "io.test.View", "", ""))
 		return 4;
-	if (lower(client, "admin", "node3", 0) != -EREMOTEIO)
+	if (lower_access(client, "admin", "node3", 0) != -EREMOTEIO)
 		return 5;
-	if (ctl_client_call(client, "io.test.Who", NULL, GENEROUS_US, &reply) < 0 ||
+	if (varlink_client_call(client, "io.test.Who", NULL, TEST_TIMEOUT_US, &reply) < 0 ||
 	    json_integer_value(json_object_get(reply, "uid")) != 5 ||
 	    json_integer_value(json_object_get(reply, "pid")) != 0 ||
 	    strcmp(json_string_value(json_object_get(reply, "access")), "view") != 0 ||
 	    strcmp(json_string_value(json_object_get(reply, "origin")), "node2") != 0)
 		return 6;
 	json_decref(reply);
-	if (!is_called(client, "user 5 on node2") || introduce(client, "") == 0 ||
-	    introduce(client, "alice") != 0 || !is_called(client, "alice (user 5 on node2)") ||
-	    may(client, "io.test.Operate", "operate", OPERATE_GROUP))
+	if (!has_requester_name(client, "user 5 on node2") || introduce_user(client, "") == 0 ||
+	    introduce_user(client, "alice") != 0 || !has_requester_name(client, "alice (user 5 on node2)") ||
+	    is_call_permitted(client, "io.test.Operate", "operate", OPERATE_GROUP))
 		return 8;
-	ctl_client_free(client);
+	varlink_client_free(client);
 	return 0;
 }
 
 /* An operator who would like his orders to be another one's. */
-static int child_signs(void)
+static int child_impersonate(void)
 {
-	struct ctl_client *client;
+	struct varlink_client *client;
 
-	if (ctl_client_connect(path, &client) < 0)
+	if (varlink_client_connect(path, &client) < 0)
 		return 1;
-	if (introduce(client, "alice\nroot") == 0 || introduce(client, "alice") != 0)
+	if (introduce_user(client, "alice\nroot") == 0 || introduce_user(client, "alice") != 0)
 		return 2;
-	if (!is_called(client, "alice (user 65534)"))
+	if (!has_requester_name(client, "alice (user 65534)"))
 		return 3;
-	ctl_client_free(client);
+	varlink_client_free(client);
 	return 0;
 }
 
 /* Whoever is not root cannot speak for others, whatever it may do itself. */
 static int child_cannot_lower(void)
 {
-	struct ctl_client *client;
+	struct varlink_client *client;
 
-	if (ctl_client_connect(path, &client) < 0)
+	if (varlink_client_connect(path, &client) < 0)
 		return 1;
-	if (lower(client, "view", "node2", 0) != -EREMOTEIO ||
-	    strcmp(ctl_client_error(client), "io.holdfast.Agent.PermissionDenied") != 0)
+	if (lower_access(client, "view", "node2", 0) != -EREMOTEIO ||
+	    strcmp(varlink_client_error(client), "io.holdfast.Agent.PermissionDenied") != 0)
 		return 2;
-	ctl_client_free(client);
+	varlink_client_free(client);
 	return 0;
 }
 
 /* pytest: root */
-TEST(lower, setup, teardown)
+TEST(only_root_can_act_for_others, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	const struct group *group = getgrnam(OPERATE_GROUP);
@@ -180,11 +180,11 @@ TEST(lower, setup, teardown)
 	assert_non_null(group);
 	assert_int_equal(run_as(f, 0, (gid_t[]){0}, 1, child_lower), 0);
 	assert_int_equal(run_as(f, NOBODY, (gid_t[]){group->gr_gid}, 1, child_cannot_lower), 0);
-	assert_int_equal(run_as(f, NOBODY, (gid_t[]){group->gr_gid}, 1, child_signs), 0);
+	assert_int_equal(run_as(f, NOBODY, (gid_t[]){group->gr_gid}, 1, child_impersonate), 0);
 }
 
 /* pytest: root */
-TEST(permissions, setup, teardown)
+TEST(access_level_by_group, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	const struct group *group;
@@ -223,33 +223,33 @@ TEST(permissions, setup, teardown)
 }
 
 /* How many connections of one process are served at the same time. */
-static int child_hoard(void)
+static int child_count_connections(void)
 {
-	struct ctl_client *client[CTL_CLIENTS_MAX];
+	struct varlink_client *client[VARLINK_CLIENTS_MAX];
 	int served = 0;
 
-	for (int i = 0; i < CTL_CLIENTS_MAX; i++) {
+	for (int i = 0; i < VARLINK_CLIENTS_MAX; i++) {
 		json_t *reply;
 		int r;
 
-		if (ctl_client_connect(path, &client[i]) < 0)
+		if (varlink_client_connect(path, &client[i]) < 0)
 			return 97;
-		r = ctl_client_call(client[i], "io.test.Echo", NULL, GENEROUS_US, &reply);
+		r = varlink_client_call(client[i], "io.test.Echo", NULL, TEST_TIMEOUT_US, &reply);
 		if (r == 0) {
 			json_decref(reply);
 			served++;
 		} else if (r != -EREMOTEIO ||
-			   strcmp(ctl_client_error(client[i]), "io.holdfast.Agent.Busy") != 0) {
+			   strcmp(varlink_client_error(client[i]), "io.holdfast.Agent.Busy") != 0) {
 			return 98;
 		}
 	}
-	for (int i = 0; i < CTL_CLIENTS_MAX; i++)
-		ctl_client_free(client[i]);
+	for (int i = 0; i < VARLINK_CLIENTS_MAX; i++)
+		varlink_client_free(client[i]);
 	return served;
 }
 
 /* pytest: root */
-TEST(slots_of_users, setup, teardown)
+TEST(client_limit_per_user, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	const struct group *group;
@@ -259,92 +259,92 @@ TEST(slots_of_users, setup, teardown)
 	group = getgrnam(VIEW_GROUP);
 	assert_non_null(group);
 	view = group->gr_gid;
-	assert_int_equal(run_as(f, NOBODY, (gid_t[]){view}, 1, child_hoard), CTL_CLIENTS_UID_MAX);
+	assert_int_equal(run_as(f, NOBODY, (gid_t[]){view}, 1, child_count_connections), VARLINK_CLIENTS_UID_MAX);
 	run_until_clients(f, 0);
-	assert_int_equal(run_as(f, NOBODY, (gid_t[]){NOBODY}, 1, child_hoard),
-			 CTL_CLIENTS_STRANGER_MAX);
+	assert_int_equal(run_as(f, NOBODY, (gid_t[]){NOBODY}, 1, child_count_connections),
+			 VARLINK_CLIENTS_NO_ACCESS_MAX);
 	run_until_clients(f, 0);
-	assert_int_equal(run_as(f, 0, (gid_t[]){0}, 1, child_hoard), CTL_CLIENTS_MAX);
+	assert_int_equal(run_as(f, 0, (gid_t[]){0}, 1, child_count_connections), VARLINK_CLIENTS_MAX);
 	run_until_clients(f, 0);
 }
 
 /* So many connections of a user, who are served and stay. */
-static void hold(uid_t uid, int n)
+static void hold_connections(uid_t uid, int n)
 {
 	for (int i = 0; i < n; i++) {
-		struct ctl_client *client;
+		struct varlink_client *client;
 		json_t *reply;
 
-		if (seteuid(uid) < 0 || ctl_client_connect(path, &client) < 0 || seteuid(0) < 0 ||
-		    ctl_client_call(client, "io.test.Echo", NULL, GENEROUS_US, &reply) < 0)
+		if (seteuid(uid) < 0 || varlink_client_connect(path, &client) < 0 || seteuid(0) < 0 ||
+		    varlink_client_call(client, "io.test.Echo", NULL, TEST_TIMEOUT_US, &reply) < 0)
 			_exit(98);
 		json_decref(reply);
 	}
 }
 
 /* Two users take all that there is; others are served all the same. */
-static int child_crowd(void)
+static int child_exhaust_slots(void)
 {
-	hold(5001, CTL_CLIENTS_UID_MAX);
-	hold(5002, CTL_CLIENTS_MAX - CTL_CLIENTS_ROOT - CTL_CLIENTS_UID_MAX);
+	hold_connections(5001, VARLINK_CLIENTS_UID_MAX);
+	hold_connections(5002, VARLINK_CLIENTS_MAX - VARLINK_CLIENTS_ROOT - VARLINK_CLIENTS_UID_MAX);
 	for (uid_t uid = 5003; uid < 5013; uid++)
-		hold(uid, 2);
+		hold_connections(uid, 2);
 	return 0;
 }
 
 /* pytest: root */
-TEST(crowd, setup, teardown)
+TEST(two_users_cannot_lock_out_others, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	const struct group *group = getgrnam(VIEW_GROUP);
 
 	need_root();
 	assert_non_null(group);
-	assert_int_equal(run_as(f, 0, (gid_t[]){group->gr_gid}, 1, child_crowd), 0);
+	assert_int_equal(run_as(f, 0, (gid_t[]){group->gr_gid}, 1, child_exhaust_slots), 0);
 	run_until_clients(f, 0);
 }
 
-TEST(groups, setup, teardown)
+TEST(highest_group_access_wins, server_setup, server_teardown)
 {
-	const struct ctl_groups groups = {.of = {[CTL_ACCESS_VIEW] = {true, 20},
-						 [CTL_ACCESS_OPERATE] = {true, 10},
-						 [CTL_ACCESS_ADMIN] = {true, 30}}};
-	const struct ctl_groups none = {0};
+	const struct varlink_groups groups = {.by_access = {[VARLINK_ACCESS_VIEW] = {true, 20},
+						 [VARLINK_ACCESS_OPERATE] = {true, 10},
+						 [VARLINK_ACCESS_ADMIN] = {true, 30}}};
+	const struct varlink_groups none = {0};
 	const gid_t gids[] = {1, 20, 10, 20, 30, 10};
 
-	assert_int_equal(ctl_groups_access(&groups, 5, gids, 1), CTL_ACCESS_NONE);
-	assert_int_equal(ctl_groups_access(&groups, 5, gids, 2), CTL_ACCESS_VIEW);
-	assert_int_equal(ctl_groups_access(&groups, 5, gids, 3), CTL_ACCESS_OPERATE);
-	assert_int_equal(ctl_groups_access(&groups, 5, gids, 4), CTL_ACCESS_OPERATE);
-	assert_int_equal(ctl_groups_access(&groups, 5, gids, 6), CTL_ACCESS_ADMIN);
-	assert_int_equal(ctl_groups_access(&groups, 0, gids, 0), CTL_ACCESS_ADMIN);
+	assert_int_equal(varlink_access_for_user(&groups, 5, gids, 1), VARLINK_ACCESS_NONE);
+	assert_int_equal(varlink_access_for_user(&groups, 5, gids, 2), VARLINK_ACCESS_VIEW);
+	assert_int_equal(varlink_access_for_user(&groups, 5, gids, 3), VARLINK_ACCESS_OPERATE);
+	assert_int_equal(varlink_access_for_user(&groups, 5, gids, 4), VARLINK_ACCESS_OPERATE);
+	assert_int_equal(varlink_access_for_user(&groups, 5, gids, 6), VARLINK_ACCESS_ADMIN);
+	assert_int_equal(varlink_access_for_user(&groups, 0, gids, 0), VARLINK_ACCESS_ADMIN);
 	/* No group was found: gid 0 must not match by accident. */
-	assert_int_equal(ctl_groups_access(&none, 5, (gid_t[]){0}, 1), CTL_ACCESS_NONE);
+	assert_int_equal(varlink_access_for_user(&none, 5, (gid_t[]){0}, 1), VARLINK_ACCESS_NONE);
 }
 
-TEST(access_words, setup, teardown)
+TEST(access_level_names, server_setup, server_teardown)
 {
-	for (unsigned int i = CTL_ACCESS_VIEW; i < CTL_ACCESS_COUNT_; i++)
-		assert_int_equal(ctl_access_from_string(ctl_access_to_string(i)), i);
-	assert_null(ctl_access_to_string(CTL_ACCESS_NONE));
-	assert_int_equal(ctl_access_from_string("root"), CTL_ACCESS_NONE);
-	assert_int_equal(ctl_access_from_string(NULL), CTL_ACCESS_NONE);
+	for (unsigned int i = VARLINK_ACCESS_VIEW; i < VARLINK_ACCESS_COUNT_; i++)
+		assert_int_equal(varlink_access_from_string(varlink_access_to_string(i)), i);
+	assert_null(varlink_access_to_string(VARLINK_ACCESS_NONE));
+	assert_int_equal(varlink_access_from_string("root"), VARLINK_ACCESS_NONE);
+	assert_int_equal(varlink_access_from_string(NULL), VARLINK_ACCESS_NONE);
 }
 
 /* Groups that do not exist: it serves all the same. */
-TEST(missing_groups, setup, teardown)
+TEST(server_starts_with_missing_groups, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
-	struct ctl_server_config config = test_config(f);
-	struct ctl_groups groups;
+	struct varlink_server_config config = test_config(f);
+	struct varlink_groups groups;
 
-	f->server = ctl_server_free(f->server);
-	config.group[CTL_ACCESS_OPERATE] = "no-such-group-here";
-	config.group[CTL_ACCESS_VIEW] = "";
-	assert_int_equal(ctl_server_new(f->event, &config, &f->server), 0);
-	ctl_groups_load(&groups, config.group);
-	assert_false(groups.of[CTL_ACCESS_VIEW].known || groups.of[CTL_ACCESS_OPERATE].known);
-	assert_true(groups.of[CTL_ACCESS_ADMIN].known);
+	f->server = varlink_server_free(f->server);
+	config.group[VARLINK_ACCESS_OPERATE] = "no-such-group-here";
+	config.group[VARLINK_ACCESS_VIEW] = "";
+	assert_int_equal(varlink_server_new(f->event, &config, &f->server), 0);
+	varlink_groups_load(&groups, config.group);
+	assert_false(groups.by_access[VARLINK_ACCESS_VIEW].exists || groups.by_access[VARLINK_ACCESS_OPERATE].exists);
+	assert_true(groups.by_access[VARLINK_ACCESS_ADMIN].exists);
 }
 
 int main(void)

@@ -14,14 +14,14 @@
 static struct fence_step pdu_step = {
 	.device = "pdu", .plug = "3", .step = "off", .took_us = 2, .text = "reads on"};
 
-static const struct around {
+static const struct fake_fencing {
 	struct watchdog_status watchdog;
 	struct fence_device devices[3];
 	struct fence_record records[3]; /* newest first */
-	int refuse;			/* -errno of fencing_order() */
-	struct fence_order_by_hand order;
-	unsigned int n_orders, n_forgotten;
-} at_first = {
+	int submit_error;			/* -errno of fencing_order() */
+	struct fence_manual_request request;
+	unsigned int n_requests, n_forgotten;
+} initial_fake = {
 	.devices = {{.target = 0, .device = "bmc1"},
 		    {.target = 1,
 		     .device = "bmc2",
@@ -41,12 +41,12 @@ static const struct around {
 		     .longest_off_us = 3210000}},
 	.records = {{.wall_us = 300,
 		     .target = "n2",
-		     .verb = FENCE_VERB_TEST,
+		     .action = FENCE_OP_TEST,
 		     .by = "operator",
 		     .text = "a test"},
 		    {.wall_us = 200,
 		     .target = "n2",
-		     .verb = FENCE_VERB_OFF,
+		     .action = FENCE_OP_OFF,
 		     .level = 1,
 		     .by = "cluster",
 		     .uid = (uid_t)-1,
@@ -55,57 +55,57 @@ static const struct around {
 		     .steps = &pdu_step},
 		    {.wall_us = 100,
 		     .target = "n2",
-		     .verb = FENCE_VERB_OFF,
+		     .action = FENCE_OP_OFF,
 		     .by = "cluster",
 		     .uid = (uid_t)-1,
 		     .text = "older"}},
 };
-static struct around around;
-static struct ctl_call call;
+static struct fake_fencing fake;
+static struct varlink_call call;
 
-FAKE(void, watchdog_status)(const struct own_watchdog *, ha_time, struct watchdog_status *ret)
+FAKE(void, watchdog_get_status)(const struct daemon_watchdog *, ha_time, struct watchdog_status *ret)
 {
-	*ret = around.watchdog;
+	*ret = fake.watchdog;
 }
 
-FAKE(int, fencing_order)
-(struct fencing *, const struct fence_order_by_hand *order, char why[FENCE_WHY])
+FAKE(int, fencing_start_manual_request)
+(struct fencing *, const struct fence_manual_request *order, char errmsg[FENCE_ERRMSG_SIZE])
 {
-	if (around.refuse < 0) {
-		(void)snprintf(why, FENCE_WHY, "it is being fenced already");
-		return around.refuse;
+	if (fake.submit_error < 0) {
+		(void)snprintf(errmsg, FENCE_ERRMSG_SIZE, "it is being fenced already");
+		return fake.submit_error;
 	}
-	around.order = *order;
-	around.n_orders++;
+	fake.request = *order;
+	fake.n_requests++;
 	return 0;
 }
 
-FAKE(bool, fencing_forget)(struct fencing *, const void *userdata)
+FAKE(bool, fencing_detach_client)(struct fencing *, const void *userdata)
 {
-	assert_ptr_equal(userdata, around.order.userdata);
-	around.n_forgotten++;
+	assert_ptr_equal(userdata, fake.request.userdata);
+	fake.n_forgotten++;
 	return true;
 }
 
-FAKE(const struct fence_device *, fencing_device)(const struct fencing *, size_t i)
+FAKE(const struct fence_device *, fencing_get_device)(const struct fencing *, size_t i)
 {
-	return i < COUNT(around.devices) ? &around.devices[i] : NULL;
+	return i < COUNT(fake.devices) ? &fake.devices[i] : NULL;
 }
 
-FAKE(void, fencing_summary)(const struct fencing *, uint8_t, struct fence_summary *ret)
+FAKE(void, fencing_get_summary)(const struct fencing *, uint8_t, struct fence_summary *ret)
 {
 	*ret = (struct fence_summary){.verification = FENCE_SEEN_ON};
 }
 
-FAKE(const struct fence_record *, fencing_record)(const struct fencing *, size_t i)
+FAKE(const struct fence_record *, fencing_get_history_record)(const struct fencing *, size_t i)
 {
-	return i < COUNT(around.records) ? &around.records[i] : NULL;
+	return i < COUNT(fake.records) ? &fake.records[i] : NULL;
 }
 
-static int begin(void **state)
+static int fence_api_setup(void **state)
 {
-	(void)world_begin(state);
-	around = at_first;
+	(void)api_fixture_setup(state);
+	fake = initial_fake;
 	config.takeover = TAKEOVER_FENCE;
 	config.fencing.n_devices = 2;
 	config.fencing.devices[0].agent = config.fencing.devices[1].agent = (char *)"fence_x";
@@ -116,27 +116,27 @@ static int begin(void **state)
 	config.nodes[0].fence[0].n_devices = config.nodes[1].fence[0].n_devices = 1;
 	config.nodes[1].fence[1].n_devices = 1;
 	config.nodes[1].fence[1].devices[0].device = 1;
-	world.fence[1].check_by[0] = FENCE_CHECK_DEGRADED;
-	world.fence[1].check_by[2] = FENCE_CHECK_NORMAL;
+	fake_core.fence[1].check_by[0] = FENCE_CHECK_DEGRADED;
+	fake_core.fence[1].check_by[2] = FENCE_CHECK_NORMAL;
 	return 0;
 }
 
 /* ---- what is shown ---- */
 
 /* The reply of the manager. */
-static const json_t *shown(question_fn *answer)
+static const json_t *manager_reply(manager_handler_fn *answer)
 {
 	json_t *json;
 
-	look(&q);
-	q.parameters = json_of("{'lists': []}");
+	state_copy_refresh(&q);
+	q.parameters = json_from_text("{'lists': []}");
 	json = answer(&q);
 	json_decref(q.parameters);
 	assert_int_equal(json_array_append_new(replies, json), 0);
 	return json;
 }
 
-TEST(check_over_all, begin, world_end)
+TEST(device_checks_are_aggregated, fence_api_setup, api_fixture_teardown)
 {
 	enum { U = FENCE_CHECK_UNKNOWN, N, D, E, X = FENCE_CHECK_NONE };
 	static const struct {
@@ -162,152 +162,152 @@ TEST(check_over_all, begin, world_end)
 	config.nodes[1].n_fence_levels = 0;
 	for (size_t i = 0; i < COUNT(cases); i++) {
 		memcpy(info.check_by, cases[i].by, NODES);
-		world.self.view.members = cases[i].members;
-		assert_int_equal(fence_check_now(&q, 1, &info), cases[i].want);
+		fake_core.self.view.members = cases[i].members;
+		assert_int_equal(fence_combined_check(&q, 1, &info), cases[i].want);
 	}
 	config.nodes[1].n_fence_levels = 2; /* it has devices, and nobody checks them */
 	memset(info.check_by, X, NODES);
-	assert_int_equal(fence_check_now(&q, 1, &info), FENCE_CHECK_UNKNOWN);
+	assert_int_equal(fence_combined_check(&q, 1, &info), FENCE_CHECK_UNKNOWN);
 }
 
-TEST(status, begin, world_end)
+TEST(fence_status_fields, fence_api_setup, api_fixture_teardown)
 {
 	const json_t *status;
 
-	world.fence[1].state = FENCE_RUNNING;
-	world.fence[1].executor = 0;
-	world.fence[1].level = 1;
-	world.fence[1].off = 6;
-	world.peer[1].state = PEER_SILENT;
-	world.self.tie = true;
-	status = shown(answer_fence_status);
-	json_has(status, "{'takeover': 'fence', 'self': 'n1', 'action': 'reboot', 'tie': true, "
+	fake_core.fence[1].state = FENCE_RUNNING;
+	fake_core.fence[1].executor = 0;
+	fake_core.fence[1].level = 1;
+	fake_core.fence[1].off_incarnation = 6;
+	fake_core.peer[1].state = PEER_UNREACHABLE;
+	fake_core.self.even_split = true;
+	status = manager_reply(handle_fence_status);
+	assert_json_has(status, "{'takeover': 'fence', 'self': 'n1', 'action': 'reboot', 'tie': true, "
 			 "'tie_breaking': false}");
-	json_has(json_at(status, "servers.0"),
+	assert_json_has(json_at(status, "servers.0"),
 		 "{'self': true, 'levels.0.devices.0.status': 'Unused'}"); /* its own */
-	json_has(json_at(status, "servers.1"),
+	assert_json_has(json_at(status, "servers.1"),
 		 "{'check': 'Caution', 'checks.0.server': 'n1', 'checks.0.status': 'Caution', "
 		 "'checks.1.status': 'Normal', 'state': 'running', 'executor': 'n1', 'level': 2, "
 		 "'try': 1, 'off': 6, 'member': false, "
 		 "'failure_wall_us': 200, 'failure_text': 'reads on'}"); /* not that of a test */
-	json_has(json_at(status, "servers.1.levels"),
+	assert_json_has(json_at(status, "servers.1.levels"),
 		 "{'0.devices.0.status': 'Error', '0.devices.0.text': 'no answer', "
 		 "'0.timeout_us': 20000000, '1.devices.0.name': 'pdu:3', "
 		 "'1.devices.0.longest_off_us': 3210000, '1.timeout_us': 5000000}");
-	json_has(json_at(status, "servers.2"),
+	assert_json_has(json_at(status, "servers.2"),
 		 "{'check': 'Unused', 'executor': null, 'level': null}");
 }
 
 /* Level and try are known of our own work only; a success forgets the failures before it. */
-TEST(status_elsewhere, begin, world_end)
+TEST(status_of_remote_executor, fence_api_setup, api_fixture_teardown)
 {
-	world.fence[1].state = FENCE_RUNNING;
-	world.fence[1].executor = 2;
-	around.records[0].verb = FENCE_VERB_OFF;
-	around.records[0].ok = true;
-	json_has(shown(answer_fence_status),
+	fake_core.fence[1].state = FENCE_RUNNING;
+	fake_core.fence[1].executor = 2;
+	fake.records[0].action = FENCE_OP_OFF;
+	fake.records[0].ok = true;
+	assert_json_has(manager_reply(handle_fence_status),
 		 "{'servers.1.level': null, 'servers.1.failure_text': null}");
 }
 
 /* An order that has failed is no news any more when its target is heard, or off. */
-TEST(over, begin, world_end)
+TEST(obsolete_failure_is_shown_as_idle, fence_api_setup, api_fixture_teardown)
 {
 	static const struct {
 		uint8_t state, peer;
 		uint64_t off;
 		uint8_t shown;
 	} cases[] = {
-		{FENCE_FAILED, PEER_SILENT, 6, FENCE_FAILED},
-		{FENCE_FAILED, PEER_SILENT, 7, FENCE_IDLE},
-		{FENCE_FAILED, PEER_HEARD, 0, FENCE_IDLE},
+		{FENCE_FAILED, PEER_UNREACHABLE, 6, FENCE_FAILED},
+		{FENCE_FAILED, PEER_UNREACHABLE, 7, FENCE_IDLE},
+		{FENCE_FAILED, PEER_REACHABLE, 0, FENCE_IDLE},
 		{FENCE_DELAYED, PEER_MEMBER, 0, FENCE_IDLE},
 		{FENCE_DELAYED, PEER_UNKNOWN, 0, FENCE_DELAYED},
-		{FENCE_RUNNING, PEER_HEARD, 7, FENCE_RUNNING},
-		{FENCE_CONFIRMED, PEER_SILENT, 7, FENCE_CONFIRMED},
+		{FENCE_RUNNING, PEER_REACHABLE, 7, FENCE_RUNNING},
+		{FENCE_CONFIRMED, PEER_UNREACHABLE, 7, FENCE_CONFIRMED},
 	};
 	struct core_fence_info info;
 
 	for (size_t i = 0; i < COUNT(cases); i++) {
-		world.fence[1].state = cases[i].state;
-		world.fence[1].executor = 0;
-		world.fence[1].off = cases[i].off;
-		world.peer[1].state = cases[i].peer;
-		fence_look(&q, 1, &info);
+		fake_core.fence[1].state = cases[i].state;
+		fake_core.fence[1].executor = 0;
+		fake_core.fence[1].off_incarnation = cases[i].off;
+		fake_core.peer[1].state = cases[i].peer;
+		fence_get_effective_info(&q, 1, &info);
 		assert_int_equal(info.state, cases[i].shown);
 		assert_int_equal(info.executor, info.state == FENCE_IDLE ? NODE_NONE : 0);
 	}
 }
 
-TEST(short_status, begin, world_end)
+TEST(fencing_in_cluster_status, fence_api_setup, api_fixture_teardown)
 {
 	const json_t *rows;
 
-	world.fence[1].off = 7;
-	world.fence[1].confirmed_by_person = true;
-	rows = json_at(shown(answer_status), "status.fencing");
+	fake_core.fence[1].off_incarnation = 7;
+	fake_core.fence[1].confirmed_by_admin = true;
+	rows = json_at(manager_reply(handle_get_status), "status.fencing");
 	assert_int_equal(json_array_size(rows), 2); /* nothing is to be said of n3 */
-	json_has(rows, "{'0.server': 'n1', '0.check_text': null, '1.check': 'Caution', "
+	assert_json_has(rows, "{'0.server': 'n1', '0.check_text': null, '1.check': 'Caution', "
 		       "'1.check_text': 'bmc2: no answer', '1.off': true, '1.by_person': true}");
-	world.peer[1].incarnation = 8; /* a later life */
-	world.fence[2].waived = true;
-	json_has(json_at(shown(answer_status), "status.fencing"),
+	fake_core.peer[1].incarnation = 8; /* a later life */
+	fake_core.fence[2].votes_discounted = true;
+	assert_json_has(json_at(manager_reply(handle_get_status), "status.fencing"),
 		 "{'1.off': false, '2.server': 'n3'}");
 }
 
-static void watchdog_is(const char *wanted)
+static void expect_watchdog_status(const char *wanted)
 {
-	json_has(json_at(shown(answer_status), "status.watchdog"), wanted);
+	assert_json_has(json_at(manager_reply(handle_get_status), "status.watchdog"), wanted);
 }
 
-TEST(watchdog, begin, world_end)
+TEST(watchdog_status, fence_api_setup, api_fixture_teardown)
 {
-	watchdog_is("{'state': 'off', 'text': null}");
-	around.watchdog = (struct watchdog_status){.device = "/dev/watchdog", .error = "in use"};
-	watchdog_is("{'state': 'refused', 'text': 'in use'}");
-	around.watchdog.error = "";
-	around.watchdog.armed = around.watchdog.nowayout = true;
-	watchdog_is("{'state': 'armed', 'text': 'it cannot be disarmed (nowayout)'}");
-	around.watchdog.silent = true;
-	watchdog_is("{'state': 'silent', 'text': 'it cannot be disarmed (nowayout)'}");
+	expect_watchdog_status("{'state': 'off', 'text': null}");
+	fake.watchdog = (struct watchdog_status){.device = "/dev/watchdog", .error = "in use"};
+	expect_watchdog_status("{'state': 'refused', 'text': 'in use'}");
+	fake.watchdog.error = "";
+	fake.watchdog.armed = fake.watchdog.nowayout = true;
+	expect_watchdog_status("{'state': 'armed', 'text': 'it cannot be disarmed (nowayout)'}");
+	fake.watchdog.expiring = true;
+	expect_watchdog_status("{'state': 'silent', 'text': 'it cannot be disarmed (nowayout)'}");
 }
 
 /* There is one event. */
-FAKE(uint64_t, event_ring_first)(const struct event_ring *)
+FAKE(uint64_t, event_ring_first_position)(const struct event_ring *)
 {
 	return 0;
 }
 
-FAKE(uint64_t, event_ring_end)(const struct event_ring *)
+FAKE(uint64_t, event_ring_end_position)(const struct event_ring *)
 {
 	return 1;
 }
 
 FAKE(bool, event_ring_read)(const struct event_ring *, uint64_t, struct event_record *ret)
 {
-	const struct event_names names = names_of(&config);
+	const struct event_names names = config_event_names(&config);
 
 	*ret = (struct event_record){
 		.event = {.id = EVENT_FENCE_STARTED, .node = 1, .group = UINT16_MAX},
 		.wall_us = 1,
-		.here_wall_us = 1};
-	names_keep(ret, &names);
+		.local_wall_us = 1};
+	event_names_store(ret, &names);
 	return true;
 }
 
 /* Explain tells what holds up changes, and since when a node is being fenced. It frees nothing, as
  * its process ends. */
-TEST(waits, begin, world_end)
+TEST(explain_shows_fencing_in_progress, fence_api_setup, api_fixture_teardown)
 {
 	pid_t pid;
 	int status;
 
-	world.self.view.members = 5;
-	world.peer[1].state = PEER_SILENT;
-	world.fence[1].state = FENCE_RUNNING;
-	world.fence[1].executor = 0;
+	fake_core.self.view.members = 5;
+	fake_core.peer[1].state = PEER_UNREACHABLE;
+	fake_core.fence[1].state = FENCE_RUNNING;
+	fake_core.fence[1].executor = 0;
 	pid = fork();
 	if (pid == 0) {
-		const char *waits = json_dumps(json_at(shown(answer_explain), "waits"), 0);
+		const char *waits = json_dumps(json_at(manager_reply(handle_explain), "waits"), 0);
 
 		_exit(!strstr(waits, ", \"fencing of node n2 began "));
 	}
@@ -315,39 +315,39 @@ TEST(waits, begin, world_end)
 	assert_int_equal(status, 0);
 }
 
-static const char *history(const char *parameters)
+static const char *call_fence_history(const char *parameters)
 {
-	call_method(&call, ctl_fence_history, "FenceHistory", parameters);
+	call_method(&call, method_fence_history, "FenceHistory", parameters);
 	return call.error;
 }
 
-TEST(history, begin, world_end)
+TEST(fence_history_filters, fence_api_setup, api_fixture_teardown)
 {
-	assert_null(history("{}"));
+	assert_null(call_fence_history("{}"));
 	assert_int_equal(json_array_size(json_at(call.last, "orders")), 3);
-	json_has(json_at(call.last, "orders"),
+	assert_json_has(json_at(call.last, "orders"),
 		 "{'0.server': 'n2', '0.order': 'test', "
 		 "'1.steps.0.device': 'pdu:3', '1.steps.0.level': 2}");
 	assert_null(json_at(call.last, "orders.0.verb"));
-	assert_null(history("{'server':'n2','limit':1}"));
+	assert_null(call_fence_history("{'server':'n2','limit':1}"));
 	assert_int_equal(json_array_size(json_at(call.last, "orders")), 1);
-	assert_string_equal(history("{'server':'n9'}"), "NoSuchServer");
-	assert_string_equal(history("{'limit':-1}"), "InvalidParameter");
-	assert_string_equal(history("{'limit':'x'}"), "InvalidParameter");
+	assert_string_equal(call_fence_history("{'server':'n9'}"), "NoSuchServer");
+	assert_string_equal(call_fence_history("{'limit':-1}"), "InvalidParameter");
+	assert_string_equal(call_fence_history("{'limit':'x'}"), "InvalidParameter");
 }
 
 /* ---- orders ---- */
 
-TEST(orders, begin, world_end)
+TEST(fence_requests_report_steps, fence_api_setup, api_fixture_teardown)
 {
 	static const struct {
 		const char *method;
-		enum fence_verb verb;
+		enum fence_op verb;
 		const char *result;
 	} orders[] = {
-		{"FenceOff", FENCE_VERB_OFF, "confirmed"}, {"FenceOn", FENCE_VERB_ON, "done"},
-		{"FenceReset", FENCE_VERB_RESET, "done"},  {"FenceCycle", FENCE_VERB_CYCLE, "done"},
-		{"FenceTest", FENCE_VERB_TEST, "done"},
+		{"FenceOff", FENCE_OP_OFF, "confirmed"}, {"FenceOn", FENCE_OP_ON, "done"},
+		{"FenceReset", FENCE_OP_RESET, "done"},  {"FenceCycle", FENCE_OP_CYCLE, "done"},
+		{"FenceTest", FENCE_OP_TEST, "done"},
 	};
 	static const struct fence_step step = {
 		.level = 1, .device = "pdu", .plug = "3", .step = "off", .ok = true, .text = "off"};
@@ -355,41 +355,41 @@ TEST(orders, begin, world_end)
 
 	for (size_t i = 0; i < 2 * COUNT(orders); i++) {
 		call.more = i % 2 == 0;
-		call_method(&call, ctl_fence_order, orders[i / 2].method, "{'server':'n2'}");
-		assert_int_equal(around.order.verb, orders[i / 2].verb);
-		assert_int_equal(around.order.target, 1);
-		assert_int_equal(around.order.uid, 1017);
+		call_method(&call, method_fence_action, orders[i / 2].method, "{'server':'n2'}");
+		assert_int_equal(fake.request.action, orders[i / 2].verb);
+		assert_int_equal(fake.request.target, 1);
+		assert_int_equal(fake.request.uid, 1017);
 		assert_false(call.ended);
-		around.order.step(&step, around.order.userdata);
+		fake.request.step(&step, fake.request.userdata);
 		assert_int_equal(call.n_more, call.more);
 		if (call.more)
-			json_has(call.last,
+			assert_json_has(call.last,
 				 "{'step.device': 'pdu:3', 'step.level': 2, 'step.ok': true}");
 		end.ok = i != 1;
-		around.order.end(&end, around.order.userdata);
+		fake.request.end(&end, fake.request.userdata);
 		assert_true(call.ended);
-		assert_string_equal(said(&call, "result"),
+		assert_string_equal(last_reply_string(&call, "result"),
 				    i == 1 ? "failed" : orders[i / 2].result);
-		json_has(call.last, "{'power': 'off', 'level': 2}");
+		assert_json_has(call.last, "{'power': 'off', 'level': 2}");
 	}
-	assert_int_equal(around.n_orders, 10); /* places are free again */
+	assert_int_equal(fake.n_requests, 10); /* places are free again */
 }
 
-TEST(power_test, begin, world_end)
+TEST(power_test_parameters, fence_api_setup, api_fixture_teardown)
 {
 	const struct fence_end end = {.ok = true};
 
-	call_method(&call, ctl_fence_order, "FenceTest", "{'server':'n2'}");
-	assert_false(around.order.power_test);
-	around.order.end(&end, around.order.userdata);
-	call_method(&call, ctl_fence_order, "FencePowerTest", "{'server':'n2','level':2}");
-	assert_true(around.order.power_test && around.order.level == 1);
-	around.order.end(&end, around.order.userdata);
-	call_method(&call, ctl_fence_order, "FencePowerTest", "{'server':'n2','level':257}");
-	assert_int_equal(around.n_orders, 2);
+	call_method(&call, method_fence_action, "FenceTest", "{'server':'n2'}");
+	assert_false(fake.request.power_test);
+	fake.request.end(&end, fake.request.userdata);
+	call_method(&call, method_fence_action, "FencePowerTest", "{'server':'n2','level':2}");
+	assert_true(fake.request.power_test && fake.request.level == 1);
+	fake.request.end(&end, fake.request.userdata);
+	call_method(&call, method_fence_action, "FencePowerTest", "{'server':'n2','level':257}");
+	assert_int_equal(fake.n_requests, 2);
 }
 
-TEST(refused, begin, world_end)
+TEST(invalid_fence_requests_are_rejected, fence_api_setup, api_fixture_teardown)
 {
 	static const struct {
 		const char *parameters;
@@ -405,24 +405,24 @@ TEST(refused, begin, world_end)
 	};
 
 	for (size_t i = 0; i < COUNT(cases); i++) {
-		around.refuse = cases[i].refuse;
-		call_method(&call, ctl_fence_order, "FenceOff", cases[i].parameters);
+		fake.submit_error = cases[i].refuse;
+		call_method(&call, method_fence_action, "FenceOff", cases[i].parameters);
 		assert_string_equal(call.error, cases[i].error);
-		assert_string_equal(said(&call, "answer"), cases[i].answer);
+		assert_string_equal(last_reply_string(&call, "answer"), cases[i].answer);
 	}
-	assert_int_equal(around.n_orders, 0);
-	around.refuse = 0;
+	assert_int_equal(fake.n_requests, 0);
+	fake.submit_error = 0;
 	for (size_t i = 0; i <= FENCE_CLIENTS_MAX; i++)
-		call_method(&call, ctl_fence_order, "FenceOff", "{'server':'n2'}");
-	assert_int_equal(around.n_orders, FENCE_CLIENTS_MAX);
-	assert_string_equal(said(&call, "answer"), "busy");
+		call_method(&call, method_fence_action, "FenceOff", "{'server':'n2'}");
+	assert_int_equal(fake.n_requests, FENCE_CLIENTS_MAX);
+	assert_string_equal(last_reply_string(&call, "answer"), "busy");
 }
 
-TEST(gone, begin, world_end)
+TEST(client_disconnect_detaches_request, fence_api_setup, api_fixture_teardown)
 {
-	call_method(&call, ctl_fence_order, "FenceOff", "{'server':'n2'}");
-	assert_false(ctl_fence_gone(&api, &(struct ctl_call){0}));
-	assert_true(ctl_fence_gone(&api, &call));
-	assert_int_equal(around.n_forgotten, 1);
-	assert_false(ctl_fence_gone(&api, &call));
+	call_method(&call, method_fence_action, "FenceOff", "{'server':'n2'}");
+	assert_false(fence_methods_drop_call(&api, &(struct varlink_call){0}));
+	assert_true(fence_methods_drop_call(&api, &call));
+	assert_int_equal(fake.n_forgotten, 1);
+	assert_false(fence_methods_drop_call(&api, &call));
 }

@@ -6,17 +6,17 @@
 #include <sys/resource.h>
 
 /* A large reply goes out in parts as the reader takes it. */
-TEST(big_reply, setup, teardown)
+TEST(large_reply_is_sent_in_parts, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
 	json_t *reply;
 
-	f->big = big_object(CTL_QUEUE_MAX - 1000);
+	f->big = big_object(VARLINK_QUEUE_MAX - 1000);
 	for (int i = 0; i < 2; i++)
 		raw_send_text(f, &raw, "{\"method\":\"io.test.Big\"}");
 	for (int i = 0; i < 2; i++) {
-		reply = raw_next(f, &raw);
+		reply = raw_next_reply(f, &raw);
 		assert_true(json_equal(json_object_get(reply, "parameters"), f->big));
 		json_decref(reply);
 	}
@@ -24,7 +24,7 @@ TEST(big_reply, setup, teardown)
 }
 
 /* Requests whose replies are not read are not even started: one reply waits, not a thousand. */
-TEST(unread_replies_stop_requests, setup, teardown)
+TEST(unread_replies_stop_requests, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
@@ -35,60 +35,60 @@ TEST(unread_replies_stop_requests, setup, teardown)
 	for (int i = 0; i < 20; i++)
 		run_once(f);
 	assert_int_equal(f->shouts, 0);
-	json_decref(raw_next(f, &raw));
+	json_decref(raw_next_reply(f, &raw));
 	expect_reply(f, &raw, "{\"parameters\":{}}");
 	assert_int_equal(f->shouts, 1);
 	raw_close(&raw);
 }
 
-TEST(slow_by_time, setup, teardown)
+TEST(stalled_reader_is_dropped, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	struct raw slow, other;
 	ha_time start;
 
-	ctl_server_set_slow_us(f->server,
+	varlink_set_slow_client_timeout(f->server,
 			       USEC_PER_SEC); /* a busy machine may stand still for less */
 	f->big = big_object(1 << 20);
 	slow = raw_connect();
 	raw_send_text(f, &slow, "{\"method\":\"io.test.Big\"}");
-	start = clock_boot();
+	start = clock_boottime();
 	other = raw_connect();
 	run_until_clients(f, 2);
 	/* Nobody else notices. */
-	while (ctl_server_clients(f->server) != 1) {
+	while (varlink_server_client_count(f->server) != 1) {
 		raw_send_text(f, &other, "{\"method\":\"io.test.Echo\"}");
 		expect_reply(f, &other, "{\"parameters\":{}}");
-		assert_true(ha_time_since(clock_boot(), start) < GENEROUS_US);
+		assert_true(ha_time_since(clock_boottime(), start) < TEST_TIMEOUT_US);
 	}
-	assert_true(ha_time_since(clock_boot(), start) >= USEC_PER_SEC * 3 / 4);
+	assert_true(ha_time_since(clock_boottime(), start) >= USEC_PER_SEC * 3 / 4);
 	while (!slow.ended)
 		raw_read(&slow);
 	assert_true(slow.n > 0 && slow.n < 1 << 20);
 	raw_close(&slow);
 
 	/* Slow but steady is fine: each byte that goes out starts the time again. */
-	ctl_server_set_slow_us(f->server, USEC_PER_SEC);
+	varlink_set_slow_client_timeout(f->server, USEC_PER_SEC);
 	slow = raw_connect();
 	raw_send_text(f, &slow, "{\"method\":\"io.test.Big\"}");
-	start = clock_boot();
+	start = clock_boottime();
 	while (slow.n < 1 << 20) {
 		char buf[32768];
 		ssize_t n = recv(slow.fd, buf, sizeof(buf), 0);
-		ha_time until = ha_time_add(clock_boot(), 65000);
+		ha_time until = ha_time_add(clock_boottime(), 65000);
 
 		assert_true(n > 0 || (n < 0 && errno == EAGAIN));
 		slow.n += n > 0 ? (size_t)n : 0;
-		while (ha_time_before(clock_boot(), until))
+		while (ha_time_before(clock_boottime(), until))
 			run_once(f);
 	}
-	assert_true(ha_time_since(clock_boot(), start) > 2 * USEC_PER_SEC);
+	assert_true(ha_time_since(clock_boottime(), start) > 2 * USEC_PER_SEC);
 	slow.n = 0;
 	raw_close(&slow);
 	raw_close(&other);
 }
 
-TEST(slow_by_queue, setup, teardown)
+TEST(reader_dropped_when_queue_is_full, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	struct raw slow = raw_connect();
@@ -100,34 +100,34 @@ TEST(slow_by_queue, setup, teardown)
 	while (!f->kept)
 		run_once(f);
 	for (; fits && sent < 1000; sent++) {
-		fits = ctl_reply_more(f->kept, json_incref(f->big));
+		fits = varlink_reply_more(f->kept, json_incref(f->big));
 		if (sent % 10 == 0)
 			run_once(f);
 	}
 	assert_false(fits);
-	assert_true(sent >= CTL_QUEUE_MAX / 100100);
-	assert_true(sent <= CTL_QUEUE_MAX / 100000 + 10); /* and what the kernel took */
+	assert_true(sent >= VARLINK_QUEUE_MAX / 100100);
+	assert_true(sent <= VARLINK_QUEUE_MAX / 100000 + 10); /* and what the kernel took */
 	assert_int_equal(f->gone, 0);			  /* not in the middle of our own call */
-	assert_false(ctl_reply_more(f->kept, NULL));
+	assert_false(varlink_reply_more(f->kept, NULL));
 	run_until_clients(f, 0);
 	assert_int_equal(f->gone, 1);
 	raw_close(&slow);
 }
 
 /* A final reply that does not fit drops the client, and it is not told that it has gone. */
-TEST(reply_too_big, setup, teardown)
+TEST(oversized_reply_drops_client, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
 
-	f->big = big_object(CTL_QUEUE_MAX);
+	f->big = big_object(VARLINK_QUEUE_MAX);
 	raw_send_text(f, &raw, "{\"method\":\"io.test.Big\"}");
-	expect_end(f, &raw);
+	expect_disconnect(f, &raw);
 	assert_int_equal(f->gone, 0);
 	raw_close(&raw);
 }
 
-TEST(client_gone, setup, teardown)
+TEST(disconnect_cancels_deferred_call, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
@@ -158,7 +158,7 @@ TEST(client_gone, setup, teardown)
 	raw_send_text(f, &raw, "{\"method\":\"io.test.Keep\"}");
 	while (!f->kept)
 		run_once(f);
-	f->server = ctl_server_free(f->server);
+	f->server = varlink_server_free(f->server);
 	assert_int_equal(f->gone, 3);
 	raw_close(&raw);
 }
@@ -181,10 +181,10 @@ static int child_flood(void)
 	static const char request[] = "{\"method\":\"io.test.Big\"}";
 	static const char garbage[sizeof(request)] = "[[[[[[[[[[[[[[[[[[[[";
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	ha_time end = ha_time_add(clock_boot(), 500000);
+	ha_time end = ha_time_add(clock_boottime(), 500000);
 
 	strcpy(address.sun_path, path);
-	for (unsigned int i = 0; ha_time_before(clock_boot(), end); i++) {
+	for (unsigned int i = 0; ha_time_before(clock_boottime(), end); i++) {
 		int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
 		if (fd < 0)
@@ -200,7 +200,7 @@ static int child_flood(void)
 }
 
 /* The agent's own timers go on, and nothing is left behind. */
-TEST(flood, setup, teardown)
+TEST(flood_does_not_starve_timers, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	sd_event_source *tick;
@@ -225,25 +225,25 @@ TEST(flood, setup, teardown)
 }
 
 /* Without descriptors clients wait; nothing spins, and it goes on when there are some again. */
-TEST(out_of_descriptors, setup, teardown)
+TEST(no_busy_loop_without_descriptors, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	struct rlimit limit, low;
 	struct raw raw = raw_connect();
-	unsigned int turns = 0;
+	unsigned int iterations = 0;
 	ha_time end;
 
 	assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
 	low = limit;
 	low.rlim_cur = 3;
 	assert_int_equal(setrlimit(RLIMIT_NOFILE, &low), 0);
-	end = ha_time_add(clock_boot(), 200000);
-	while (ha_time_before(clock_boot(), end)) {
+	end = ha_time_add(clock_boottime(), 200000);
+	while (ha_time_before(clock_boottime(), end)) {
 		assert_true(sd_event_run(f->event, 20000) >= 0);
-		turns++;
+		iterations++;
 	}
 	assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
-	assert_true(turns < 50);
+	assert_true(iterations < 50);
 	raw_send_text(f, &raw, "{\"method\":\"io.test.Echo\"}");
 	expect_reply(f, &raw, "{\"parameters\":{}}");
 	raw_close(&raw);

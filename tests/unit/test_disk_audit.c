@@ -14,7 +14,7 @@
 
 #define SECOND 1000000ULL
 
-static char root[32], found[8192];
+static char root[32], findings[8192];
 static unsigned int proposed_s;
 
 /* Map "lun" (dm-0) has the iSCSI paths sda and sdb, and holds the logical volume dm-2. Map "fc"
@@ -48,7 +48,7 @@ static const char tree[] =
 	"cp files multipathd.config; echo '  /dev/mapper/lun' >vgs\n"
 	"echo '  data|enabled|' >lvs.lv_name,lv_autoactivation,vg_autoactivation\n";
 
-static void shell(const char *script)
+static void run_script(const char *script)
 {
 	char command[4096];
 
@@ -56,7 +56,7 @@ static void shell(const char *script)
 	assert_int_equal(system(command), 0);
 }
 
-static int set_up(void **)
+static int setup(void **)
 {
 	char path[64];
 
@@ -64,178 +64,178 @@ static int set_up(void **)
 	assert_non_null(mkdtemp(root));
 	(void)snprintf(path, sizeof path, "%s/bin:/usr/bin:/bin", root);
 	assert_int_equal(setenv("PATH", path, 1), 0);
-	shell(tree);
+	run_script(tree);
 	return 0;
 }
 
-static int tear_down(void **)
+static int teardown(void **)
 {
-	shell("rm -r \"$PWD\"");
+	run_script("rm -r \"$PWD\"");
 	return 0;
 }
 
-static void collect(enum disk_finding kind, const char *text, void *)
+static void collect_finding(enum disk_finding kind, const char *text, void *)
 {
-	size_t n = strlen(found);
+	size_t n = strlen(findings);
 
 	assert_in_range(strlen(text), 1, 325); /* a problem has 400 bytes, with its prefixes */
-	(void)snprintf(found + n, sizeof found - n, "%c %s\n", (char)kind, text);
+	(void)snprintf(findings + n, sizeof findings - n, "%c %s\n", (char)kind, text);
 }
 
-static void run(struct audit a)
+static void run_audit(struct audit a)
 {
 	sysfs_root = root;
-	a.report = collect;
+	a.report = collect_finding;
 	a.tool_limit_us = a.tool_limit_us ?: 120 * SECOND;
-	found[0] = '\0';
-	proposed_s = audit_run(&a);
+	findings[0] = '\0';
+	proposed_s = audit_storage_stack(&a);
 }
 
-#define AUDIT(...) run((struct audit){.device = __VA_ARGS__})
+#define AUDIT(...) run_audit((struct audit){.device = __VA_ARGS__})
 
 /* There is exactly one finding, which has this kind and contains both texts. */
-static void expect(enum disk_finding kind, const char *problem, const char *fix)
+static void expect_single_finding(enum disk_finding kind, const char *problem, const char *fix)
 {
-	if (found[0] != (char)kind || !strstr(found, problem) || !strstr(found, fix) ||
-	    strchr(found, '\n')[1])
+	if (findings[0] != (char)kind || !strstr(findings, problem) || !strstr(findings, fix) ||
+	    strchr(findings, '\n')[1])
 		fail_msg("expected %c, \"%s\" and \"%s\", but found:\n%s", kind, problem, fix,
-			 found);
+			 findings);
 }
 
-TEST(devices, set_up, tear_down)
+TEST(device_name_findings, setup, teardown)
 {
 	AUDIT("/dev/mapper/lun", .reservation = true);
-	assert_string_equal(found, "");
+	assert_string_equal(findings, "");
 	AUDIT("/dev/vda", .quorum = true, .timeout_us = SECOND);
-	assert_string_equal(found, "");
+	assert_string_equal(findings, "");
 	assert_int_equal(proposed_s, 5);
 	AUDIT("/dev/sda");
-	expect(DISK_FINDING_UNUSABLE, "only one path", "Use /dev/mapper/lun");
-	shell("ln -s sdb1 dev/by-path");
+	expect_single_finding(DISK_FINDING_UNUSABLE, "only one path", "Use /dev/mapper/lun");
+	run_script("ln -s sdb1 dev/by-path");
 	AUDIT("/dev/by-path");
-	expect(DISK_FINDING_UNUSABLE, "/dev/by-path uses sdb", "Use /dev/mapper/lun");
+	expect_single_finding(DISK_FINDING_UNUSABLE, "/dev/by-path uses sdb", "Use /dev/mapper/lun");
 	AUDIT("/dev/sdc", .quorum = true);
-	expect(DISK_FINDING_UNUSABLE, "only one path", "Use /dev/mapper/fc");
+	expect_single_finding(DISK_FINDING_UNUSABLE, "only one path", "Use /dev/mapper/fc");
 	AUDIT("/dev/sdz");
-	expect(DISK_FINDING_MISSING, "/dev/sdz does not exist", "Correct the name");
+	expect_single_finding(DISK_FINDING_MISSING, "/dev/sdz does not exist", "Correct the name");
 	AUDIT("/dev/mapper");
-	expect(DISK_FINDING_UNUSABLE, "not a block device", "lsblk");
+	expect_single_finding(DISK_FINDING_UNUSABLE, "not a block device", "lsblk");
 	AUDIT("/dev/dm-0");
-	expect(DISK_FINDING_ADVICE, "different LUN", "dm-uuid-mpath-36001");
-	shell("rm sys/class/block/dm-0/slaves/sdb sys/class/block/sdb/holders/dm-0");
+	expect_single_finding(DISK_FINDING_ADVICE, "different LUN", "dm-uuid-mpath-36001");
+	run_script("rm sys/class/block/dm-0/slaves/sdb sys/class/block/sdb/holders/dm-0");
 	AUDIT("/dev/mapper/lun");
-	expect(DISK_FINDING_ADVICE, "map lun has only one path", "multipath -ll lun");
+	expect_single_finding(DISK_FINDING_ADVICE, "map lun has only one path", "multipath -ll lun");
 	AUDIT("/dev/sdb");
-	expect(DISK_FINDING_ADVICE, "one of 2 paths", "multipath -a /dev/sdb");
+	expect_single_finding(DISK_FINDING_ADVICE, "one of 2 paths", "multipath -a /dev/sdb");
 }
 
-TEST(timeouts, set_up, tear_down)
+TEST(path_timeout_findings, setup, teardown)
 {
 	AUDIT("/dev/mapper/lun", .quorum = true, .timeout_us = 49 * SECOND);
-	expect(DISK_FINDING_ADVICE, "stalls I/O for 15 s", "Set timeout = \"60s\"");
+	expect_single_finding(DISK_FINDING_ADVICE, "stalls I/O for 15 s", "Set timeout = \"60s\"");
 	AUDIT("/dev/mapper/lun", .quorum = true, .timeout_us = 50 * SECOND);
-	assert_string_equal(found, "");
+	assert_string_equal(findings, "");
 	assert_int_equal(proposed_s, 60);
 	AUDIT("/dev/mapper/fc", .quorum = true, .timeout_us = 5 * SECOND);
-	expect(DISK_FINDING_ADVICE, "stalls I/O for 5 s", "Set timeout = \"25s\"");
+	expect_single_finding(DISK_FINDING_ADVICE, "stalls I/O for 5 s", "Set timeout = \"25s\"");
 
-	shell("echo off >sys/class/fc_remote_ports/rport-2:0-2/fast_io_fail_tmo");
+	run_script("echo off >sys/class/fc_remote_ports/rport-2:0-2/fast_io_fail_tmo");
 	AUDIT("/dev/mapper/fc");
-	expect(DISK_FINDING_ADVICE, "Fibre Channel path sdd of map fc fails, I/O stalls for 600 s",
+	expect_single_finding(DISK_FINDING_ADVICE, "Fibre Channel path sdd of map fc fails, I/O stalls for 600 s",
 	       "fast_io_fail_tmo 5");
-	shell("echo 2147483647 >sys/class/fc_remote_ports/rport-2:0-2/dev_loss_tmo");
+	run_script("echo 2147483647 >sys/class/fc_remote_ports/rport-2:0-2/dev_loss_tmo");
 	AUDIT("/dev/mapper/fc", .quorum = true, .timeout_us = 600 * SECOND);
-	assert_non_null(strstr(found, "indefinitely, and a node that runs alone"));
+	assert_non_null(strstr(findings, "indefinitely, and a node that runs alone"));
 	assert_int_equal(proposed_s, 600);
 
-	shell("echo 120 >sys/class/iscsi_session/session1/recovery_tmo");
+	run_script("echo 120 >sys/class/iscsi_session/session1/recovery_tmo");
 	AUDIT("/dev/mapper/lun");
-	expect(DISK_FINDING_ADVICE, "iSCSI path sda of map lun fails, I/O stalls for 130 s",
+	expect_single_finding(DISK_FINDING_ADVICE, "iSCSI path sda of map lun fails, I/O stalls for 130 s",
 	       "fast_io_fail_tmo 5");
-	shell("echo 5 >sys/class/iscsi_session/session1/recovery_tmo\n"
+	run_script("echo 5 >sys/class/iscsi_session/session1/recovery_tmo\n"
 	      "echo 0 >sys/class/iscsi_connection/connection2:0/recv_tmo");
 	AUDIT("/dev/mapper/lun");
-	expect(DISK_FINDING_ADVICE, "path sdb of map lun fails, I/O stalls for 35 s",
+	expect_single_finding(DISK_FINDING_ADVICE, "path sdb of map lun fails, I/O stalls for 35 s",
 	       "noop_out_interval");
 }
 
-TEST(multipath_settings, set_up, tear_down)
+TEST(multipath_settings, setup, teardown)
 {
-	shell("printf 'dm-10|off\\ndm-0|on\\ndm-1|off\\n' >multipathd.maps");
+	run_script("printf 'dm-10|off\\ndm-0|on\\ndm-1|off\\n' >multipathd.maps");
 	AUDIT("/dev/mapper/lun");
-	expect(DISK_FINDING_ADVICE, "map lun queues I/O without limit", "no_path_retry 12");
+	expect_single_finding(DISK_FINDING_ADVICE, "map lun queues I/O without limit", "no_path_retry 12");
 	AUDIT("/dev/mapper/fc");
-	expect(DISK_FINDING_ADVICE, "map fc fails I/O as soon as", "no_path_retry 12");
-	shell("echo 'dm-0|12 chk' >multipathd.maps");
+	expect_single_finding(DISK_FINDING_ADVICE, "map fc fails I/O as soon as", "no_path_retry 12");
+	run_script("echo 'dm-0|12 chk' >multipathd.maps");
 	AUDIT("/dev/mapper/lun", .timeout_us = 30 * SECOND);
-	expect(DISK_FINDING_ADVICE, "for 60 s when it has no path", "no_path_retry 3");
+	expect_single_finding(DISK_FINDING_ADVICE, "for 60 s when it has no path", "no_path_retry 3");
 	AUDIT("/dev/mapper/fc", .reservation = true);
-	expect(DISK_FINDING_NOT_READY, "does not manage map fc", "multipath -a 36002");
+	expect_single_finding(DISK_FINDING_NOT_READY, "does not manage map fc", "multipath -a 36002");
 
-	shell("printf 'multipaths {\\n multipath {\\n reservation_key 0x1\\n wwid \"36002\"\\n }\\n"
+	run_script("printf 'multipaths {\\n multipath {\\n reservation_key 0x1\\n wwid \"36002\"\\n }\\n"
 	      "}\\n' >>files");
 	AUDIT("/dev/mapper/lun", .reservation = true);
-	assert_string_equal(found, "");
-	shell("sed -i s/36002/36001/ files");
+	assert_string_equal(findings, "");
+	run_script("sed -i s/36002/36001/ files");
 	AUDIT("/dev/mapper/lun", .reservation = true);
-	expect(DISK_FINDING_NOT_READY, "a fixed reservation_key", "section multipaths");
-	shell("cp multipathd.config files; sed -i 's/reservation_key/# &/' multipathd.config");
+	expect_single_finding(DISK_FINDING_NOT_READY, "a fixed reservation_key", "section multipaths");
+	run_script("cp multipathd.config files; sed -i 's/reservation_key/# &/' multipathd.config");
 	AUDIT("/dev/mapper/lun", .reservation = true);
-	expect(DISK_FINDING_NOT_READY, "has not loaded", "multipathd reconfigure");
-	shell("cp files good; cp multipathd.config files");
+	expect_single_finding(DISK_FINDING_NOT_READY, "has not loaded", "multipathd reconfigure");
+	run_script("cp files good; cp multipathd.config files");
 	AUDIT("/dev/mapper/lun", .reservation = true);
-	expect(DISK_FINDING_NOT_READY, "no reservation_key", "section defaults");
+	expect_single_finding(DISK_FINDING_NOT_READY, "no reservation_key", "section defaults");
 	AUDIT("/dev/mapper/lun");
-	assert_string_equal(found, "");
+	assert_string_equal(findings, "");
 
-	shell("cp good files; rm multipathd.maps");
+	run_script("cp good files; rm multipathd.maps");
 	AUDIT("/dev/mapper/lun", .reservation = true);
-	expect(DISK_FINDING_NOT_READY, "multipathd does not answer", "systemctl");
+	expect_single_finding(DISK_FINDING_NOT_READY, "multipathd does not answer", "systemctl");
 }
 
 #define LVS "lvs.lv_name,lv_autoactivation,vg_autoactivation"
 
-TEST(logical_volumes, set_up, tear_down)
+TEST(logical_volumes, setup, teardown)
 {
 	AUDIT("/dev/san/data", .lvm = true);
-	assert_string_equal(found, "");
+	assert_string_equal(findings, "");
 	AUDIT("/dev/san/data");
-	expect(DISK_FINDING_ADVICE, "stays active on every node", "lvm = true");
+	expect_single_finding(DISK_FINDING_ADVICE, "stays active on every node", "lvm = true");
 	AUDIT("/dev/san/dat", .lvm = true);
-	expect(DISK_FINDING_MISSING, "no logical volume dat", "lvs san");
-	shell("printf '  a-b|enabled|enabled\\n  data|enabled|enabled\\n' >" LVS);
+	expect_single_finding(DISK_FINDING_MISSING, "no logical volume dat", "lvs san");
+	run_script("printf '  a-b|enabled|enabled\\n  data|enabled|enabled\\n' >" LVS);
 	AUDIT("/dev/mapper/my--san-a--b", .lvm = true);
-	expect(DISK_FINDING_ADVICE, "autoactivation", "vgchange --setautoactivation n my-san");
-	shell("echo 'auto_activation_volume_list=[\"root\",\"san2\"]' >list");
+	expect_single_finding(DISK_FINDING_ADVICE, "autoactivation", "vgchange --setautoactivation n my-san");
+	run_script("echo 'auto_activation_volume_list=[\"root\",\"san2\"]' >list");
 	AUDIT("/dev/san/data", .lvm = true);
-	assert_string_equal(found, "");
-	shell("echo 'auto_activation_volume_list=\"san/data\"' >list; rm " LVS
+	assert_string_equal(findings, "");
+	run_script("echo 'auto_activation_volume_list=\"san/data\"' >list; rm " LVS
 	      "; echo '  data' >lvs.lv_name");
 	AUDIT("/dev/san/data", .lvm = true);
-	expect(DISK_FINDING_ADVICE, "autoactivation", "lvm.conf");
+	expect_single_finding(DISK_FINDING_ADVICE, "autoactivation", "lvm.conf");
 
-	shell("echo 'auto_activation_volume_list=[]' >list; echo '  /dev/sdc' >>vgs");
+	run_script("echo 'auto_activation_volume_list=[]' >list; echo '  /dev/sdc' >>vgs");
 	AUDIT("/dev/san/data", .lvm = true);
-	expect(DISK_FINDING_UNUSABLE, "uses sdc", "/dev/mapper/fc");
-	shell("echo '  [unknown]' >vgs");
+	expect_single_finding(DISK_FINDING_UNUSABLE, "uses sdc", "/dev/mapper/fc");
+	run_script("echo '  [unknown]' >vgs");
 	AUDIT("/dev/san/data", .lvm = true);
-	expect(DISK_FINDING_NOT_READY, "physical volume of volume group san", "pvs");
-	shell("rm vgs");
+	expect_single_finding(DISK_FINDING_NOT_READY, "physical volume of volume group san", "pvs");
+	run_script("rm vgs");
 	AUDIT("/dev/san/data", .lvm = true);
-	expect(DISK_FINDING_MISSING, "volume group san", "vgs");
+	expect_single_finding(DISK_FINDING_MISSING, "volume group san", "vgs");
 }
 
 /* A tool that never answers, as LVM does when it reads a map that queues. */
-TEST(hanging_tools, set_up, tear_down)
+TEST(hanging_tools_time_out, setup, teardown)
 {
-	shell("rm vgs multipathd.maps; mkfifo vgs multipathd.maps");
+	run_script("rm vgs multipathd.maps; mkfifo vgs multipathd.maps");
 	AUDIT("/dev/san/data", .lvm = true, .tool_limit_us = SECOND / 10);
-	expect(DISK_FINDING_UNKNOWN, "LVM does not answer", "multipath -ll");
+	expect_single_finding(DISK_FINDING_UNKNOWN, "LVM does not answer", "multipath -ll");
 	AUDIT("/dev/mapper/lun", .tool_limit_us = SECOND / 10);
-	expect(DISK_FINDING_ADVICE, "multipathd does not answer", "systemctl");
+	expect_single_finding(DISK_FINDING_ADVICE, "multipathd does not answer", "systemctl");
 }
 
-static struct config *load(const char *nodes, const char *keys)
+static struct config *load_disk_config(const char *nodes, const char *keys)
 {
 	static struct config_report report;
 	struct config *config = NULL;
@@ -271,11 +271,11 @@ TEST(apply_checks_only_changed_disks)
 		{"\"node-a\", \"node-c\"", "device = \"/dev/v/x\";", "node-c", ",0"},
 		{"\"node-a\", \"node-c\"", "device = \"/dev/v/x\";", "node-a", ""},
 	};
-	struct config *from = load("\"node-a\", \"node-b\"", "device = \"/dev/v/x\";");
+	struct config *from = load_disk_config("\"node-a\", \"node-b\"", "device = \"/dev/v/x\";");
 	char list[DISK_AUDIT_LIST_SIZE];
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		struct config *to = load(cases[i].nodes, cases[i].keys);
+		struct config *to = load_disk_config(cases[i].nodes, cases[i].keys);
 
 		disk_audit_list_changes(from, to, cases[i].node, list);
 		assert_string_equal(list, cases[i].list);
@@ -286,7 +286,7 @@ TEST(apply_checks_only_changed_disks)
 
 /* The auditor is looked for beside the running program, so a copy of this test runs beside a fake
  * one, which reports one finding of each kind. */
-TEST(severities, set_up, tear_down)
+TEST(severities, setup, teardown)
 {
 	static struct config_report report;
 	struct config *config;
@@ -301,10 +301,10 @@ TEST(severities, set_up, tear_down)
 			"chmod +x bin/holdfast-disk\n"
 			"HF_AUDIT_COPY=1 bin/copy '*severities' >log 2>&1 || { cat log; false; }",
 			(int)getpid());
-		shell(command);
+		run_script(command);
 		return;
 	}
-	config = load("\"node-a\", \"node-b\"", "device = \"/dev/x\";");
+	config = load_disk_config("\"node-a\", \"node-b\"", "device = \"/dev/x\";");
 	disk_audit_changes(config, "4", &report);
 	assert_int_equal(report.n, 0);
 	disk_audit_changes(config, "4,0", &report);

@@ -15,10 +15,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define PATIENCE_US (20 * USEC_PER_SEC)
+#define TEST_TIMEOUT_US (20 * USEC_PER_SEC)
 
 /* In the place of util/program.c. */
-int program_find(const char *name, char ret[PATH_MAX])
+int program_find_executable(const char *name, char ret[PATH_MAX])
 {
 	ssize_t n = readlink("/proc/self/exe", ret, PATH_MAX - 1);
 
@@ -30,11 +30,11 @@ int program_find(const char *name, char ret[PATH_MAX])
 /* ---- the program ---- */
 
 static struct {
-	struct disk_task task;
+	struct qdisk_task task;
 	uint8_t state[STATE_SLOT_BYTES];
-} got;
+} received;
 
-static void say(const struct disk_reply *reply, const uint8_t *state)
+static void send_reply(const struct qdisk_reply *reply, const uint8_t *state)
 {
 	struct iovec part[2] = {{(void *)(uintptr_t)reply, sizeof *reply},
 				{(void *)(uintptr_t)state, STATE_SLOT_BYTES}};
@@ -45,27 +45,27 @@ static void say(const struct disk_reply *reply, const uint8_t *state)
 }
 
 /* What came with the task is what node 1 has written. */
-static int be_program(const char *device)
+static int fake_helper_main(const char *device)
 {
-	while (recv(STDIN_FILENO, &got, sizeof got, 0) > 0) {
-		struct disk_reply reply = {.round = got.task.round, .kind = DISK_REPLY_DONE};
-		struct disk_reply rows = {.round = got.task.round, .node = 1};
-		struct disk_reply old = {.round = got.task.round - 1, .kind = DISK_REPLY_DONE};
+	while (recv(STDIN_FILENO, &received, sizeof received, 0) > 0) {
+		struct qdisk_reply reply = {.cycle = received.task.cycle, .kind = QDISK_REPLY_DONE};
+		struct qdisk_reply rows = {.cycle = received.task.cycle, .node = 1};
+		struct qdisk_reply old = {.cycle = received.task.cycle - 1, .kind = QDISK_REPLY_DONE};
 
 		if (strstr(device, "dies"))
 			return 3;
-		say(&old, NULL);
+		send_reply(&old, NULL);
 		if (strstr(device, "garbage"))
-			memset(got.state, 'x', sizeof got.state);
-		if (got.task.rows)
-			say(&rows, got.state);
+			memset(received.state, 'x', sizeof received.state);
+		if (received.task.read_records)
+			send_reply(&rows, received.state);
 		if (strstr(device, "fails")) {
 			reply.result = -EIO;
 			(void)snprintf(reply.text, sizeof reply.text, "cannot read it");
 		}
-		reply.beats[0] = got.task.beat;
-		reply.order = got.task.order;
-		say(&reply, NULL);
+		reply.heartbeats[0] = received.task.heartbeat;
+		reply.pill = received.task.pill;
+		send_reply(&reply, NULL);
 	}
 	return 0;
 }
@@ -73,9 +73,9 @@ static int be_program(const char *device)
 /* ---- the agent's side ---- */
 
 struct fixture {
-	struct host_world w;
+	struct context_fixture w;
 	struct config config;
-	struct disk_link *link;
+	struct qdisk_client *link;
 	struct durable_state state;
 	char device[32];
 };
@@ -95,8 +95,8 @@ static int setup(void **state)
 	f->config.run_directory = f->device;
 	f->state = (struct durable_state){.generation = 7, .incarnation = 3, .n_nodes = 1};
 	(void)strcpy(f->state.node_names[0], "n1");
-	f->state.node_intents[0].request.node = NODE_NONE;
-	world_begin(&f->w, &f->config);
+	f->state.desired_nodes[0].request.node = NODE_NONE;
+	context_fixture_init(&f->w, &f->config);
 	*state = f;
 	return 0;
 }
@@ -105,142 +105,142 @@ static int teardown(void **state)
 {
 	struct fixture *f = *state;
 
-	f->link = disk_link_free(f->link);
-	world_end(&f->w);
+	f->link = qdisk_client_free(f->link);
+	context_fixture_done(&f->w);
 	free(f);
 	return 0;
 }
 
-static void begin(struct fixture *f, const char *device)
+static void start_client(struct fixture *f, const char *device)
 {
 	(void)strcpy(f->device, device);
-	assert_int_equal(disk_link_new(&f->w.host, &f->link), 0);
-	disk_link_persisted(f->link, &f->state);
+	assert_int_equal(qdisk_client_new(&f->w.host, &f->link), 0);
+	qdisk_client_set_local_state(f->link, &f->state);
 }
 
-static void order(struct fixture *f, uint32_t round)
+static void request_cycle(struct fixture *f, uint32_t round)
 {
 	const struct core_action action = {.type = CORE_ACTION_DISK,
 					   .disk = {.round = round,
 						    .state = true,
 						    .write = true,
-						    .rows = true,
-						    .order_to = NODE_NONE,
-						    .order = {.incarnation = 5},
+						    .read_records = true,
+						    .command_to = NODE_NONE,
+						    .command = {.incarnation = 5},
 						    .beat = {.number = round}}};
 
-	disk_link_round(f->link, &action);
+	qdisk_client_start_cycle(f->link, &action);
 }
 
-static struct core_event next(struct fixture *f)
+static struct core_event wait_for_core_event(struct fixture *f)
 {
-	ha_time end = ha_time_add(clock_boot(), PATIENCE_US);
+	ha_time end = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 	struct pending_event item;
 
-	while (!queue_take(&f->w.queue, &item)) {
-		assert_true(ha_time_before(clock_boot(), end));
-		disk_link_dispatch(f->link, clock_boot());
+	while (!event_queue_pop(&f->w.queue, &item)) {
+		assert_true(ha_time_before(clock_boottime(), end));
+		qdisk_client_start_if_due(f->link, clock_boottime());
 		assert_true(sd_event_run(f->w.host.event, 1000) >= 0);
 	}
-	(void)snprintf(f->w.said[0].text, sizeof f->w.said[0].text, "%s",
+	(void)snprintf(f->w.events[0].text, sizeof f->w.events[0].text, "%s",
 		       item.event.type == CORE_EVENT_DISK && item.event.disk.text
 			       ? item.event.disk.text
 			       : "");
 	return item.event;
 }
 
-static void expect_answer(struct fixture *f, uint32_t round)
+static void expect_successful_cycle(struct fixture *f, uint32_t round)
 {
-	struct core_event e = next(f);
+	struct core_event e = wait_for_core_event(f);
 
-	assert_int_equal(e.type, CORE_EVENT_DISK_ROWS);
-	assert_memory_equal(e.disk_rows.state, &f->state, sizeof f->state);
-	e = next(f);
+	assert_int_equal(e.type, CORE_EVENT_DISK_RECORDS);
+	assert_memory_equal(e.disk_records.state, &f->state, sizeof f->state);
+	e = wait_for_core_event(f);
 	assert_int_equal(e.type, CORE_EVENT_DISK);
 	assert_true(e.disk.round == round && e.disk.result == 0);
-	assert_true(e.disk.beats[0].number == round && e.disk.order.incarnation == 5);
+	assert_true(e.disk.slots[0].number == round && e.disk.poison_pill.incarnation == 5);
 }
 
-TEST(answers, setup, teardown)
+TEST(replies_become_core_events, setup, teardown)
 {
 	struct fixture *f = *state;
 
-	begin(f, "/works");
-	order(f, 1);
-	expect_answer(f, 1);
+	start_client(f, "/works");
+	request_cycle(f, 1);
+	expect_successful_cycle(f, 1);
 	f->state.generation++;
-	disk_link_persisted(f->link, &f->state);
-	order(f, 2);
-	expect_answer(f, 2);
-	assert_string_equal(disk_link_problem(f->link), "");
+	qdisk_client_set_local_state(f->link, &f->state);
+	request_cycle(f, 2);
+	expect_successful_cycle(f, 2);
+	assert_string_equal(qdisk_client_last_error(f->link), "");
 }
 
-static void expect_failure(struct fixture *f, uint32_t round, const char *why)
+static void expect_failure(struct fixture *f, uint32_t round, const char *errmsg)
 {
-	struct core_event e = next(f);
+	struct core_event e = wait_for_core_event(f);
 
 	assert_int_equal(e.type, CORE_EVENT_DISK);
 	assert_true(e.disk.round == round && e.disk.result < 0);
-	assert_string_equal(f->w.said[0].text, why);
-	assert_string_equal(disk_link_problem(f->link), why);
+	assert_string_equal(f->w.events[0].text, errmsg);
+	assert_string_equal(qdisk_client_last_error(f->link), errmsg);
 }
 
-TEST(fails, setup, teardown)
+TEST(helper_error_is_reported, setup, teardown)
 {
 	struct fixture *f = *state;
 
-	begin(f, "/fails");
-	order(f, 1);
-	assert_int_equal(next(f).type, CORE_EVENT_DISK_ROWS);
+	start_client(f, "/fails");
+	request_cycle(f, 1);
+	assert_int_equal(wait_for_core_event(f).type, CORE_EVENT_DISK_RECORDS);
 	expect_failure(f, 1, "cannot read it");
 }
 
 /* It is answered for, and another one takes its place. */
-TEST(dies, setup, teardown)
+TEST(dead_helper_is_restarted, setup, teardown)
 {
 	struct fixture *f = *state;
 
-	begin(f, "/dies");
+	start_client(f, "/dies");
 	for (uint32_t round = 1; round < 7; round++) {
-		order(f, round);
+		request_cycle(f, round);
 		expect_failure(f, round, "its process ended: exit status 3");
 		/* meanwhile each is answered at once */
-		order(f, 100 + round);
+		request_cycle(f, 100 + round);
 		expect_failure(f, 100 + round, "its process ended: exit status 3");
 		/* a node that runs alone has groups only for as long as its vote lasts */
-		assert_true(ha_time_since(disk_link_deadline(f->link), clock_boot()) <=
+		assert_true(ha_time_since(qdisk_client_deadline(f->link), clock_boottime()) <=
 			    USEC_PER_SEC);
-		while (!ha_time_reached(disk_link_deadline(f->link), clock_boot()))
+		while (!ha_time_reached(qdisk_client_deadline(f->link), clock_boottime()))
 			assert_true(sd_event_run(f->w.host.event, 1000) >= 0);
 	}
 }
 
 /* What another node has decided must not be passed over. */
-TEST(garbage, setup, teardown)
+TEST(unreadable_state_fails_cycle, setup, teardown)
 {
 	struct fixture *f = *state;
 
-	begin(f, "/garbage");
-	order(f, 1);
+	start_client(f, "/garbage");
+	request_cycle(f, 1);
 	expect_failure(f, 1, "what node n2 has written there cannot be read");
 }
 
-TEST(none, setup, teardown)
+TEST(no_quorum_disk_configured, setup, teardown)
 {
 	struct fixture *f = *state;
 
 	f->config.quorum_disk.device = NULL;
-	assert_int_equal(disk_link_new(&f->w.host, &f->link), 0);
+	assert_int_equal(qdisk_client_new(&f->w.host, &f->link), 0);
 	assert_null(f->link);
-	disk_link_persisted(f->link, &f->state);
-	disk_link_dispatch(f->link, clock_boot());
-	assert_true(disk_link_deadline(f->link).us == HA_TIME_NEVER.us);
-	assert_string_equal(disk_link_problem(f->link), "");
+	qdisk_client_set_local_state(f->link, &f->state);
+	qdisk_client_start_if_due(f->link, clock_boottime());
+	assert_true(qdisk_client_deadline(f->link).us == HA_TIME_NEVER.us);
+	assert_string_equal(qdisk_client_last_error(f->link), "");
 }
 
 int main(int argc, char **argv)
 {
 	if (argc > 2 && strcmp(argv[1], "quorum") == 0)
-		return be_program(argv[2]);
+		return fake_helper_main(argv[2]);
 	return tests_run(NULL, NULL);
 }

@@ -22,30 +22,30 @@
 #include <sys/wait.h>
 
 struct fixture {
-	char folder[64], device[2][64]; /* both are the same file, as on two nodes */
-	struct medium medium;
-	struct area_label label;
+	char directory[64], device[2][64]; /* both are the same file, as on two nodes */
+	struct qdisk_device medium;
+	struct qdisk_label label;
 };
 
 /* Runs a script in the folder; $L is the first device. Its output's first line goes to `ret`. */
-static int shell(const struct fixture *f, const char *script, char *ret, size_t size)
+static int run_script(const struct fixture *f, const char *script, char *ret, size_t size)
 {
-	char whole[1024];
+	char command[1024];
 	FILE *out;
 
-	snprintf(whole, sizeof whole, "cd %s && L=%s && { %s\n}", f->folder, f->device[0], script);
-	out = popen(whole, "r");
+	snprintf(command, sizeof command, "cd %s && L=%s && { %s\n}", f->directory, f->device[0], script);
+	out = popen(command, "r");
 	assert_non_null(out);
 	if (ret && fgets(ret, (int)size, out))
 		ret[strcspn(ret, "\n")] = '\0';
 	return pclose(out);
 }
 
-#define do_(f, script) assert_int_equal(shell(f, script, NULL, 0), 0)
+#define must_run(f, script) assert_int_equal(run_script(f, script, NULL, 0), 0)
 
 static int setup(void **state)
 {
-	struct fixture *f = aligned_alloc(AREA_BLOCK, (sizeof *f / AREA_BLOCK + 1) * AREA_BLOCK);
+	struct fixture *f = aligned_alloc(QDISK_BLOCK, (sizeof *f / QDISK_BLOCK + 1) * QDISK_BLOCK);
 
 	if (geteuid() != 0) {
 		free(f);
@@ -54,14 +54,14 @@ static int setup(void **state)
 	memset(f, 0, sizeof *f);
 	assert_int_equal(unshare(CLONE_NEWNS), 0);
 	assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
-	strcpy(f->folder, "/var/tmp/hf-prepare-XXXXXX");
-	assert_non_null(mkdtemp(f->folder));
+	strcpy(f->directory, "/var/tmp/hf-prepare-XXXXXX");
+	assert_non_null(mkdtemp(f->directory));
 	for (unsigned int i = 0; i < 2; i++)
-		assert_int_equal(shell(f, "truncate -s 20M img && $ATTACH img | tee -a devices",
+		assert_int_equal(run_script(f, "truncate -s 20M img && $ATTACH img | tee -a devices",
 				       f->device[i], sizeof f->device[i]),
 				 0);
 	f->medium.device = f->device[0];
-	f->label = (struct area_label){.cluster = "demo", .name = "q"};
+	f->label = (struct qdisk_label){.cluster = "demo", .name = "q"};
 	*state = f;
 	return 0;
 }
@@ -72,12 +72,12 @@ static int teardown(void **state)
 
 	if (!f)
 		return 0;
-	shell(f, "umount -R mnt 2>&-; xargs losetup -d <devices; rm -rf $PWD", NULL, 0);
+	run_script(f, "umount -R mnt 2>&-; xargs losetup -d <devices; rm -rf $PWD", NULL, 0);
 	free(f);
 	return 0;
 }
 
-static uint32_t checksum(const struct fixture *f, off_t from)
+static uint32_t image_checksum(const struct fixture *f, off_t from)
 {
 	static uint8_t bytes[1 << 20];
 	char path[80];
@@ -85,7 +85,7 @@ static uint32_t checksum(const struct fixture *f, off_t from)
 	ssize_t n;
 	int fd;
 
-	snprintf(path, sizeof path, "%s/img", f->folder);
+	snprintf(path, sizeof path, "%s/img", f->directory);
 	fd = open(path, O_RDONLY);
 	assert_true(fd >= 0);
 	while ((n = pread(fd, bytes, sizeof bytes, from)) > 0) {
@@ -96,44 +96,44 @@ static uint32_t checksum(const struct fixture *f, off_t from)
 	return crc;
 }
 
-#define init(f, force) prepare_init(&(f)->medium, &(f)->label, force)
+#define init_qdisk(f, force) qdisk_format(&(f)->medium, &(f)->label, force)
 
-TEST(made, setup, teardown)
+TEST(init_and_wipe, setup, teardown)
 {
 	struct fixture *f = *state;
-	struct area_label label;
+	struct qdisk_label label;
 	uint32_t rest;
 	uint64_t id;
 
-	assert_int_equal(init(f, false), 0);
+	assert_int_equal(init_qdisk(f, false), 0);
 	id = f->label.id;
 	f->medium.device = f->device[1];
-	assert_int_equal(medium_open(&f->medium, O_RDONLY), 0);
-	assert_int_equal(medium_look(&f->medium), 0);
+	assert_int_equal(qdisk_open(&f->medium, O_RDONLY), 0);
+	assert_int_equal(qdisk_read_label(&f->medium), 0);
 	label = f->medium.label;
-	medium_close(&f->medium);
+	qdisk_close(&f->medium);
 	assert_memory_equal(&label, &f->label, sizeof label);
 
-	assert_int_equal(init(f, false), -EEXIST);
-	assert_non_null(strstr(f->medium.why, "is already a quorum disk: q of cluster demo"));
-	assert_int_equal(init(f, true), 0);
+	assert_int_equal(init_qdisk(f, false), -EEXIST);
+	assert_non_null(strstr(f->medium.errmsg, "is already a quorum disk: q of cluster demo"));
+	assert_int_equal(init_qdisk(f, true), 0);
 	assert_true(f->label.id != id);
 
 	/* Damages the label. Without fsync the other device sees that only at the last close of
 	 * this one. */
-	do_(f, "printf x | dd of=$L bs=1 seek=40 conv=notrunc,fsync status=none");
-	assert_int_equal(init(f, false), -EEXIST);
-	assert_non_null(strstr(f->medium.why, "damaged or of another version"));
-	assert_int_equal(init(f, true), 0);
+	must_run(f, "printf x | dd of=$L bs=1 seek=40 conv=notrunc,fsync status=none");
+	assert_int_equal(init_qdisk(f, false), -EEXIST);
+	assert_non_null(strstr(f->medium.errmsg, "damaged or of another version"));
+	assert_int_equal(init_qdisk(f, true), 0);
 
-	rest = checksum(f, AREA_BLOCK);
-	assert_int_equal(prepare_wipe(&f->medium), 0);
-	assert_int_equal(prepare_wipe(&f->medium), -ENOENT);
-	assert_int_equal(checksum(f, AREA_BLOCK), rest);
-	assert_int_equal(init(f, false), 0); /* what is left is ours */
+	rest = image_checksum(f, QDISK_BLOCK);
+	assert_int_equal(qdisk_wipe_label(&f->medium), 0);
+	assert_int_equal(qdisk_wipe_label(&f->medium), -ENOENT);
+	assert_int_equal(image_checksum(f, QDISK_BLOCK), rest);
+	assert_int_equal(init_qdisk(f, false), 0); /* what is left is ours */
 }
 
-TEST(refused, setup, teardown)
+TEST(init_rejects_unsuitable_disks, setup, teardown)
 {
 	static const struct {
 		const char *script;
@@ -159,24 +159,24 @@ TEST(refused, setup, teardown)
 		uint32_t before;
 		int r;
 
-		do_(f, "umount mnt 2>&-; blockdev --setrw $L; truncate -s 0 img; "
+		must_run(f, "umount mnt 2>&-; blockdev --setrw $L; truncate -s 0 img; "
 		       "truncate -s 20M img; losetup -c $L");
-		assert_int_equal(shell(f, cases[i].script, NULL, 0), 0);
-		do_(f, "sync $L");
-		before = checksum(f, 0);
-		r = init(f, false);
-		if (r != cases[i].result || !strstr(f->medium.why, cases[i].text))
-			fail_msg("%s: %d, %s", cases[i].script, r, f->medium.why);
-		assert_int_equal(checksum(f, 0), before);
-		assert_int_equal(init(f, true), cases[i].forced);
+		assert_int_equal(run_script(f, cases[i].script, NULL, 0), 0);
+		must_run(f, "sync $L");
+		before = image_checksum(f, 0);
+		r = init_qdisk(f, false);
+		if (r != cases[i].result || !strstr(f->medium.errmsg, cases[i].text))
+			fail_msg("%s: %d, %s", cases[i].script, r, f->medium.errmsg);
+		assert_int_equal(image_checksum(f, 0), before);
+		assert_int_equal(init_qdisk(f, true), cases[i].forced);
 		if (cases[i].forced < 0)
-			assert_int_equal(checksum(f, 0), before);
+			assert_int_equal(image_checksum(f, 0), before);
 	}
-	f->medium.device = f->folder;
-	assert_int_equal(init(f, true), -ENOTBLK);
+	f->medium.device = f->directory;
+	assert_int_equal(init_qdisk(f, true), -ENOTBLK);
 	f->medium.device = "/dev/no-such-disk";
-	assert_int_equal(init(f, true), -ENOENT);
-	assert_non_null(strstr(f->medium.why, "/dev/no-such-disk: No such file"));
+	assert_int_equal(init_qdisk(f, true), -ENOENT);
+	assert_non_null(strstr(f->medium.errmsg, "/dev/no-such-disk: No such file"));
 }
 
 /* ---- beside nodes ---- */
@@ -184,7 +184,7 @@ TEST(refused, setup, teardown)
 /* Node 0 has the second device, node 1 the first one. */
 static pid_t start_node(const struct fixture *f, uint8_t node, int *ret_socket)
 {
-	const struct quorum quorum = {.device = f->device[!node],
+	const struct qdisk_settings quorum = {.device = f->device[!node],
 				      .cluster = "demo",
 				      .name = node ? "beta" : "alpha",
 				      .lock = f->device[!node],
@@ -198,7 +198,7 @@ static pid_t start_node(const struct fixture *f, uint8_t node, int *ret_socket)
 	pid = fork();
 	if (pid == 0) {
 		close(pair[0]);
-		_exit(quorum_serve(&quorum, pair[1]) < 0);
+		_exit(qdisk_serve_daemon(&quorum, pair[1]) < 0);
 	}
 	close(pair[1]);
 	*ret_socket = pair[0];
@@ -206,61 +206,61 @@ static pid_t start_node(const struct fixture *f, uint8_t node, int *ret_socket)
 }
 
 /* Returns the number that the other node has written. */
-static uint64_t do_round(int socket, uint8_t node, uint64_t number)
+static uint64_t run_cycle(int socket, uint8_t node, uint64_t number)
 {
-	struct disk_task task = {.round = (uint32_t)number,
+	struct qdisk_task task = {.cycle = (uint32_t)number,
 				 .write = true,
-				 .order_to = number == 3 ? 1 : NODE_NONE,
-				 .order = {.incarnation = 5},
+				 .pill_target = number == 3 ? 1 : NODE_NONE,
+				 .pill = {.incarnation = 5},
 				 .timeout_us = 1000000,
-				 .beat = {.incarnation = 7,
+				 .heartbeat = {.incarnation = 7,
 					  .number = number,
-					  .hold_us = 60000000,
-					  .heard = 3,
+					  .lock_us = 60000000,
+					  .reachable = 3,
 					  .mode = NODE_MODE_ONLINE}};
-	struct disk_reply reply;
+	struct qdisk_reply reply;
 
 	assert_int_equal(send(socket, &task, sizeof task, 0), sizeof task);
 	assert_int_equal(recv(socket, &reply, sizeof reply, 0), sizeof reply);
 	assert_int_equal(reply.result, 0);
-	return reply.beats[!node].number;
+	return reply.heartbeats[!node].number;
 }
 
-TEST(in_use, setup, teardown)
+TEST(disk_in_use_is_not_overwritten, setup, teardown)
 {
 	struct fixture *f = *state;
-	struct medium second = {.device = f->device[1]};
+	struct qdisk_device second = {.device = f->device[1]};
 	int socket, status;
 	pid_t pid, writer;
 
-	assert_int_equal(init(f, false), 0);
+	assert_int_equal(init_qdisk(f, false), 0);
 	pid = start_node(f, 0, &socket);
-	do_round(socket, 0, 1);
-	assert_int_equal(prepare_wipe(&second), -EBUSY); /* on the same machine */
-	assert_non_null(strstr(second.why, "is in use by another program, such as holdfastd"));
+	run_cycle(socket, 0, 1);
+	assert_int_equal(qdisk_wipe_label(&second), -EBUSY); /* on the same machine */
+	assert_non_null(strstr(second.errmsg, "is in use by another program, such as holdfastd"));
 
 	writer = fork();
 	if (writer == 0)
 		for (uint64_t number = 2;; number++)
-			do_round(socket, 0, number);
-	assert_int_equal(prepare_wipe(&f->medium), -EBUSY);
-	assert_non_null(strstr(f->medium.why, "node alpha writes to /dev/loop"));
-	assert_int_equal(init(f, true), -EBUSY);
+			run_cycle(socket, 0, number);
+	assert_int_equal(qdisk_wipe_label(&f->medium), -EBUSY);
+	assert_non_null(strstr(f->medium.errmsg, "node alpha writes to /dev/loop"));
+	assert_int_equal(init_qdisk(f, true), -EBUSY);
 	kill(writer, SIGKILL);
 	assert_int_equal(waitpid(writer, &status, 0), writer);
 	close(socket);
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	assert_int_equal(status, 0);
-	assert_int_equal(prepare_wipe(&f->medium), 0);
+	assert_int_equal(qdisk_wipe_label(&f->medium), 0);
 }
 
 /* Both write and read at once: what the other one had finished before a round is seen by it. */
-static void take_part(int socket, uint8_t node, volatile uint64_t finished[2])
+static void run_concurrent_cycles(int socket, uint8_t node, volatile uint64_t finished[2])
 {
 	uint64_t last = 0;
 
 	for (uint64_t number = 1; number <= 100; number++) {
-		uint64_t least = finished[!node], seen = do_round(socket, node, number);
+		uint64_t least = finished[!node], seen = run_cycle(socket, node, number);
 
 		assert_in_range(seen, least > last ? least : last, 100);
 		last = seen;
@@ -268,7 +268,7 @@ static void take_part(int socket, uint8_t node, volatile uint64_t finished[2])
 	}
 }
 
-TEST(together, setup, teardown)
+TEST(concurrent_nodes_see_each_other, setup, teardown)
 {
 	struct fixture *f = *state;
 	volatile uint64_t *finished = mmap(NULL, 2 * sizeof *finished, PROT_READ | PROT_WRITE,
@@ -276,15 +276,15 @@ TEST(together, setup, teardown)
 	int socket[2], status;
 	pid_t pid[2], other;
 
-	assert_int_equal(init(f, false), 0);
+	assert_int_equal(init_qdisk(f, false), 0);
 	for (uint8_t node = 0; node < 2; node++)
 		pid[node] = start_node(f, node, &socket[node]);
 	other = fork();
 	if (other == 0) {
-		take_part(socket[1], 1, finished);
+		run_concurrent_cycles(socket[1], 1, finished);
 		_exit(finished[1] != 100);
 	}
-	take_part(socket[0], 0, finished);
+	run_concurrent_cycles(socket[0], 0, finished);
 	assert_int_equal(waitpid(other, &status, 0), other);
 	assert_int_equal(status, 0);
 	for (unsigned int node = 0; node < 2; node++)
@@ -293,48 +293,48 @@ TEST(together, setup, teardown)
 		assert_int_equal(waitpid(pid[node], &status, 0), pid[node]);
 }
 
-static const char *text_of(const json_t *list, size_t i, const char *name)
+static const char *list_string_at(const json_t *list, size_t i, const char *name)
 {
 	return json_string_value(json_object_get(json_array_get(list, i), name));
 }
 
-TEST(shown, setup, teardown)
+TEST(status_and_dump, setup, teardown)
 {
 	struct fixture *f = *state;
 	json_t *shown, *list;
 	int socket, status;
 	pid_t pid;
 
-	assert_int_equal(show(&f->medium, false, &shown), -ENOENT);
-	assert_int_equal(init(f, false), 0);
-	assert_int_equal(show(&f->medium, false, &shown), 0);
+	assert_int_equal(qdisk_dump_json(&f->medium, false, &shown), -ENOENT);
+	assert_int_equal(init_qdisk(f, false), 0);
+	assert_int_equal(qdisk_dump_json(&f->medium, false, &shown), 0);
 	assert_int_equal(json_array_size(json_object_get(shown, "nodes")), 0);
 	json_decref(shown);
 
 	pid = start_node(f, 0, &socket);
 	for (uint64_t number = 1; number <= 3; number++)
-		do_round(socket, 0, number);
-	assert_int_equal(show(&f->medium, false, &shown), 0);
+		run_cycle(socket, 0, number);
+	assert_int_equal(qdisk_dump_json(&f->medium, false, &shown), 0);
 	list = json_object_get(shown, "nodes");
 	assert_int_equal(json_array_size(list), 1);
-	assert_string_equal(text_of(list, 0, "name"), "alpha");
-	assert_string_equal(text_of(list, 0, "mode"), "online");
-	assert_string_equal(text_of(list, 0, "condition"), "whole");
+	assert_string_equal(list_string_at(list, 0, "name"), "alpha");
+	assert_string_equal(list_string_at(list, 0, "mode"), "online");
+	assert_string_equal(list_string_at(list, 0, "condition"), "whole");
 	json_decref(shown);
 
-	assert_int_equal(show(&f->medium, true, &shown), 0);
+	assert_int_equal(qdisk_dump_json(&f->medium, true, &shown), 0);
 	list = json_object_get(shown, "places");
 	assert_int_equal(json_array_size(list), 3);
-	assert_string_equal(text_of(list, 1, "what"), "slot");
-	assert_string_equal(text_of(list, 2, "what"), "order");
-	assert_string_equal(text_of(list, 2, "node"), "node 2");
-	assert_string_equal(text_of(list, 2, "ends_by"), "alpha");
+	assert_string_equal(list_string_at(list, 1, "what"), "slot");
+	assert_string_equal(list_string_at(list, 2, "what"), "order");
+	assert_string_equal(list_string_at(list, 2, "node"), "node 2");
+	assert_string_equal(list_string_at(list, 2, "ends_by"), "alpha");
 	json_decref(shown);
 
 	close(socket);
 	assert_int_equal(waitpid(pid, &status, 0), pid);
-	do_(f, "dd if=/dev/urandom of=$L seek=16 bs=4k count=2 conv=notrunc status=none");
-	assert_int_equal(show(&f->medium, false, &shown), 0);
-	assert_string_equal(text_of(json_object_get(shown, "nodes"), 0, "condition"), "damaged");
+	must_run(f, "dd if=/dev/urandom of=$L seek=16 bs=4k count=2 conv=notrunc status=none");
+	assert_int_equal(qdisk_dump_json(&f->medium, false, &shown), 0);
+	assert_string_equal(list_string_at(json_object_get(shown, "nodes"), 0, "condition"), "damaged");
 	json_decref(shown);
 }

@@ -13,7 +13,7 @@ static char sys[] = "/tmp/hf-waits-XXXXXX";
 
 /* Folders, links and limits of an iSCSI disk with a partition, of a plain one, and of a logical
  * volume on both. */
-static int set_up(void **state)
+static int setup(void **state)
 {
 	char command[1024];
 
@@ -37,7 +37,7 @@ static int set_up(void **state)
 	return system(command);
 }
 
-static int tear_down(void **state)
+static int teardown(void **state)
 {
 	char command[64];
 
@@ -46,7 +46,7 @@ static int tear_down(void **state)
 	return system(command);
 }
 
-static void set_session(const char *limit)
+static void set_recovery_timeout(const char *limit)
 {
 	char command[128];
 
@@ -55,7 +55,7 @@ static void set_session(const char *limit)
 	assert_int_equal(system(command), 0);
 }
 
-TEST(waits)
+TEST(longest_timeout_of_device_stack)
 {
 	static const struct {
 		const char *session, *name;
@@ -66,16 +66,16 @@ TEST(waits)
 		{"120", "sdb1", 180, "/sdb/device/timeout"},
 		{"600", "sdb1", 600, "/session7/recovery_tmo"},
 		{"600", "dm-3", 600, "/session7/recovery_tmo"},
-		{"off", "dm-3", DISK_WAITS_FOR_EVER, "/session7/recovery_tmo"},
+		{"off", "dm-3", DISK_TIMEOUT_INFINITE, "/session7/recovery_tmo"},
 		{"off", "vda", 0, ""},
 		{"off", "nothing", 0, ""},
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		struct disk_waits waits;
+		struct disk_io_timeout waits;
 
-		set_session(cases[i].session);
-		disk_waits(sys, cases[i].name, &waits);
+		set_recovery_timeout(cases[i].session);
+		disk_find_io_timeout(sys, cases[i].name, &waits);
 		assert_int_equal(waits.longest_s, cases[i].s);
 		assert_true(strlen(waits.setting) >= strlen(cases[i].setting));
 		assert_string_equal(waits.setting + strlen(waits.setting) -
@@ -86,5 +86,5 @@ TEST(waits)
 
 int main(void)
 {
-	return tests_run(set_up, tear_down);
+	return tests_run(setup, teardown);
 }

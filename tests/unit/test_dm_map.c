@@ -4,7 +4,7 @@
 
 #include "tests/unit/test.h"
 
-TEST(working_paths)
+TEST(working_paths_are_counted)
 {
 	static const struct {
 		const char *status;
@@ -20,11 +20,11 @@ TEST(working_paths)
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		char line[80];
 
-		assert_int_equal(dm_map_count_working(rows[i].status), rows[i].working);
+		assert_int_equal(dm_map_count_working_paths(rows[i].status), rows[i].working);
 		for (size_t n = 0; n < strlen(rows[i].status); n++) { /* cut off anywhere */
 			memcpy(line, rows[i].status, n);
 			line[n] = '\0';
-			assert_true(dm_map_count_working(line) <= rows[i].working);
+			assert_true(dm_map_count_working_paths(line) <= rows[i].working);
 		}
 	}
 }

@@ -31,8 +31,8 @@
 #define ETCD  "/usr/local/lib/holdfast-test/etcd" /* packaging/install-deps */
 #define CALL  "curl -s -f -m 60 -H \"Authorization: $(cat token 2>/dev/null)\" " URL "/v3/"
 #define URL   "http://127.0.0.1:23979"
-#define HERE  "00000000-0000-4000-8000-000000000001"
-#define THERE "00000000-0000-4000-8000-000000000002"
+#define LOCAL_SITE  "00000000-0000-4000-8000-000000000001"
+#define REMOTE_SITE "00000000-0000-4000-8000-000000000002"
 
 static struct {
 	char dir[32];
@@ -40,20 +40,20 @@ static struct {
 	int fd;
 	uint32_t round;
 	struct site_record record;
-	char why[ETCD_TEXT_SIZE];
+	char errmsg[ETCD_TEXT_SIZE];
 	uint64_t *skipped_us; /* shared with the process */
-} t;
+} fixture;
 
 static uint64_t read_us(clockid_t id)
 {
 	struct timespec now;
 
 	assert_int_equal(clock_gettime(id, &now), 0);
-	return (uint64_t)now.tv_sec * USEC_PER_SEC + (uint64_t)now.tv_nsec / 1000 + *t.skipped_us;
+	return (uint64_t)now.tv_sec * USEC_PER_SEC + (uint64_t)now.tv_nsec / 1000 + *fixture.skipped_us;
 }
 
 /* These two stand in for util/clock.c, so that hours can pass. */
-ha_time clock_boot(void)
+ha_time clock_boottime(void)
 {
 	return (ha_time){read_us(CLOCK_BOOTTIME)};
 }
@@ -63,12 +63,12 @@ uint64_t clock_wall_us(void)
 	return read_us(CLOCK_REALTIME);
 }
 
-static void skip_s(uint64_t seconds)
+static void advance_clock_s(uint64_t seconds)
 {
-	*t.skipped_us += seconds * USEC_PER_SEC;
+	*fixture.skipped_us += seconds * USEC_PER_SEC;
 }
 
-static void run(const char *command)
+static void run_shell(const char *command)
 {
 	int r = system(command);
 
@@ -87,8 +87,8 @@ static void write_file(const char *name, const char *text)
 
 static void start_etcd(void)
 {
-	t.etcd = fork();
-	if (t.etcd == 0) {
+	fixture.etcd = fork();
+	if (fixture.etcd == 0) {
 		(void)!freopen("log", "ae", stdout);
 		(void)!freopen("log", "ae", stderr);
 		execlp(access(ETCD, X_OK) == 0 ? ETCD : "etcd", "etcd", "--data-dir", "data",
@@ -104,7 +104,7 @@ static void start_etcd(void)
 	}
 }
 
-static void end(pid_t *pid)
+static void kill_and_reap(pid_t *pid)
 {
 	if (*pid > 0) {
 		(void)kill(*pid, SIGKILL);
@@ -116,75 +116,75 @@ static void end(pid_t *pid)
 static void send_settings(const char *url, const char *user)
 {
 	struct etcd_settings s = {.timeout_us = 20 * USEC_PER_SEC,
-				  .site = {HERE, THERE},
-				  .pair = HERE,
+				  .site = {LOCAL_SITE, REMOTE_SITE},
+				  .pair = LOCAL_SITE,
 				  .writer = 5,
 				  .secret = "that both have"};
 
 	(void)snprintf(s.url[0], sizeof s.url[0], "%s", url);
 	(void)snprintf(s.user, sizeof s.user, "%s", user);
-	(void)snprintf(s.password_file, sizeof s.password_file, "%s/password", t.dir);
-	assert_int_equal(send(t.fd, &s, sizeof s, 0), sizeof s);
+	(void)snprintf(s.password_file, sizeof s.password_file, "%s/password", fixture.dir);
+	assert_int_equal(send(fixture.fd, &s, sizeof s, 0), sizeof s);
 }
 
-static void start_process(const char *url, const char *user)
+static void start_helper(const char *url, const char *user)
 {
 	int fds[2];
 
-	end(&t.process);
-	if (t.fd > 0)
-		(void)close(t.fd);
+	kill_and_reap(&fixture.process);
+	if (fixture.fd > 0)
+		(void)close(fixture.fd);
 	assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds), 0);
-	t.process = fork();
-	if (t.process == 0) {
+	fixture.process = fork();
+	if (fixture.process == 0) {
 		(void)close(fds[0]);
-		_exit(etcd_run(fds[1]));
+		_exit(etcd_helper_run(fds[1]));
 	}
 	(void)close(fds[1]);
-	t.fd = fds[0];
+	fixture.fd = fds[0];
 	send_settings(url, user);
 }
 
 /* Renews the record, as the active site does. */
-static int renew(void)
+static int try_renew_lease(void)
 {
-	struct etcd_round round = {.kind = ETCD_ROUND, .round = ++t.round, .write = true};
+	struct etcd_round round = {.kind = ETCD_ROUND, .round = ++fixture.round, .write = true};
 	struct etcd_reply reply;
 
-	round.record = (struct site_record){.revision = t.record.revision,
+	round.record = (struct site_record){.revision = fixture.record.revision,
 					    .term = 2,
 					    .ours = true,
 					    .held = true,
 					    .wait_us = USEC_PER_SEC};
-	assert_int_equal(send(t.fd, &round, sizeof round, 0), sizeof round);
-	assert_int_equal(recv(t.fd, &reply, sizeof reply, 0), sizeof reply);
-	memcpy(t.why, reply.text, sizeof t.why);
+	assert_int_equal(send(fixture.fd, &round, sizeof round, 0), sizeof round);
+	assert_int_equal(recv(fixture.fd, &reply, sizeof reply, 0), sizeof reply);
+	memcpy(fixture.errmsg, reply.text, sizeof fixture.errmsg);
 	if (reply.result < 0)
 		return reply.result;
-	t.record = reply.record;
+	fixture.record = reply.record;
 	return reply.written ? 0 : -EAGAIN;
 }
 
-static void renews(void)
+static void assert_renewal_succeeds(void)
 {
-	int r = renew();
+	int r = try_renew_lease();
 
 	if (r == -EAGAIN) /* it did not know the revision */
-		r = renew();
+		r = try_renew_lease();
 	if (r < 0)
-		fail_msg("%s: %s", strerror(-r), t.why);
+		fail_msg("%s: %s", strerror(-r), fixture.errmsg);
 }
 
 static int setup(void **)
 {
-	t.skipped_us = mmap(NULL, sizeof *t.skipped_us, PROT_READ | PROT_WRITE,
+	fixture.skipped_us = mmap(NULL, sizeof *fixture.skipped_us, PROT_READ | PROT_WRITE,
 			    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	assert_true(t.skipped_us != MAP_FAILED);
-	(void)strcpy(t.dir, "/tmp/hf-XXXXXX");
-	assert_non_null(mkdtemp(t.dir));
-	assert_int_equal(chdir(t.dir), 0);
+	assert_true(fixture.skipped_us != MAP_FAILED);
+	(void)strcpy(fixture.dir, "/tmp/hf-XXXXXX");
+	assert_non_null(mkdtemp(fixture.dir));
+	assert_int_equal(chdir(fixture.dir), 0);
 	assert_int_equal(unshare(CLONE_NEWNS | CLONE_NEWNET), 0); /* the ports are its own */
-	run("ip link set lo up");
+	run_shell("ip link set lo up");
 	assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
 	write_file("hosts", "127.0.0.1 etcd.example\n");
 	assert_int_equal(mount("hosts", "/etc/hosts", NULL, MS_BIND, NULL), 0);
@@ -200,15 +200,15 @@ static int teardown(void **)
 {
 	char command[64];
 
-	end(&t.process);
-	end(&t.etcd);
-	(void)snprintf(command, sizeof command, "rm -rf %s", t.dir);
+	kill_and_reap(&fixture.process);
+	kill_and_reap(&fixture.etcd);
+	(void)snprintf(command, sizeof command, "rm -rf %s", fixture.dir);
 	assert_int_equal(chdir("/"), 0);
 	return system(command);
 }
 
 /* Asked of etcd itself. */
-static bool is_kept(uint64_t revision)
+static bool is_revision_retained(uint64_t revision)
 {
 	char command[256];
 
@@ -216,19 +216,19 @@ static bool is_kept(uint64_t revision)
 		       "curl -s -m 20 -o range " URL
 		       "/v3/kv/range -d '{\"key\":\"AA==\",\"revision\":%" PRIu64 "}'",
 		       revision);
-	run(command);
+	run_shell(command);
 	if (system("grep -q 'has been compacted' range") == 0)
 		return false;
-	run("grep -q header range");
+	run_shell("grep -q header range");
 	return true;
 }
 
 /* What a new configuration names is asked before it is put in force (rule C8 of operations.md). */
-TEST(tried)
+TEST(new_endpoints_are_probed)
 {
 	char *good[] = {(char[]){URL}, NULL}, *wrong[] = {(char[]){"http://127.0.0.1:9"}, NULL};
 	struct config *config = calloc(1, sizeof *config);
-	char here[] = HERE, there[] = THERE, pair[] = HERE, why[ETCD_TEXT_SIZE];
+	char here[] = LOCAL_SITE, there[] = REMOTE_SITE, pair[] = LOCAL_SITE, errmsg[ETCD_TEXT_SIZE];
 
 	assert_non_null(config);
 	config->managed.uuid = here;
@@ -237,122 +237,122 @@ TEST(tried)
 	config->sites[0].cluster_uuid = there;
 	config->site.lease_us = 5 * USEC_PER_SEC;
 	config->site.etcd = good;
-	if (!etcd_answers(config, why))
-		fail_msg("%s", why);
+	if (!etcd_is_reachable(config, errmsg))
+		fail_msg("%s", errmsg);
 	config->site.etcd = wrong;
-	assert_false(etcd_answers(config, why));
-	assert_non_null(strstr(why, "connect"));
+	assert_false(etcd_is_reachable(config, errmsg));
+	assert_non_null(strstr(errmsg, "connect"));
 	free(config);
 }
 
 /* What is older than an hour goes, and what is newer stays: others may watch it. */
-TEST(history)
+TEST(old_history_is_compacted)
 {
 	uint64_t old, newer;
 
-	start_process(URL, "");
-	renews();
-	old = t.record.revision;
-	renews();
+	start_helper(URL, "");
+	assert_renewal_succeeds();
+	old = fixture.record.revision;
+	assert_renewal_succeeds();
 	for (int hour = 0; hour < 2; hour++) {
-		assert_true(is_kept(old));
-		newer = t.record.revision;
-		skip_s(3600);
-		renews();
-		renews(); /* it compacts after it has answered */
+		assert_true(is_revision_retained(old));
+		newer = fixture.record.revision;
+		advance_clock_s(3600);
+		assert_renewal_succeeds();
+		assert_renewal_succeeds(); /* it compacts after it has answered */
 	}
-	assert_false(is_kept(old));
-	assert_true(is_kept(newer));
+	assert_false(is_revision_retained(old));
+	assert_true(is_revision_retained(newer));
 }
 
 /* With the alarm that etcd raises when it has no room. */
-TEST(full)
+TEST(nospace_alarm_is_explained)
 {
-	start_process(URL, "");
-	renews();
-	run(CALL
+	start_helper(URL, "");
+	assert_renewal_succeeds();
+	run_shell(CALL
 	    "maintenance/alarm -d '{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\"}' >/dev/null");
-	assert_true(renew() < 0);
-	run(CALL
+	assert_true(try_renew_lease() < 0);
+	run_shell(CALL
 	    "maintenance/alarm -d '{\"action\":\"DEACTIVATE\",\"alarm\":\"NOSPACE\"}' >/dev/null");
-	assert_string_equal(t.why, "it is full. Run there: etcdctl defrag; etcdctl alarm disarm");
-	renews();
+	assert_string_equal(fixture.errmsg, "it is full. Run there: etcdctl defrag; etcdctl alarm disarm");
+	assert_renewal_succeeds();
 }
 
 /* In this order nothing stops: the user in our configuration, then logins in etcd; the new password
  * above the old one in the file, then in etcd. */
-TEST(logins)
+TEST(auth_changes_do_not_interrupt)
 {
 	write_file("password", "one\n");
-	start_process(URL, "hf");
-	renews();
-	run(CALL "auth/user/add -d '{\"name\":\"root\",\"password\":\"r\"}' >/dev/null &&" CALL
+	start_helper(URL, "hf");
+	assert_renewal_succeeds();
+	run_shell(CALL "auth/user/add -d '{\"name\":\"root\",\"password\":\"r\"}' >/dev/null &&" CALL
 		 "auth/user/add -d '{\"name\":\"hf\",\"password\":\"one\"}' >/dev/null &&" CALL
 		 "auth/role/add -d '{\"name\":\"root\"}' >/dev/null &&" CALL
 		 "auth/user/grant -d '{\"user\":\"root\",\"role\":\"root\"}' >/dev/null &&" CALL
 		 "auth/user/grant -d '{\"user\":\"hf\",\"role\":\"root\"}' >/dev/null &&" CALL
 		 "auth/enable -d '{}' >/dev/null");
-	renews();
-	run(CALL "auth/authenticate -d '{\"name\":\"root\",\"password\":\"r\"}' |"
+	assert_renewal_succeeds();
+	run_shell(CALL "auth/authenticate -d '{\"name\":\"root\",\"password\":\"r\"}' |"
 		 "sed 's/.*\"token\":\"\\([^\"]*\\).*/\\1/' >token");
 	write_file("password", "two\none\n");
-	renews();
-	run(CALL "auth/user/changepw -d '{\"name\":\"hf\",\"password\":\"two\"}' >/dev/null");
-	renews();
+	assert_renewal_succeeds();
+	run_shell(CALL "auth/user/changepw -d '{\"name\":\"hf\",\"password\":\"two\"}' >/dev/null");
+	assert_renewal_succeeds();
 	write_file("password", "two\n");
-	start_process(URL, "hf");
-	renews();
+	start_helper(URL, "hf");
+	assert_renewal_succeeds();
 	/* who has no user is told what to do */
-	start_process(URL, "");
-	assert_true(renew() < 0);
-	assert_non_null(strstr(t.why, "Set etcd_user"));
-	run(CALL "auth/disable -d '{}' >/dev/null");
-	renews();
-	start_process(URL, "hf");
-	renews();
+	start_helper(URL, "");
+	assert_true(try_renew_lease() < 0);
+	assert_non_null(strstr(fixture.errmsg, "Set etcd_user"));
+	run_shell(CALL "auth/disable -d '{}' >/dev/null");
+	assert_renewal_succeeds();
+	start_helper(URL, "hf");
+	assert_renewal_succeeds();
 }
 
 /* Its member restarts while no name server answers, and another configuration is applied. */
-TEST(names)
+TEST(cached_address_survives_dns_loss)
 {
-	start_process("http://etcd.example:23979", "");
-	renews();
+	start_helper("http://etcd.example:23979", "");
+	assert_renewal_succeeds();
 	write_file("hosts", "\n");
-	end(&t.etcd);
+	kill_and_reap(&fixture.etcd);
 	start_etcd();
-	renews();
+	assert_renewal_succeeds();
 	send_settings("http://etcd.example:23979", "");
-	renews();
-	start_process("http://etcd.example:23979", "");
-	assert_true(renew() < 0);
-	assert_string_equal(t.why, "no address is known of etcd.example");
+	assert_renewal_succeeds();
+	start_helper("http://etcd.example:23979", "");
+	assert_true(try_renew_lease() < 0);
+	assert_string_equal(fixture.errmsg, "no address is known of etcd.example");
 }
 
 /* The name server takes questions and answers none, for a week. */
-TEST(silent_name_server)
+TEST(silent_name_server_does_not_block)
 {
 	const struct sockaddr_in address = {AF_INET, htons(53), {htonl(INADDR_LOOPBACK)}, {0}};
 	struct pollfd server = {.events = POLLIN};
 	ha_time begin;
 
 	write_file("hosts", "127.0.0.1 etcd.example\n");
-	start_process("http://etcd.example:23979", "");
-	renews();
+	start_helper("http://etcd.example:23979", "");
+	assert_renewal_succeeds();
 	server.fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	assert_int_equal(bind(server.fd, (const struct sockaddr *)&address, sizeof address), 0);
 	write_file("hosts", "\n");
 	for (int i = 0; poll(&server, 1, 100) == 0; i++) {
 		assert_true(i < 300);
-		skip_s(i % 100 == 2 ? 60 : 0); /* it looks once a minute */
-		renews();
+		advance_clock_s(i % 100 == 2 ? 60 : 0); /* it looks once a minute */
+		assert_renewal_succeeds();
 	}
-	begin = clock_boot();
-	renews();
-	renews();
+	begin = clock_boottime();
+	assert_renewal_succeeds();
+	assert_renewal_succeeds();
 	/* each would wait for half of its 20 s */
-	assert_true(ha_time_since(clock_boot(), begin) < 10 * USEC_PER_SEC);
-	skip_s(7 * 24 * 3600);
-	renews(); /* it ends the look-up that hangs */
+	assert_true(ha_time_since(clock_boottime(), begin) < 10 * USEC_PER_SEC);
+	advance_clock_s(7 * 24 * 3600);
+	assert_renewal_succeeds(); /* it ends the look-up that hangs */
 	assert_int_equal(close(server.fd), 0);
 }
 

@@ -12,13 +12,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define HERE  "11111111-1111-4111-8111-111111111111"
-#define THERE "22222222-2222-4222-8222-222222222222"
+#define LOCAL_SITE  "11111111-1111-4111-8111-111111111111"
+#define REMOTE_SITE "22222222-2222-4222-8222-222222222222"
 #define PAIR  "33333333-3333-4333-8333-333333333333"
 
 static const struct etcd_settings settings = {
 	.pair = PAIR,
-	.site = {HERE, THERE},
+	.site = {LOCAL_SITE, REMOTE_SITE},
 	.fails_over = true,
 	.hold_s = 600,
 	.limit = 2,
@@ -27,9 +27,9 @@ static const struct etcd_settings settings = {
 };
 
 /* As the record stands before it is written, and `off`: see answer(). */
-#define BEFORE .stand = {16, 3, 3}, .off_stand = {4, 1, 4}
+#define PREVIOUS_VERSIONS .version = {16, 3, 3}, .off_version = {4, 1, 4}
 
-static const char *base64(const char *text)
+static const char *encode_base64(const char *text)
 {
 	static char coded[2048];
 	size_t n = strlen(text);
@@ -43,7 +43,7 @@ static const char *base64(const char *text)
 static unsigned int writes = 4, created = 3;
 
 /* As etcd 3.4 answers. `value` NULL: there is no record. */
-static int answer(const char *value, bool written, bool off, struct etcd_state *ret)
+static int parse_fake_reply(const char *value, bool written, bool off, struct etcd_state *ret)
 {
 	char text[8192], record[4096] = "", other[256] = "";
 
@@ -52,11 +52,11 @@ static int answer(const char *value, bool written, bool off, struct etcd_state *
 			       ",\"kvs\":[{\"key\":\"aw==\",\"create_revision\":\"%u\","
 			       "\"mod_revision\":\"17\",\"version\":\"%u\",\"value\":\"%s\"}],"
 			       "\"count\":\"1\"",
-			       created, writes, base64(value));
+			       created, writes, encode_base64(value));
 	if (off)
 		(void)snprintf(other, sizeof other,
 			       ",\"kvs\":[{\"mod_revision\":\"4\",\"value\":\"%s\"}]",
-			       base64("{\"off\":false}")); /* by a stranger */
+			       encode_base64("{\"off\":false}")); /* by a stranger */
 	(void)snprintf(text, sizeof text,
 		       "{\"header\":{\"revision\":\"17\",\"raft_term\":\"2\"},%s\"responses\":[%s"
 		       "{\"response_range\":{\"header\":{\"revision\":\"17\"}%s}},"
@@ -64,10 +64,10 @@ static int answer(const char *value, bool written, bool off, struct etcd_state *
 		       written ? "\"succeeded\":true," : "",
 		       written ? "{\"response_put\":{\"header\":{\"revision\":\"17\"}}}," : "",
 		       record, other);
-	return etcd_parse_reply(&settings, text, ret);
+	return etcd_parse_txn_reply(&settings, text, ret);
 }
 
-TEST(round)
+TEST(record_round_trip_and_tampering)
 {
 	const struct etcd_round round = {.kind = ETCD_ROUND,
 					 .write = true,
@@ -77,8 +77,8 @@ TEST(round)
 						    .held = true,
 						    .wait_us = 20000000}};
 	const struct etcd_state known = {
-		.record = {.term = 7}, .since_s = 1000, .automatic = 1, BEFORE};
-	char *text = etcd_print_round(&settings, &round, &known, 5000), value[1024] = "";
+		.record = {.term = 7}, .since_s = 1000, .automatic = 1, PREVIOUS_VERSIONS};
+	char *text = etcd_format_txn(&settings, &round, &known, 5000), value[1024] = "";
 	json_t *json = json_loads(text, 0, NULL), *compare, *put;
 	struct base64_decode_ctx context;
 	struct etcd_state back;
@@ -92,31 +92,31 @@ TEST(round)
 	base64_decode_init(&context);
 	assert_true(base64_decode_update(&context, &n, (uint8_t *)value, strlen(coded), coded));
 	value[n] = '\0';
-	assert_int_equal(answer(value, true, false, &back), 1);
-	assert_true(back.record.ours && back.record.held && back.record.by_itself);
+	assert_int_equal(parse_fake_reply(value, true, false, &back), 1);
+	assert_true(back.record.ours && back.record.held && back.record.automatic);
 	assert_int_equal(back.record.term, 7);
 	assert_int_equal(back.record.revision, 17);
 	assert_true(back.record.wait_us >= 20000000);
 	assert_int_equal(back.since_s, 1000); /* of the same switch */
 	assert_int_equal(back.automatic, 1);
-	assert_true(back.record.mine);
+	assert_true(back.record.written_locally);
 	json_decref(json);
 	free(text);
 	for (size_t i = 0; value[i]; i++) { /* edited by hand */
 		value[i] ^= 1;
-		assert_int_equal(answer(value, false, false, &back), 0);
+		assert_int_equal(parse_fake_reply(value, false, false, &back), 0);
 		assert_int_equal(back.record.term, 0);
-		assert_true(*back.why);
+		assert_true(*back.errmsg);
 		value[i] ^= 1;
 	}
 }
 
 /* What this site reads of a record that `by` has written. */
-static void read_of(const struct etcd_settings *by, const struct site_record *record, bool off,
+static void read_record_written_by(const struct etcd_settings *by, const struct site_record *record, bool off,
 		    struct etcd_state *ret)
 {
 	const struct etcd_round round = {.kind = ETCD_ROUND, .write = true, .record = *record};
-	char *text = etcd_print_round(by, &round, &(struct etcd_state){BEFORE}, 1000);
+	char *text = etcd_format_txn(by, &round, &(struct etcd_state){PREVIOUS_VERSIONS}, 1000);
 	json_t *json = json_loads(text, 0, NULL);
 	const char *coded = json_string_value(json_object_get(
 		json_object_get(json_array_get(json_object_get(json, "success"), 0), "request_put"),
@@ -128,51 +128,51 @@ static void read_of(const struct etcd_settings *by, const struct site_record *re
 	base64_decode_init(&context);
 	assert_true(base64_decode_update(&context, &n, (uint8_t *)value, strlen(coded), coded));
 	value[n] = '\0';
-	assert_int_equal(answer(value, false, off, ret), 0);
+	assert_int_equal(parse_fake_reply(value, false, off, ret), 0);
 	json_decref(json);
 	free(text);
 }
 
-TEST(read)
+TEST(record_of_other_site_is_read)
 {
 	const struct etcd_settings other = {
-		.pair = PAIR, .site = {THERE, HERE}, .writer = 6, .secret = "that both have"};
+		.pair = PAIR, .site = {REMOTE_SITE, LOCAL_SITE}, .writer = 6, .secret = "that both have"};
 	const struct site_record record = {.term = 3, .ours = true, .held = true, .wait_us = 8000};
 	struct etcd_state s;
 
-	assert_int_equal(answer(NULL, false, false, &s), 0);
+	assert_int_equal(parse_fake_reply(NULL, false, false, &s), 0);
 	assert_int_equal(s.record.revision, 0);
-	read_of(&other, &record, true, &s);
-	assert_false(s.record.ours || s.record.mine || *s.why);
+	read_record_written_by(&other, &record, true, &s);
+	assert_false(s.record.ours || s.record.written_locally || *s.errmsg);
 	assert_true(s.off && s.record.held);
 	assert_int_equal(s.record.wait_us, 9000);
 }
 
 /* Who may write to etcd has what both sites have written, and not what they share: he can put old
  * records back, and make new ones as a third site would. */
-TEST(stranger)
+TEST(replayed_or_forged_record_is_invalid)
 {
 	struct etcd_settings other = settings;
 	const struct site_record record = {.term = 3, .ours = true, .wait_us = 8000};
 	struct etcd_state s;
 
-	read_of(&settings, &record, false, &s);
+	read_record_written_by(&settings, &record, false, &s);
 	assert_int_equal(s.record.term, 3);
 	for (int again = 0; again < 2; again++) { /* over the present one, or after removing it */
 		writes += !again;
 		created += (unsigned int)again;
-		read_of(&settings, &record, false, &s);
-		assert_true(s.record.term == 0 && *s.why);
+		read_record_written_by(&settings, &record, false, &s);
+		assert_true(s.record.term == 0 && *s.errmsg);
 		writes = 4;
 		created = 3;
 	}
 	other.secret[0] ^= 1;
-	read_of(&other, &record, false, &s);
-	assert_true(s.record.term == 0 && *s.why);
+	read_record_written_by(&other, &record, false, &s);
+	assert_true(s.record.term == 0 && *s.errmsg);
 }
 
 /* Somebody has edited it, or it belongs to others: it says nothing, and why is told. */
-TEST(damaged)
+TEST(malformed_record_is_reported)
 {
 	static const char *const bad[] = {"",
 					  "{",
@@ -180,25 +180,25 @@ TEST(damaged)
 					  "7",
 					  "{\"term\":3}",
 					  "{\"term\":3,\"active\":\"berlin\"}",
-					  "{\"term\":-3,\"active\":\"" HERE "\"}",
-					  "{\"term\":\"x\",\"active\":\"" HERE "\"}",
-					  "{\"term\":99999999999,\"active\":\"" HERE "\"}",
-					  "{\"term\":3,\"active\":\"" HERE
+					  "{\"term\":-3,\"active\":\"" LOCAL_SITE "\"}",
+					  "{\"term\":\"x\",\"active\":\"" LOCAL_SITE "\"}",
+					  "{\"term\":99999999999,\"active\":\"" LOCAL_SITE "\"}",
+					  "{\"term\":3,\"active\":\"" LOCAL_SITE
 					  "\",\"wait_ms\":9223372036854775807}"};
 	struct etcd_state s;
 
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-		assert_int_equal(answer(bad[i], false, false, &s), 0);
+		assert_int_equal(parse_fake_reply(bad[i], false, false, &s), 0);
 		assert_int_equal(s.record.term, 0);
 		assert_int_equal(s.record.revision, 17);
-		assert_true(*s.why);
+		assert_true(*s.errmsg);
 	}
-	assert_int_equal(etcd_parse_reply(&settings, "", &s), -EBADMSG);
-	assert_int_equal(etcd_parse_reply(&settings, "{}", &s), -EBADMSG);
-	assert_int_equal(etcd_parse_reply(&settings, "{\"responses\":[{},{}]}", &s), -EBADMSG);
+	assert_int_equal(etcd_parse_txn_reply(&settings, "", &s), -EBADMSG);
+	assert_int_equal(etcd_parse_txn_reply(&settings, "{}", &s), -EBADMSG);
+	assert_int_equal(etcd_parse_txn_reply(&settings, "{\"responses\":[{},{}]}", &s), -EBADMSG);
 }
 
-TEST(by_itself)
+TEST(automatic_failover_conditions)
 {
 	struct etcd_state s = {.since_s = 1000};
 
@@ -212,44 +212,44 @@ TEST(by_itself)
 }
 
 /* Of what was renewed for hours etcd keeps one. */
-TEST(history)
+TEST(compaction_keeps_one_hour)
 {
 	struct etcd_history h = {.revision = 0};
 	ha_time now = {USEC_PER_SEC};
 
-	assert_int_equal(etcd_old_revision(&h, 10, now), 0);
-	assert_int_equal(etcd_old_revision(&h, 20, ha_time_add(now, 3599 * USEC_PER_SEC)), 0);
+	assert_int_equal(etcd_next_compact_revision(&h, 10, now), 0);
+	assert_int_equal(etcd_next_compact_revision(&h, 20, ha_time_add(now, 3599 * USEC_PER_SEC)), 0);
 	now = ha_time_add(now, 3600 * USEC_PER_SEC);
-	assert_int_equal(etcd_old_revision(&h, 30, now), 10);
-	assert_int_equal(etcd_old_revision(&h, 40, now), 0);
-	assert_int_equal(etcd_old_revision(&h, 50, ha_time_add(now, 3600 * USEC_PER_SEC)), 30);
+	assert_int_equal(etcd_next_compact_revision(&h, 30, now), 10);
+	assert_int_equal(etcd_next_compact_revision(&h, 40, now), 0);
+	assert_int_equal(etcd_next_compact_revision(&h, 50, ha_time_add(now, 3600 * USEC_PER_SEC)), 30);
 }
 
 /* Long before it is full. */
-TEST(size)
+TEST(warns_before_quota_is_reached)
 {
 	char text[ETCD_TEXT_SIZE];
 
-	etcd_print_size("{\"version\":\"3.4.23\",\"dbSize\":\"20480\"}", text);
+	etcd_format_quota_warning("{\"version\":\"3.4.23\",\"dbSize\":\"20480\"}", text);
 	assert_string_equal(text, "");
-	etcd_print_size("{\"dbSize\":\"1900000000\"}", text);
+	etcd_format_quota_warning("{\"dbSize\":\"1900000000\"}", text);
 	assert_string_equal(text,
 			    "it has 1811 MB of data, and stops at 2048 MB. Run there: etcdctl "
 			    "defrag");
-	etcd_print_size("{\"dbSize\":\"1900000000\",\"dbSizeQuota\":\"8589934592\"}", text);
+	etcd_format_quota_warning("{\"dbSize\":\"1900000000\",\"dbSizeQuota\":\"8589934592\"}", text);
 	assert_string_equal(text, "");
-	etcd_print_size("[", text);
+	etcd_format_quota_warning("[", text);
 	assert_string_equal(text, "");
 }
 
 /* It ends with the agent. */
-TEST(process)
+TEST(helper_exits_when_socket_closes)
 {
 	int fds[2];
 
 	assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, fds), 0);
 	assert_int_equal(send(fds[0], &settings, sizeof settings, 0), sizeof settings);
 	(void)close(fds[0]);
-	assert_int_equal(etcd_run(fds[1]), 0);
+	assert_int_equal(etcd_helper_run(fds[1]), 0);
 	(void)close(fds[1]);
 }

@@ -12,7 +12,7 @@
 #include <string.h>
 
 /* `userdata`: the only resource. */
-static const char *name_of(void *userdata, enum names_kind kind, uint16_t index)
+static const char *lookup_test_name(void *userdata, enum event_name_kind kind, uint16_t index)
 {
 	const char *const names[][3] = {[NAMED_NODE] = {"n1", "n2", "n3"},
 					[NAMED_GROUP] = {"web"},
@@ -22,9 +22,9 @@ static const char *name_of(void *userdata, enum names_kind kind, uint16_t index)
 	return index < 3 ? names[kind][index] : NULL;
 }
 
-static const struct event_names names = {name_of, "web-ip"};
+static const struct event_names names = {lookup_test_name, "web-ip"};
 
-static struct event blank(uint16_t id)
+static struct event make_blank_event(uint16_t id)
 {
 	return (struct event){.id = id,
 			      .group = UINT16_MAX,
@@ -59,29 +59,29 @@ static size_t read_header_ids(struct event_info ids[], size_t max)
 	return n;
 }
 
-TEST(every_id_has_its_row)
+TEST(every_id_has_catalogue_entry)
 {
 	struct event_info ids[256] = {0};
 	size_t n = read_header_ids(ids, 256);
 
 	assert_true(n > 80);
 	for (size_t i = 0; i < n; i++) {
-		const struct event_info *row = event_info_at(i);
+		const struct event_info *row = event_info_by_index(i);
 
 		assert_non_null(row);
 		assert_int_equal(row->id, ids[i].id);
 		assert_string_equal(row->name, ids[i].name);
-		assert_ptr_equal(event_info(row->id), row);
-		assert_true(i == 0 || event_info_at(i - 1)->id < row->id);
+		assert_ptr_equal(event_lookup_info(row->id), row);
+		assert_true(i == 0 || event_info_by_index(i - 1)->id < row->id);
 	}
-	assert_null(event_info_at(n));
-	assert_null(event_info(EVENT_NONE));
-	assert_null(event_info(999));
-	assert_null(event_info(UINT16_MAX));
+	assert_null(event_info_by_index(n));
+	assert_null(event_lookup_info(EVENT_NONE));
+	assert_null(event_lookup_info(999));
+	assert_null(event_lookup_info(UINT16_MAX));
 }
 
 /* Each {0...} is a documented argument, and each documented argument has no gap before it. */
-static void check_row(const struct event_info *row)
+static void check_catalogue_entry(const struct event_info *row)
 {
 	assert_true(row->severity < EVENT_SEVERITY_COUNT_);
 	for (size_t i = 0; i < 3; i++)
@@ -104,21 +104,21 @@ static void check_row(const struct event_info *row)
 	assert_null(strstr(text + 1, "{text}"));
 }
 
-TEST(rows_are_well_formed)
+TEST(catalogue_entries_are_well_formed)
 {
 	const struct event_info *row;
 	char buf[512];
 
-	for (size_t i = 0; (row = event_info_at(i)); i++) {
-		struct event event = blank(row->id);
+	for (size_t i = 0; (row = event_info_by_index(i)); i++) {
+		struct event event = make_blank_event(row->id);
 
-		check_row(row);
-		assert_null(strpbrk(event_format(&event, NULL, buf, sizeof buf), "{}"));
+		check_catalogue_entry(row);
+		assert_null(strpbrk(event_format_message(&event, NULL, buf, sizeof buf), "{}"));
 		memset(event.arg, 0xff, sizeof event.arg);
 		event.epoch = UINT64_MAX;
 		event.group = event.resource = event.node = 0;
 		memset(event.text, 'x', sizeof event.text); /* not terminated */
-		assert_null(strpbrk(event_format(&event, &names, buf, sizeof buf), "{}"));
+		assert_null(strpbrk(event_format_message(&event, &names, buf, sizeof buf), "{}"));
 		assert_true(strlen(buf) < sizeof buf - 1);
 	}
 }
@@ -134,7 +134,7 @@ static const struct format_case text_cases[] = {
 	 "network link 2 to node n2 is down: no heartbeat for 400 ms. The nodes stay in contact "
 	 "if another link works",
 	 NULL},
-	{{.id = EVENT_FENCE_ON, .node = 1, .arg = {NOT_SWITCHED_ON, 1}, .text = "timeout"},
+	{{.id = EVENT_FENCE_ON, .node = 1, .arg = {FENCE_ON_FAILED, 1}, .text = "timeout"},
 	 "node n2 could not be switched on again: timeout",
 	 NULL},
 	{{.id = EVENT_NODE_SILENT, .node = 1, .arg = {300079, 300000, 3}},
@@ -156,7 +156,7 @@ static const struct format_case text_cases[] = {
 	{{.id = EVENT_STARTUP_WAIT, .arg = {10000000, 6}},
 	 "groups start when all nodes are reachable, or after 10 s. Missing: n2, n3",
 	 "groups start when all nodes are reachable, or after 10 s. Missing: #1, #2"},
-	{{.id = EVENT_PROOF, .node = 2, .epoch = 17, .arg = {PROOF_LEASE, 12003, 3, UINT64_MAX}},
+	{{.id = EVENT_PROOF, .node = 2, .epoch = 17, .arg = {DOWN_LEASE_EXPIRED, 12003, 3, UINT64_MAX}},
 	 "the groups of node n3 fail over now, unless they are set not to: it was unreachable for "
 	 "so long that it has stopped them",
 	 "the groups of node #2 fail over now, unless they are set not to: it was unreachable for "
@@ -223,7 +223,7 @@ static const struct format_case text_cases[] = {
 	 "group web is not started: a group that must be online first was not in time. To start "
 	 "it: holdfast group start web",
 	 NULL},
-	{{.id = EVENT_GROUP_BLOCKED, .arg = {GROUP_BLOCK_UNFIT}},
+	{{.id = EVENT_GROUP_BLOCKED, .arg = {GROUP_BLOCK_MONITOR_ERROR}},
 	 "group web is not started: a monitor reports an error on every available node. To see "
 	 "which: holdfast monitor list",
 	 NULL},
@@ -238,7 +238,7 @@ static const struct format_case text_cases[] = {
 	 "group web is being stopped without waiting any longer: group #9 was not offline within "
 	 "500 ms",
 	 NULL},
-	{{.id = EVENT_REQUEST_ANSWERED, .node = 1, .arg = {REQUEST_GROUP_MOVE, 4, ANSWER_ACCEPTED}},
+	{{.id = EVENT_REQUEST_ANSWERED, .node = 1, .arg = {REQUEST_GROUP_MOVE, 4, REPLY_ACCEPTED}},
 	 "command 'group move web n2': accepted",
 	 "command 'group move #0 #1': accepted"},
 	{{.id = EVENT_REQUEST_RECEIVED,
@@ -255,7 +255,7 @@ static const struct format_case text_cases[] = {
 	 NULL},
 	{{.id = EVENT_REQUEST_ANSWERED,
 	  .node = NODE_NONE,
-	  .arg = {REQUEST_RESOURCE_STOP, 4, ANSWER_SUSPENDED, 0}},
+	  .arg = {REQUEST_RESOURCE_STOP, 4, REPLY_SUSPENDED, 0}},
 	 "command 'resource stop web-ip': refused, the cluster is in maintenance mode",
 	 NULL},
 	{{.id = EVENT_REQUEST_RECEIVED,
@@ -294,7 +294,7 @@ static const struct format_case text_cases[] = {
 	 "the devices that can power node n2 off (fencing) respond only in part, but can "
 	 "still do it. Checked from n3",
 	 NULL},
-	{{.id = EVENT_VOTES_WAIVED, .node = 1, .arg = {PROOF_FENCED, 7}},
+	{{.id = EVENT_VOTES_WAIVED, .node = 1, .arg = {DOWN_FENCED, 7}},
 	 "the remaining half of the cluster is now allowed to run the groups without node n2: "
 	 "it is confirmed "
 	 "off",
@@ -313,12 +313,12 @@ static const struct format_case text_cases[] = {
 	{{.id = EVENT_VIEW_INSTALLED, .arg = {6, 3}},
 	 "n1 is no longer part of the cluster, n3 has joined it, and it now consists of n2, n3",
 	 NULL},
-	{{.id = EVENT_GROUP_OBSTACLE, .node = 1, .arg = {OBSTACLE_LINK, 0}, .text = "eth0 is down"},
+	{{.id = EVENT_GROUP_OBSTACLE, .node = 1, .arg = {PREREQ_NO_LINK, 0}, .text = "eth0 is down"},
 	 "clients could not reach group web if it ran on n2: eth0 is down",
 	 NULL},
 	{{.id = EVENT_GROUP_OBSTACLE,
 	  .node = 1,
-	  .arg = {OBSTACLE_LINK, 99},
+	  .arg = {PREREQ_NO_LINK, 99},
 	  .text = "eth0 is down"},
 	 "clients do not reach group web on n2: eth0 is down",
 	 NULL},
@@ -327,40 +327,40 @@ static const struct format_case text_cases[] = {
 	{{.id = 999}, "event 999", NULL},
 };
 
-TEST(texts)
+TEST(formatted_messages)
 {
 	char buf[512];
 
 	for (size_t i = 0; i < sizeof text_cases / sizeof text_cases[0]; i++) {
-		assert_string_equal(event_format(&text_cases[i].event, &names, buf, sizeof buf),
+		assert_string_equal(event_format_message(&text_cases[i].event, &names, buf, sizeof buf),
 				    text_cases[i].named);
 		if (text_cases[i].bare)
 			assert_string_equal(
-				event_format(&text_cases[i].event, NULL, buf, sizeof buf),
+				event_format_message(&text_cases[i].event, NULL, buf, sizeof buf),
 				text_cases[i].bare);
 	}
 }
 
 /* One that was added to an enum and not to the words of the events is told as "unknown". */
-TEST(every_word_is_known)
+TEST(every_enum_value_has_a_text)
 {
 	static const struct {
 		uint16_t id;
 		uint8_t arg, first, count;
-	} lists[] = {{EVENT_PROOF, 0, 0, PROOF_COUNT_},
+	} lists[] = {{EVENT_PROOF, 0, 0, DOWN_COUNT_},
 		     {EVENT_GROUP_PLACED, 0, 0, CAUSE_COUNT_},
-		     {EVENT_REQUEST_ANSWERED, 2, ANSWER_ACCEPTED, ANSWER_CODE_COUNT_},
+		     {EVENT_REQUEST_ANSWERED, 2, REPLY_ACCEPTED, REPLY_CODE_COUNT_},
 		     {EVENT_MONITOR_SKIPPED, 1, 0, MONITOR_SKIP_COUNT_}};
 	char buf[512];
 
 	for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
 		for (uint8_t value = lists[i].first; value < lists[i].count; value++) {
-			struct event event = blank(lists[i].id);
+			struct event event = make_blank_event(lists[i].id);
 
 			event.arg[0] = REQUEST_GROUP_MOVE;
 			event.arg[lists[i].arg] = value;
 			assert_null(
-				strstr(event_format(&event, &names, buf, sizeof buf), "unknown"));
+				strstr(event_format_message(&event, &names, buf, sizeof buf), "unknown"));
 		}
 }
 
@@ -378,14 +378,14 @@ TEST(severity_of_an_event)
 		{{.id = EVENT_FENCE_CHECK, .arg = {FENCE_CHECK_ERROR}}, EVENT_ERROR},
 		{{.id = EVENT_FENCE_CHECK, .arg = {FENCE_CHECK_NORMAL}}, EVENT_NOTICE},
 		{{.id = EVENT_FENCE_CHECK, .arg = {UINT64_MAX}}, EVENT_WARNING},
-		{{.id = EVENT_FENCE_ON, .arg = {SWITCHED_ON}}, EVENT_NOTICE},
-		{{.id = EVENT_FENCE_ON, .arg = {NOT_SWITCHED_ON}}, EVENT_WARNING},
+		{{.id = EVENT_FENCE_ON, .arg = {FENCE_ON_SUCCEEDED}}, EVENT_NOTICE},
+		{{.id = EVENT_FENCE_ON, .arg = {FENCE_ON_FAILED}}, EVENT_WARNING},
 		{{.id = EVENT_GROUP_FAILED}, EVENT_ERROR},
 		{{.id = 999}, EVENT_INFO},
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
-		assert_int_equal(event_severity(&cases[i].event), cases[i].severity);
+		assert_int_equal(event_get_severity(&cases[i].event), cases[i].severity);
 }
 
 TEST(monitor_of_an_event)
@@ -404,47 +404,47 @@ TEST(monitor_of_an_event)
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
-		assert_int_equal(event_monitor(&cases[i].event), cases[i].monitor);
+		assert_int_equal(event_monitor_index(&cases[i].event), cases[i].monitor);
 }
 
-TEST(foreign_text_is_tamed)
+TEST(untrusted_text_is_sanitized)
 {
-	struct event event = blank(EVENT_AGENT_STOPPED);
+	struct event event = make_blank_event(EVENT_AGENT_STOPPED);
 	char buf[256];
 
 	strcpy(event.text, "a\x1b[31m\n\xc3\xa9\xff\xc3{0}");
-	assert_string_equal(event_format(&event, NULL, buf, sizeof buf),
+	assert_string_equal(event_format_message(&event, NULL, buf, sizeof buf),
 			    "the cluster service on no node has stopped cleanly: "
 			    "a?[31m?\xc3\xa9??{0}. No groups run there now");
 }
 
 /* Whatever the size: terminated, nothing written behind it, a prefix of the whole. */
-TEST(every_buffer_size)
+TEST(truncation_at_every_buffer_size)
 {
-	struct event event = blank(EVENT_AGENT_STOPPED);
-	char whole[256], buf[256];
+	struct event event = make_blank_event(EVENT_AGENT_STOPPED);
+	char full[256], buf[256];
 
 	strcpy(event.text, "\xe2\x82\xac\xe2\x82\xac end");
-	event_format(&event, NULL, whole, sizeof whole);
-	for (size_t size = 0; size <= strlen(whole) + 1; size++) {
+	event_format_message(&event, NULL, full, sizeof full);
+	for (size_t size = 0; size <= strlen(full) + 1; size++) {
 		memset(buf, 'X', sizeof buf);
-		assert_ptr_equal(event_format(&event, NULL, buf, size), buf);
+		assert_ptr_equal(event_format_message(&event, NULL, buf, size), buf);
 		assert_int_equal(buf[size], 'X');
 		if (size == 0)
 			continue;
 		assert_true(strlen(buf) < size);
-		assert_memory_equal(buf, whole, strlen(buf));
+		assert_memory_equal(buf, full, strlen(buf));
 		for (size_t at = 0; at < strlen(buf);) {
-			size_t n = utf8_printable(buf + at, strlen(buf) - at);
+			size_t n = utf8_printable_length(buf + at, strlen(buf) - at);
 
 			assert_true(n > 0);
 			at += n;
 		}
 	}
-	assert_string_equal(buf, whole);
+	assert_string_equal(buf, full);
 }
 
-TEST(utf8)
+TEST(printable_utf8_sequences)
 {
 	static const struct {
 		const char *s;
@@ -476,30 +476,30 @@ TEST(utf8)
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
-		assert_int_equal(utf8_printable(cases[i].s, cases[i].n), cases[i].length);
+		assert_int_equal(utf8_printable_length(cases[i].s, cases[i].n), cases[i].length);
 }
 
 TEST(names_of_enums)
 {
-	assert_string_equal(proof_to_string(PROOF_NOT_CONFIRMED), "not-confirmed");
-	assert_string_equal(proof_to_string(PROOF_NEVER_HELD), "never-held");
-	assert_string_equal(proof_to_string(PROOF_COUNT_), "unknown");
-	assert_string_equal(intent_cause_to_string(CAUSE_NONE), "none");
-	assert_string_equal(intent_cause_to_string(CAUSE_CONFLICT), "conflict");
-	assert_string_equal(intent_cause_to_string(CAUSE_COUNT_), "unknown");
+	assert_string_equal(down_confirmation_to_string(DOWN_UNCONFIRMED), "not-confirmed");
+	assert_string_equal(down_confirmation_to_string(DOWN_NEVER_HOSTS), "never-held");
+	assert_string_equal(down_confirmation_to_string(DOWN_COUNT_), "unknown");
+	assert_string_equal(placement_cause_to_string(CAUSE_NONE), "none");
+	assert_string_equal(placement_cause_to_string(CAUSE_CONFLICT), "conflict");
+	assert_string_equal(placement_cause_to_string(CAUSE_COUNT_), "unknown");
 	assert_string_equal(event_severity_to_string(EVENT_ERROR), "error");
 	assert_string_equal(event_severity_to_string(EVENT_SEVERITY_COUNT_), "unknown");
-	assert_string_equal(intent_cause_to_string(CAUSE_RESTART), "restart");
+	assert_string_equal(placement_cause_to_string(CAUSE_RESTART), "restart");
 	assert_string_equal(final_action_to_string(FINAL_IO_FENCE), "io-fence");
 	assert_string_equal(monitor_status_to_string(MONITOR_UNUSED), "unused");
-	assert_string_equal(event_command(REQUEST_CONFIG), "config apply");
-	assert_string_equal(event_command(REQUEST_KIND_COUNT_), "unknown");
-	assert_string_equal(copy_state_to_string(COPY_WHOLE), "whole");
-	assert_string_equal(group_block_to_string(GROUP_BLOCK_STALLED), "stalled");
-	assert_string_equal(answer_code_to_string(99), "?");
-	assert_string_equal(answer_code_to_string(ANSWER_NOT_READY), "not-ready");
-	assert_string_equal(answer_code_to_string(ANSWER_TARGET_UP), "target-up");
-	assert_string_equal(answer_code_to_string(ANSWER_UNPROVEN), "unproven");
+	assert_string_equal(event_request_command_name(REQUEST_CONFIG), "config apply");
+	assert_string_equal(event_request_command_name(REQUEST_KIND_COUNT_), "unknown");
+	assert_string_equal(replica_state_to_string(REPLICA_CONSISTENT), "whole");
+	assert_string_equal(group_block_to_string(GROUP_BLOCK_UNRESPONSIVE), "stalled");
+	assert_string_equal(reply_code_to_string(99), "?");
+	assert_string_equal(reply_code_to_string(REPLY_NOT_READY), "not-ready");
+	assert_string_equal(reply_code_to_string(REPLY_TARGET_UP), "target-up");
+	assert_string_equal(reply_code_to_string(REPLY_NOT_CONFIRMED_DOWN), "unproven");
 	assert_string_equal(fence_state_to_string(FENCE_CONFIRMED), "confirmed");
 	assert_string_equal(fence_check_to_string(FENCE_CHECK_DEGRADED), "degraded");
 }
@@ -521,33 +521,33 @@ TEST(volume_of_an_event)
 	const struct event split = {.id = EVENT_VOLUME_SPLIT};
 	const struct event other = {.id = EVENT_AGENT_STARTED};
 
-	assert_true(event_is_of_volume(&split));
-	assert_false(event_is_of_volume(&other));
+	assert_true(event_is_about_volume(&split));
+	assert_false(event_is_about_volume(&other));
 }
 
 /* No value is without a name, no name is used twice. */
 TEST(names_are_complete)
 {
-	CHECK_NAMES(proof_to_string, proof, PROOF_COUNT_);
-	CHECK_NAMES(intent_cause_to_string, intent_cause, CAUSE_COUNT_);
+	CHECK_NAMES(down_confirmation_to_string, down_confirmation, DOWN_COUNT_);
+	CHECK_NAMES(placement_cause_to_string, placement_cause, CAUSE_COUNT_);
 	CHECK_NAMES(event_severity_to_string, event_severity, EVENT_SEVERITY_COUNT_);
 	CHECK_NAMES(peer_state_to_string, peer_state, PEER_STATE_COUNT_);
 	CHECK_NAMES(node_mode_to_string, node_mode, NODE_MODE_COUNT_);
 	CHECK_NAMES(group_state_to_string, group_state, GROUP_STATE_COUNT_);
 	CHECK_NAMES(group_block_to_string, group_block, GROUP_BLOCK_COUNT_);
 	for (int i = 1; i < GROUP_BLOCK_COUNT_; i++)
-		assert_true(strlen(group_block_reason((enum group_block)i)) > 10);
-	assert_string_equal(group_block_reason(GROUP_BLOCK_COUNT_), "");
+		assert_true(strlen(group_block_description((enum group_block)i)) > 10);
+	assert_string_equal(group_block_description(GROUP_BLOCK_COUNT_), "");
 	assert_true(group_block_needs_start(GROUP_BLOCK_LIMIT));
 	assert_false(group_block_needs_start(GROUP_BLOCK_WAIT));
 	assert_true(group_block_is_error(GROUP_BLOCK_HALTED));
 	assert_false(group_block_is_error(GROUP_BLOCK_MANUAL));
-	assert_string_equal(group_obstacle_reason(OBSTACLE_NONE), "can run");
+	assert_string_equal(unmet_prereq_description(PREREQ_OK), "can run");
 	CHECK_NAMES(resource_state_to_string, resource_state, RESOURCE_STATE_COUNT_);
 	CHECK_NAMES(monitor_status_to_string, monitor_status, MONITOR_STATUS_COUNT_);
 	CHECK_NAMES(final_action_to_string, final_action, FINAL_ACTION_COUNT_);
-	CHECK_NAMES(event_command, request_kind, REQUEST_KIND_COUNT_);
-	CHECK_NAMES(answer_code_to_string, answer_code, ANSWER_CODE_COUNT_);
+	CHECK_NAMES(event_request_command_name, request_kind, REQUEST_KIND_COUNT_);
+	CHECK_NAMES(reply_code_to_string, reply_code, REPLY_CODE_COUNT_);
 	CHECK_NAMES(fence_state_to_string, fence_state, FENCE_STATE_COUNT_);
 	CHECK_NAMES(fence_check_to_string, fence_check, FENCE_CHECK_COUNT_);
 }

@@ -122,7 +122,7 @@ static int find_meaning(const struct event_info *row, const char **ret)
 	return end ? (int)(end + 1 - *ret) : 0;
 }
 
-static void print_row(FILE *f, const struct event_info *row)
+static void print_event_entry(FILE *f, const struct event_info *row)
 {
 	const char *meaning;
 	int n = find_meaning(row, &meaning);
@@ -150,7 +150,7 @@ static void print_page(FILE *f)
 	unsigned int chapter = 0;
 
 	(void)fputs(head, f);
-	for (size_t i = 0; (row = event_info_at(i)); i++) {
+	for (size_t i = 0; (row = event_info_by_index(i)); i++) {
 		if (row->id / 100U != chapter) {
 			if (chapter)
 				(void)fputs(".El\n", f);
@@ -158,7 +158,7 @@ static void print_page(FILE *f)
 			(void)fprintf(f, ".Ss %s\n.Bl -tag -width Ds\n",
 				      chapter < 7 ? chapters[chapter] : "Others");
 		}
-		print_row(f, row);
+		print_event_entry(f, row);
 	}
 	(void)fputs(".El\n", f);
 	(void)fputs(tail, f);
@@ -183,7 +183,7 @@ TEST(each_event_has_a_meaning)
 {
 	const struct event_info *row;
 
-	for (size_t i = 0; (row = event_info_at(i)); i++) {
+	for (size_t i = 0; (row = event_info_by_index(i)); i++) {
 		const char *meaning;
 		int n = find_meaning(row, &meaning);
 

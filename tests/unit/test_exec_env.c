@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-static const char *get(char **env, const char *name)
+static const char *find_variable(char **env, const char *name)
 {
 	size_t n = strlen(name);
 
@@ -15,37 +15,37 @@ static const char *get(char **env, const char *name)
 	return NULL;
 }
 
-TEST(environment)
+TEST(clusterpro_variables)
 {
 	struct exec_context context = {
 		.group = "web", .resource = "nginx", .cause = CAUSE_FAILOVER, .priority = 2};
 	char **env = exec_env_new(&context);
 
 	assert_non_null(env);
-	assert_string_equal(get(env, "CLP_EVENT"), "FAILOVER");
-	assert_string_equal(get(env, "CLP_SERVER"), "OTHER");
-	assert_string_equal(get(env, "CLP_GROUPNAME"), "web");
-	assert_string_equal(get(env, "CLP_RESNAME"), "nginx");
-	assert_string_equal(get(env, "CLP_DISK"), "SUCCESS");
-	assert_string_equal(get(env, "CLP_PRIORITY"), "2");
-	assert_string_equal(get(env, "CLP_OSNAME"), "Linux");
-	assert_string_equal(get(env, "CLP_VERSION_FULL"), HOLDFAST_VERSION);
-	assert_string_equal(get(env, "CLP_VERSION_MAJOR"), "0");
-	assert_non_null(get(env, "PATH"));
-	assert_null(get(env, "CLP_FACTOR")); /* of stops only */
+	assert_string_equal(find_variable(env, "CLP_EVENT"), "FAILOVER");
+	assert_string_equal(find_variable(env, "CLP_SERVER"), "OTHER");
+	assert_string_equal(find_variable(env, "CLP_GROUPNAME"), "web");
+	assert_string_equal(find_variable(env, "CLP_RESNAME"), "nginx");
+	assert_string_equal(find_variable(env, "CLP_DISK"), "SUCCESS");
+	assert_string_equal(find_variable(env, "CLP_PRIORITY"), "2");
+	assert_string_equal(find_variable(env, "CLP_OSNAME"), "Linux");
+	assert_string_equal(find_variable(env, "CLP_VERSION_FULL"), HOLDFAST_VERSION);
+	assert_string_equal(find_variable(env, "CLP_VERSION_MAJOR"), "0");
+	assert_non_null(find_variable(env, "PATH"));
+	assert_null(find_variable(env, "CLP_FACTOR")); /* of stops only */
 	exec_env_free(env);
 	context.stop = true;
 	context.priority = 1;
 	context.user = "www";
 	env = exec_env_new(&context);
 	assert_non_null(env);
-	assert_string_equal(get(env, "CLP_SERVER"), "HOME");
-	assert_string_equal(get(env, "CLP_FACTOR"), "GROUPFAILOVER");
-	assert_string_equal(get(env, "USER"), "www");
+	assert_string_equal(find_variable(env, "CLP_SERVER"), "HOME");
+	assert_string_equal(find_variable(env, "CLP_FACTOR"), "GROUPFAILOVER");
+	assert_string_equal(find_variable(env, "USER"), "www");
 	exec_env_free(env);
 }
 
-TEST(factors)
+TEST(clp_factor_and_event_values)
 {
 	static const struct {
 		struct exec_context context;
@@ -61,9 +61,9 @@ TEST(factors)
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
-		assert_string_equal(exec_env_factor(&cases[i].context), cases[i].factor);
-	assert_string_equal(exec_env_event(CAUSE_START), "START");
-	assert_string_equal(exec_env_event(CAUSE_ADMIN), "START");
-	assert_string_equal(exec_env_event(CAUSE_FAILURE), "FAILOVER");
-	assert_string_equal(exec_env_event(CAUSE_LEAVE), "FAILOVER");
+		assert_string_equal(exec_env_clp_factor(&cases[i].context), cases[i].factor);
+	assert_string_equal(exec_env_clp_event(CAUSE_START), "START");
+	assert_string_equal(exec_env_clp_event(CAUSE_ADMIN), "START");
+	assert_string_equal(exec_env_clp_event(CAUSE_FAILURE), "FAILOVER");
+	assert_string_equal(exec_env_clp_event(CAUSE_LEAVE), "FAILOVER");
 }

@@ -16,7 +16,7 @@ struct machine {
 	ha_time now;
 	bool on;
 	bool obeys;		 /* does what it is ordered */
-	bool refuses;		 /* answers an order with an error that is not final */
+	bool rejects;		 /* answers an order with an error that is not final */
 	bool no_password;	 /* answers everything with a final error */
 	uint64_t off_after;	 /* an order of off takes this long */
 	uint64_t on_again_after; /* and it is on again after this; 0: never */
@@ -24,14 +24,14 @@ struct machine {
 	uint64_t session_us;   /* each session takes this */
 	uint64_t silent_until; /* no answers before */
 	unsigned int unknown;  /* readings that say neither */
-	unsigned int orders, readings, fail_readings;
+	unsigned int commands, readings, fail_readings;
 	unsigned int fail_at; /* this reading is lost */
 	bool no_privilege;    /* may read, may not order */
-	enum fence_order last;
+	enum fence_power_command last;
 	bool reads_off_once; /* the first reading is wrong */
 };
 
-static void settle(struct machine *m)
+static void apply_due_power_changes(struct machine *m)
 {
 	if (ha_time_reached(m->off_at, m->now)) {
 		m->on = false;
@@ -45,59 +45,59 @@ static void settle(struct machine *m)
 	}
 }
 
-static int session(struct machine *m, ha_time until, struct fence_error *error)
+static int simulate_session(struct machine *m, ha_time until, struct fence_error *error)
 {
 	if (m->now.us < m->silent_until) {
 		m->now = ha_time_min(ha_time_add(m->now, 5 * SEC), ha_time_max(until, m->now));
-		return fence_fail(error, false, "timed out");
+		return fence_set_error(error, false, "timed out");
 	}
 	m->now = ha_time_add(m->now, m->session_us);
-	settle(m);
-	return m->no_password ? fence_fail(error, true, "wrong password") : 0;
+	apply_due_power_changes(m);
+	return m->no_password ? fence_set_error(error, true, "wrong password") : 0;
 }
 
-static int do_order(void *device, enum fence_order order, ha_time until, struct fence_error *error)
+static int fake_send_command(void *device, enum fence_power_command order, ha_time until, struct fence_error *error)
 {
 	struct machine *m = device;
-	int r = session(m, until, error);
+	int r = simulate_session(m, until, error);
 
 	if (r < 0)
 		return r;
-	m->orders++;
+	m->commands++;
 	if (m->no_privilege)
-		return fence_fail(error, true, "no privilege");
+		return fence_set_error(error, true, "no privilege");
 	m->last = order;
-	if (m->refuses)
-		return fence_fail(error, false, "refused");
+	if (m->rejects)
+		return fence_set_error(error, false, "refused");
 	if (!m->obeys)
 		return 0;
-	if (order == FENCE_ORDER_ON)
+	if (order == FENCE_CMD_ON)
 		m->on_at = m->now;
-	else if (order != FENCE_ORDER_RESET && order != FENCE_ORDER_DIAG)
+	else if (order != FENCE_CMD_RESET && order != FENCE_CMD_DIAG)
 		m->off_at = ha_time_add(m->now, m->off_after);
-	settle(m);
+	apply_due_power_changes(m);
 	return 0;
 }
 
-static int do_read(void *device, ha_time until, enum fence_power *ret, struct fence_error *error)
+static int fake_read_power(void *device, ha_time until, enum fence_power *ret, struct fence_error *error)
 {
 	struct machine *m = device;
-	int r = session(m, until, error);
+	int r = simulate_session(m, until, error);
 
 	if (r < 0)
 		return r;
 	m->readings++;
 	if (m->readings == m->fail_at)
-		return fence_fail(error, false, "lost");
+		return fence_set_error(error, false, "lost");
 	if (m->fail_readings > 0 && m->fail_readings-- > 0)
-		return fence_fail(error, false, "lost");
+		return fence_set_error(error, false, "lost");
 	if (m->unknown > 0 && m->unknown-- > 0)
 		return 0;
 	*ret = m->on && !(m->reads_off_once && m->readings == 1) ? FENCE_POWER_ON : FENCE_POWER_OFF;
 	return 0;
 }
 
-static const struct fence_driver driver = {.name = "machine", .read = do_read, .order = do_order};
+static const struct fence_driver driver = {.name = "machine", .read = fake_read_power, .send_command = fake_send_command};
 
 static ha_time machine_now(void *userdata)
 {
@@ -110,10 +110,10 @@ static void machine_sleep(void *userdata, uint64_t us)
 
 	assert_true(us > 0);
 	m->now = ha_time_add(m->now, us);
-	settle(m);
+	apply_due_power_changes(m);
 }
 
-static struct machine sound(void)
+static struct machine healthy_machine(void)
 {
 	return (struct machine){
 		.now = {1000 * SEC},
@@ -125,16 +125,16 @@ static struct machine sound(void)
 	};
 }
 
-static struct fence_act act_on(struct machine *m)
+static struct fence_sequence make_power_sequence(struct machine *m)
 {
-	return (struct fence_act){
+	return (struct fence_sequence){
 		.driver = &driver,
 		.device = m,
 		.timing = {.power_timeout_us = 20 * SEC,
 			   .poll_us = SEC / 4,
 			   .fail_us = SEC,
 			   .confirm_us = SEC / 2,
-			   .again_us = 5 * SEC,
+			   .repeat_on_us = 5 * SEC,
 			   .retry_on = 1},
 		.now = machine_now,
 		.sleep = machine_sleep,
@@ -142,42 +142,42 @@ static struct fence_act act_on(struct machine *m)
 	};
 }
 
-TEST(sound_device)
+TEST(healthy_device_confirms_off_and_on)
 {
-	struct machine m = sound();
-	struct fence_act act = act_on(&m);
+	struct machine m = healthy_machine();
+	struct fence_sequence act = make_power_sequence(&m);
 	struct fence_error error;
 
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_CONFIRMED_OFF);
-	assert_int_equal(m.orders, 1);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_CONFIRMED_OFF);
+	assert_int_equal(m.commands, 1);
 	assert_int_equal(m.readings, 2);
 	assert_true(m.now.us < 1001 * SEC);
-	assert_true(fence_act_on(&act, &error) == 0 && m.on);
-	assert_int_equal(m.orders, 2);
+	assert_true(fence_sequence_power_on(&act, &error) == 0 && m.on);
+	assert_int_equal(m.commands, 2);
 }
 
-TEST(late_device)
+TEST(delayed_off_is_confirmed)
 {
-	struct machine m = sound();
-	struct fence_act act = act_on(&m);
+	struct machine m = healthy_machine();
+	struct fence_sequence act = make_power_sequence(&m);
 	struct fence_error error;
 
 	m.off_after = 4 * SEC;
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_CONFIRMED_OFF);
-	assert_true(m.now.us >= 1004 * SEC && m.now.us < 1006 * SEC && m.orders == 1);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_CONFIRMED_OFF);
+	assert_true(m.now.us >= 1004 * SEC && m.now.us < 1006 * SEC && m.commands == 1);
 }
 
 /* A device that queues commands would carry out a second "off" while the node boots. */
 TEST(slow_device_gets_one_off)
 {
-	struct machine m = sound();
-	struct fence_act act = act_on(&m);
+	struct machine m = healthy_machine();
+	struct fence_sequence act = make_power_sequence(&m);
 	struct fence_error error;
 
 	act.timing.power_timeout_us = 40 * SEC;
 	m.off_after = 25 * SEC;
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_CONFIRMED_OFF);
-	assert_int_equal(m.orders, 1);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_CONFIRMED_OFF);
+	assert_int_equal(m.commands, 1);
 }
 
 static void sleep_until_obedient(void *userdata, uint64_t us)
@@ -191,169 +191,169 @@ static void sleep_until_obedient(void *userdata, uint64_t us)
 /* It must succeed within the first attempt: the daemon ends the agent after that time. */
 TEST(ignored_on_is_repeated)
 {
-	struct machine m = sound();
-	struct fence_act act = act_on(&m);
+	struct machine m = healthy_machine();
+	struct fence_sequence act = make_power_sequence(&m);
 	struct fence_error error;
 
 	act.sleep = sleep_until_obedient;
 	m.on = m.obeys = false;
-	assert_int_equal(fence_act_on(&act, &error), 0);
+	assert_int_equal(fence_sequence_power_on(&act, &error), 0);
 	assert_true(m.on && m.now.us < 1016 * SEC);
 }
 
 /* Says ok and stays on: ordered once, never confirmed, over in time. */
-TEST(lying_device)
+TEST(ignored_off_is_not_confirmed)
 {
-	struct machine m = sound();
-	struct fence_act act = act_on(&m);
+	struct machine m = healthy_machine();
+	struct fence_sequence act = make_power_sequence(&m);
 	struct fence_error error;
 
 	m.obeys = false;
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "accepted, but power is on"));
-	assert_int_equal(m.orders, 1);
+	assert_int_equal(m.commands, 1);
 	assert_true(m.now.us >= 1020 * SEC && m.now.us < 1021 * SEC);
 }
 
 /* Off for less than the time between two readings: each time it comes back. */
-TEST(flipping_device)
+TEST(brief_off_is_not_confirmed)
 {
-	struct machine m = sound();
-	struct fence_act act = act_on(&m);
+	struct machine m = healthy_machine();
+	struct fence_sequence act = make_power_sequence(&m);
 	struct fence_error error;
 
 	m.on_again_after = SEC / 4;
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "then on again"));
-	assert_true(m.orders > 10);
+	assert_true(m.commands > 10);
 }
 
 /* One reading is not enough, whoever made it wrong. */
-TEST(one_wrong_reading)
+TEST(one_off_reading_is_not_enough)
 {
-	struct machine m = sound();
-	struct fence_act act = act_on(&m);
+	struct machine m = healthy_machine();
+	struct fence_sequence act = make_power_sequence(&m);
 	struct fence_error error;
 
 	m.obeys = false;
 	m.reads_off_once = true;
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
 }
 
 /* Off, no answer, off: the two readings are not in a row. */
-TEST(lost_reading_between)
+TEST(off_readings_must_be_consecutive)
 {
-	struct machine m = sound();
-	struct fence_act act = act_on(&m);
+	struct machine m = healthy_machine();
+	struct fence_sequence act = make_power_sequence(&m);
 	struct fence_error error;
 	enum fence_power power = FENCE_POWER_UNKNOWN;
 
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_CONFIRMED_OFF);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_CONFIRMED_OFF);
 	m.readings = 0;
 	m.fail_at = 2;
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_CONFIRMED_OFF);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_CONFIRMED_OFF);
 	assert_int_equal(m.readings, 4);
 	m.fail_readings = 1;
-	assert_true(fence_act_read(&act, &power, &error) < 0 && power == FENCE_POWER_UNKNOWN);
+	assert_true(fence_sequence_read_power(&act, &power, &error) < 0 && power == FENCE_POWER_UNKNOWN);
 }
 
-TEST(silent_device)
+TEST(unresponsive_device_is_retried)
 {
-	struct machine m = sound();
-	struct fence_act act = act_on(&m);
+	struct machine m = healthy_machine();
+	struct fence_sequence act = make_power_sequence(&m);
 	struct fence_error error;
 
 	m.silent_until = FOREVER;
 	m.on = false; /* it is off, but nobody can know */
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "timed out"));
 	assert_true(m.now.us >= 1020 * SEC && m.now.us <= 1022 * SEC);
-	m = sound();
+	m = healthy_machine();
 	m.silent_until = 1008 * SEC; /* it was only starting */
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_CONFIRMED_OFF);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_CONFIRMED_OFF);
 }
 
-TEST(final_errors)
+TEST(permanent_errors_are_not_retried)
 {
-	struct machine m = sound();
-	struct fence_act act = act_on(&m);
+	struct machine m = healthy_machine();
+	struct fence_sequence act = make_power_sequence(&m);
 	struct fence_error error;
 
 	m.no_password = true;
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
 	assert_string_equal(error.text, "wrong password");
 	assert_true(m.now.us < 1001 * SEC);
-	assert_true(fence_act_on(&act, &error) < 0);
+	assert_true(fence_sequence_power_on(&act, &error) < 0);
 	assert_true(m.now.us < 1001 * SEC);
-	m = sound();
+	m = healthy_machine();
 	m.no_privilege = true;
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
 	assert_string_equal(error.text, "no privilege");
 	assert_true(m.now.us < 1001 * SEC);
 }
 
 /* A BMC refuses off when it is off: the readings decide. */
-TEST(needless_order)
+TEST(readings_decide_if_off_is_rejected)
 {
-	struct machine m = sound();
-	struct fence_act act = act_on(&m);
+	struct machine m = healthy_machine();
+	struct fence_sequence act = make_power_sequence(&m);
 	struct fence_error error;
 
-	m.refuses = true;
+	m.rejects = true;
 	m.on = false;
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_CONFIRMED_OFF);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_CONFIRMED_OFF);
 	m.on = true;
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "not confirmed off after 20 s: refused"));
 }
 
 /* A reading that succeeds without a state is none. */
-TEST(unknown_state)
+TEST(unknown_state_is_not_confirmed)
 {
-	struct machine m = sound();
-	struct fence_act act = act_on(&m);
+	struct machine m = healthy_machine();
+	struct fence_sequence act = make_power_sequence(&m);
 	struct fence_error error;
 
 	m.unknown = 1000;
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "neither on nor off"));
 }
 
-TEST(soft_and_cycle)
+TEST(soft_off_and_power_cycle)
 {
-	struct machine m = sound();
-	struct fence_act act = act_on(&m);
+	struct machine m = healthy_machine();
+	struct fence_sequence act = make_power_sequence(&m);
 	struct fence_error error;
 
 	m.off_after = 12 * SEC;
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_SOFT, &error), FENCE_CONFIRMED_OFF);
-	assert_true(m.orders == 1 && m.last == FENCE_ORDER_SOFT); /* pressed once */
-	m = sound();
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_SOFT, &error), FENCE_CONFIRMED_OFF);
+	assert_true(m.commands == 1 && m.last == FENCE_CMD_SOFT); /* pressed once */
+	m = healthy_machine();
 	m.on_again_after = SEC;
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_CYCLE, &error), FENCE_CONFIRMED_OFF);
-	assert_int_equal(m.orders, 1);
-	m = sound();
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_CYCLE, &error), FENCE_CONFIRMED_OFF);
+	assert_int_equal(m.commands, 1);
+	m = healthy_machine();
 	m.on_again_after = SEC / 3; /* off and on: two readings that show it lost power */
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_CYCLE, &error), FENCE_CONFIRMED_OFF);
-	m = sound();
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_CYCLE, &error), FENCE_CONFIRMED_OFF);
+	m = healthy_machine();
 	m.obeys = false;
-	assert_int_equal(fence_act_off(&act, FENCE_ORDER_CYCLE, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_CYCLE, &error), FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "never read as off"));
 }
 
 TEST(reset_and_on)
 {
-	struct machine m = sound();
-	struct fence_act act = act_on(&m);
+	struct machine m = healthy_machine();
+	struct fence_sequence act = make_power_sequence(&m);
 	struct fence_error error;
 
-	assert_int_equal(fence_act_order(&act, FENCE_ORDER_RESET, &error), 0);
-	assert_true(m.orders == 1 && m.last == FENCE_ORDER_RESET && m.readings == 1);
-	m.refuses = true;
-	assert_true(fence_act_order(&act, FENCE_ORDER_DIAG, &error) < 0);
-	m = sound();
+	assert_int_equal(fence_sequence_send_unconfirmed(&act, FENCE_CMD_RESET, &error), 0);
+	assert_true(m.commands == 1 && m.last == FENCE_CMD_RESET && m.readings == 1);
+	m.rejects = true;
+	assert_true(fence_sequence_send_unconfirmed(&act, FENCE_CMD_DIAG, &error) < 0);
+	m = healthy_machine();
 	m.on = m.obeys = false; /* accepted, stays off: two attempts of power_timeout each */
-	assert_true(fence_act_on(&act, &error) < 0);
-	assert_true(m.now.us >= 1040 * SEC && m.now.us < 1042 * SEC && m.orders >= 8);
+	assert_true(fence_sequence_power_on(&act, &error) < 0);
+	assert_true(m.now.us >= 1040 * SEC && m.now.us < 1042 * SEC && m.commands >= 8);
 	assert_non_null(strstr(error.text, "power is off"));
 }

@@ -21,7 +21,7 @@
 #define AT_LEVEL_2(script) "[ $3 = 2 ] || {\n" FAILED "}\n" script /* level 1 fails */
 
 struct fixture {
-	struct host_world w;
+	struct context_fixture w;
 	struct fencing *fencing;
 	struct config config;
 	unsigned int n_steps, n_ends;
@@ -30,7 +30,7 @@ struct fixture {
 
 /* ---- a world of two nodes ---- */
 
-static void make_core(struct host *host)
+static void make_core(struct daemon_context *host)
 {
 	static const struct core_config config = {
 		.n_nodes = 2,
@@ -41,7 +41,7 @@ static void make_core(struct host *host)
 		.timeout_us = USEC_PER_SEC,
 		.lease_us = USEC_PER_SEC};
 
-	assert_int_equal(core_new(&config, NULL, NULL, clock_boot(), &host->core), 0);
+	assert_int_equal(core_new(&config, NULL, NULL, clock_boottime(), &host->core), 0);
 }
 
 static void set_verification(struct fixture *f, enum fence_verification verification)
@@ -66,12 +66,12 @@ static int setup(void **state)
 	for (uint8_t i = 0; i < 2; i++) {
 		f->config.fencing.devices[i] =
 			(struct fence_device_config){.name = {'d', (char)('1' + i)},
-						     .agent = text_of("fence_x"),
+						     .agent = format_text("fence_x"),
 						     .timeout_us = 20 * USEC_PER_SEC};
 		f->config.nodes[0].fence[i] = f->config.nodes[1].fence[i] =
 			(struct fence_level_config){.n_devices = 1, .devices = {{.device = i}}};
 	}
-	world_begin(&f->w, &f->config);
+	context_fixture_init(&f->w, &f->config);
 	make_core(&f->w.host);
 	assert_int_equal(fencing_new(&f->w.host, &f->fencing), 0);
 	f->fencing->check_at[0] = f->fencing->check_at[1] = HA_TIME_NEVER;
@@ -84,19 +84,19 @@ static int teardown(void **state)
 	struct fixture *f = *state;
 
 	(void)fencing_free(f->fencing);
-	world_end(&f->w);
+	context_fixture_done(&f->w);
 	return scratch_remove(state);
 }
 
-#define AGENT_TEST(what) TEST_WITH(what, struct fixture *f, setup, teardown)
+#define EXECUTOR_TEST(what) TEST_WITH(what, struct fixture *f, setup, teardown)
 
 /* The arguments of all scripts so far. */
 #define assert_log(lines) assert_string_equal(scratch_read("log"), lines)
 
 /* "D" is the folder of the test. */
-static void script(struct fixture *f, const char *text)
+static void set_fence_script(struct fixture *f, const char *text)
 {
-	f->w.host.text = text_of("D=%s\necho \"$*\" >>$D/log\n%s", scratch, text);
+	f->w.host.config_text = format_text("D=%s\necho \"$*\" >>$D/log\n%s", scratch, text);
 }
 
 /* Of the devices of n2. */
@@ -105,28 +105,28 @@ static uint64_t longest_off_us(const struct fixture *f)
 	const struct fence_device *d;
 	uint64_t longest = 0;
 
-	for (size_t i = 0; (d = fencing_device(f->fencing, i)); i++)
+	for (size_t i = 0; (d = fencing_get_device(f->fencing, i)); i++)
 		if (d->target == 1 && d->longest_off_us > longest)
 			longest = d->longest_off_us;
 	return longest;
 }
 
-static void turn(struct fixture *f)
+static void run_loop_once(struct fixture *f)
 {
 	assert_true(sd_event_run(f->w.host.event, 10000) >= 0);
-	fencing_dispatch(f->fencing, clock_boot());
+	fencing_run_timers(f->fencing, clock_boottime());
 }
 
-static bool has_plans(const struct fixture *f)
+static bool has_pending_timer(const struct fixture *f)
 {
 	return fencing_deadline(f->fencing).us != HA_TIME_NEVER.us;
 }
 
 /* Runs the loop, as loop.c does it, until something is posted. */
-static const struct pending_event *await(struct fixture *f, enum core_event_type type)
+static const struct pending_event *await_core_event(struct fixture *f, enum core_event_type type)
 {
 	UNTIL (f->w.queue.n > 0)
-		turn(f);
+		run_loop_once(f);
 	f->w.queue.n--;
 	assert_int_equal(f->w.queue.items[f->w.queue.head].event.type, type);
 	return &f->w.queue.items[f->w.queue.head++];
@@ -135,46 +135,46 @@ static const struct pending_event *await(struct fixture *f, enum core_event_type
 static void await_file(struct fixture *f, const char *name)
 {
 	UNTIL (access(in_scratch(name), F_OK) == 0)
-		turn(f);
+		run_loop_once(f);
 }
 
 static void await_jobs(struct fixture *f)
 {
 	UNTIL (!f->fencing->jobs)
-		turn(f);
+		run_loop_once(f);
 }
 
 static void await_end(struct fixture *f)
 {
 	UNTIL (f->n_ends > 0)
-		turn(f);
+		run_loop_once(f);
 	f->n_ends = 0;
 }
 
 /* ---- the core's orders ---- */
 
 /* To the node that is not this one. */
-static void order(struct fixture *f, uint32_t operation, uint8_t level, enum fence_order what)
+static void request_fence_action(struct fixture *f, uint32_t operation, uint8_t level, enum core_fence_command action_type)
 {
 	struct core_action action = {.type = CORE_ACTION_FENCE,
 				     .fence = {.operation = operation,
 					       .target = !f->w.host.self,
 					       .level = level,
-					       .order = (uint8_t)what}};
+					       .command = (uint8_t)action_type}};
 
-	fencing_action(f->fencing, &action);
+	fencing_execute_action(f->fencing, &action);
 }
 
-static void order_off(struct fixture *f, uint32_t operation, uint8_t level, const char *text)
+static void request_power_off(struct fixture *f, uint32_t operation, uint8_t level, const char *text)
 {
-	script(f, text);
-	order(f, operation, level, FENCE_ORDER_OFF);
+	set_fence_script(f, text);
+	request_fence_action(f, operation, level, FENCE_COMMAND_OFF);
 }
 
 /* Returns its text. */
 static const char *await_done(struct fixture *f, uint32_t operation, uint8_t result)
 {
-	const struct pending_event *e = await(f, CORE_EVENT_FENCE_DONE);
+	const struct pending_event *e = await_core_event(f, CORE_EVENT_FENCE_DONE);
 
 	assert_int_equal(e->event.fence_done.operation, operation);
 	assert_int_equal(e->event.fence_done.result, result);
@@ -187,32 +187,32 @@ static void assert_done(struct fixture *f, uint32_t operation, uint8_t result, c
 	assert_null(f->fencing->jobs);
 }
 
-AGENT_TEST(order)
+EXECUTOR_TEST(core_requests_are_run_and_recorded)
 {
 	const struct fence_record *newest;
 
-	order_off(f, 5, 1, CONFIRMED);
+	request_power_off(f, 5, 1, CONFIRMED);
 	assert_done(f, 5, RESOURCE_RESULT_OK, "why");
-	script(f, END("done", "on"));
-	order(f, 6, 0, FENCE_ORDER_ON);
+	set_fence_script(f, END("done", "on"));
+	request_fence_action(f, 6, 0, FENCE_COMMAND_ON);
 	assert_done(f, 6, RESOURCE_RESULT_OK, "why");
 	assert_log("n1 n2 2 off\nn1 n2 1 on\n");
 	/* the device of level 2 has another name: of d2 no step is known */
 	assert_int_equal(longest_off_us(f), 0);
-	order_off(f, 7, 0, CONFIRMED);
+	request_power_off(f, 7, 0, CONFIRMED);
 	assert_done(f, 7, RESOURCE_RESULT_OK, "why");
 	assert_int_equal(longest_off_us(f), 1500);
-	newest = fencing_record(f->fencing, 0);
-	assert_non_null(fencing_record(f->fencing, 2));
-	assert_null(fencing_record(f->fencing, 3));
-	assert_int_equal(newest->verb, FENCE_VERB_OFF);
+	newest = fencing_get_history_record(f->fencing, 0);
+	assert_non_null(fencing_get_history_record(f->fencing, 2));
+	assert_null(fencing_get_history_record(f->fencing, 3));
+	assert_int_equal(newest->action, FENCE_OP_OFF);
 	assert_string_equal(newest->target, "n2");
 	assert_string_equal(newest->by, "cluster");
 	assert_int_equal(newest->n_steps, 1);
 }
 
 /* Only the whole of it counts: the last line says confirmed and off, and the exit code is 0. */
-AGENT_TEST(not_confirmed)
+EXECUTOR_TEST(partial_result_is_not_confirmed)
 {
 	static const struct {
 		const char *script, *says;
@@ -230,45 +230,45 @@ AGENT_TEST(not_confirmed)
 	};
 
 	for (uint32_t i = 0; i < COUNT(table); i++) {
-		order_off(f, i + 1, 0, table[i].script);
+		request_power_off(f, i + 1, 0, table[i].script);
 		assert_done(f, i + 1, RESOURCE_RESULT_FAILED, table[i].says);
 	}
 	assert_int_equal(longest_off_us(f), 0);
 }
 
-AGENT_TEST(cancel)
+EXECUTOR_TEST(cancel_kills_fence_process)
 {
-	order_off(f, 5, 0, HANGS);
+	request_power_off(f, 5, 0, HANGS);
 	await_file(f, "up");
-	fencing_action(f->fencing, &(struct core_action){.type = CORE_ACTION_FENCE_CANCEL,
+	fencing_execute_action(f->fencing, &(struct core_action){.type = CORE_ACTION_FENCE_CANCEL,
 							 .fence = {.operation = 5, .target = 1}});
 	assert_done(f, 5, RESOURCE_RESULT_TIMEOUT, "was stopped");
-	assert_int_equal(proc_jobs_running(f->w.host.jobs), 0);
+	assert_int_equal(proc_jobs_count_running(f->w.host.jobs), 0);
 }
 
 /* The process is given a little more than the level's time. */
-AGENT_TEST(deadline)
+EXECUTOR_TEST(fence_process_times_out)
 {
-	ha_time begin = clock_boot();
+	ha_time begin = clock_boottime();
 
 	f->config.fencing.devices[0].timeout_us = 10 * USEC_PER_MSEC;
-	order_off(f, 5, 0, "exec sleep 1000\n");
+	request_power_off(f, 5, 0, "exec sleep 1000\n");
 	assert_done(f, 5, RESOURCE_RESULT_TIMEOUT, "took too long");
 	assert_true(us_since(begin) >= 2 * USEC_PER_SEC);
 }
 
 /* Two targets at once, and the answers to whom they belong. */
-AGENT_TEST(two_orders)
+EXECUTOR_TEST(concurrent_results_are_matched)
 {
 	f->config.nodes[0].n_fence_levels = 1;
 	f->w.host.self = 1; /* of two nodes there is one other: so the same one twice */
-	order_off(f, 8, 0, "touch $D/up; while [ ! -e $D/go ]; do sleep 0.01; done\n" CONFIRMED);
+	request_power_off(f, 8, 0, "touch $D/up; while [ ! -e $D/go ]; do sleep 0.01; done\n" CONFIRMED);
 	await_file(f, "up");
-	order_off(f, 9, 0, FAILED);
+	request_power_off(f, 9, 0, FAILED);
 	await_done(f, 9, RESOURCE_RESULT_FAILED);
-	order_off(f, 10, 0, "touch $D/go\n");
+	request_power_off(f, 10, 0, "touch $D/go\n");
 	for (int i = 0; i < 2; i++) {
-		const struct core_event *e = &await(f, CORE_EVENT_FENCE_DONE)->event;
+		const struct core_event *e = &await_core_event(f, CORE_EVENT_FENCE_DONE)->event;
 
 		assert_int_equal(e->fence_done.result, e->fence_done.operation == 8
 							       ? RESOURCE_RESULT_OK
@@ -278,11 +278,11 @@ AGENT_TEST(two_orders)
 
 /* ---- checks ---- */
 
-static void check_now(struct fixture *f, const char *text)
+static void start_device_check(struct fixture *f, const char *text)
 {
-	script(f, text);
+	set_fence_script(f, text);
 	f->fencing->check_at[1] = HA_TIME_ZERO;
-	fencing_dispatch(f->fencing, clock_boot());
+	fencing_run_timers(f->fencing, clock_boottime());
 }
 
 #define CHECK(d1, d2)                                                     \
@@ -290,7 +290,7 @@ static void check_now(struct fixture *f, const char *text)
 	"echo '{\"device\":\"d'$3'\",\"step\":\"status\",\"took_us\":3,'" \
 	"'\"text\":\"word\",\"ok\":'$ok'}'\n" END("done", "on")
 
-AGENT_TEST(check)
+EXECUTOR_TEST(periodic_device_check)
 {
 	static const struct {
 		const char *script;
@@ -308,8 +308,8 @@ AGENT_TEST(check)
 	EACH (row, table) {
 		const struct pending_event *e;
 
-		check_now(f, row->script);
-		e = await(f, CORE_EVENT_FENCE_CHECK);
+		start_device_check(f, row->script);
+		e = await_core_event(f, CORE_EVENT_FENCE_CHECK);
 		assert_int_equal(e->event.fence_check.target, 1);
 		assert_int_equal(e->event.fence_check.check, row->check);
 		assert_has(e->text, row->text);
@@ -317,71 +317,71 @@ AGENT_TEST(check)
 	}
 	/* the next one in an interval, more or less */
 	next = fencing_deadline(f->fencing);
-	assert_in_range(ha_time_since(next, clock_boot()), 50 * USEC_PER_SEC, 66 * USEC_PER_SEC);
-	assert_null(fencing_record(f->fencing, 0));
+	assert_in_range(ha_time_since(next, clock_boottime()), 50 * USEC_PER_SEC, 66 * USEC_PER_SEC);
+	assert_null(fencing_get_history_record(f->fencing, 0));
 }
 
 /* None while an order is carried out; one that is under way is ended, without a result. */
-AGENT_TEST(check_and_order)
+EXECUTOR_TEST(fence_action_preempts_check)
 {
-	check_now(f, HANGS);
+	start_device_check(f, HANGS);
 	await_file(f, "up");
-	order_off(f, 5, 0, CONFIRMED);
+	request_power_off(f, 5, 0, CONFIRMED);
 	await_done(f, 5, RESOURCE_RESULT_OK);
 	await_jobs(f);
 	assert_int_equal(f->w.queue.n, 0);
 	assert_int_equal(f->fencing->devices[0].state, FENCE_DEVICE_UNKNOWN);
-	assert_true(has_plans(f)); /* it is made again */
-	order_off(f, 6, 0, "touch $D/up2; while [ ! -e $D/go ]; do sleep 0.01; done\n" CONFIRMED);
+	assert_true(has_pending_timer(f)); /* it is made again */
+	request_power_off(f, 6, 0, "touch $D/up2; while [ ! -e $D/go ]; do sleep 0.01; done\n" CONFIRMED);
 	await_file(f, "up2");
-	check_now(f, HANGS);
+	start_device_check(f, HANGS);
 	assert_null(f->fencing->jobs->next);
 }
 
 /* Until no job of this node's own is left. */
-static void finish_own(struct fixture *f)
+static void run_local_node_jobs(struct fixture *f)
 {
-	f->fencing->check_at[0] = clock_boot();
-	turn(f);
+	f->fencing->check_at[0] = clock_boottime();
+	run_loop_once(f);
 	await_jobs(f);
 }
 
 /* X14: it takes its storage back, by every level; only what is news is said. */
-AGENT_TEST(storage)
+EXECUTOR_TEST(node_restores_its_storage_access)
 {
-	fencing_returned(f->fencing); /* there is none to take back */
-	assert_false(has_plans(f));
+	fencing_on_lease_regained(f->fencing); /* there is none to take back */
+	assert_false(has_pending_timer(f));
 	f->config.fencing.devices[0].cuts = f->config.fencing.devices[1].cuts = FENCE_CUTS_STORAGE;
 	f->config.nodes[0].n_fence_levels = 2;
-	script(f, END("failed", "unknown") "exit 1\n");
-	fencing_returned(f->fencing);
-	assert_true(ha_time_reached(fencing_deadline(f->fencing), clock_boot()));
-	finish_own(f);
-	finish_own(f);
+	set_fence_script(f, END("failed", "unknown") "exit 1\n");
+	fencing_on_lease_regained(f->fencing);
+	assert_true(ha_time_reached(fencing_deadline(f->fencing), clock_boottime()));
+	run_local_node_jobs(f);
+	run_local_node_jobs(f);
 	assert_log("n1 n1 1 on\nn1 n1 1 on\n");
-	assert_int_equal(f->w.n_said, 1);
-	assert_int_equal(f->w.said[0].id, EVENT_FENCE_ON);
-	assert_int_equal(f->w.said[0].arg[0], STORAGE_NOT_BACK);
-	assert_true(has_plans(f));
-	script(f, END("done", "on") "exit 0\n");
-	finish_own(f);
+	assert_int_equal(f->w.n_events, 1);
+	assert_int_equal(f->w.events[0].id, EVENT_FENCE_ON);
+	assert_int_equal(f->w.events[0].arg[0], FENCE_ON_STORAGE_FAILED);
+	assert_true(has_pending_timer(f));
+	set_fence_script(f, END("done", "on") "exit 0\n");
+	run_local_node_jobs(f);
 	assert_log("n1 n1 1 on\nn1 n1 1 on\nn1 n1 1 on\nn1 n1 2 on\n");
-	assert_int_equal(f->w.n_said, 2);
-	assert_int_equal(f->w.said[1].arg[0], STORAGE_BACK);
-	assert_false(has_plans(f));
+	assert_int_equal(f->w.n_events, 2);
+	assert_int_equal(f->w.events[1].arg[0], FENCE_ON_STORAGE_RESTORED);
+	assert_false(has_pending_timer(f));
 }
 
-AGENT_TEST(reload)
+EXECUTOR_TEST(reload_keeps_device_state)
 {
 	struct fencing *fencing = f->fencing;
 
-	check_now(f, CHECK("true", "true"));
-	await(f, CORE_EVENT_FENCE_CHECK);
+	start_device_check(f, CHECK("true", "true"));
+	await_core_event(f, CORE_EVENT_FENCE_CHECK);
 	/* the levels change places, and there is a third device */
 	f->config.nodes[1].fence[0].devices[0].device = 1;
 	f->config.nodes[1].fence[1].devices[0].device = 0;
 	f->config.nodes[1].fence[1].n_devices = 2;
-	f->config.nodes[1].fence[1].devices[1] = (struct fence_use_config){0, text_of("plug")};
+	f->config.nodes[1].fence[1].devices[1] = (struct fence_device_ref){0, format_text("plug")};
 	fencing_reload(f->fencing);
 	assert_int_equal(fencing->n_devices, 3);
 	assert_int_equal(fencing->devices[0].state, FENCE_DEVICE_NORMAL);
@@ -391,10 +391,10 @@ AGENT_TEST(reload)
 	assert_int_equal(fencing->devices[2].state, FENCE_DEVICE_UNKNOWN);
 	assert_true(fencing->check_at[1].us != HA_TIME_NEVER.us);
 	assert_true(fencing->check_at[0].us == HA_TIME_NEVER.us);
-	assert_string_equal(fencing_device(f->fencing, 2)->target_name, "n2");
-	assert_null(fencing_device(f->fencing, 3));
+	assert_string_equal(fencing_get_device(f->fencing, 2)->target_name, "n2");
+	assert_null(fencing_get_device(f->fencing, 3));
 	/* X20: the level that only moved is still verified, and the core is told so */
-	assert_int_equal(await(f, CORE_EVENT_FENCE_CHECK)->event.fence_check.unverified, 2);
+	assert_int_equal(await_core_event(f, CORE_EVENT_FENCE_CHECK)->event.fence_check.unverified, 2);
 }
 
 /* ---- by hand ---- */
@@ -416,79 +416,79 @@ static void on_end(const struct fence_end *end, void *userdata)
 	f->end = *end;
 }
 
-static int by_hand(struct fixture *f, enum fence_verb verb, uint8_t target)
+static int submit_manual_request(struct fixture *f, enum fence_op verb, uint8_t target)
 {
-	struct fence_order_by_hand wish = {.verb = verb,
+	struct fence_manual_request request = {.action = verb,
 					   .target = target,
 					   .uid = 4,
 					   .step = on_step,
 					   .end = on_end,
 					   .userdata = f};
-	char why[FENCE_WHY] = "";
-	int r = fencing_order(f->fencing, &wish, why);
+	char errmsg[FENCE_ERRMSG_SIZE] = "";
+	int r = fencing_start_manual_request(f->fencing, &request, errmsg);
 
-	assert_int_equal(why[0] != '\0', r < 0);
+	assert_int_equal(errmsg[0] != '\0', r < 0);
 	return r;
 }
 
 /* Returns whether it went well. */
-static bool done_by_hand(struct fixture *f, enum fence_verb verb, const char *text)
+static bool run_manual_request(struct fixture *f, enum fence_op verb, const char *text)
 {
-	script(f, text);
-	assert_int_equal(by_hand(f, verb, 1), 0);
+	set_fence_script(f, text);
+	assert_int_equal(submit_manual_request(f, verb, 1), 0);
 	await_end(f);
 	return f->end.ok;
 }
 
-AGENT_TEST(by_hand)
+EXECUTOR_TEST(manual_off_falls_back_to_level_2)
 {
 	const struct core_event *e;
 
-	script(f, AT_LEVEL_2(CONFIRMED));
-	assert_int_equal(by_hand(f, FENCE_VERB_OFF, 1), 0);
+	set_fence_script(f, AT_LEVEL_2(CONFIRMED));
+	assert_int_equal(submit_manual_request(f, FENCE_OP_OFF, 1), 0);
 	f->fencing->jobs->incarnation = 7;
-	assert_int_equal(by_hand(f, FENCE_VERB_STATUS, 1), -EBUSY);
+	assert_int_equal(submit_manual_request(f, FENCE_OP_STATUS, 1), -EBUSY);
 	await_end(f);
 	assert_true(f->end.ok);
 	assert_int_equal(f->end.level, 1);
 	assert_int_equal(f->n_steps, 2);
-	e = &await(f, CORE_EVENT_FENCED)->event;
+	e = &await_core_event(f, CORE_EVENT_FENCED)->event;
 	assert_int_equal(e->fenced.node, 1);
 	assert_int_equal(e->fenced.incarnation, 7);
-	assert_int_equal(f->w.n_said, 2);
-	assert_int_equal(f->w.said[0].id, EVENT_FENCE_COMMAND);
-	assert_int_equal(f->w.said[0].arg[1], 0);
-	assert_int_equal(f->w.said[1].arg[0], FENCE_VERB_OFF);
-	assert_int_equal(f->w.said[1].arg[1], 2); /* confirmed */
+	assert_int_equal(f->w.n_events, 2);
+	assert_int_equal(f->w.events[0].id, EVENT_FENCE_COMMAND);
+	assert_int_equal(f->w.events[0].arg[1], 0);
+	assert_int_equal(f->w.events[1].arg[0], FENCE_OP_OFF);
+	assert_int_equal(f->w.events[1].arg[1], 2); /* confirmed */
 	assert_log("n1 n2 1 off\nn1 n2 2 off\n");
-	assert_true(e->fenced.since.us > 0 && e->fenced.since.us <= clock_boot().us);
+	assert_true(e->fenced.since.us > 0 && e->fenced.since.us <= clock_boottime().us);
 	/* no life of it is known: it was off then, and that is all */
-	done_by_hand(f, FENCE_VERB_OFF, CONFIRMED);
-	assert_int_equal(await(f, CORE_EVENT_FENCED)->event.fenced.incarnation, 0);
+	run_manual_request(f, FENCE_OP_OFF, CONFIRMED);
+	assert_int_equal(await_core_event(f, CORE_EVENT_FENCED)->event.fenced.incarnation, 0);
 }
 
 /* X16: an unverified level may be used by hand, but proves nothing. A faulty one is not used. */
-AGENT_TEST(by_hand_unverified)
+EXECUTOR_TEST(unverified_level_confirms_nothing)
 {
 	set_verification(f, FENCE_UNVERIFIED);
-	assert_false(done_by_hand(f, FENCE_VERB_OFF, CONFIRMED));
+	assert_false(run_manual_request(f, FENCE_OP_OFF, CONFIRMED));
 	assert_has(f->end.text, "not verified");
 	assert_int_equal(f->w.queue.n, 0);
 	set_verification(f, FENCE_WRONG_MACHINE);
-	assert_int_equal(by_hand(f, FENCE_VERB_OFF, 1), -ENODEV);
-	assert_int_equal(by_hand(f, FENCE_VERB_CYCLE, 1), -ENODEV);
+	assert_int_equal(submit_manual_request(f, FENCE_OP_OFF, 1), -ENODEV);
+	assert_int_equal(submit_manual_request(f, FENCE_OP_CYCLE, 1), -ENODEV);
 	f->fencing->targets[1].levels[1].evidence.device[0] = FENCE_SEEN_ON;
-	assert_true(done_by_hand(f, FENCE_VERB_OFF, CONFIRMED));
-	assert_int_equal(await(f, CORE_EVENT_FENCED)->event.fenced.level, 1);
+	assert_true(run_manual_request(f, FENCE_OP_OFF, CONFIRMED));
+	assert_int_equal(await_core_event(f, CORE_EVENT_FENCED)->event.fenced.level, 1);
 	assert_log("n1 n2 1 off\nn1 n2 2 off\nn1 n2 2 off\n");
 }
 
 /* The unverified level might switch off another machine, and there is no need to risk that. */
-AGENT_TEST(by_hand_prefers_trusted)
+EXECUTOR_TEST(manual_off_prefers_verified_level)
 {
 	f->fencing->targets[1].levels[0].evidence.device[0] = FENCE_UNVERIFIED;
-	assert_true(done_by_hand(f, FENCE_VERB_OFF, CONFIRMED));
-	assert_int_equal(await(f, CORE_EVENT_FENCED)->event.fenced.level, 1);
+	assert_true(run_manual_request(f, FENCE_OP_OFF, CONFIRMED));
+	assert_int_equal(await_core_event(f, CORE_EVENT_FENCED)->event.fenced.level, 1);
 	assert_log("n1 n2 2 off\n");
 }
 
@@ -497,103 +497,103 @@ AGENT_TEST(by_hand_prefers_trusted)
 	"\"outlet\":" outlet ",\"state\":\"" state "\"}'\n"
 
 /* Tests the only level of this node, which certainly runs, and returns its grade. */
-static enum fence_verification test_own_level(struct fixture *f, const char *text)
+static enum fence_verification verify_local_level(struct fixture *f, const char *text)
 {
-	const struct fence_order_by_hand wish = {
-		.verb = FENCE_VERB_TEST, .end = on_end, .userdata = f};
-	char why[FENCE_WHY];
+	const struct fence_manual_request request = {
+		.action = FENCE_OP_TEST, .end = on_end, .userdata = f};
+	char errmsg[FENCE_ERRMSG_SIZE];
 
 	f->config.nodes[0].n_fence_levels = 1;
-	assert_int_equal(fence_check_rebuild(f->fencing), 0);
+	assert_int_equal(fence_check_reschedule_all(f->fencing), 0);
 	f->fencing->check_at[1] = HA_TIME_NEVER;
-	script(f, text);
-	assert_int_equal(fencing_order(f->fencing, &wish, why), 0);
+	set_fence_script(f, text);
+	assert_int_equal(fencing_start_manual_request(f->fencing, &request, errmsg), 0);
 	await_end(f);
-	return fence_level_grade(f->fencing, 0, 0);
+	return fence_level_verification(f->fencing, 0, 0);
 }
 
-AGENT_TEST(off_counts_in_a_failed_check)
+EXECUTOR_TEST(off_counts_in_a_failed_check)
 {
-	assert_int_equal(test_own_level(f, READS("0", "on") FAILED), FENCE_UNVERIFIED);
-	assert_int_equal(test_own_level(f, READS("0", "on") END("done", "on")), FENCE_SEEN_ON);
-	assert_int_equal(test_own_level(f, FAILED), FENCE_SEEN_ON);
-	assert_int_equal(test_own_level(f, READS("0", "off") FAILED), FENCE_READS_OFF);
+	assert_int_equal(verify_local_level(f, READS("0", "on") FAILED), FENCE_UNVERIFIED);
+	assert_int_equal(verify_local_level(f, READS("0", "on") END("done", "on")), FENCE_SEEN_ON);
+	assert_int_equal(verify_local_level(f, FAILED), FENCE_SEEN_ON);
+	assert_int_equal(verify_local_level(f, READS("0", "off") FAILED), FENCE_READS_OFF);
 }
 
 /* The owner of a disk has reserved it, so the other nodes cannot write to it. */
-AGENT_TEST(reservation_keeps_standby_out)
+EXECUTOR_TEST(reserved_disk_may_read_off)
 {
 	f->config.fencing.devices[0].cuts = FENCE_CUTS_STORAGE;
-	assert_int_equal(test_own_level(f, READS("0", "off") END("done", "off")), FENCE_UNVERIFIED);
-	f->config.fencing.devices[0].agent = text_of("fence_holdfast_scsi");
-	assert_int_equal(test_own_level(f, READS("0", "off") END("done", "off")), FENCE_SEEN_ON);
+	assert_int_equal(verify_local_level(f, READS("0", "off") END("done", "off")), FENCE_UNVERIFIED);
+	f->config.fencing.devices[0].agent = format_text("fence_holdfast_scsi");
+	assert_int_equal(verify_local_level(f, READS("0", "off") END("done", "off")), FENCE_SEEN_ON);
 }
 
-AGENT_TEST(storage_is_no_power_supply)
+EXECUTOR_TEST(storage_is_no_power_supply)
 {
 	f->config.fencing.devices[1].cuts = FENCE_CUTS_STORAGE;
 	f->config.nodes[0].fence[0] =
 		(struct fence_level_config){.n_devices = 2, .devices = {{0}, {1}}};
-	assert_int_equal(test_own_level(f, READS("0", "on") READS("1", "on") END("done", "on")),
+	assert_int_equal(verify_local_level(f, READS("0", "on") READS("1", "on") END("done", "on")),
 			 FENCE_SEEN_ON);
-	assert_int_equal(test_own_level(f, READS("0", "off") READS("1", "on") END("done", "on")),
+	assert_int_equal(verify_local_level(f, READS("0", "off") READS("1", "on") END("done", "on")),
 			 FENCE_READS_OFF);
 }
 
-AGENT_TEST(by_hand_refused)
+EXECUTOR_TEST(invalid_manual_request_is_rejected)
 {
-	assert_int_equal(by_hand(f, FENCE_VERB_OFF, 2), -EINVAL);
-	assert_int_equal(by_hand(f, FENCE_VERB_OFF, 0), -EINVAL);
-	assert_int_equal(by_hand(f, FENCE_VERB_CHECK, 1), -EINVAL);
-	assert_int_equal(by_hand(f, FENCE_VERB_TEST, 0), -ENODEV);
+	assert_int_equal(submit_manual_request(f, FENCE_OP_OFF, 2), -EINVAL);
+	assert_int_equal(submit_manual_request(f, FENCE_OP_OFF, 0), -EINVAL);
+	assert_int_equal(submit_manual_request(f, FENCE_OP_CHECK, 1), -EINVAL);
+	assert_int_equal(submit_manual_request(f, FENCE_OP_TEST, 0), -ENODEV);
 	f->config.nodes[1].n_fence_levels = 0;
-	assert_int_equal(by_hand(f, FENCE_VERB_OFF, 1), -ENODEV);
-	assert_int_equal(f->w.n_said, 0);
+	assert_int_equal(submit_manual_request(f, FENCE_OP_OFF, 1), -ENODEV);
+	assert_int_equal(f->w.n_events, 0);
 }
 
 /* All levels are looked at, and all count. */
-AGENT_TEST(look)
+EXECUTOR_TEST(status_and_test_use_all_levels)
 {
-	assert_true(done_by_hand(
-		f, FENCE_VERB_STATUS,
+	assert_true(run_manual_request(
+		f, FENCE_OP_STATUS,
 		"[ $3 = 1 ] || {\n" END("done", "off") "exit 0; }\n" END("done", "on")));
 	assert_int_equal(f->end.power, FENCE_READ_ON);
-	assert_int_equal(f->w.n_said, 0);
-	assert_false(done_by_hand(f, FENCE_VERB_TEST, AT_LEVEL_2(END("done", "on"))));
-	assert_int_equal(f->w.n_said, 1); /* only how it ended */
+	assert_int_equal(f->w.n_events, 0);
+	assert_false(run_manual_request(f, FENCE_OP_TEST, AT_LEVEL_2(END("done", "on"))));
+	assert_int_equal(f->w.n_events, 1); /* only how it ended */
 	assert_log("n1 n2 1 status\nn1 n2 2 status\nn1 n2 1 test\nn1 n2 2 test\n");
 }
 
-AGENT_TEST(forgotten)
+EXECUTOR_TEST(detached_request_still_completes)
 {
-	script(f, STEP("true", "on") END("done", "on"));
-	assert_int_equal(by_hand(f, FENCE_VERB_ON, 1), 0);
-	assert_true(fencing_forget(f->fencing, f));
-	assert_false(fencing_forget(f->fencing, f));
+	set_fence_script(f, STEP("true", "on") END("done", "on"));
+	assert_int_equal(submit_manual_request(f, FENCE_OP_ON, 1), 0);
+	assert_true(fencing_detach_client(f->fencing, f));
+	assert_false(fencing_detach_client(f->fencing, f));
 	await_jobs(f);
 	assert_int_equal(f->n_ends + f->n_steps, 0);
-	assert_int_equal(f->w.said[1].arg[1], 1); /* done */
+	assert_int_equal(f->w.events[1].arg[1], 1); /* done */
 }
 
 /* The cluster's own order goes first. */
-AGENT_TEST(core_before_hand)
+EXECUTOR_TEST(core_request_preempts_manual_one)
 {
-	script(f, HANGS);
-	assert_int_equal(by_hand(f, FENCE_VERB_CYCLE, 1), 0);
+	set_fence_script(f, HANGS);
+	assert_int_equal(submit_manual_request(f, FENCE_OP_CYCLE, 1), 0);
 	await_file(f, "up");
-	order_off(f, 5, 0, CONFIRMED);
+	request_power_off(f, 5, 0, CONFIRMED);
 	await_done(f, 5, RESOURCE_RESULT_OK);
 	await_end(f);
 	assert_false(f->end.ok);
-	assert_int_equal(f->w.said[1].arg[1], 3);   /* failed */
+	assert_int_equal(f->w.events[1].arg[1], 3);   /* failed */
 	assert_log("n1 n2 1 cycle\nn1 n2 1 off\n"); /* no second level */
-	order(f, 6, 0, FENCE_ORDER_OFF);
-	assert_int_equal(by_hand(f, FENCE_VERB_ON, 1), -EBUSY);
+	request_fence_action(f, 6, 0, FENCE_COMMAND_OFF);
+	assert_int_equal(submit_manual_request(f, FENCE_OP_ON, 1), -EBUSY);
 }
 
 /* ---- while an order waits ---- */
 
-static void make_tie(struct fixture *f)
+static void configure_even_split(struct fixture *f)
 {
 	f->config.takeover = TAKEOVER_FENCE;
 	f->config.nodes[0].votes = f->config.nodes[1].votes = 1;
@@ -601,119 +601,119 @@ static void make_tie(struct fixture *f)
 }
 
 /* It is read once, before it counts as unreachable, and switched on a while later. */
-AGENT_TEST(late)
+EXECUTOR_TEST(late_peer_is_read_early)
 {
-	make_tie(f);
-	script(f, END("done", "off"));
-	fencing_late(f->fencing, 1);
+	configure_even_split(f);
+	set_fence_script(f, END("done", "off"));
+	fencing_on_peer_late(f->fencing, 1);
 	await_jobs(f);
-	fencing_late(f->fencing, 1); /* again and again */
+	fencing_on_peer_late(f->fencing, 1); /* again and again */
 	assert_null(f->fencing->jobs);
 	assert_int_equal(f->w.queue.n, 0); /* it is no proof before an order needs one */
-	assert_false(has_plans(f));
-	fencing_waits(f->fencing, 1);
-	assert_int_equal(await(f, CORE_EVENT_FENCED)->event.fenced.node, 1);
+	assert_false(has_pending_timer(f));
+	fencing_on_fence_delayed(f->fencing, 1);
+	assert_int_equal(await_core_event(f, CORE_EVENT_FENCED)->event.fenced.node, 1);
 	assert_log("n1 n2 1 status\n");
-	assert_true(ha_time_before(clock_boot(), fencing_deadline(f->fencing)));
-	f->fencing->on_at[1] = clock_boot();
-	fencing_dispatch(f->fencing, clock_boot());
+	assert_true(ha_time_before(clock_boottime(), fencing_deadline(f->fencing)));
+	f->fencing->on_at[1] = clock_boottime();
+	fencing_run_timers(f->fencing, clock_boottime());
 	await_jobs(f);
 	assert_log("n1 n2 1 status\nn1 n2 1 on\n");
-	assert_int_equal(f->w.n_said, 2);
-	assert_int_equal(f->w.said[1].id, EVENT_FENCE_ON);
-	assert_false(has_plans(f));
-	script(f, END("done", "on"));
-	fencing_waits(f->fencing, 1); /* it has power by now */
+	assert_int_equal(f->w.n_events, 2);
+	assert_int_equal(f->w.events[1].id, EVENT_FENCE_ON);
+	assert_false(has_pending_timer(f));
+	set_fence_script(f, END("done", "on"));
+	fencing_on_fence_delayed(f->fencing, 1); /* it has power by now */
 	await_jobs(f);
 	assert_int_equal(f->w.queue.n, 0);
-	assert_false(has_plans(f));
+	assert_false(has_pending_timer(f));
 }
 
 /* What has begun counts when it ends; and one that was on then is read again. */
-AGENT_TEST(late_and_waits)
+EXECUTOR_TEST(early_reading_counts_or_is_repeated)
 {
-	fencing_late(f->fencing, 1); /* nobody would wait */
+	fencing_on_peer_late(f->fencing, 1); /* nobody would wait */
 	assert_null(f->fencing->jobs);
-	make_tie(f);
-	script(f, END("done", "on"));
-	fencing_late(f->fencing, 1);
+	configure_even_split(f);
+	set_fence_script(f, END("done", "on"));
+	fencing_on_peer_late(f->fencing, 1);
 	await_jobs(f);
-	script(f, END("done", "off"));
-	fencing_waits(f->fencing, 1);
-	await(f, CORE_EVENT_FENCED);
+	set_fence_script(f, END("done", "off"));
+	fencing_on_fence_delayed(f->fencing, 1);
+	await_core_event(f, CORE_EVENT_FENCED);
 	f->fencing->early[1].began = HA_TIME_ZERO;
-	fencing_late(f->fencing, 1);
-	fencing_waits(f->fencing, 1);
-	await(f, CORE_EVENT_FENCED);
+	fencing_on_peer_late(f->fencing, 1);
+	fencing_on_fence_delayed(f->fencing, 1);
+	await_core_event(f, CORE_EVENT_FENCED);
 	await_jobs(f);
 	assert_log("n1 n2 1 status\nn1 n2 1 status\nn1 n2 1 status\n");
 }
 
 /* X16: "off" from an unverified device does not mean that the node is already off. */
-AGENT_TEST(unverified_is_not_read)
+EXECUTOR_TEST(unverified_is_not_read)
 {
-	make_tie(f);
+	configure_even_split(f);
 	set_verification(f, FENCE_UNVERIFIED);
-	fencing_late(f->fencing, 1);
-	fencing_waits(f->fencing, 1);
+	fencing_on_peer_late(f->fencing, 1);
+	fencing_on_fence_delayed(f->fencing, 1);
 	assert_null(f->fencing->jobs);
 }
 
 /* ---- switching on again ---- */
 
-static const char *on_failure(const struct fixture *f)
+static const char *power_on_failure_text(const struct fixture *f)
 {
 	static struct fence_summary summary;
 
-	fencing_summary(f->fencing, 1, &summary);
+	fencing_get_summary(f->fencing, 1, &summary);
 	return summary.on_failure;
 }
 
 static void switch_on_now(struct fixture *f)
 {
 	assert_true(f->fencing->on_at[1].us > 0);
-	script(f, END("done", "on"));
-	f->fencing->on_at[1] = clock_boot();
-	turn(f);
+	set_fence_script(f, END("done", "on"));
+	f->fencing->on_at[1] = clock_boottime();
+	run_loop_once(f);
 	await_jobs(f);
 }
 
-AGENT_TEST(failed_on_is_repeated)
+EXECUTOR_TEST(failed_on_is_repeated)
 {
-	script(f, FAILED);
-	order(f, 5, 1, FENCE_ORDER_ON);
+	set_fence_script(f, FAILED);
+	request_fence_action(f, 5, 1, FENCE_COMMAND_ON);
 	await_done(f, 5, RESOURCE_RESULT_FAILED);
-	assert_string_equal(on_failure(f), "why");
+	assert_string_equal(power_on_failure_text(f), "why");
 	switch_on_now(f);
 	assert_log("n1 n2 2 on\nn1 n2 2 on\n");
-	assert_string_equal(on_failure(f), "");
-	assert_false(has_plans(f));
+	assert_string_equal(power_on_failure_text(f), "");
+	assert_false(has_pending_timer(f));
 }
 
 /* The second "off" may still be in the queue of the device when the first takes effect. */
-AGENT_TEST(on_waits_for_repeated_off)
+EXECUTOR_TEST(on_waits_for_repeated_off)
 {
-	order_off(f, 5, 0, FAILED);
+	request_power_off(f, 5, 0, FAILED);
 	await_done(f, 5, RESOURCE_RESULT_FAILED);
 	f->fencing->targets[1].first_off[0].us -= 25 * USEC_PER_SEC;
-	order_off(f, 6, 0, CONFIRMED);
+	request_power_off(f, 6, 0, CONFIRMED);
 	await_done(f, 6, RESOURCE_RESULT_OK);
-	order(f, 7, 0, FENCE_ORDER_ON);
+	request_fence_action(f, 7, 0, FENCE_COMMAND_ON);
 	assert_done(f, 7, RESOURCE_RESULT_FAILED, "postponed");
-	assert_true(ha_time_since(f->fencing->on_at[1], clock_boot()) > 10 * USEC_PER_SEC);
-	assert_has(on_failure(f), "postponed");
+	assert_true(ha_time_since(f->fencing->on_at[1], clock_boottime()) > 10 * USEC_PER_SEC);
+	assert_has(power_on_failure_text(f), "postponed");
 	switch_on_now(f);
 	assert_log("n1 n2 1 off\nn1 n2 1 off\nn1 n2 1 on\n");
 }
 
 /* ---- this server itself ---- */
 
-AGENT_TEST(self)
+EXECUTOR_TEST(self_fencing_tries_each_level)
 {
-	assert_int_equal(fencing_self(f->fencing, FENCE_VERB_RESET, on_end, f), -ENODEV);
+	assert_int_equal(fencing_fence_local_node(f->fencing, FENCE_OP_RESET, on_end, f), -ENODEV);
 	f->config.nodes[0].n_fence_levels = 2;
-	script(f, AT_LEVEL_2(END("done", "unknown")));
-	assert_int_equal(fencing_self(f->fencing, FENCE_VERB_RESET, on_end, f), 0);
+	set_fence_script(f, AT_LEVEL_2(END("done", "unknown")));
+	assert_int_equal(fencing_fence_local_node(f->fencing, FENCE_OP_RESET, on_end, f), 0);
 	await_jobs(f);
 	assert_int_equal(f->n_ends, 1);
 	assert_true(f->end.ok);

@@ -13,7 +13,7 @@ static const struct fence_param params[] = {
 	{.name = "port",
 	 .letter = 'u',
 	 .kind = FENCE_KIND_INTEGER,
-	 .fallback = "623",
+	 .default_value = "623",
 	 .min = 1,
 	 .max = 65535,
 	 .text = "port"},
@@ -21,7 +21,7 @@ static const struct fence_param params[] = {
 	{.name = "mode",
 	 .kind = FENCE_KIND_SELECT,
 	 .options = "fast|slow",
-	 .fallback = "slow",
+	 .default_value = "slow",
 	 .text = "mode"},
 	{.name = "plus", .kind = FENCE_KIND_BOOLEAN, .text = "flag"},
 };
@@ -35,7 +35,7 @@ static const struct fence_driver driver = {
 };
 
 /* Input and check; the complaint, or "". The buffer stays, as the values point into it. */
-static const char *take(struct fence_args *args, const char *text)
+static const char *parse_stdin_text(struct fence_args *args, const char *text)
 {
 	static char buffer[4096];
 	static struct fence_error error;
@@ -44,39 +44,39 @@ static const char *take(struct fence_args *args, const char *text)
 	assert_true(strlen(text) < sizeof buffer);
 	strcpy(buffer, text);
 	assert_int_equal(fence_args_init(args, &driver, &error), 0);
-	if (fence_input_parse(args, buffer, strlen(text), &error) == 0 &&
-	    fence_args_check(args, &error) == 0)
+	if (fence_args_parse_stdin(args, buffer, strlen(text), &error) == 0 &&
+	    fence_args_validate(args, &error) == 0)
 		return "";
 	assert_true(error.text[0] != '\0');
 	return error.text;
 }
 
-TEST(good_input)
+TEST(valid_input_is_parsed)
 {
 	struct fence_args a;
 
-	assert_string_equal(take(&a, "# a comment\n\n  action=OFF\nip=10.0.0.1\nip=10.0.0.2\n"
+	assert_string_equal(parse_stdin_text(&a, "# a comment\n\n  action=OFF\nip=10.0.0.1\nip=10.0.0.2\n"
 				     "password=a=b #c \nnodename=n1\nplus=yes\npower_timeout=1.5\n"
 				     "pcmk_host_map=x\nport=\n"),
 			    "");
-	assert_int_equal(fence_args_action(&a), FENCE_ACTION_OFF);
-	assert_string_equal(fence_string(&a, "ip"), "10.0.0.2");      /* the last one counts */
-	assert_string_equal(fence_string(&a, "password"), "a=b #c "); /* as it is */
-	assert_int_equal(fence_integer(&a, "port"), 623);	      /* empty: not given */
-	assert_true(fence_flag(&a, "plus"));
-	assert_int_equal(fence_seconds_us(&a, "power_timeout"), 1500000);
-	assert_int_equal(fence_seconds_us(&a, "login_timeout"), 5000000);
+	assert_int_equal(fence_args_get_action(&a), FENCE_ACTION_OFF);
+	assert_string_equal(fence_args_get_string(&a, "ip"), "10.0.0.2");      /* the last one counts */
+	assert_string_equal(fence_args_get_string(&a, "password"), "a=b #c "); /* as it is */
+	assert_int_equal(fence_args_get_integer(&a, "port"), 623);	      /* empty: not given */
+	assert_true(fence_args_get_bool(&a, "plus"));
+	assert_int_equal(fence_args_get_duration_us(&a, "power_timeout"), 1500000);
+	assert_int_equal(fence_args_get_duration_us(&a, "login_timeout"), 5000000);
 	assert_null(a.unknown);
 	/* Old names, no newline at the end, an empty password. */
-	assert_string_equal(take(&a, "option=status\nipaddr=::1\npasswd="), "");
-	assert_string_equal(fence_string(&a, "ip"), "::1");
-	assert_string_equal(fence_string(&a, "password"), "");
-	assert_int_equal(fence_args_action(&a), FENCE_ACTION_STATUS);
-	assert_string_equal(take(&a, "action=off\nfrob=1\n"), "");
+	assert_string_equal(parse_stdin_text(&a, "option=status\nipaddr=::1\npasswd="), "");
+	assert_string_equal(fence_args_get_string(&a, "ip"), "::1");
+	assert_string_equal(fence_args_get_string(&a, "password"), "");
+	assert_int_equal(fence_args_get_action(&a), FENCE_ACTION_STATUS);
+	assert_string_equal(parse_stdin_text(&a, "action=off\nfrob=1\n"), "");
 	assert_string_equal(a.unknown, "frob"); /* ignored, as the interface says, but told */
 }
 
-TEST(bad_input)
+TEST(invalid_input_is_rejected)
 {
 	static const struct {
 		const char *text, *complaint;
@@ -105,15 +105,15 @@ TEST(bad_input)
 	struct fence_args a;
 
 	for (size_t i = 0; i < FENCE_LENGTH(rows); i++) {
-		const char *said = take(&a, rows[i].text);
+		const char *message = parse_stdin_text(&a, rows[i].text);
 
-		if (!strstr(said, rows[i].complaint))
-			fail_msg("%s: said \"%s\"", rows[i].text, said);
-		assert_null(strstr(said, "secretword")); /* it may be a password */
+		if (!strstr(message, rows[i].complaint))
+			fail_msg("%s: said \"%s\"", rows[i].text, message);
+		assert_null(strstr(message, "secretword")); /* it may be a password */
 	}
 }
 
-TEST(nul_and_long)
+TEST(nul_and_long_values_are_rejected)
 {
 	char text[] = "action=off\nip=a\0b\n",
 	     long_one[FENCE_SECRET_MAX + 64] = "action=off\npassword=";
@@ -121,27 +121,27 @@ TEST(nul_and_long)
 	struct fence_args a;
 
 	assert_int_equal(fence_args_init(&a, &driver, &error), 0);
-	assert_true(fence_input_parse(&a, text, sizeof text - 1, &error) < 0);
+	assert_true(fence_args_parse_stdin(&a, text, sizeof text - 1, &error) < 0);
 	assert_non_null(strstr(error.text, "NUL"));
 	memset(long_one + strlen(long_one), 'x', FENCE_SECRET_MAX + 1);
-	assert_string_equal(take(&a, long_one), "password is longer than 512 bytes");
+	assert_string_equal(parse_stdin_text(&a, long_one), "password is longer than 512 bytes");
 }
 
-static const char *options(struct fence_args *a, int argc, char **argv)
+static const char *parse_command_line(struct fence_args *a, int argc, char **argv)
 {
 	static struct fence_error error;
 	bool stop = true;
 
 	error.text[0] = '\0';
 	assert_int_equal(fence_args_init(a, &driver, &error), 0);
-	if (fence_options_parse(a, argc, argv, &stop, &error) == 0) {
+	if (fence_args_parse_argv(a, argc, argv, &stop, &error) == 0) {
 		assert_false(stop);
 		return "";
 	}
 	return error.text;
 }
 
-TEST(command_line)
+TEST(command_line_options)
 {
 	char name[] = "fence_test", o[] = "-o", off[] = "off", a[] = "-a10.0.0.1";
 	char timeout[] = "--power-timeout=7", v[] = "-v", old[] = "--ipaddr=::1";
@@ -157,32 +157,32 @@ TEST(command_line)
 	char **const bad[] = {bad1, bad2, bad3};
 	struct fence_args args;
 
-	assert_string_equal(options(&args, 6, good), "");
-	assert_string_equal(fence_string(&args, "action"), "off");
-	assert_string_equal(fence_string(&args, "ip"), "10.0.0.1");
-	assert_int_equal(fence_seconds_us(&args, "power_timeout"), 7000000);
-	assert_true(fence_flag(&args, "verbose"));
-	assert_string_equal(options(&args, 2, olds), "");
-	assert_string_equal(fence_string(&args, "ip"), "::1");
+	assert_string_equal(parse_command_line(&args, 6, good), "");
+	assert_string_equal(fence_args_get_string(&args, "action"), "off");
+	assert_string_equal(fence_args_get_string(&args, "ip"), "10.0.0.1");
+	assert_int_equal(fence_args_get_duration_us(&args, "power_timeout"), 7000000);
+	assert_true(fence_args_get_bool(&args, "verbose"));
+	assert_string_equal(parse_command_line(&args, 2, olds), "");
+	assert_string_equal(fence_args_get_string(&args, "ip"), "::1");
 	/* an empty value is not the next word */
-	assert_string_equal(options(&args, 3, none), "");
-	assert_null(fence_string(&args, "ip"));
-	assert_string_equal(fence_string(&args, "action"), "off");
+	assert_string_equal(parse_command_line(&args, 3, none), "");
+	assert_null(fence_args_get_string(&args, "ip"));
+	assert_string_equal(fence_args_get_string(&args, "action"), "off");
 	for (size_t i = 0; i < FENCE_LENGTH(bad); i++) {
-		const char *said = options(&args, i == 0 ? 3 : 2, bad[i]);
+		const char *message = parse_command_line(&args, i == 0 ? 3 : 2, bad[i]);
 
-		assert_non_null(strstr(said, "password on the command line"));
-		assert_null(strstr(said, "hunter2"));
-		assert_null(fence_string(&args, "password"));
+		assert_non_null(strstr(message, "password on the command line"));
+		assert_null(strstr(message, "hunter2"));
+		assert_null(fence_args_get_string(&args, "password"));
 	}
 	/* What was there already is wiped: ps shows it no longer. */
 	assert_true(secret[0] == '\0' && joined[2] == '\0' && with[strlen("--password=")] == '\0');
-	assert_non_null(strstr(options(&args, 2, bad4), "argument 1 is no option"));
-	assert_non_null(strstr(options(&args, 2, bad5), "option -o needs a value"));
-	assert_string_equal(options(&args, 2, bad6), "argument 1 is no option, see --help");
+	assert_non_null(strstr(parse_command_line(&args, 2, bad4), "argument 1 is no option"));
+	assert_non_null(strstr(parse_command_line(&args, 2, bad5), "option -o needs a value"));
+	assert_string_equal(parse_command_line(&args, 2, bad6), "argument 1 is no option, see --help");
 }
 
-TEST(metadata)
+TEST(metadata_xml)
 {
 	char text[16384] = "";
 	FILE *f = fmemopen(text, sizeof text - 1, "w");
@@ -191,7 +191,7 @@ TEST(metadata)
 
 	assert_non_null(f);
 	assert_int_equal(fence_args_init(&a, &driver, &error), 0);
-	fence_metadata_print(&a, f);
+	fence_print_metadata_xml(&a, f);
 	fclose(f);
 	assert_non_null(strstr(text, "<longdesc>a &lt; b &amp; &quot;c&quot;</longdesc>"));
 	assert_non_null(strstr(text, "<parameter name=\"action\" unique=\"0\" required=\"1\""));

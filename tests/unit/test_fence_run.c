@@ -19,7 +19,7 @@
 
 static char dir[64];
 
-static const char *put(const char *name, mode_t mode, const char *text)
+static const char *write_test_file(const char *name, mode_t mode, const char *text)
 {
 	static char path[128];
 	FILE *f;
@@ -33,14 +33,14 @@ static const char *put(const char *name, mode_t mode, const char *text)
 	return path;
 }
 
-static int set_up(void **state)
+static int setup(void **state)
 {
 	(void)state;
 	strcpy(dir, "/tmp/holdfast-fence-XXXXXX"); /* /tmp is sticky, which is allowed */
 	return mkdtemp(dir) ? 0 : -1;
 }
 
-static int tear_down(void **state)
+static int teardown(void **state)
 {
 	char command[128];
 
@@ -50,18 +50,18 @@ static int tear_down(void **state)
 }
 
 /* Its text says how it ended. */
-static struct proc_end run(const char *path, char *out, size_t size, uint64_t us)
+static struct proc_result run_program(const char *path, char *out, size_t size, uint64_t us)
 {
-	struct proc_output output = {.errors_apart = true, .data = out, .size = size, .most = size};
+	struct proc_output output = {.inherit_stderr = true, .data = out, .size = size, .max_total = size};
 	const struct proc_program program = {.argv = (char *[]){(char *)(uintptr_t)path, NULL},
-					     .limit_us = us};
-	struct proc_end end;
+					     .timeout_us = us};
+	struct proc_result end;
 
-	fence_run(&program, out ? &output : NULL, &end);
+	fence_run_program(&program, out ? &output : NULL, &end);
 	return end;
 }
 
-TEST(output_and_codes)
+TEST(output_and_exit_status)
 {
 	static const struct {
 		const char *name, *text, *says;
@@ -77,7 +77,7 @@ TEST(output_and_codes)
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		char out[16] = "";
 
-		assert_string_equal(run(put(rows[i].name, rows[i].mode, rows[i].text), out,
+		assert_string_equal(run_program(write_test_file(rows[i].name, rows[i].mode, rows[i].text), out,
 					sizeof out, 10000000)
 					    .text,
 				    rows[i].says);
@@ -86,18 +86,18 @@ TEST(output_and_codes)
 }
 
 /* The group is killed as one, the script and what it started. */
-TEST(killed_as_a_group)
+TEST(timeout_kills_process_group)
 {
 	char text[256], out[16], path[128];
-	ha_time begin = clock_boot();
+	ha_time begin = clock_boottime();
 	FILE *f;
 	int pid = 0;
 
 	snprintf(path, sizeof path, "%s/pid", dir);
 	snprintf(text, sizeof text, "#!/bin/sh\ntrap '' TERM\nsleep 60 & echo $! >%s\nwait\n",
 		 path);
-	assert_true(run(put("k", 0700, text), out, sizeof out, 700000).cut);
-	assert_true(ha_time_since(clock_boot(), begin) < 10000000);
+	assert_true(run_program(write_test_file("k", 0700, text), out, sizeof out, 700000).aborted);
+	assert_true(ha_time_since(clock_boottime(), begin) < 10000000);
 	f = fopen(path, "r");
 	assert_non_null(f);
 	assert_int_equal(fscanf(f, "%d", &pid), 1);
@@ -119,7 +119,7 @@ TEST(killed_as_a_group)
 }
 
 /* The exit code of `body` in a process of its own, and what it wrote to standard error. */
-static int in_child(void (*body)(void), char *said, size_t size)
+static int run_in_child(void (*body)(void), char *stderr_text, size_t size)
 {
 	int ends[2], status;
 	ssize_t n;
@@ -133,25 +133,25 @@ static int in_child(void (*body)(void), char *said, size_t size)
 		_exit(99);
 	}
 	close(ends[1]);
-	n = read(ends[0], said, size - 1);
-	said[n > 0 ? n : 0] = '\0';
+	n = read(ends[0], stderr_text, size - 1);
+	stderr_text[n > 0 ? n : 0] = '\0';
 	close(ends[0]);
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	assert_true(WIFEXITED(status));
 	return WEXITSTATUS(status);
 }
 
-static void hang(void)
+static void hang_past_deadline(void)
 {
 	fence_deadline_arm("fence_test", 300000);
 	for (;;)
 		pause();
 }
 
-static void hang_after_proof(void)
+static void hang_after_confirmation(void)
 {
 	fence_deadline_arm("fence_test", 300000);
-	fence_deadline_proved();
+	fence_deadline_set_confirmed();
 	for (;;)
 		pause();
 }
@@ -159,58 +159,58 @@ static void hang_after_proof(void)
 static void hang_in_script(void)
 {
 	fence_deadline_arm("fence_test", 500000);
-	(void)run(put("h", 0700, "#!/bin/sh\nsleep 60\n"), NULL, 0, 60000000);
+	(void)run_program(write_test_file("h", 0700, "#!/bin/sh\nsleep 60\n"), NULL, 0, 60000000);
 }
 
-TEST(deadline)
+TEST(deadline_ends_hanging_agent)
 {
-	char said[256];
-	ha_time begin = clock_boot();
+	char stderr_text[256];
+	ha_time begin = clock_boottime();
 
-	assert_int_equal(in_child(hang, said, sizeof said), FENCE_EXIT_FAILED);
-	assert_string_equal(said, "fence_test: deadline of 0.3 s reached\n");
-	assert_int_equal(in_child(hang_after_proof, said, sizeof said), FENCE_EXIT_OK);
-	assert_int_equal(in_child(hang_in_script, said, sizeof said), FENCE_EXIT_FAILED);
-	assert_true(ha_time_since(clock_boot(), begin) < 20000000);
+	assert_int_equal(run_in_child(hang_past_deadline, stderr_text, sizeof stderr_text), FENCE_EXIT_FAILED);
+	assert_string_equal(stderr_text, "fence_test: deadline of 0.3 s reached\n");
+	assert_int_equal(run_in_child(hang_after_confirmation, stderr_text, sizeof stderr_text), FENCE_EXIT_OK);
+	assert_int_equal(run_in_child(hang_in_script, stderr_text, sizeof stderr_text), FENCE_EXIT_FAILED);
+	assert_true(ha_time_since(clock_boottime(), begin) < 20000000);
 }
 
 /* pytest: root */
-TEST(file_of_another_user)
+TEST(file_of_another_user_is_rejected)
 {
 	char real[FENCE_PATH_SIZE];
 	struct fence_error error;
 
-	assert_int_equal(chown(put("s", 0600, "x"), 65534, 65534), 0);
-	assert_true(fence_path_check(put("s", 0600, "x"), true, real, &error) < 0);
+	assert_int_equal(chown(write_test_file("s", 0600, "x"), 65534, 65534), 0);
+	assert_true(fence_check_path_permissions(write_test_file("s", 0600, "x"), true, real, &error) < 0);
 	assert_non_null(strstr(error.text, "does not belong to root"));
-	assert_int_equal(unlink(put("s", 0600, "x")), 0);
+	assert_int_equal(unlink(write_test_file("s", 0600, "x")), 0);
 }
 
-TEST(root_only)
+TEST(path_permission_checks)
 {
 	char real[FENCE_PATH_SIZE], link_path[128], inner[128], path[160];
 	struct fence_error error;
 
-	assert_int_equal(fence_path_check(put("s", 0600, "x"), true, real, &error), 0);
-	assert_int_equal(fence_path_check(put("s", 0640, "x"), false, real, &error), 0);
-	assert_true(fence_path_check(put("s", 0640, "x"), true, real, &error) < 0);
+	assert_int_equal(fence_check_path_permissions(write_test_file("s", 0600, "x"), true, real, &error), 0);
+	assert_int_equal(fence_check_path_permissions(write_test_file("s", 0640, "x"), false, real, &error), 0);
+	assert_true(fence_check_path_permissions(write_test_file("s", 0640, "x"), true, real, &error) < 0);
 	assert_non_null(strstr(error.text, "can be read by users other"));
-	assert_true(fence_path_check(put("s", 0620, "x"), false, real, &error) < 0);
+	assert_true(fence_check_path_permissions(write_test_file("s", 0620, "x"), false, real, &error) < 0);
 	assert_non_null(strstr(error.text, "can be written by users other"));
-	assert_true(fence_path_check("relative", true, real, &error) < 0);
-	assert_true(fence_path_check(dir, true, real, &error) < 0);
-	assert_true(fence_path_check("/nowhere/at/all", true, real, &error) < 0);
+	assert_true(fence_check_path_permissions("relative", true, real, &error) < 0);
+	assert_true(fence_check_path_permissions(dir, true, real, &error) < 0);
+	assert_true(fence_check_path_permissions("/nowhere/at/all", true, real, &error) < 0);
 	/* What a link leads to is checked; a folder of others is not trusted. */
 	snprintf(link_path, sizeof link_path, "%s/link", dir);
-	assert_int_equal(symlink(put("t", 0600, "x"), link_path), 0);
-	assert_int_equal(fence_path_check(link_path, true, real, &error), 0);
+	assert_int_equal(symlink(write_test_file("t", 0600, "x"), link_path), 0);
+	assert_int_equal(fence_check_path_permissions(link_path, true, real, &error), 0);
 	assert_non_null(strstr(real, "/t"));
 	snprintf(inner, sizeof inner, "%s/inner", dir);
 	assert_int_equal(mkdir(inner, 0777), 0);
 	assert_int_equal(chmod(inner, 0777), 0);
-	put("inner/u", 0600, "x");
+	write_test_file("inner/u", 0600, "x");
 	snprintf(path, sizeof path, "%s/u", inner);
-	assert_true(fence_path_check(path, true, real, &error) < 0);
+	assert_true(fence_check_path_permissions(path, true, real, &error) < 0);
 	assert_non_null(strstr(error.text, "inner can be written by users other"));
 }
 
@@ -222,7 +222,7 @@ static const struct fence_param params[] = {
 static const struct fence_driver driver = {
 	.name = "fence_test", .params = params, .n_params = FENCE_LENGTH(params)};
 
-static const char *secret_from(const char *param, const char *path, const char *timeout)
+static const char *load_secret_from(const char *param, const char *path, const char *timeout)
 {
 	static struct secret_arena arena;
 	static struct fence_args args;
@@ -234,40 +234,40 @@ static const char *secret_from(const char *param, const char *path, const char *
 	assert_int_equal(fence_args_set(&args, param, path), 0);
 	assert_int_equal(fence_args_set(&args, "login_timeout", timeout), 0);
 	return fence_secrets_load(&args, &arena, &error) < 0 ? error.text
-							     : fence_string(&args, "password");
+							     : fence_args_get_string(&args, "password");
 }
 
-TEST(secrets)
+TEST(secrets_from_file_and_script)
 {
 	char big[700];
 
-	assert_string_equal(secret_from("password_file", put("p", 0600, "two words\n"), "5"),
+	assert_string_equal(load_secret_from("password_file", write_test_file("p", 0600, "two words\n"), "5"),
 			    "two words");
-	assert_string_equal(secret_from("password_file", put("p", 0600, "bare"), "5"), "bare");
-	assert_string_equal(secret_from("password_file", put("p", 0600, ""), "5"), "");
-	assert_non_null(strstr(secret_from("password_file", put("p", 0600, "a\nb\n"), "5"),
+	assert_string_equal(load_secret_from("password_file", write_test_file("p", 0600, "bare"), "5"), "bare");
+	assert_string_equal(load_secret_from("password_file", write_test_file("p", 0600, ""), "5"), "");
+	assert_non_null(strstr(load_secret_from("password_file", write_test_file("p", 0600, "a\nb\n"), "5"),
 			       "more than one line"));
 	memset(big, 'x', sizeof big - 1);
 	big[sizeof big - 1] = '\0';
 	assert_non_null(
-		strstr(secret_from("password_file", put("p", 0600, big), "5"), "longer than"));
-	assert_non_null(strstr(secret_from("password_file", put("p", 0644, "x"), "5"),
+		strstr(load_secret_from("password_file", write_test_file("p", 0600, big), "5"), "longer than"));
+	assert_non_null(strstr(load_secret_from("password_file", write_test_file("p", 0644, "x"), "5"),
 			       "read by users other"));
 	assert_string_equal(
-		secret_from("password_script", put("q", 0700, "#!/bin/sh\necho s3cret\n"), "5"),
+		load_secret_from("password_script", write_test_file("q", 0700, "#!/bin/sh\necho s3cret\n"), "5"),
 		"s3cret");
 	assert_non_null(
-		strstr(secret_from("password_script", put("q", 0700, "#!/bin/sh\nexit 4\n"), "5"),
+		strstr(load_secret_from("password_script", write_test_file("q", 0700, "#!/bin/sh\nexit 4\n"), "5"),
 		       "exit status 4"));
 	assert_non_null(strstr(
-		secret_from("password_script", put("q", 0700, "#!/bin/sh\nsleep 60\n"), "0.3"),
+		load_secret_from("password_script", write_test_file("q", 0700, "#!/bin/sh\nsleep 60\n"), "0.3"),
 		"took longer than 0.3 s"));
 	assert_non_null(
-		strstr(secret_from("password_script", put("q", 0777, "#!/bin/sh\necho x\n"), "5"),
+		strstr(load_secret_from("password_script", write_test_file("q", 0777, "#!/bin/sh\necho x\n"), "5"),
 		       "written by users other"));
 }
 
 int main(void)
 {
-	return tests_run(set_up, tear_down);
+	return tests_run(setup, teardown);
 }

@@ -30,36 +30,36 @@ static char buffer[4096];
 static struct fence_error error;
 
 /* False: refused already by the common checks. */
-static bool load(const struct fence_driver *driver, const char *text)
+static bool parse_driver_input(const struct fence_driver *driver, const char *text)
 {
 	error.text[0] = '\0';
 	strcpy(buffer, text);
 	assert_int_equal(fence_args_init(&args, driver, &error), 0);
-	return fence_input_parse(&args, buffer, strlen(text), &error) == 0 &&
-	       fence_args_check(&args, &error) == 0;
+	return fence_args_parse_stdin(&args, buffer, strlen(text), &error) == 0 &&
+	       fence_args_validate(&args, &error) == 0;
 }
 
-static const char *ipmi_said(const char *text, struct fence_ipmi_settings *s)
+static const char *ipmi_settings_error(const char *text, struct fence_ipmi_settings *s)
 {
-	return load(&ipmi, text) && fence_ipmi_settings(&args, s, &error) == 0 ? "" : error.text;
+	return parse_driver_input(&ipmi, text) && fence_ipmi_parse_settings(&args, s, &error) == 0 ? "" : error.text;
 }
 
-static const char *modbus_said(const char *text, struct fence_modbus_settings *s)
+static const char *modbus_settings_error(const char *text, struct fence_modbus_settings *s)
 {
-	return load(&modbus, text) && fence_modbus_settings(&args, s, &error) == 0 ? ""
+	return parse_driver_input(&modbus, text) && fence_modbus_parse_settings(&args, s, &error) == 0 ? ""
 										   : error.text;
 }
 
-TEST(ipmi_good)
+TEST(valid_ipmi_settings)
 {
 	struct fence_ipmi_settings s;
 
-	assert_string_equal(ipmi_said("action=off\nip=10.0.0.1\n", &s), "");
+	assert_string_equal(ipmi_settings_error("action=off\nip=10.0.0.1\n", &s), "");
 	assert_string_equal(s.host, "10.0.0.1:623");
-	assert_true(s.way == FENCE_IPMI_LAN_2_0 && s.cipher == -1 && s.privilege == 4);
+	assert_true(s.interface == FENCE_IPMI_LAN_2_0 && s.cipher == -1 && s.privilege == 4);
 	assert_true(!s.username && !s.password && s.kg_bytes == 0);
 	assert_string_equal(
-		ipmi_said("action=off\nip=fe80::1%eth0\nipport=6230\ncipher=17\n"
+		ipmi_settings_error("action=off\nip=fe80::1%eth0\nipport=6230\ncipher=17\n"
 			  "username=u\npassword=p\nprivlvl=operator\n"
 			  "hexadecimal_kg=0x00fF10\nworkaround_flags=opensesspriv,authcap\n",
 			  &s),
@@ -68,21 +68,21 @@ TEST(ipmi_good)
 	assert_true(s.cipher == 17 && s.privilege == 3 && s.kg_bytes == 3);
 	assert_memory_equal(s.kg, "\x00\xff\x10", 3); /* a zero byte is a byte of the key */
 	assert_true(s.workarounds == (0x10 | 0x01));
-	assert_string_equal(ipmi_said("action=off\nip=[::1]\n", &s), "");
+	assert_string_equal(ipmi_settings_error("action=off\nip=[::1]\n", &s), "");
 	assert_string_equal(s.host, "[::1]:623");
 	assert_string_equal(
-		ipmi_said("action=off\nip=b\nlanplus=0\nauth=md2\nworkaround_flags=idzero\n", &s),
+		ipmi_settings_error("action=off\nip=b\nlanplus=0\nauth=md2\nworkaround_flags=idzero\n", &s),
 		"");
-	assert_true(s.way == FENCE_IPMI_LAN_1_5 && s.authentication == 1 && s.workarounds == 2);
-	assert_string_equal(ipmi_said("action=off\ninband=1\n", &s), "");
-	assert_true(s.way == FENCE_IPMI_IN_BAND);
+	assert_true(s.interface == FENCE_IPMI_LAN_1_5 && s.authentication == 1 && s.workarounds == 2);
+	assert_string_equal(ipmi_settings_error("action=off\ninband=1\n", &s), "");
+	assert_true(s.interface == FENCE_IPMI_IN_BAND);
 	assert_string_equal(s.host, "/dev/ipmi0");
 	assert_string_equal(
-		ipmi_said("action=status\nip=b\nprivlvl=user\nworkaround_flags=none\n", &s), "");
+		ipmi_settings_error("action=status\nip=b\nprivlvl=user\nworkaround_flags=none\n", &s), "");
 	assert_true(s.privilege == 2 && s.workarounds == 0);
 }
 
-TEST(ipmi_bad)
+TEST(invalid_ipmi_settings)
 {
 	static const struct {
 		const char *text, *complaint;
@@ -116,51 +116,51 @@ TEST(ipmi_bad)
 
 	for (size_t i = 0; i < FENCE_LENGTH(rows); i++) {
 		struct fence_ipmi_settings s;
-		const char *said = ipmi_said(rows[i].text, &s);
+		const char *message = ipmi_settings_error(rows[i].text, &s);
 
-		if (!strstr(said, rows[i].complaint) || (!rows[i].complaint[0] && said[0]))
-			fail_msg("%s: said \"%s\"", rows[i].text, said);
+		if (!strstr(message, rows[i].complaint) || (!rows[i].complaint[0] && message[0]))
+			fail_msg("%s: said \"%s\"", rows[i].text, message);
 	}
 }
 
-TEST(modbus_good)
+TEST(valid_modbus_settings)
 {
 	struct fence_modbus_settings s;
 	const char *names;
 	char line[64];
 
 	assert_string_equal(
-		modbus_said("action=off\nip=10.0.0.1\nplug=0,7/107\nread_offset=100\n", &s), "");
+		modbus_settings_error("action=off\nip=10.0.0.1\nplug=0,7/107\nread_offset=100\n", &s), "");
 	assert_true(s.n == 2 && s.outlets[0].write == 0 && s.outlets[0].read == 100 &&
 		    s.outlets[1].write == 7 && s.outlets[1].read == 107);
 	assert_true(s.unit == 1 && s.write_on == 1 && s.write_off == 0 && s.read_on == 1);
 	assert_string_equal(
-		modbus_said("action=off\nip=b\nport=n2\noutlets=n1:0+1,n2:2+3/103,n22:4\n", &s),
+		modbus_settings_error("action=off\nip=b\nport=n2\noutlets=n1:0+1,n2:2+3/103,n22:4\n", &s),
 		"");
 	assert_true(s.n == 2 && s.outlets[0].write == 2 && s.outlets[1].write == 3 &&
 		    s.outlets[1].read == 103);
 	names = s.names;
-	assert_true(fence_modbus_next_name(&names, line, sizeof line));
+	assert_true(fence_modbus_next_outlet_name(&names, line, sizeof line));
 	assert_string_equal(line, "n1,0+1");
-	assert_true(fence_modbus_next_name(&names, line, sizeof line));
-	assert_true(fence_modbus_next_name(&names, line, sizeof line));
+	assert_true(fence_modbus_next_outlet_name(&names, line, sizeof line));
+	assert_true(fence_modbus_next_outlet_name(&names, line, sizeof line));
 	assert_string_equal(line, "n22,4");
-	assert_false(fence_modbus_next_name(&names, line, sizeof line));
+	assert_false(fence_modbus_next_outlet_name(&names, line, sizeof line));
 	assert_string_equal(
-		modbus_said("action=off\ndevice=/dev/ttyS0\nbaud=9600\nparity=none\nunit=9\n"
+		modbus_settings_error("action=off\ndevice=/dev/ttyS0\nbaud=9600\nparity=none\nunit=9\n"
 			    "table=holding\non_value=2\noff_value=1\nread_table=input\n"
 			    "read_on_value=512\nread_off_value=0\nread_mask=512\nplug=5\n",
 			    &s),
 		"");
 	assert_true(s.serial && s.baud == 9600 && s.parity == 'N' && s.unit == 9);
 	assert_true(s.write_table == FENCE_MODBUS_HOLDING && s.read_table == FENCE_MODBUS_INPUT);
-	assert_int_equal(fence_modbus_power(&s, 0x0200), FENCE_POWER_ON);
-	assert_int_equal(fence_modbus_power(&s, 0xfdff), FENCE_POWER_OFF);
+	assert_int_equal(fence_modbus_value_to_power(&s, 0x0200), FENCE_POWER_ON);
+	assert_int_equal(fence_modbus_value_to_power(&s, 0xfdff), FENCE_POWER_OFF);
 	s.read_mask = 0xffff;
-	assert_int_equal(fence_modbus_power(&s, 7), FENCE_POWER_UNKNOWN);
+	assert_int_equal(fence_modbus_value_to_power(&s, 7), FENCE_POWER_UNKNOWN);
 }
 
-TEST(modbus_bad)
+TEST(invalid_modbus_settings)
 {
 	static const struct {
 		const char *text, *complaint;
@@ -192,9 +192,9 @@ TEST(modbus_bad)
 
 	for (size_t i = 0; i < FENCE_LENGTH(rows); i++) {
 		struct fence_modbus_settings s;
-		const char *said = modbus_said(rows[i].text, &s);
+		const char *message = modbus_settings_error(rows[i].text, &s);
 
-		if (!strstr(said, rows[i].complaint))
-			fail_msg("%s: said \"%s\"", rows[i].text, said);
+		if (!strstr(message, rows[i].complaint))
+			fail_msg("%s: said \"%s\"", rows[i].text, message);
 	}
 }

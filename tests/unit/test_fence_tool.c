@@ -11,7 +11,7 @@
 #define SECRET "s3cr3t-w0rd"
 
 /* Plays a fence agent: how is its parameter `mode`, its device's state is a file. */
-static const char player[] =
+static const char fake_agent_script[] =
 	"#!/bin/sh\n"
 	"cd \"${0%/*}\" || exit 1\n"
 	"if [ \"$1\" = -o ]; then cat metadata; exit 0; fi\n"
@@ -53,10 +53,10 @@ static const char player[] =
 	"*) exit 1;;\n"
 	"esac\n";
 
-#define NODE_GIVES_BACK "<action name='on' on_target='1' automatic='1'/>"
+#define UNFENCE_ON_TARGET "<action name='on' on_target='1' automatic='1'/>"
 #define DEVICES		3
 
-struct world {
+struct fixture {
 	char *agent;
 	char *parameters[DEVICES][3], *secrets[2];
 	struct config config;
@@ -84,36 +84,36 @@ static const char metadata_head[] =
 	"</parameters><actions><action name='on' automatic='0'/><action name='off'/>\n"
 	"<action name='status'/><action name='monitor'/>";
 
-static void metadata(const char *more_actions)
+static void write_metadata(const char *more_actions)
 {
 	scratch_write("metadata",
-		      text_of("%s%s</actions></resource-agent>\n", metadata_head, more_actions),
+		      format_text("%s%s</actions></resource-agent>\n", metadata_head, more_actions),
 		      0600);
 }
 
-static void set_mode(struct world *w, uint8_t device, const char *mode)
+static void set_mode(struct fixture *w, uint8_t device, const char *mode)
 {
-	w->parameters[device][0] = text_of("mode=%s", mode);
+	w->parameters[device][0] = format_text("mode=%s", mode);
 }
 
-static void set_timeouts(struct world *w, uint64_t ms)
+static void set_timeouts(struct fixture *w, uint64_t ms)
 {
 	for (int i = 0; i < DEVICES; i++)
 		w->config.fencing.devices[i].timeout_us = ms * USEC_PER_MSEC;
 }
 
 /* One more use of a device in level 1 of n2. */
-static void add_plug(struct world *w, uint8_t device, const char *plug)
+static void add_plug(struct fixture *w, uint8_t device, const char *plug)
 {
 	struct fence_level_config *level = &w->config.nodes[1].fence[0];
 
 	level->devices[level->n_devices++] =
-		(struct fence_use_config){device, *plug ? text_of("%s", plug) : NULL};
+		(struct fence_device_ref){device, *plug ? format_text("%s", plug) : NULL};
 	w->config.nodes[1].n_fence_levels = 1;
 }
 
 /* The next device, d1 at first, and its use. */
-static void add(struct world *w, const char *mode, const char *plug)
+static void add_device(struct fixture *w, const char *mode, const char *plug)
 {
 	uint8_t i = w->config.fencing.n_devices++;
 
@@ -127,56 +127,56 @@ static void add(struct world *w, const char *mode, const char *plug)
 	add_plug(w, i, plug);
 }
 
-static void use_agent(struct world *w, const char *name)
+static void use_agent(struct fixture *w, const char *name)
 {
-	scratch_write(name, player, 0700);
+	scratch_write(name, fake_agent_script, 0700);
 	w->agent = in_scratch(name);
 }
 
-static int set_up(void **state)
+static int setup(void **state)
 {
-	static struct world w;
+	static struct fixture w;
 
-	w = (struct world){.config = {.n_nodes = 2, .nodes = {{.name = "n1"}, {.name = "n2"}}}};
+	w = (struct fixture){.config = {.n_nodes = 2, .nodes = {{.name = "n1"}, {.name = "n2"}}}};
 	scratch_new(state);
 	use_agent(&w, "fence_player");
-	metadata("");
+	write_metadata("");
 	scratch_write("secret", SECRET "\nsecond line\n", 0600);
-	w.secrets[0] = text_of("password=%s", in_scratch("secret"));
+	w.secrets[0] = format_text("password=%s", in_scratch("secret"));
 	*state = &w;
 	return 0;
 }
 
-#define TOOL_TEST(what) TEST_WITH(what, struct world *w, set_up, scratch_remove)
+#define LEVEL_TEST(what) TEST_WITH(what, struct fixture *w, setup, scratch_remove)
 
 /* ---- runs ---- */
 
-static void launch(struct world *w, enum fence_verb verb)
+static void start_level(struct fixture *w, enum fence_op verb)
 {
-	struct fence_task task = {.config = &w->config, .self = w->self, .target = 1, .verb = verb};
+	struct fence_task task = {.config = &w->config, .self = w->self, .target = 1, .op = verb};
 	int fds[2];
 
 	(void)unlink(in_scratch("log"));
 	assert_int_equal(pipe2(fds, O_CLOEXEC), 0);
-	w->pid = forked();
+	w->pid = must_fork();
 	if (w->pid == 0) {
 		(void)close(fds[0]);
 		task.out = fds[1];
-		task.check = fence_metadata_check;
-		_exit(fence_tool_do(&task));
+		task.check = fence_metadata_check_device;
+		_exit(fence_level_run_task(&task));
 	}
 	(void)close(fds[1]);
 	w->fd = fds[0];
 }
 
 /* Returns whether it went well, which its last line and its exit code say alike. */
-static bool collect(struct world *w)
+static bool collect_level_result(struct fixture *w)
 {
 	size_t n = 0;
 	char *last;
 
 	for (ssize_t got = 1; got > 0; n += (size_t)got) {
-		assert_true(readable(w->fd, PATIENCE_MS));
+		assert_true(readable(w->fd, WAIT_LIMIT_MS));
 		got = read(w->fd, w->output + n, sizeof w->output - n - 1);
 		assert_true(got >= 0);
 	}
@@ -185,33 +185,33 @@ static bool collect(struct world *w)
 	assert_true(n > 0 && w->output[n - 1] == '\n');
 	last = memrchr(w->output, '\n', n - 1);
 	last = last ? last + 1 : w->output;
-	assert_int_equal(fence_line_parse(last, strlen(last), &w->end), 0);
+	assert_int_equal(fence_parse_result_line(last, strlen(last), &w->end), 0);
 	assert_true(w->end.is_end);
-	assert_in_range(exit_of(w->pid), !w->end.end.ok, w->end.end.ok ? 0 : 255);
+	assert_in_range(wait_exit_code(w->pid), !w->end.end.ok, w->end.end.ok ? 0 : 255);
 	assert_lacks(w->output, SECRET);
 	return w->end.end.ok;
 }
 
-static bool run(struct world *w, enum fence_verb verb)
+static bool run_level(struct fixture *w, enum fence_op verb)
 {
-	ha_time begin = clock_boot();
+	ha_time begin = clock_boottime();
 
-	launch(w, verb);
-	collect(w);
+	start_level(w, verb);
+	collect_level_result(w);
 	w->took_us = us_since(begin);
 	assert_true(w->took_us < 20 * USEC_PER_SEC); /* no timeout is as long */
 	return w->end.end.ok;
 }
 
-static void confirms(struct world *w)
+static void assert_off_confirmed(struct fixture *w)
 {
-	assert_true(run(w, FENCE_VERB_OFF) && w->end.confirmed);
+	assert_true(run_level(w, FENCE_OP_OFF) && w->end.confirmed);
 }
 
-static void fails(struct world *w, enum fence_verb verb, const char *says)
+static void assert_action_fails(struct fixture *w, enum fence_op verb, const char *expected)
 {
-	assert_false(run(w, verb) || w->end.confirmed);
-	assert_has(w->output, says);
+	assert_false(run_level(w, verb) || w->end.confirmed);
+	assert_has(w->output, expected);
 }
 
 /* What agents were asked in the newest run. */
@@ -219,23 +219,23 @@ static void fails(struct world *w, enum fence_verb verb, const char *says)
 
 /* ---- off ---- */
 
-TOOL_TEST(off)
+LEVEL_TEST(off_is_confirmed_by_status)
 {
-	add(w, "ok", "");
-	confirms(w);
+	add_device(w, "ok", "");
+	assert_off_confirmed(w);
 	assert_int_equal(w->end.end.power, FENCE_READ_OFF);
 	assert_calls("ok x off\nok x status\n");
 	assert_has(w->output, "\"step\":\"off\"");
-	run(w, FENCE_VERB_STATUS);
+	run_level(w, FENCE_OP_STATUS);
 	assert_int_equal(w->end.end.power, FENCE_READ_OFF);
-	run(w, FENCE_VERB_ON);
+	run_level(w, FENCE_OP_ON);
 	assert_false(w->end.confirmed);
-	run(w, FENCE_VERB_STATUS);
+	run_level(w, FENCE_OP_STATUS);
 	assert_int_equal(w->end.end.power, FENCE_READ_ON);
 }
 
 /* Whatever an agent does wrong: not confirmed, and why. */
-TOOL_TEST(never_confirmed)
+LEVEL_TEST(faulty_agent_is_never_confirmed)
 {
 	static const struct {
 		const char *mode, *says;
@@ -253,100 +253,100 @@ TOOL_TEST(never_confirmed)
 		{"broken", "sh: syntax error", 1000},
 	};
 
-	add(w, "", "");
+	add_device(w, "", "");
 	EACH (row, table) {
 		set_mode(w, 0, row->mode);
 		set_timeouts(w, row->timeout_ms);
-		fails(w, FENCE_VERB_OFF, row->says);
+		assert_action_fails(w, FENCE_OP_OFF, row->says);
 		assert_int_not_equal(w->end.end.power, FENCE_READ_OFF);
 	}
 }
 
 /* Exit code 2 of `status` without a word, and a state that comes a while after the order. */
-TOOL_TEST(confirmed_by_reading)
+LEVEL_TEST(confirmed_by_reading)
 {
-	add(w, "mute", "");
-	confirms(w);
+	add_device(w, "mute", "");
+	assert_off_confirmed(w);
 	set_mode(w, 0, "late");
-	confirms(w);
+	assert_off_confirmed(w);
 	assert_true(w->took_us >= USEC_PER_SEC);
 	assert_has(w->output, "Status: ON");
 }
 
 /* Ours have read it by themselves; but of two, each is read when all have been ordered. */
-TOOL_TEST(own)
+LEVEL_TEST(builtin_agent_confirms_itself)
 {
 	use_agent(w, "fence_holdfast_player");
-	add(w, "lying", "");
-	confirms(w);
+	add_device(w, "lying", "");
+	assert_off_confirmed(w);
 	assert_calls("lying x off\n");
-	add(w, "ok", "");
+	add_device(w, "ok", "");
 	set_timeouts(w, 1000);
-	fails(w, FENCE_VERB_OFF, "d1: told to switch off, but still on");
+	assert_action_fails(w, FENCE_OP_OFF, "d1: told to switch off, but still on");
 }
 
 /* Not both: not off. */
-TOOL_TEST(two_devices)
+LEVEL_TEST(all_devices_must_be_off)
 {
-	add(w, "ok", "1");
-	add(w, "fail", "2");
-	fails(w, FENCE_VERB_OFF, "d2:2: off: ERROR: Failed: no plug");
+	add_device(w, "ok", "1");
+	add_device(w, "fail", "2");
+	assert_action_fails(w, FENCE_OP_OFF, "d2:2: off: ERROR: Failed: no plug");
 	assert_int_equal(w->end.end.power, FENCE_READ_UNKNOWN);
 	set_mode(w, 1, "ok");
-	confirms(w);
+	assert_off_confirmed(w);
 	set_mode(w, 1, "lying");
 	set_timeouts(w, 1000);
-	fails(w, FENCE_VERB_OFF, "");
+	assert_action_fails(w, FENCE_OP_OFF, "");
 }
 
 /* Plugs of one device come one after the other. */
-TOOL_TEST(order)
+LEVEL_TEST(plugs_are_switched_in_sequence)
 {
-	add(w, "ok", "3");
+	add_device(w, "ok", "3");
 	add_plug(w, 0, "4");
-	confirms(w);
+	assert_off_confirmed(w);
 	assert_calls("ok 3 off\nok 4 off\nok 3 status\nok 4 status\n");
-	assert_int_equal(config_fence_level_us(&w->config, 1, 0), 10 * USEC_PER_SEC);
-	assert_int_equal(config_fence_level_us(&w->config, 1, 1), 0);
-	assert_int_equal(config_fence_level_us(&w->config, 0, 0), 0);
+	assert_int_equal(config_fence_level_timeout_us(&w->config, 1, 0), 10 * USEC_PER_SEC);
+	assert_int_equal(config_fence_level_timeout_us(&w->config, 1, 1), 0);
+	assert_int_equal(config_fence_level_timeout_us(&w->config, 0, 0), 0);
 }
 
 /* Many agents switch and read only one entry of a list. */
-TOOL_TEST(list_of_plugs)
+LEVEL_TEST(plug_list_is_split)
 {
 	static const char calls[] = "ok 1 off\nok 2 off\nok 1 status\nok 2 status\n";
 
-	add(w, "ok", "1, 2");
-	confirms(w);
+	add_device(w, "ok", "1, 2");
+	assert_off_confirmed(w);
 	assert_calls(calls);
-	assert_int_equal(config_fence_level_us(&w->config, 1, 0), 10 * USEC_PER_SEC);
+	assert_int_equal(config_fence_level_timeout_us(&w->config, 1, 0), 10 * USEC_PER_SEC);
 	w->config.nodes[1].fence[0].devices[0].plug = NULL;
-	w->parameters[0][1] = text_of("plug=1,2");
-	confirms(w);
+	w->parameters[0][1] = format_text("plug=1,2");
+	assert_off_confirmed(w);
 	assert_calls(calls);
-	w->parameters[0][1] = text_of("port=1,2");
-	confirms(w);
+	w->parameters[0][1] = format_text("port=1,2");
+	assert_off_confirmed(w);
 	assert_calls(calls);
-	w->config.nodes[1].fence[0].devices[0].plug = text_of("1;2");
-	w->parameters[0][1] = text_of("plug_separator=;");
-	confirms(w);
+	w->config.nodes[1].fence[0].devices[0].plug = format_text("1;2");
+	w->parameters[0][1] = format_text("plug_separator=;");
+	assert_off_confirmed(w);
 	assert_calls(calls);
-	w->config.nodes[1].fence[0].devices[0].plug = text_of("1;");
-	fails(w, FENCE_VERB_OFF, "");
+	w->config.nodes[1].fence[0].devices[0].plug = format_text("1;");
+	assert_action_fails(w, FENCE_OP_OFF, "");
 	assert_calls("");
 }
 
 /* Devices are switched concurrently: neither agent finishes until both have started. */
-TOOL_TEST(side_by_side)
+LEVEL_TEST(devices_are_switched_concurrently)
 {
-	add(w, "meet", "1");
-	add(w, "meet", "2");
-	confirms(w);
+	add_device(w, "meet", "1");
+	add_device(w, "meet", "2");
+	assert_off_confirmed(w);
 }
 
 /* ---- secrets ---- */
 
-TOOL_TEST(secrets)
+LEVEL_TEST(secret_file_checks)
 {
 	static const struct {
 		const char *text;
@@ -361,257 +361,257 @@ TOOL_TEST(secrets)
 		{"\n" SECRET, 0600, "is empty"},
 	};
 
-	add(w, "secret", "");
+	add_device(w, "secret", "");
 	EACH (row, table) {
 		(void)unlink(in_scratch("secret")); /* it may be read-only */
 		scratch_write("secret", row->text, row->mode);
 		if (row->says) {
-			fails(w, FENCE_VERB_OFF, row->says);
+			assert_action_fails(w, FENCE_OP_OFF, row->says);
 			assert_calls("");
 		} else {
-			confirms(w);
+			assert_off_confirmed(w);
 		}
 	}
 	(void)unlink(in_scratch("secret"));
-	fails(w, FENCE_VERB_OFF, "No such file");
+	assert_action_fails(w, FENCE_OP_OFF, "No such file");
 }
 
 /* pytest: root */
-TOOL_TEST(secret_of_another_user)
+LEVEL_TEST(secret_of_another_user)
 {
-	add(w, "secret", "");
+	add_device(w, "secret", "");
 	scratch_write("secret", SECRET "\n", 0600);
 	assert_int_equal(chown(in_scratch("secret"), 1, 0), 0);
-	fails(w, FENCE_VERB_OFF, "does not belong to root");
+	assert_action_fails(w, FENCE_OP_OFF, "does not belong to root");
 }
 
 /* Nor is an agent run that somebody else could have written, or that is not there. */
-TOOL_TEST(agent_file)
+LEVEL_TEST(unsafe_or_missing_agent_is_not_run)
 {
-	add(w, "ok", "");
+	add_device(w, "ok", "");
 	assert_int_equal(chmod(w->agent, 0777), 0);
-	fails(w, FENCE_VERB_OFF, "can be written by users other than root");
+	assert_action_fails(w, FENCE_OP_OFF, "can be written by users other than root");
 	assert_calls("");
 	assert_int_equal(chmod(w->agent, 0600), 0);
-	fails(w, FENCE_VERB_OFF, "cannot execute the program");
+	assert_action_fails(w, FENCE_OP_OFF, "cannot execute the program");
 	assert_calls("");
 	(void)unlink(w->agent);
-	fails(w, FENCE_VERB_OFF, "No such file");
+	assert_action_fails(w, FENCE_OP_OFF, "No such file");
 	assert_calls("");
-	w->config.fencing.devices[0].agent = text_of("fence_of_nobody");
-	fails(w, FENCE_VERB_OFF, "there is no fence agent fence_of_nobody in /usr/");
+	w->config.fencing.devices[0].agent = format_text("fence_of_nobody");
+	assert_action_fails(w, FENCE_OP_OFF, "there is no fence agent fence_of_nobody in /usr/");
 	assert_calls("");
 }
 
 /* ---- ends ---- */
 
 /* A number that an agent writes to a file. */
-static pid_t pid_in(const char *name)
+static pid_t read_pid_file(const char *name)
 {
 	WAIT_FOR(atoi(scratch_read(name)) > 1);
 	return atoi(scratch_read(name));
 }
 
 /* Returns the process of an agent that hangs, with no timeout in sight. */
-static pid_t launch_hanging(struct world *w)
+static pid_t start_hanging_agent(struct fixture *w)
 {
-	add(w, "hang", "");
-	set_timeouts(w, 10 * PATIENCE_MS);
-	launch(w, FENCE_VERB_OFF);
-	return pid_in("pid");
+	add_device(w, "hang", "");
+	set_timeouts(w, 10 * WAIT_LIMIT_MS);
+	start_level(w, FENCE_OP_OFF);
+	return read_pid_file("pid");
 }
 
 /* What it started ends with it, even in a session of its own. */
-TOOL_TEST(ended)
+LEVEL_TEST(sigterm_kills_all_descendants)
 {
-	pid_t agent = launch_hanging(w), stray = pid_in("stray");
+	pid_t agent = start_hanging_agent(w), stray = read_pid_file("stray");
 
 	assert_int_equal(kill(w->pid, SIGTERM), 0);
-	assert_false(collect(w));
+	assert_false(collect_level_result(w));
 	assert_has(w->output, "was stopped");
 	WAIT_FOR(kill(agent, 0) < 0 && kill(stray, 0) < 0);
 }
 
-TOOL_TEST(nobody_listens)
+LEVEL_TEST(closed_output_stops_agents)
 {
-	pid_t agent = launch_hanging(w);
+	pid_t agent = start_hanging_agent(w);
 
 	(void)close(w->fd);
-	exit_of(w->pid);
+	wait_exit_code(w->pid);
 	WAIT_FOR(kill(agent, 0) < 0);
 }
 
 /* Killed as nothing can be caught: its agents are killed by the kernel. */
-TOOL_TEST(killed)
+LEVEL_TEST(sigkill_also_kills_agents)
 {
-	pid_t agent = launch_hanging(w);
+	pid_t agent = start_hanging_agent(w);
 
 	kill_child(w->pid);
 	WAIT_FOR(kill(agent, 0) < 0);
 	(void)kill(-agent, SIGKILL);	      /* what the agent itself had started is left, */
-	(void)kill(pid_in("stray"), SIGKILL); /* and this one has a session of its own */
+	(void)kill(read_pid_file("stray"), SIGKILL); /* and this one has a session of its own */
 	(void)close(w->fd);
 }
 
 /* ---- the other orders ---- */
 
 /* An order that only looks: it says this, or with NULL goes well, and switches nothing off. */
-static void looks(struct world *w, enum fence_verb verb, const char *says)
+static void check_read_only_action(struct fixture *w, enum fence_op verb, const char *expected)
 {
-	if (says)
-		fails(w, verb, says);
+	if (expected)
+		assert_action_fails(w, verb, expected);
 	else
-		assert_true(run(w, verb));
+		assert_true(run_level(w, verb));
 	assert_lacks(scratch_read("log"), "off");
 }
 
-TOOL_TEST(check)
+LEVEL_TEST(check_runs_monitor_and_status)
 {
-	add(w, "ok", "1");
-	looks(w, FENCE_VERB_CHECK, NULL);
+	add_device(w, "ok", "1");
+	check_read_only_action(w, FENCE_OP_CHECK, NULL);
 	assert_calls("ok 1 monitor\nok 1 status\n");
-	add(w, "fail", "2");
-	looks(w, FENCE_VERB_CHECK, "d2:2: monitor: ERROR: Failed: no plug");
+	add_device(w, "fail", "2");
+	check_read_only_action(w, FENCE_OP_CHECK, "d2:2: monitor: ERROR: Failed: no plug");
 }
 
 /* Only its "monitor" notices a BMC that does not offer ForceOff. */
-TOOL_TEST(check_of_redfish)
+LEVEL_TEST(check_of_redfish)
 {
 	use_agent(w, "fence_holdfast_redfish");
-	add(w, "ok", "1");
-	looks(w, FENCE_VERB_CHECK, NULL);
+	add_device(w, "ok", "1");
+	check_read_only_action(w, FENCE_OP_CHECK, NULL);
 	assert_calls("ok 1 monitor\nok 1 status\n");
 }
 
-TOOL_TEST(test)
+LEVEL_TEST(parameters_are_checked_by_metadata)
 {
-	add(w, "ok", "1");
+	add_device(w, "ok", "1");
 	set_timeouts(w, 60000); /* a loaded machine must not fail the test of the timeout */
-	looks(w, FENCE_VERB_TEST, NULL);
-	w->parameters[0][1] = text_of("ipport=many");
-	looks(w, FENCE_VERB_TEST, "ipport must be a number, not");
-	w->parameters[0][1] = text_of("colour=red");
-	looks(w, FENCE_VERB_TEST, "the fence agent has no parameter colour");
+	check_read_only_action(w, FENCE_OP_TEST, NULL);
+	w->parameters[0][1] = format_text("ipport=many");
+	check_read_only_action(w, FENCE_OP_TEST, "ipport must be a number, not");
+	w->parameters[0][1] = format_text("colour=red");
+	check_read_only_action(w, FENCE_OP_TEST, "the fence agent has no parameter colour");
 	w->parameters[0][1] = NULL;
 	w->config.nodes[1].fence[0].devices[0].plug = NULL;
-	looks(w, FENCE_VERB_TEST, "the fence agent needs a plug");
+	check_read_only_action(w, FENCE_OP_TEST, "the fence agent needs a plug");
 	scratch_write("metadata", "<resource-agent><nonsense>", 0600);
-	looks(w, FENCE_VERB_TEST, "is not XML");
+	check_read_only_action(w, FENCE_OP_TEST, "is not XML");
 }
 
-TOOL_TEST(identify)
+LEVEL_TEST(check_reads_identity)
 {
-	add(w, "ok", "1");
-	metadata("<action name='identify'/>");
+	add_device(w, "ok", "1");
+	write_metadata("<action name='identify'/>");
 	scratch_write("identity", "name=rack 4\nuuid=00112233-4455-6677-8899-aabbccddeeff\n", 0600);
-	looks(w, FENCE_VERB_CHECK, NULL);
+	check_read_only_action(w, FENCE_OP_CHECK, NULL);
 	assert_calls("ok 1 monitor\nok 1 status\nok 1 identify\n");
 	assert_has(w->output, "\"uuid\":\"00112233-4455-6677-8899-aabbccddeeff\"");
 	assert_has(w->output, "rack 4, UUID 00112233");
 	assert_int_equal(unlink(in_scratch("identity")), 0);
-	looks(w, FENCE_VERB_CHECK, "identify:");
+	check_read_only_action(w, FENCE_OP_CHECK, "identify:");
 	w->config.fencing.devices[0].check_identity = false;
-	looks(w, FENCE_VERB_CHECK, NULL);
+	check_read_only_action(w, FENCE_OP_CHECK, NULL);
 }
 
 /* One reading fits into the timeout; the four sessions of an "off" would not. */
-TOOL_TEST(timeout_too_short)
+LEVEL_TEST(timeout_too_short)
 {
-	add(w, "slow", "1");
+	add_device(w, "slow", "1");
 	set_timeouts(w, 2300);
-	looks(w, FENCE_VERB_TEST, "the timeout of 2.3 s is too short");
+	check_read_only_action(w, FENCE_OP_TEST, "the timeout of 2.3 s is too short");
 	assert_has(w->output, "Set timeout = ");
 }
 
-TOOL_TEST(as_the_agent_offers)
+LEVEL_TEST(actions_follow_agent_metadata)
 {
-	add(w, "ok", "1");
-	metadata("<action name='reset'/><action name='cycle'/><action name='diag'/>");
-	run(w, FENCE_VERB_RESET);
+	add_device(w, "ok", "1");
+	write_metadata("<action name='reset'/><action name='cycle'/><action name='diag'/>");
+	run_level(w, FENCE_OP_RESET);
 	assert_calls("ok 1 reset\n");
-	run(w, FENCE_VERB_CYCLE);
+	run_level(w, FENCE_OP_CYCLE);
 	assert_calls("ok 1 cycle\n");
-	run(w, FENCE_VERB_DIAG);
+	run_level(w, FENCE_OP_DIAG);
 	assert_calls("ok 1 diag\n");
-	metadata("<action name='reboot'/>");
-	run(w, FENCE_VERB_RESET);
+	write_metadata("<action name='reboot'/>");
+	run_level(w, FENCE_OP_RESET);
 	assert_calls("ok 1 reboot-cycle\n");
 	assert_has(w->output, "which was not confirmed");
 	/* fence_pve reports a refused cycle as a success */
-	run(w, FENCE_VERB_CYCLE);
+	run_level(w, FENCE_OP_CYCLE);
 	assert_calls("ok 1 off\nok 1 status\nok 1 on\n");
-	fails(w, FENCE_VERB_DIAG, "has no action diag");
+	assert_action_fails(w, FENCE_OP_DIAG, "has no action diag");
 	/* off and on by us, but never of this server itself */
-	metadata("");
-	run(w, FENCE_VERB_RESET);
+	write_metadata("");
+	run_level(w, FENCE_OP_RESET);
 	assert_calls("ok 1 off\nok 1 status\nok 1 on\n");
 	w->self = 1;
-	fails(w, FENCE_VERB_RESET, "cannot switch itself on again");
+	assert_action_fails(w, FENCE_OP_RESET, "cannot switch itself on again");
 	assert_calls("");
 }
 
 /* All of a level are read off before anything is switched on. */
-TOOL_TEST(cycle_of_two)
+LEVEL_TEST(cycle_needs_all_devices_off)
 {
-	add(w, "ok", "1");
-	add(w, "lying", "2");
+	add_device(w, "ok", "1");
+	add_device(w, "lying", "2");
 	set_timeouts(w, 1000);
-	fails(w, FENCE_VERB_CYCLE, "");
+	assert_action_fails(w, FENCE_OP_CYCLE, "");
 	assert_lacks(scratch_read("log"), " on\n");
 }
 
 /* ---- of the whole configuration ---- */
 
 /* The last problem of it, or "". */
-static const char *inspect(const struct world *w)
+static const char *last_config_problem(const struct fixture *w)
 {
 	struct config_report report = {0};
 	const struct config_problem *last;
 
-	fence_inspect(&w->config, &report);
+	fence_check_device_parameters(&w->config, &report);
 	if (report.n == 0)
 		return "";
 	last = &report.problem[report.n - 1];
-	return text_of("%u%s: %s", last->line, last->warning ? "" : " refused", last->text);
+	return format_text("%u%s: %s", last->line, last->warning ? "" : " refused", last->text);
 }
 
-TOOL_TEST(configuration)
+LEVEL_TEST(config_check_finds_missing_parameter)
 {
-	add(w, "ok", "1");
+	add_device(w, "ok", "1");
 	w->config.fencing.devices[0].line = 7;
-	assert_string_equal(inspect(w), "");
+	assert_string_equal(last_config_problem(w), "");
 	w->parameters[0][0] = (char[]){"colour=red"};
-	assert_string_equal(inspect(w),
+	assert_string_equal(last_config_problem(w),
 			    "7: device \"d1\": the fence agent needs the parameter mode");
 }
 
 /* As fence_redfish, whose plug is only another name for its address. */
-TOOL_TEST(plug_is_ignored)
+LEVEL_TEST(agent_that_ignores_plug_is_rejected)
 {
-	add(w, "ok", "1");
-	metadata("</actions><parameters><parameter name='port_as_ip'/></parameters><actions>");
-	assert_has(inspect(w), "refused: device \"d1\": the fence agent ignores plugs");
-	fails(w, FENCE_VERB_CHECK, "ignores plugs");
-	fails(w, FENCE_VERB_OFF, "ignores plugs");
-	w->parameters[0][1] = text_of("port_as_ip=1");
-	confirms(w);
+	add_device(w, "ok", "1");
+	write_metadata("</actions><parameters><parameter name='port_as_ip'/></parameters><actions>");
+	assert_has(last_config_problem(w), "refused: device \"d1\": the fence agent ignores plugs");
+	assert_action_fails(w, FENCE_OP_CHECK, "ignores plugs");
+	assert_action_fails(w, FENCE_OP_OFF, "ignores plugs");
+	w->parameters[0][1] = format_text("port_as_ip=1");
+	assert_off_confirmed(w);
 	w->parameters[0][1] = NULL;
 	use_agent(w, "fence_powerman"); /* it has the same metadata, but does use the plug */
 	w->config.fencing.devices[0].agent = w->agent;
-	confirms(w);
+	assert_off_confirmed(w);
 }
 
 /* It would take the name of the target for that of the Proxmox host. */
-TOOL_TEST(proxmox_gets_no_nodename)
+LEVEL_TEST(proxmox_gets_no_nodename)
 {
 	use_agent(w, "fence_pve");
-	add(w, "ok", "1");
-	fails(w, FENCE_VERB_STATUS, "no node");
+	add_device(w, "ok", "1");
+	assert_action_fails(w, FENCE_OP_STATUS, "no node");
 }
 
 /* One that takes its parameters from standard input only, and would else reboot a node; and whose
  * interpreter has something to say after the end. */
-TOOL_TEST(asked_both_ways)
+LEVEL_TEST(metadata_is_also_requested_on_stdin)
 {
 	static const char script[] =
 		"#!/bin/sh\ncd \"${0%/*}\" || exit 1\naction=reboot\n"
@@ -619,122 +619,122 @@ TOOL_TEST(asked_both_ways)
 		"echo \"$action $PYTHONWARNINGS\" >>log\n[ $action = metadata ] || exit 0\n"
 		"echo warned before >&2; cat metadata; echo warned after >&2\n";
 	static struct fence_metadata meta;
-	char why[FENCE_METADATA_WHY] = "";
+	char errmsg[FENCE_METADATA_ERRMSG_SIZE] = "";
 
 	scratch_write("fence_player", script, 0700);
-	assert_int_equal(fence_metadata_read(w->agent, &meta, why), 0);
-	assert_string_equal(why, "");
+	assert_int_equal(fence_metadata_read(w->agent, &meta, errmsg), 0);
+	assert_string_equal(errmsg, "");
 	assert_calls("metadata ignore\n");
 }
 
 /* As fence_scsi and fence_brocade: off, and read off, but the node runs on. */
-TOOL_TEST(cuts_no_power)
+LEVEL_TEST(fabric_agent_is_not_power_fencing)
 {
-	static const char why[] = "cuts off storage or network, not power";
+	static const char errmsg[] = "cuts off storage or network, not power";
 
-	add(w, "ok", "1");
-	metadata(NODE_GIVES_BACK);
-	fails(w, FENCE_VERB_OFF, why);
+	add_device(w, "ok", "1");
+	write_metadata(UNFENCE_ON_TARGET);
+	assert_action_fails(w, FENCE_OP_OFF, errmsg);
 	assert_calls("ok 1 off\nok 1 status\n");
 	assert_int_equal(w->end.end.power, FENCE_READ_UNKNOWN);
-	fails(w, FENCE_VERB_TEST, why);
-	fails(w, FENCE_VERB_CHECK, why); /* which tells it before a node dies */
-	assert_has(inspect(w), "0 refused: device \"d1\": the fence agent cuts off");
+	assert_action_fails(w, FENCE_OP_TEST, errmsg);
+	assert_action_fails(w, FENCE_OP_CHECK, errmsg); /* which tells it before a node dies */
+	assert_has(last_config_problem(w), "0 refused: device \"d1\": the fence agent cuts off");
 	/* nor is its word taken if nobody can tell what it does */
 	scratch_write("metadata", "<resource-agent><nonsense>", 0600);
-	fails(w, FENCE_VERB_OFF, "is not XML");
-	fails(w, FENCE_VERB_CHECK, "is not XML");
-	assert_has(inspect(w), "0 refused: device \"d1\": cannot read the metadata");
+	assert_action_fails(w, FENCE_OP_OFF, "is not XML");
+	assert_action_fails(w, FENCE_OP_CHECK, "is not XML");
+	assert_has(last_config_problem(w), "0 refused: device \"d1\": cannot read the metadata");
 	/* one that is not on this machine may be on others */
 	(void)unlink(w->agent);
-	assert_string_equal(inspect(w), "");
+	assert_string_equal(last_config_problem(w), "");
 }
 
 /* X13, X14: said to be so; its own node alone gives it back. */
-TOOL_TEST(cuts_storage)
+LEVEL_TEST(storage_fencing_and_unfencing)
 {
-	add(w, "ok", "1");
+	add_device(w, "ok", "1");
 	w->config.fencing.devices[0].cuts = FENCE_CUTS_STORAGE;
-	fails(w, FENCE_VERB_OFF, "does not say that it cuts off storage");
-	metadata(NODE_GIVES_BACK);
-	confirms(w);
+	assert_action_fails(w, FENCE_OP_OFF, "does not say that it cuts off storage");
+	write_metadata(UNFENCE_ON_TARGET);
+	assert_off_confirmed(w);
 	assert_has(w->output, "the node itself runs on");
-	assert_string_equal(inspect(w), "");
-	assert_true(run(w, FENCE_VERB_ON));
+	assert_string_equal(last_config_problem(w), "");
+	assert_true(run_level(w, FENCE_OP_ON));
 	assert_calls("");
 	w->self = 1;
-	assert_true(run(w, FENCE_VERB_ON));
+	assert_true(run_level(w, FENCE_OP_ON));
 	assert_calls("ok 1 on\n");
 }
 
-TOOL_TEST(words)
+LEVEL_TEST(action_names_and_time_limits)
 {
 	uint64_t off_us;
 
-	for (int i = 0; i < FENCE_VERB_COUNT_; i++)
-		assert_int_equal(fence_verb_from_string(fence_verb_to_string((enum fence_verb)i)),
+	for (int i = 0; i < FENCE_OP_COUNT_; i++)
+		assert_int_equal(fence_op_from_string(fence_op_to_string((enum fence_op)i)),
 				 i);
-	assert_int_equal(fence_verb_from_string("explode"), -EINVAL);
-	assert_string_equal(fence_power_word_to_string(FENCE_READ_OFF), "off");
-	add(w, "ok", "1");
-	off_us = fence_verb_limit_us(&w->config, 1, 0, FENCE_VERB_OFF);
-	assert_true(off_us > 0 && fence_verb_limit_us(&w->config, 1, 0, FENCE_VERB_TEST) > off_us);
+	assert_int_equal(fence_op_from_string("explode"), -EINVAL);
+	assert_string_equal(fence_power_state_to_string(FENCE_READ_OFF), "off");
+	add_device(w, "ok", "1");
+	off_us = fence_op_timeout_us(&w->config, 1, 0, FENCE_OP_OFF);
+	assert_true(off_us > 0 && fence_op_timeout_us(&w->config, 1, 0, FENCE_OP_TEST) > off_us);
 }
 
-TEST(arguments)
+TEST(missing_arguments_are_usage_error)
 {
 	char *argv[] = {(char[]){"--fence"}, (char[]){"n2"}, (char[]){"1"}, (char[]){"off"}, NULL};
 
-	assert_int_equal(fence_tool_main(4, argv), EX_USAGE); /* for whom? */
+	assert_int_equal(fence_level_main(4, argv), EX_USAGE); /* for whom? */
 	assert_int_equal(fence_test_main(4, argv), EX_USAGE);
 }
 
 /* ---- what is printed ---- */
 
-static const char *shown(const char *printed, const char *secret)
+static const char *sanitize_output(const char *printed, const char *secret)
 {
 	static char text[64], data[48];
 	const struct fence_secrets secrets = {.n = secret ? 1 : 0, .value = {secret}};
 	struct proc_output output = {.data = data, .size = sizeof data};
 
-	proc_output_add(&output, printed, strlen(printed));
-	fence_output_text(&output, &secrets, text, sizeof text);
+	proc_output_append(&output, printed, strlen(printed));
+	fence_output_last_line(&output, &secrets, text, sizeof text);
 	return text;
 }
 
-TEST(text)
+TEST(output_is_sanitized_and_redacted)
 {
 	static char text[8], data[8];
 	const struct fence_secrets two = {.n = 2, .value = {"pass", "password"}};
 
-	assert_string_equal(shown("", NULL), "");
-	assert_string_equal(shown("\n \n", NULL), "");
-	assert_string_equal(shown("a\nb c\r\n\n", NULL), "b c");
-	assert_string_equal(shown("tab\there \x01\xff \xc3\xa4", NULL), "tab?here ?? \xc3\xa4");
-	assert_string_equal(shown("user x, password hunter2!", "hunter2"), "user x, password ***!");
-	assert_string_equal(shown("aaaa", "a"), "************");
+	assert_string_equal(sanitize_output("", NULL), "");
+	assert_string_equal(sanitize_output("\n \n", NULL), "");
+	assert_string_equal(sanitize_output("a\nb c\r\n\n", NULL), "b c");
+	assert_string_equal(sanitize_output("tab\there \x01\xff \xc3\xa4", NULL), "tab?here ?? \xc3\xa4");
+	assert_string_equal(sanitize_output("user x, password hunter2!", "hunter2"), "user x, password ***!");
+	assert_string_equal(sanitize_output("aaaa", "a"), "************");
 	/* agents drop what stands behind it in its file */
-	assert_string_equal(shown("password hunter2!", "hunter2 \r"), "password ***!");
-	assert_string_equal(shown("a b", " "), "a b");
+	assert_string_equal(sanitize_output("password hunter2!", "hunter2 \r"), "password ***!");
+	assert_string_equal(sanitize_output("a b", " "), "a b");
 	/* cut in the middle of a secret: all of that line is left out */
 	assert_string_equal(
-		shown("hunter2 0123456789012345678901234567890123456789\nend", "hunter2"), "end");
+		sanitize_output("hunter2 0123456789012345678901234567890123456789\nend", "hunter2"), "end");
 	assert_string_equal(
-		shown("hunter2 01234567890123456789012345678901234567890123", "hunter2"), "");
-	fence_text_clean("password", 8, &two, text, sizeof text);
+		sanitize_output("hunter2 01234567890123456789012345678901234567890123", "hunter2"), "");
+	fence_redact_last_line("password", 8, &two, text, sizeof text);
 	assert_string_equal(text, "***");
-	fence_text_clean("0123456789", 10, &two, text, sizeof text);
+	fence_redact_last_line("0123456789", 10, &two, text, sizeof text);
 	assert_string_equal(text, "0123456");
 	for (int i = 0; i < 3; i++) {
 		struct proc_output output = {.data = data, .size = sizeof data};
 		static const char *const words[] = {"", "Status: OFF\n", "the offset"};
 
-		proc_output_add(&output, words[i], strlen(words[i]));
+		proc_output_append(&output, words[i], strlen(words[i]));
 		assert_int_equal(fence_output_allows_off(&output), i < 2);
 	}
 }
 
-TEST(lines)
+TEST(result_line_parsing)
 {
 	static const char *const bad[] = {
 		"",
@@ -754,8 +754,8 @@ TEST(lines)
 	struct fence_line line;
 
 	EACH (text, bad)
-		assert_int_equal(fence_line_parse(*text, strlen(*text), &line), -EBADMSG);
-	assert_int_equal(fence_line_parse(step, strlen(step), &line), 0);
+		assert_int_equal(fence_parse_result_line(*text, strlen(*text), &line), -EBADMSG);
+	assert_int_equal(fence_parse_result_line(step, strlen(step), &line), 0);
 	assert_false(line.is_end);
 	assert_true(line.step.ok);
 	assert_int_equal(line.step.took_us, 7);

@@ -17,8 +17,8 @@
 	}
 
 /* Adds one check, and returns the grade of the level. */
-#define check(evidence, alive, ...)                                                  \
-	(fence_evidence_add(evidence, (struct fence_reading[]){__VA_ARGS__}, alive), \
+#define add_check_and_grade(evidence, alive, ...)                                                  \
+	(fence_evidence_add_check(evidence, (struct fence_reading[]){__VA_ARGS__}, alive), \
 	 fence_evidence_grade(evidence))
 
 /* ---- evidence ---- */
@@ -27,14 +27,14 @@ TEST(on_counts_only_for_a_live_node)
 {
 	struct fence_evidence e = {.n_devices = 1};
 
-	assert_int_equal(check(&e, false, ON), FENCE_UNVERIFIED);
-	assert_int_equal(check(&e, false, ON_AS(YES)), FENCE_UNVERIFIED);
-	assert_int_equal(check(&e, true, ON), FENCE_SEEN_ON);
-	assert_int_equal(check(&e, true, ON_AS(YES)), FENCE_IDENTIFIED);
-	assert_int_equal(check(&e, false, OFF), FENCE_IDENTIFIED);
-	assert_int_equal(check(&e, true, OFF), FENCE_READS_OFF);
-	assert_int_equal(check(&e, false, ON), FENCE_READS_OFF);
-	assert_int_equal(check(&e, true, ON), FENCE_SEEN_ON);
+	assert_int_equal(add_check_and_grade(&e, false, ON), FENCE_UNVERIFIED);
+	assert_int_equal(add_check_and_grade(&e, false, ON_AS(YES)), FENCE_UNVERIFIED);
+	assert_int_equal(add_check_and_grade(&e, true, ON), FENCE_SEEN_ON);
+	assert_int_equal(add_check_and_grade(&e, true, ON_AS(YES)), FENCE_IDENTIFIED);
+	assert_int_equal(add_check_and_grade(&e, false, OFF), FENCE_IDENTIFIED);
+	assert_int_equal(add_check_and_grade(&e, true, OFF), FENCE_READS_OFF);
+	assert_int_equal(add_check_and_grade(&e, false, ON), FENCE_READS_OFF);
+	assert_int_equal(add_check_and_grade(&e, true, ON), FENCE_SEEN_ON);
 	assert_string_equal(fence_verification_to_string(FENCE_SEEN_ON), "seen-on");
 }
 
@@ -42,30 +42,30 @@ TEST(two_power_supplies)
 {
 	struct fence_evidence e = {.n_devices = 2};
 
-	assert_int_equal(check(&e, true, ON, OFF), FENCE_READS_OFF); /* may be an unused outlet */
-	assert_int_equal(check(&e, true, OFF, ON), FENCE_SEEN_ON);
-	assert_int_equal(check(&e, true, ON, OFF), FENCE_SEEN_ON);
-	assert_int_equal(check(&e, true, OFF, OFF), FENCE_READS_OFF);
-	assert_int_equal(check(&e, true, ON, OFF), FENCE_READS_OFF);
+	assert_int_equal(add_check_and_grade(&e, true, ON, OFF), FENCE_READS_OFF); /* may be an unused outlet */
+	assert_int_equal(add_check_and_grade(&e, true, OFF, ON), FENCE_SEEN_ON);
+	assert_int_equal(add_check_and_grade(&e, true, ON, OFF), FENCE_SEEN_ON);
+	assert_int_equal(add_check_and_grade(&e, true, OFF, OFF), FENCE_READS_OFF);
+	assert_int_equal(add_check_and_grade(&e, true, ON, OFF), FENCE_READS_OFF);
 	assert_true(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED));
-	assert_int_equal(check(&e, true, ON, OFF), FENCE_POWER_CYCLED);
-	assert_int_equal(check(&e, true, OFF, OFF), FENCE_READS_OFF);
+	assert_int_equal(add_check_and_grade(&e, true, ON, OFF), FENCE_POWER_CYCLED);
+	assert_int_equal(add_check_and_grade(&e, true, OFF, OFF), FENCE_READS_OFF);
 	assert_false(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED)); /* a peer's old news */
-	assert_int_equal(check(&e, true, ON, OFF), FENCE_READS_OFF);
+	assert_int_equal(add_check_and_grade(&e, true, ON, OFF), FENCE_READS_OFF);
 }
 
-TEST(wrong_identity)
+TEST(wrong_identity_discards_evidence)
 {
 	struct fence_evidence e = {.n_devices = 1};
 
-	assert_int_equal(check(&e, true, ON), FENCE_SEEN_ON);
+	assert_int_equal(add_check_and_grade(&e, true, ON), FENCE_SEEN_ON);
 	assert_true(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED));
-	assert_int_equal(check(&e, false, ON_AS(NO)), FENCE_WRONG_MACHINE);
-	assert_int_equal(check(&e, true, ON), FENCE_WRONG_MACHINE);
-	assert_int_equal(check(&e, false, ON_AS(YES)), FENCE_UNVERIFIED);
+	assert_int_equal(add_check_and_grade(&e, false, ON_AS(NO)), FENCE_WRONG_MACHINE);
+	assert_int_equal(add_check_and_grade(&e, true, ON), FENCE_WRONG_MACHINE);
+	assert_int_equal(add_check_and_grade(&e, false, ON_AS(YES)), FENCE_UNVERIFIED);
 }
 
-TEST(failed_test)
+TEST(failed_power_test_needs_new_pass)
 {
 	struct fence_evidence e = {.n_devices = 1};
 
@@ -73,17 +73,17 @@ TEST(failed_test)
 	assert_int_equal(fence_evidence_grade(&e), FENCE_UNVERIFIED); /* not yet read from here */
 	assert_true(fence_evidence_add_test(&e, 1, FENCE_TEST_NOT_PASSED));
 	assert_false(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED));
-	assert_int_equal(check(&e, true, ON_AS(YES)), FENCE_TEST_FAILED);
+	assert_int_equal(add_check_and_grade(&e, true, ON_AS(YES)), FENCE_TEST_FAILED);
 	assert_true(fence_evidence_add_test(&e, 2, FENCE_TEST_PASSED));
 	assert_int_equal(fence_evidence_grade(&e), FENCE_POWER_CYCLED);
 }
 
-TEST(script)
+TEST(script_device_grade)
 {
 	struct fence_evidence e = {.n_devices = 1};
 
-	assert_int_equal(check(&e, false, {FENCE_READ_UNKNOWN}), FENCE_UNVERIFIED);
-	assert_int_equal(check(&e, true, {FENCE_READ_UNKNOWN}), FENCE_SCRIPT_ANSWERED);
+	assert_int_equal(add_check_and_grade(&e, false, {FENCE_READ_UNKNOWN}), FENCE_UNVERIFIED);
+	assert_int_equal(add_check_and_grade(&e, true, {FENCE_READ_UNKNOWN}), FENCE_SCRIPT_ANSWERED);
 }
 
 /* ---- identities ---- */
@@ -93,17 +93,17 @@ TEST(script)
 #define OTHER "5c5c0001-0002-0003-0004-000000000005"
 
 static struct fence_identity nodes[NODES_MAX];
-static uint8_t controls;
+static uint8_t controlled_node;
 
 /* Of a device of node 0. */
-static enum fence_match match(const char *uuid, const char *serial)
+static enum fence_match match_device_identity(const char *uuid, const char *serial)
 {
 	struct fence_identity device = fence_identity_parse(uuid, serial, "");
 
-	return fence_identity_match(&device, nodes, 0, &controls);
+	return fence_identity_match(&device, nodes, 0, &controlled_node);
 }
 
-TEST(byte_orders)
+TEST(uuid_matches_in_any_byte_order)
 {
 	static const char *const same[] = {
 		UUID0,
@@ -116,26 +116,26 @@ TEST(byte_orders)
 	nodes[0] = fence_identity_parse(UUID0, "S-0", "B-0");
 	nodes[1] = fence_identity_parse(UUID1, "S-1", "B-1");
 	EACH (uuid, same)
-		assert_int_equal(match(*uuid, ""), FENCE_MATCH_YES);
-	assert_int_equal(match("a3a2a1a0b1b0c1c0d0d1e0e1e2e3e4e5", "S-0"), FENCE_MATCH_NO);
-	assert_int_equal(controls, 1);
-	assert_int_equal(match(OTHER, "S-0"), FENCE_MATCH_NO);
-	assert_int_equal(controls, NODE_NONE);
+		assert_int_equal(match_device_identity(*uuid, ""), FENCE_MATCH_YES);
+	assert_int_equal(match_device_identity("a3a2a1a0b1b0c1c0d0d1e0e1e2e3e4e5", "S-0"), FENCE_MATCH_NO);
+	assert_int_equal(controlled_node, 1);
+	assert_int_equal(match_device_identity(OTHER, "S-0"), FENCE_MATCH_NO);
+	assert_int_equal(controlled_node, NODE_NONE);
 }
 
-TEST(serial_numbers)
+TEST(serial_number_matching)
 {
 	nodes[0] = fence_identity_parse("", "S-0", "B-0");
 	nodes[1] = fence_identity_parse("", "S-1", "B-1");
-	assert_int_equal(match(OTHER, " s0 "), FENCE_MATCH_YES);
-	assert_int_equal(match("", "B-0"), FENCE_MATCH_YES);
-	assert_int_equal(match("", "S-1"), FENCE_MATCH_NO);
-	assert_int_equal(controls, 1);
-	assert_int_equal(match("", "S-7"), FENCE_MATCH_NO);
-	assert_int_equal(match(OTHER, ""), FENCE_MATCH_UNKNOWN);
+	assert_int_equal(match_device_identity(OTHER, " s0 "), FENCE_MATCH_YES);
+	assert_int_equal(match_device_identity("", "B-0"), FENCE_MATCH_YES);
+	assert_int_equal(match_device_identity("", "S-1"), FENCE_MATCH_NO);
+	assert_int_equal(controlled_node, 1);
+	assert_int_equal(match_device_identity("", "S-7"), FENCE_MATCH_NO);
+	assert_int_equal(match_device_identity(OTHER, ""), FENCE_MATCH_UNKNOWN);
 }
 
-TEST(placeholders)
+TEST(placeholder_identities_are_ignored)
 {
 	static const char *const none[][2] = {
 		{"", ""},
@@ -148,63 +148,63 @@ TEST(placeholders)
 
 	nodes[0] = fence_identity_parse(UUID0, "S-0", "");
 	EACH (row, none)
-		assert_int_equal(match((*row)[0], (*row)[1]), FENCE_MATCH_NOT_REPORTED);
+		assert_int_equal(match_device_identity((*row)[0], (*row)[1]), FENCE_MATCH_NOT_REPORTED);
 }
 
 /* Containers and cloned virtual machines. */
 TEST(shared_or_missing_identity)
 {
 	nodes[0] = nodes[1] = fence_identity_parse(UUID0, "S-0", "");
-	assert_int_equal(match(UUID0, "S-0"), FENCE_MATCH_UNKNOWN);
-	assert_int_equal(match(OTHER, "S-7"), FENCE_MATCH_UNKNOWN);
+	assert_int_equal(match_device_identity(UUID0, "S-0"), FENCE_MATCH_UNKNOWN);
+	assert_int_equal(match_device_identity(OTHER, "S-7"), FENCE_MATCH_UNKNOWN);
 	nodes[0] = (struct fence_identity){0}; /* an older version */
-	assert_int_equal(match(OTHER, ""), FENCE_MATCH_UNKNOWN);
-	assert_int_equal(match(UUID0, ""), FENCE_MATCH_NO);
+	assert_int_equal(match_device_identity(OTHER, ""), FENCE_MATCH_UNKNOWN);
+	assert_int_equal(match_device_identity(UUID0, ""), FENCE_MATCH_NO);
 }
 
-TEST(dmi, scratch_new, scratch_remove)
+TEST(identity_is_read_from_dmi, scratch_new, scratch_remove)
 {
-	struct fence_identity own = fence_identity_read(scratch);
+	struct fence_identity own = fence_identity_read_dmi(scratch);
 
 	assert_false(fence_identity_is_known(&own));
 	scratch_write("product_uuid", UUID0 "\n", 0400);
 	scratch_write("board_serial", "B-0\n", 0400);
-	nodes[0] = fence_identity_read(scratch);
+	nodes[0] = fence_identity_read_dmi(scratch);
 	nodes[1] = (struct fence_identity){0};
-	assert_int_equal(match(UUID0, ""), FENCE_MATCH_YES);
-	assert_int_equal(match("", "B-0"), FENCE_MATCH_YES);
+	assert_int_equal(match_device_identity(UUID0, ""), FENCE_MATCH_YES);
+	assert_int_equal(match_device_identity("", "B-0"), FENCE_MATCH_YES);
 }
 
 /* ---- what is stored and sent ---- */
 
-TEST(fingerprint)
+TEST(level_fingerprint)
 {
 	static struct config config = {.n_nodes = 2, .nodes = {{.name = "n1"}, {.name = "n2"}}};
 	struct fence_device_config *device = &config.fencing.devices[0];
-	char *parameters[] = {text_of("ip=a"), text_of("username=b"), NULL};
+	char *parameters[] = {format_text("ip=a"), format_text("username=b"), NULL};
 	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
 	uint64_t first;
 
-	*device = (struct fence_device_config){.agent = text_of("/x/fence_x"),
+	*device = (struct fence_device_config){.agent = format_text("/x/fence_x"),
 					       .parameters = parameters};
 	config.nodes[0].fence[0].n_devices = config.nodes[1].fence[0].n_devices = 1;
 	first = fence_level_fingerprint(&config, 0, 0);
 	assert_int_not_equal(fence_level_fingerprint(&config, 1, 0), first);
 	device->timeout_us++;
-	parameters[0] = text_of("username=b");
-	parameters[1] = text_of("ip=a");
+	parameters[0] = format_text("username=b");
+	parameters[1] = format_text("ip=a");
 	assert_int_equal(fence_level_fingerprint(&config, 0, 0), first);
-	config.nodes[0].fence[0].devices[0].plug = text_of("1,2,1");
+	config.nodes[0].fence[0].devices[0].plug = format_text("1,2,1");
 	assert_int_not_equal(fence_level_fingerprint(&config, 0, 0), first);
-	assert_int_equal(config_fence_outlets(&config, &config.nodes[0].fence[0], outlets), 2);
+	assert_int_equal(config_list_fence_outlets(&config, &config.nodes[0].fence[0], outlets), 2);
 	config.nodes[0].fence[0].devices[0].plug = NULL;
-	parameters[1] = text_of("ip=c");
+	parameters[1] = format_text("ip=c");
 	assert_int_not_equal(fence_level_fingerprint(&config, 0, 0), first);
-	assert_string_equal(config_fence_parameter(device, "ip"), "c");
+	assert_string_equal(config_get_fence_parameter(device, "ip"), "c");
 	assert_true(config_fence_agent_is(device, "fence_x"));
 }
 
-TEST(ledger)
+TEST(ledger_round_trip)
 {
 	static struct fence_ledger ledger = {.n_nodes = NODES_MAX, .n_levels = FENCE_LEDGER_LEVELS};
 	static struct fence_ledger back;
@@ -227,7 +227,7 @@ TEST(ledger)
 	assert_int_equal(back.n_levels, 0);
 }
 
-TEST(report)
+TEST(report_round_trip)
 {
 	struct fence_report report = {.n_nodes = NODES_MAX, .n_tests = FENCE_REPORT_TESTS}, back;
 	uint8_t data[FENCE_REPORT_SIZE];

@@ -24,7 +24,7 @@
 	"    start = [ \"/no/such/program\" ]; } ); } );\n"
 
 struct fixture {
-	char dir[64], answer[4096];
+	char dir[64], output[4096];
 };
 
 static int setup(void **state)
@@ -50,7 +50,7 @@ static int teardown(void **state)
 }
 
 /* Runs it in a child as files.c does; its exit code, and what it answered. */
-static int run(struct fixture *f, const char *text, const char *const *args)
+static int run_file_job(struct fixture *f, const char *text, const char *const *args)
 {
 	int memory = memfd_create("test", MFD_CLOEXEC), argc = 1, status;
 	char *argv[8] = {(char *)"--files"};
@@ -65,18 +65,18 @@ static int run(struct fixture *f, const char *text, const char *const *args)
 	if (pid == 0) {
 		if (dup2(memory, STDIN_FILENO) < 0)
 			_exit(99);
-		_exit(files_main(argc, argv));
+		_exit(file_jobs_main(argc, argv));
 	}
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	assert_true(WIFEXITED(status));
-	n = pread(memory, f->answer, sizeof f->answer - 1, 0);
-	f->answer[n > 0 ? n : 0] = '\0';
+	n = pread(memory, f->output, sizeof f->output - 1, 0);
+	f->output[n > 0 ? n : 0] = '\0';
 	(void)close(memory);
 	return WEXITSTATUS(status);
 }
-#define RUN(f, text, ...) run(f, text, (const char *const[]){__VA_ARGS__, NULL})
+#define RUN(f, text, ...) run_file_job(f, text, (const char *const[]){__VA_ARGS__, NULL})
 
-static char *path_of(const struct fixture *f, const char *name, char out[128])
+static char *fixture_path(const struct fixture *f, const char *name, char out[128])
 {
 	(void)snprintf(out, 128, "%s/%s", f->dir, name);
 	return out;
@@ -86,7 +86,7 @@ static void expect_file(const struct fixture *f, const char *name, const char *t
 {
 	char path[128], buf[4096] = "";
 	struct stat st;
-	FILE *in = fopen(path_of(f, name, path), "r");
+	FILE *in = fopen(fixture_path(f, name, path), "r");
 
 	assert_non_null(in);
 	buf[fread(buf, 1, sizeof buf - 1, in)] = '\0';
@@ -96,10 +96,10 @@ static void expect_file(const struct fixture *f, const char *name, const char *t
 	(void)fclose(in);
 }
 
-static void put_file(const struct fixture *f, const char *name, const char *text, mode_t mode)
+static void write_file(const struct fixture *f, const char *name, const char *text, mode_t mode)
 {
 	char path[128];
-	FILE *out = fopen(path_of(f, name, path), "w");
+	FILE *out = fopen(fixture_path(f, name, path), "w");
 
 	assert_non_null(out);
 	(void)fputs(text, out);
@@ -107,67 +107,67 @@ static void put_file(const struct fixture *f, const char *name, const char *text
 	assert_int_equal(chmod(path, mode), 0);
 }
 
-static bool is_there(const struct fixture *f, const char *name)
+static bool file_exists(const struct fixture *f, const char *name)
 {
 	char path[128];
 
-	return access(path_of(f, name, path), F_OK) == 0;
+	return access(fixture_path(f, name, path), F_OK) == 0;
 }
 
-TEST(keep_and_forget, setup, teardown)
+TEST(pending_config_is_saved_and_removed, setup, teardown)
 {
 	struct fixture *f = *state;
 
 	assert_int_equal(RUN(f, TEXT, "keep", f->dir, "0"), 0);
 	expect_file(f, CONFIG_PENDING, TEXT, 0600);
 	/* what is missing on this machine is told, with its line */
-	assert_non_null(strstr(f->answer, "w 5 "));
-	assert_non_null(strstr(f->answer, "/no/such/program"));
+	assert_non_null(strstr(f->output, "w 5 "));
+	assert_non_null(strstr(f->output, "/no/such/program"));
 	assert_int_equal(RUN(f, "no configuration", "keep", f->dir, "0"), 1);
 	expect_file(f, CONFIG_PENDING, TEXT, 0600);
 	assert_int_equal(RUN(f, TEXT "# other\n", "keep", f->dir, "0"), 0);
 	expect_file(f, CONFIG_PENDING, TEXT "# other\n", 0600);
 	assert_int_equal(RUN(f, "", "forget", f->dir), 0);
-	assert_false(is_there(f, CONFIG_PENDING));
+	assert_false(file_exists(f, CONFIG_PENDING));
 	assert_int_equal(RUN(f, "", "forget", f->dir), 0);
 }
 
-TEST(install, setup, teardown)
+TEST(install_keeps_previous_file, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct config_applied applied;
 	char conf[128];
 
-	(void)path_of(f, "conf", conf);
-	put_file(f, "conf", "old\n", 0640);
-	put_file(f, "conf.previous", "older\n", 0600);
-	put_file(f, "conf.new", "of a run that was cut short\n", 0600);
+	(void)fixture_path(f, "conf", conf);
+	write_file(f, "conf", "old\n", 0640);
+	write_file(f, "conf.previous", "older\n", 0600);
+	write_file(f, "conf.new", "of a run that was cut short\n", 0600);
 	assert_int_equal(RUN(f, TEXT, "keep", f->dir, "0"), 0);
 	assert_int_equal(RUN(f, TEXT, "install", f->dir, conf, "7", "00000000deadbeef", "123"), 0);
 	expect_file(f, "conf", TEXT, 0640);
 	expect_file(f, "conf.previous", "old\n", 0640);
-	assert_false(is_there(f, "conf.new"));
-	assert_false(is_there(f, CONFIG_PENDING));
-	assert_int_equal(files_read_applied(f->dir, &applied), 0);
+	assert_false(file_exists(f, "conf.new"));
+	assert_false(file_exists(f, CONFIG_PENDING));
+	assert_int_equal(worker_read_applied_marker(f->dir, &applied), 0);
 	assert_int_equal(applied.generation, 7);
 	assert_int_equal(applied.hash, 0xdeadbeef);
 	assert_int_equal(applied.wall_us, 123);
 	/* the first file of a node: nothing was there before */
-	(void)path_of(f, "fresh", conf);
+	(void)fixture_path(f, "fresh", conf);
 	assert_int_equal(RUN(f, TEXT, "install", f->dir, conf, "8", "00000000deadbeef", "123"), 0);
 	expect_file(f, "fresh", TEXT, 0600);
-	assert_false(is_there(f, "fresh.previous"));
+	assert_false(file_exists(f, "fresh.previous"));
 }
 
 /* Behind a symbolic link the file is replaced, not the link. */
-TEST(link, setup, teardown)
+TEST(install_follows_symlink, setup, teardown)
 {
 	struct fixture *f = *state;
 	char conf[128], target[128];
 	struct stat st;
 
-	put_file(f, "real", "old\n", 0600);
-	assert_int_equal(symlink(path_of(f, "real", target), path_of(f, "conf", conf)), 0);
+	write_file(f, "real", "old\n", 0600);
+	assert_int_equal(symlink(fixture_path(f, "real", target), fixture_path(f, "conf", conf)), 0);
 	assert_int_equal(RUN(f, TEXT, "install", f->dir, conf, "1", "0000000000000001", "1"), 0);
 	assert_int_equal(lstat(conf, &st), 0);
 	assert_true(S_ISLNK(st.st_mode));
@@ -175,29 +175,29 @@ TEST(link, setup, teardown)
 	expect_file(f, "real.previous", "old\n", 0600);
 }
 
-TEST(failures, setup, teardown)
+TEST(failed_job_changes_nothing, setup, teardown)
 {
 	struct fixture *f = *state;
 	char conf[128];
 
 	assert_int_equal(RUN(f, TEXT, "keep", "/no/such/directory", "0"), 1);
-	assert_non_null(strstr(f->answer, "cannot write config.pending in /no/such/directory: "));
-	assert_int_equal(RUN(f, "", "install", f->dir, path_of(f, "conf", conf), "1", "1", "1"), 1);
-	assert_string_equal(f->answer, "there is no text");
+	assert_non_null(strstr(f->output, "cannot write config.pending in /no/such/directory: "));
+	assert_int_equal(RUN(f, "", "install", f->dir, fixture_path(f, "conf", conf), "1", "1", "1"), 1);
+	assert_string_equal(f->output, "there is no text");
 	/* nothing is half done: the file is as it was, and no other one is left */
-	put_file(f, "conf", "old\n", 0600);
+	write_file(f, "conf", "old\n", 0600);
 	assert_int_equal(RUN(f, TEXT, "install", f->dir, "/no/such/directory/conf", "1", "1", "1"),
 			 1);
-	assert_non_null(strstr(f->answer, "cannot write /no/such/directory/conf: No such file"));
+	assert_non_null(strstr(f->output, "cannot write /no/such/directory/conf: No such file"));
 	expect_file(f, "conf", "old\n", 0600);
-	assert_int_equal(RUN(f, TEXT, "fetch", path_of(f, "agent.sock", conf), "n2", "1"), 1);
-	assert_string_equal(f->answer, "No such file or directory");
+	assert_int_equal(RUN(f, TEXT, "fetch", fixture_path(f, "agent.sock", conf), "n2", "1"), 1);
+	assert_string_equal(f->output, "No such file or directory");
 	/* the command line is not for people */
 	assert_int_equal(RUN(f, TEXT, "keep"), 64);
 	assert_int_equal(RUN(f, TEXT, "frobnicate", f->dir), 64);
 }
 
-TEST(applied, setup, teardown)
+TEST(applied_file_parsing, setup, teardown)
 {
 	static const struct {
 		const char *text;
@@ -215,8 +215,8 @@ TEST(applied, setup, teardown)
 	struct config_applied applied;
 
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-		assert_int_equal(files_parse_applied(rows[i].text, &applied), rows[i].result);
-	assert_int_equal(files_read_applied(f->dir, &applied), -ENOENT);
-	put_file(f, CONFIG_APPLIED, "rubbish", 0600);
-	assert_int_equal(files_read_applied(f->dir, &applied), -EBADMSG);
+		assert_int_equal(worker_parse_applied_marker(rows[i].text, &applied), rows[i].result);
+	assert_int_equal(worker_read_applied_marker(f->dir, &applied), -ENOENT);
+	write_file(f, CONFIG_APPLIED, "rubbish", 0600);
+	assert_int_equal(worker_read_applied_marker(f->dir, &applied), -EBADMSG);
 }

@@ -18,30 +18,30 @@
 
 /* ---- who asks ---- */
 
-static const struct ctl_method methods[] = {
-	{CTL_INTERFACE "PeerHello", CTL_ACCESS_NONE, ctl_peer_hello},
-	{CTL_INTERFACE "PeerTalk", CTL_ACCESS_NONE, ctl_peer_talk},
-	{NULL, CTL_ACCESS_NONE, NULL},
+static const struct varlink_method methods[] = {
+	{VARLINK_INTERFACE "PeerHello", VARLINK_ACCESS_NONE, method_peer_hello},
+	{VARLINK_INTERFACE "PeerTalk", VARLINK_ACCESS_NONE, method_peer_talk},
+	{NULL, VARLINK_ACCESS_NONE, NULL},
 };
 
 /* The reply, as the process that connects sites gets it. */
-static json_t *ask(struct api *api, const char *origin, const char *method, json_t *parameters)
+static json_t *call_as_peer(struct api *api, const char *origin, const char *method, json_t *parameters)
 {
-	const struct ctl_server_config config = {.methods = methods, .userdata = api};
+	const struct varlink_server_config config = {.methods = methods, .userdata = api};
 	json_t *call = json_pack("{s:s, s:o}", "method", method, "parameters", parameters), *reply;
 	char *text = json_dumps(call, JSON_COMPACT);
-	struct ctl_service service;
-	struct ctl_session session = {.service = &service};
+	struct varlink_service service;
+	struct varlink_session session = {.service = &service};
 
 	assert_non_null(text);
 	(void)snprintf(session.origin, sizeof session.origin, "%s", origin);
-	assert_int_equal(ctl_service_init(&service, &config), 0);
-	assert_int_equal(ctl_session_feed(&session, text, strlen(text) + 1), 0);
-	(void)ctl_session_step(&session);
-	assert_true(ctl_bytes_count(&session.out) > 0);
-	reply = json_loads(session.out.data + session.out.at, 0, NULL);
+	assert_int_equal(varlink_service_init(&service, &config), 0);
+	assert_int_equal(varlink_session_add_input(&session, text, strlen(text) + 1), 0);
+	(void)varlink_session_handle_next(&session);
+	assert_true(varlink_buffer_length(&session.out) > 0);
+	reply = json_loads(session.out.data + session.out.start, 0, NULL);
 	assert_non_null(reply);
-	ctl_session_done(&session);
+	varlink_session_cleanup(&session);
 	json_decref(call);
 	free(text);
 	return reply;
@@ -49,7 +49,7 @@ static json_t *ask(struct api *api, const char *origin, const char *method, json
 
 /* ---- the agent ---- */
 
-static void post(struct host *, const struct core_event *)
+static void ignore_posted_event(struct daemon_context *, const struct core_event *)
 {
 }
 
@@ -71,13 +71,13 @@ static struct config *new_config(const char *name, bool with_site)
 }
 
 /* `site remove` was agreed on meanwhile. */
-static void turn(struct host *host)
+static void reload_without_site(struct daemon_context *host)
 {
 	(void)config_free(host->config);
 	host->config = new_config("without", false);
 }
 
-static struct api *new_api(struct host *host)
+static struct api *new_api(struct daemon_context *host)
 {
 	struct api *api = calloc(1, sizeof *api);
 	struct core_config *core = calloc(1, sizeof *core);
@@ -94,54 +94,54 @@ static struct api *new_api(struct host *host)
 				     .drift_ppm = 1000,
 				     .startup_wait_us = 1000000,
 				     .request_timeout_us = 2000000};
-	*host = (struct host){.config = new_config("with", true), .post = post, .turn = turn};
-	assert_int_equal(core_new(core, NULL, NULL, clock_boot(), &host->core), 0);
+	*host = (struct daemon_context){.config = new_config("with", true), .post_event = ignore_posted_event, .run_iteration = reload_without_site};
+	assert_int_equal(core_new(core, NULL, NULL, clock_boottime(), &host->core), 0);
 	free(core);
-	api->host = host;
+	api->ctx = host;
 	return api;
 }
 
-static void end(struct api *api)
+static void free_api(struct api *api)
 {
-	api->host->core = core_free(api->host->core);
-	api->host->config = config_free(api->host->config);
+	api->ctx->core = core_free(api->ctx->core);
+	api->ctx->config = config_free(api->ctx->config);
 	free(api);
 }
 
-static json_t *greeting(void)
+static json_t *make_hello_parameters(void)
 {
 	return json_pack("{s:{s:s, s:i}, s:[], s:i}", "role", "is", "passive", "term", 1,
 			 "addresses", "port", 0);
 }
 
 /* A site that was removed by that is not greeted. */
-TEST(hello)
+TEST(hello_of_removed_site_is_denied)
 {
-	struct host host;
+	struct daemon_context host;
 	struct api *api = new_api(&host);
-	json_t *reply = ask(api, "site-3", CTL_INTERFACE "PeerHello", greeting());
+	json_t *reply = call_as_peer(api, "site-3", VARLINK_INTERFACE "PeerHello", make_hello_parameters());
 
 	assert_string_equal(host.config->cluster_name, "without");
 	assert_string_equal(json_string_value(json_object_get(reply, "error")),
-			    CTL_INTERFACE "PermissionDenied");
+			    VARLINK_INTERFACE "PermissionDenied");
 	json_decref(reply);
-	end(api);
+	free_api(api);
 }
 
 /* Nor is anything more said to it. */
-TEST(talk)
+TEST(nothing_is_sent_to_removed_site)
 {
-	json_t *heard =
-		json_pack("{s:i, s:{s:o}}", "site", SITE, "heard", "parameters", greeting());
-	struct host host;
+	json_t *parameters =
+		json_pack("{s:i, s:{s:o}}", "site", SITE, "heard", "parameters", make_hello_parameters());
+	struct daemon_context host;
 	struct api *api = new_api(&host);
-	json_t *reply = ask(api, SITE_TALKS, CTL_INTERFACE "PeerTalk", heard);
+	json_t *reply = call_as_peer(api, SITE_SYNC_ORIGIN, VARLINK_INTERFACE "PeerTalk", parameters);
 
 	assert_string_equal(host.config->cluster_name, "without");
 	assert_null(json_object_get(reply, "error"));
 	assert_int_equal(json_object_size(json_object_get(reply, "parameters")), 0);
 	json_decref(reply);
-	end(api);
+	free_api(api);
 }
 
 int main(void)

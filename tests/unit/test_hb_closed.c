@@ -34,9 +34,9 @@ static const uint8_t v6[] = {
 	0, 0, 0, 0, 0, 0, 0, 0, 0,    2, 0x1c, 0xf2, 0x1c, 0xf2, 0,  79, 0,    0,
 };
 
-static union lan_address from(const char *text)
+static union udp_address parse_address(const char *text)
 {
-	union lan_address a = {0};
+	union udp_address a = {0};
 
 	a.any.sa_family = strchr(text, ':') ? AF_INET6 : AF_INET;
 	if (a.any.sa_family == AF_INET)
@@ -47,18 +47,18 @@ static union lan_address from(const char *text)
 }
 
 /* With one byte changed, or none. 0: it is nothing for us; 1: closed; 2: a firewall. */
-static int parse(const uint8_t *data, size_t n, size_t at, uint8_t value)
+static int classify_icmp(const uint8_t *data, size_t n, size_t at, uint8_t value)
 {
-	union lan_address host = from(data == v4 ? "10.0.0.2" : "fd00::2");
+	union udp_address host = parse_address(data == v4 ? "10.0.0.2" : "fd00::2");
 	uint8_t *copy = malloc(n + 1); /* so that a sanitizer sees a read beyond */
-	struct lan_closed closed = {0};
+	struct udp_port_rejection closed = {0};
 	bool is;
 
 	assert_non_null(copy);
 	memcpy(copy, data, n);
 	if (at < n)
 		copy[at] = value;
-	is = lan_parse_closed(copy, n, &host, &closed);
+	is = udp_parse_icmp_rejection(copy, n, &host, &closed);
 	free(copy);
 	if (is)
 		assert_int_equal(closed.port, 7410);
@@ -67,27 +67,27 @@ static int parse(const uint8_t *data, size_t n, size_t at, uint8_t value)
 
 #define NO_CHANGE SIZE_MAX
 
-TEST(v4)
+TEST(icmpv4_classification)
 {
-	assert_int_equal(parse(v4, sizeof v4, NO_CHANGE, 0), 1);
-	assert_int_equal(parse(v4, sizeof v4, V4_AT_TYPE + 1, 13), 2);
-	assert_int_equal(parse(v4, sizeof v4, V4_AT_TYPE + 1, 10), 2);
-	assert_int_equal(parse(v4, sizeof v4, V4_AT_TYPE + 1, 1), 0); /* a router knows no way */
-	assert_int_equal(parse(v4, sizeof v4, V4_AT_TYPE, 11), 0);
-	assert_int_equal(parse(v4, sizeof v4, V4_AT_TO + 3, 9), 0);	  /* a router's firewall */
-	assert_int_equal(parse(v4, sizeof v4, V4_AT_TYPE + 8 + 9, 6), 0); /* TCP */
+	assert_int_equal(classify_icmp(v4, sizeof v4, NO_CHANGE, 0), 1);
+	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE + 1, 13), 2);
+	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE + 1, 10), 2);
+	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE + 1, 1), 0); /* a router knows no way */
+	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE, 11), 0);
+	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TO + 3, 9), 0);	  /* a router's firewall */
+	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE + 8 + 9, 6), 0); /* TCP */
 	for (size_t n = 0; n < V4_AT_PORT + 2; n++)
-		assert_int_equal(parse(v4, n, NO_CHANGE, 0), 0);
-	assert_int_equal(parse(v4, sizeof v4, 28, 0x4f), 0); /* a header longer than the rest */
+		assert_int_equal(classify_icmp(v4, n, NO_CHANGE, 0), 0);
+	assert_int_equal(classify_icmp(v4, sizeof v4, 28, 0x4f), 0); /* a header longer than the rest */
 }
 
-TEST(v6)
+TEST(icmpv6_classification)
 {
-	assert_int_equal(parse(v6, sizeof v6, NO_CHANGE, 0), 1);
-	assert_int_equal(parse(v6, sizeof v6, 1, 1), 2);
-	assert_int_equal(parse(v6, sizeof v6, 1, 0), 0);
-	assert_int_equal(parse(v6, sizeof v6, 0, 3), 0);
-	assert_int_equal(parse(v6, sizeof v6, V6_AT_TO + 15, 9), 0);
+	assert_int_equal(classify_icmp(v6, sizeof v6, NO_CHANGE, 0), 1);
+	assert_int_equal(classify_icmp(v6, sizeof v6, 1, 1), 2);
+	assert_int_equal(classify_icmp(v6, sizeof v6, 1, 0), 0);
+	assert_int_equal(classify_icmp(v6, sizeof v6, 0, 3), 0);
+	assert_int_equal(classify_icmp(v6, sizeof v6, V6_AT_TO + 15, 9), 0);
 	for (size_t n = 0; n < V6_AT_PORT + 2; n++)
-		assert_int_equal(parse(v6, n, NO_CHANGE, 0), 0);
+		assert_int_equal(classify_icmp(v6, n, NO_CHANGE, 0), 0);
 }

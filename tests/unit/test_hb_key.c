@@ -41,7 +41,7 @@ static const struct parse_case PARSE[] = {
 	{K0, -EINVAL, "line 1: the key is all zeros"},
 };
 
-TEST(parse)
+TEST(key_file_parsing)
 {
 	for (size_t i = 0; i < sizeof PARSE / sizeof *PARSE; i++) {
 		const struct parse_case *c = &PARSE[i];
@@ -71,7 +71,7 @@ TEST(parse)
 }
 
 /* Known answer: the id is the start of SHA-256 of 32 bytes of 0x11 (from sha256sum). */
-TEST(id)
+TEST(key_id_and_wipe)
 {
 	struct hb_keys keys;
 	char error[HB_ERROR_SIZE];
@@ -84,14 +84,14 @@ TEST(id)
 		assert_int_equal(((uint8_t *)&keys)[i], 0);
 }
 
-struct folder {
+struct key_directory {
 	char path[64];
 	char key[80];
 };
 
-static int make_folder(void **state)
+static int make_directory(void **state)
 {
-	static struct folder f;
+	static struct key_directory f;
 
 	(void)snprintf(f.path, sizeof f.path, "/tmp/test_hb_key.%d.XXXXXX", (int)getpid());
 	if (!mkdtemp(f.path))
@@ -102,9 +102,9 @@ static int make_folder(void **state)
 }
 
 /* Removes the key; a temporary file that was left over makes the rmdir, and so the test, fail. */
-static int remove_folder(void **state)
+static int remove_directory(void **state)
 {
-	struct folder *f = *state;
+	struct key_directory *f = *state;
 
 	(void)unlink(f->key);
 	return rmdir(f->path);
@@ -120,9 +120,9 @@ static void write_file(const char *path, const char *text, mode_t mode)
 	assert_int_equal(close(fd), 0);
 }
 
-TEST(permissions, make_folder, remove_folder)
+TEST(group_or_world_access_is_rejected, make_directory, remove_directory)
 {
-	const struct folder *f = *state;
+	const struct key_directory *f = *state;
 	struct hb_keys keys;
 
 	for (mode_t mode = 0; mode <= 0777; mode++) {
@@ -143,9 +143,9 @@ TEST(permissions, make_folder, remove_folder)
 }
 
 /* pytest: root */
-TEST(owner, make_folder, remove_folder)
+TEST(foreign_owner_is_rejected, make_directory, remove_directory)
 {
-	const struct folder *f = *state;
+	const struct key_directory *f = *state;
 	char error[HB_ERROR_SIZE];
 	struct hb_keys keys;
 
@@ -159,9 +159,9 @@ TEST(owner, make_folder, remove_folder)
 	assert_non_null(strstr(error, "user 12345"));
 }
 
-TEST(not_loadable, make_folder, remove_folder)
+TEST(unloadable_files_are_reported, make_directory, remove_directory)
 {
-	const struct folder *f = *state;
+	const struct key_directory *f = *state;
 	char error[HB_ERROR_SIZE];
 	static char large[5000];
 	struct hb_keys keys = {.n = 7};
@@ -185,9 +185,9 @@ TEST(not_loadable, make_folder, remove_folder)
 	assert_int_equal(keys.n, 7);
 }
 
-TEST(generate, make_folder, remove_folder)
+TEST(generate_and_rotate, make_directory, remove_directory)
 {
-	const struct folder *f = *state;
+	const struct key_directory *f = *state;
 	char error[HB_ERROR_SIZE] = "";
 	struct hb_keys first, second, third;
 	struct stat st;
@@ -219,9 +219,9 @@ TEST(generate, make_folder, remove_folder)
 	assert_true(third.id[1] == second.id[0]);
 }
 
-TEST(generate_fails, make_folder, remove_folder)
+TEST(generate_errors, make_directory, remove_directory)
 {
-	const struct folder *f = *state;
+	const struct key_directory *f = *state;
 	char error[HB_ERROR_SIZE] = "";
 
 	assert_int_equal(hb_keys_generate("/nonexistent/folder/key", false, error), -ENOENT);

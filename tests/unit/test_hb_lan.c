@@ -4,23 +4,23 @@
 #include "tests/unit/hb_net.h"
 #include "tests/unit/hb_probe.h"
 
-#define LAN_TEST(what) TEST_WITH(what, struct net *net, net_setup, net_teardown)
+#define UDP_TEST(what) TEST_WITH(what, struct net *net, net_setup, net_teardown)
 
-#define assert_refused(why, n) assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_##why), n)
+#define assert_dropped(why, n) assert_int_equal(hb_udp_get_drop_count(net->lan, HB_DROP_##why), n)
 
 /* Of all that was sent, so many vectors of node 1 are news. */
-#define assert_fresh(n) assert_int_equal(net_receive_all(net).fresh[1], n)
+#define assert_new_heartbeats(n) assert_int_equal(net_receive_all(net).fresh[1], n)
 
 /* Nothing of what node 1 has sent is handed out, not even as a sign of life. */
-static void assert_unheard(struct net *net)
+static void assert_nothing_received(struct net *net)
 {
-	struct heard h = net_receive_all(net);
+	struct rx_summary h = net_receive_all(net);
 
 	assert_int_equal(h.fresh[1] + h.repeated[1], 0);
 }
 
 /* Of node 1, by the mask of `links`, up to `sequence`. */
-static void assert_heard(struct heard h, unsigned int fresh, unsigned int repeated, uint8_t links,
+static void assert_received(struct rx_summary h, unsigned int fresh, unsigned int repeated, uint8_t links,
 			 uint64_t sequence)
 {
 	assert_int_equal(h.fresh[1], fresh);
@@ -29,82 +29,82 @@ static void assert_heard(struct heard h, unsigned int fresh, unsigned int repeat
 	assert_int_equal(h.sequence[1], sequence);
 }
 
-LAN_TEST(one_beat)
+UDP_TEST(single_heartbeat_is_received)
 {
-	struct heard none = {};
+	struct rx_summary none = {};
 
 	assert_false(net_readable(net->lan));
-	net_hear(net->lan, clock_boot(), &none);
-	assert_heard(none, 0, 0, 0, 0);
-	net_beat(net, 1, 1, 1);
-	assert_heard(net_receive(net->lan, NULL), 1, 0, 1, 1);
+	net_collect(net->lan, clock_boottime(), &none);
+	assert_received(none, 0, 0, 0, 0);
+	net_send_heartbeat(net, 1, 1, 1);
+	assert_received(net_receive(net->lan, NULL), 1, 0, 1, 1);
 	assert_false(net_readable(net->lan));
 	assert_int_equal(net_stats(net, 1, 0).received, 1);
-	assert_true(net_stats(net, 1, 0).last_heard.us > 0 && net_stats(net, 1, 0).open);
+	assert_true(net_stats(net, 1, 0).last_received.us > 0 && net_stats(net, 1, 0).open);
 	assert_int_equal(net_stats(net, 1, 1).received, 0);
 }
 
 /* Every path must show its life, but each vector is news only once. */
-LAN_TEST(two_links)
+UDP_TEST(second_link_delivers_duplicate)
 {
 	for (uint64_t sequence = 1; sequence <= 50; sequence++) {
-		net_beat(net, 1, sequence, 1);
-		assert_heard(net_receive_all(net), 1, 0, 1, sequence);
-		net_beat(net, 1, sequence, 2);
-		assert_heard(net_receive_all(net), 0, 1, 2, sequence);
+		net_send_heartbeat(net, 1, sequence, 1);
+		assert_received(net_receive_all(net), 1, 0, 1, sequence);
+		net_send_heartbeat(net, 1, sequence, 2);
+		assert_received(net_receive_all(net), 0, 1, 2, sequence);
 	}
 	assert_int_equal(net_stats(net, 1, 0).duplicate, 0);
 	assert_int_equal(net_stats(net, 1, 1).duplicate, 50);
 	assert_int_equal(net_stats(net, 1, 1).received, 50);
-	assert_refused(REPLAY, 0);
+	assert_dropped(REPLAY, 0);
 }
 
 /* A slower link lags some beats: it is alive, and what it brings late is never handed out. */
-LAN_TEST(lagging_link)
+UDP_TEST(lagging_link_counts_as_alive)
 {
-	net_beat(net, 1, 100, 1);
-	net_beat(net, 1, 103, 1);
+	net_send_heartbeat(net, 1, 100, 1);
+	net_send_heartbeat(net, 1, 103, 1);
 	net_receive_all(net);
-	net_beat(net, 1, 100, 2);
-	assert_heard(net_receive_all(net), 0, 1, 2, 103);
-	net_beat(net, 1, 500, 1); /* the stamps are 1 ms apart, the timeout is 200 ms */
+	net_send_heartbeat(net, 1, 100, 2);
+	assert_received(net_receive_all(net), 0, 1, 2, 103);
+	net_send_heartbeat(net, 1, 500, 1); /* the stamps are 1 ms apart, the timeout is 200 ms */
 	net_receive_all(net);
-	net_beat(net, 1, 103, 2);
-	assert_unheard(net);
+	net_send_heartbeat(net, 1, 103, 2);
+	assert_nothing_received(net);
 }
 
-LAN_TEST(replay)
+UDP_TEST(replayed_heartbeats_are_dropped)
 {
-	struct datagram old = net_beat(net, 1, 10, 3);
-	struct datagram newest = net_beat(net, 1, 11, 3);
+	struct datagram old = net_send_heartbeat(net, 1, 10, 3);
+	struct datagram newest = net_send_heartbeat(net, 1, 11, 3);
 
 	assert_int_equal(net_receive_all(net).sequence[1], 11);
 	for (unsigned int i = 0; i < 10; i++)
 		net_send(net, 1, 3, old);
-	assert_unheard(net);
-	assert_refused(REPLAY, 20);
+	assert_nothing_received(net);
+	assert_dropped(REPLAY, 20);
 	/* the newest one again and again shows no life either */
 	for (unsigned int i = 0; i < 10; i++)
 		net_send(net, 1, 3, newest);
-	assert_unheard(net);
+	assert_nothing_received(net);
 	assert_int_equal(net_stats(net, 1, 0).duplicate + net_stats(net, 1, 1).duplicate, 22);
 	/* a restarted peer, and then its former life */
-	net_vector(net, 1, 1);
-	net->v.head.incarnation++;
+	net_prepare_heartbeat(net, 1, 1);
+	net->v.header.incarnation++;
 	net_send(net, 1, 1, net_datagram(net));
-	assert_fresh(1);
-	net_beat(net, 1, 12, 3);
-	assert_unheard(net);
-	assert_refused(REPLAY, 22);
+	assert_new_heartbeats(1);
+	net_send_heartbeat(net, 1, 12, 3);
+	assert_nothing_received(net);
+	assert_dropped(REPLAY, 22);
 }
 
 /* The largest vector: all of its parts come through, once, by whichever link is first. */
-TEST(parts, NULL, net_teardown)
+TEST(each_fragment_is_delivered_once, NULL, net_teardown)
 {
-	struct hb_lan_config config = net_config(0);
+	struct hb_udp_config config = net_config(0);
 	static struct datagram parts[HB_PARTS_MAX];
 	struct rng rng = {4};
-	struct heard h = {};
+	struct rx_summary h = {};
 	struct net *net;
 	unsigned int n;
 
@@ -112,8 +112,8 @@ TEST(parts, NULL, net_teardown)
 	config.limits.n_resources = RESOURCES_MAX;
 	net_setup_config(state, &config);
 	net = *state;
-	rng_vector(&rng, &config.limits, true, &net->rows, &net->v);
-	net_vector(net, 1, 5);
+	rng_heartbeat(&rng, &config.limits, true, &net->rows, &net->v);
+	net_prepare_heartbeat(net, 1, 5);
 	n = net_encode(net, &config.limits, parts);
 	assert_true(n > 3);
 	for (unsigned int i = 0; i < n; i++) {
@@ -121,11 +121,11 @@ TEST(parts, NULL, net_teardown)
 		net_send(net, 1, 2U >> i % 2, parts[n - 1 - i]);
 	}
 	UNTIL (h.fresh[1] >= n)
-		net_hear(net->lan, clock_boot(), &h);
+		net_collect(net->lan, clock_boottime(), &h);
 	assert_int_equal(h.fresh[1], n);
 	/* then one part a beat, in turn */
 	for (unsigned int i = 0; i < n; i++) {
-		net_vector(net, 1, 6 + i);
+		net_prepare_heartbeat(net, 1, 6 + i);
 		net_encode(net, &config.limits, parts);
 		net_send(net, 1, 1, parts[i]);
 		h = net_receive(net->lan, NULL);
@@ -137,177 +137,177 @@ TEST(parts, NULL, net_teardown)
 /* After a stall the backlog of both links is one vector, and the sign of life of both. */
 /* pytest: root */
 /* Only CAP_NET_ADMIN allows a receive buffer beyond net.core.rmem_max. */
-LAN_TEST(backlog)
+UDP_TEST(backlog_yields_newest_heartbeat)
 {
 	for (uint64_t sequence = 1; sequence <= 400; sequence++)
-		net_beat(net, 1, sequence, 3);
-	assert_heard(net_receive(net->lan, NULL), 1, 1, 3, 400);
+		net_send_heartbeat(net, 1, sequence, 3);
+	assert_received(net_receive(net->lan, NULL), 1, 1, 3, 400);
 	assert_int_equal(net_stats(net, 1, 0).lost + net_stats(net, 1, 1).lost, 0);
 	assert_int_equal(net_stats(net, 1, 0).received, 400);
 	assert_int_equal(net_stats(net, 1, 0).late, 0);
 }
 
-static void outwait_timeout(void)
+static void wait_past_timeout(void)
 {
-	ha_time start = clock_boot();
+	ha_time start = clock_boottime();
 
 	WAIT_FOR(us_since(start) > NET_TIMEOUT + 1000);
 }
 
 /* What waited for longer than the timeout is no news, but it is not new later on either. */
-LAN_TEST(stale)
+UDP_TEST(stale_heartbeats_are_dropped)
 {
-	struct datagram first = net_beat(net, 1, 1, 3);
+	struct datagram first = net_send_heartbeat(net, 1, 1, 3);
 
-	net_beat(net, 1, 2, 3);
-	outwait_timeout();
-	assert_heard(net_receive(net->lan, NULL), 0, 0, 0, 0);
-	assert_refused(STALE, 2);
+	net_send_heartbeat(net, 1, 2, 3);
+	wait_past_timeout();
+	assert_received(net_receive(net->lan, NULL), 0, 0, 0, 0);
+	assert_dropped(STALE, 2);
 	net_send(net, 1, 1, first);
-	assert_unheard(net);
-	assert_refused(REPLAY, 1);
-	net_beat(net, 1, 3, 1);
-	assert_fresh(1);
+	assert_nothing_received(net);
+	assert_dropped(REPLAY, 1);
+	net_send_heartbeat(net, 1, 3, 1);
+	assert_new_heartbeats(1);
 	assert_int_equal(net_stats(net, 1, 0).lost, 0);
 }
 
-static void put_unverified(struct net *net, uint64_t incarnation, uint64_t sequence)
+static void send_unverified_heartbeat(struct net *net, uint64_t incarnation, uint64_t sequence)
 {
-	net_vector(net, 1, sequence);
-	net->v.head.incarnation = incarnation;
-	net->v.head.peer[0].incarnation = NET_INC - 1; /* it knows our former life only */
+	net_prepare_heartbeat(net, 1, sequence);
+	net->v.header.incarnation = incarnation;
+	net->v.header.peer[0].incarnation = NET_INC - 1; /* it knows our former life only */
 	net_send(net, 1, 1, net_datagram(net));
 }
 
 /* Recorded before our start: does not stand in the way of what the peer says now. */
-LAN_TEST(unverified)
+UDP_TEST(old_recording_cannot_block_peer)
 {
-	put_unverified(net, NET_PEER_INC - 2, 100);
-	assert_fresh(1);
-	put_unverified(net, NET_PEER_INC + 5, 100); /* a peer whose state was lost meanwhile */
-	net_beat(net, 1, 1, 1);
+	send_unverified_heartbeat(net, NET_PEER_INC - 2, 100);
+	assert_new_heartbeats(1);
+	send_unverified_heartbeat(net, NET_PEER_INC + 5, 100); /* a peer whose state was lost meanwhile */
+	net_send_heartbeat(net, 1, 1, 1);
 	assert_true(net_receive_all(net).fresh[1] >= 1);
 	assert_int_equal(net_stats(net, 1, 0).received, 3);
 	assert_int_equal(net_stats(net, 1, 0).lost, 0);
-	net_beat(net, 1, 2, 1);
+	net_send_heartbeat(net, 1, 2, 1);
 	assert_true(net_receive_all(net).fresh[1] >= 1);
-	assert_refused(REPLAY, 0);
+	assert_dropped(REPLAY, 0);
 	/* but what is older than what the peer verifiably said is refused */
-	put_unverified(net, NET_PEER_INC, 2);
-	put_unverified(net, NET_PEER_INC - 1, 9999);
+	send_unverified_heartbeat(net, NET_PEER_INC, 2);
+	send_unverified_heartbeat(net, NET_PEER_INC - 1, 9999);
 	net_receive_all(net);
-	assert_refused(REPLAY, 2);
-	assert_int_equal(net_stats(net, 1, 0).refusal, HB_REFUSED_REPLAY);
+	assert_dropped(REPLAY, 2);
+	assert_int_equal(net_stats(net, 1, 0).drop_reason, HB_DROP_REPLAY);
 }
 
 /* However many of them come, the core sees few; and the newest, which is the peer's own. */
-LAN_TEST(unverified_bound)
+UDP_TEST(unverified_heartbeats_are_limited)
 {
-	ha_time start = clock_boot();
+	ha_time start = clock_boottime();
 	uint64_t taken_us;
-	unsigned int handed = 0;
+	unsigned int delivered = 0;
 	uint64_t sequence = 0;
 
 	for (int i = 0; i < 50; i++) {
-		struct heard h;
+		struct rx_summary h;
 
-		put_unverified(net, NET_PEER_INC, 1000 + (unsigned int)i);
+		send_unverified_heartbeat(net, NET_PEER_INC, 1000 + (unsigned int)i);
 		for (unsigned int k = 0; k < 20; k++)
-			put_unverified(net, NET_PEER_INC - 1, k);
+			send_unverified_heartbeat(net, NET_PEER_INC - 1, k);
 		h = net_receive_all(net);
-		handed += h.fresh[1];
+		delivered += h.fresh[1];
 		if (h.fresh[1])
 			assert_true(h.sequence[1] >= 1000 && h.sequence[1] > sequence);
 		sequence = h.fresh[1] ? h.sequence[1] : sequence;
 	}
 	taken_us = us_since(start);
-	assert_true(handed >= 1);
-	assert_true(handed <= 1 + taken_us / (NET_TIMEOUT / 32));
+	assert_true(delivered >= 1);
+	assert_true(delivered <= 1 + taken_us / (NET_TIMEOUT / 32));
 }
 
 /* Our own datagrams, or another node's, sent to us from a peer's address; strangers. */
-LAN_TEST(reflection)
+UDP_TEST(wrong_sender_is_dropped)
 {
-	int stranger = socket_at(SOCK_DGRAM, net_ip(50, 0), NET_PORT);
+	int unknown_peer = socket_at(SOCK_DGRAM, net_ip(50, 0), NET_PORT);
 	struct datagram d;
 
 	for (unsigned int k = 0; k < NET_LINKS; k++) {
 		ssize_t n = recv(net->fd[1][k], d.data, sizeof d.data, 0); /* of net_setup() */
 
 		assert_true(n > 0);
-		net_put(net, 1, k, d.data, (size_t)n);
+		net_send_raw(net, 1, k, d.data, (size_t)n);
 	}
-	assert_fresh(0);
-	assert_refused(SENDER, 2);
-	net_vector(net, 1, 1);
+	assert_new_heartbeats(0);
+	assert_dropped(SENDER, 2);
+	net_prepare_heartbeat(net, 1, 1);
 	d = net_datagram(net);
 	net_send(net, 2, 1, d); /* node 1's from node 2's address */
-	assert_fresh(0);
-	assert_refused(SENDER, 3);
+	assert_new_heartbeats(0);
+	assert_dropped(SENDER, 3);
 	for (int i = 0; i < 2; i++) /* one a second is looked at, to tell who has another address */
-		assert_true(sent_to(stranger, net_ip(0, 0), NET_PORT, d.data, d.n));
-	assert_int_equal(close(stranger), 0);
-	assert_fresh(0);
-	assert_refused(SENDER, 4);
-	assert_refused(ADDRESS, 1);
-	assert_int_equal(net_stats(net, 1, 0).refusal, HB_REFUSED_ADDRESS);
+		assert_true(send_datagram_to(unknown_peer, net_ip(0, 0), NET_PORT, d.data, d.n));
+	assert_int_equal(close(unknown_peer), 0);
+	assert_new_heartbeats(0);
+	assert_dropped(SENDER, 4);
+	assert_dropped(ADDRESS, 1);
+	assert_int_equal(net_stats(net, 1, 0).drop_reason, HB_DROP_ADDRESS);
 	net_send(net, 1, 1, d); /* it was good all the same */
-	assert_fresh(1);
+	assert_new_heartbeats(1);
 }
 
-LAN_TEST(refused)
+UDP_TEST(drop_reasons_are_counted)
 {
 	static const uint8_t large[2000] = {0x48, 0x46, 0x68, 0x62};
 	struct hb_limits other = NET_LIMITS;
 	struct datagram d;
 
-	net_vector(net, 1, 1);
+	net_prepare_heartbeat(net, 1, 1);
 	d = net_datagram(net);
-	net_put(net, 1, 0, large, sizeof large);
-	net_put(net, 1, 0, large, 0);
-	net_put(net, 1, 0, d.data, d.n - 1);
-	net_put(net, 1, 0, "x", 1);
+	net_send_raw(net, 1, 0, large, sizeof large);
+	net_send_raw(net, 1, 0, large, 0);
+	net_send_raw(net, 1, 0, d.data, d.n - 1);
+	net_send_raw(net, 1, 0, "x", 1);
 	d.data[d.n - 1] ^= 1;
-	net_put(net, 1, 1, d.data, d.n);
+	net_send_raw(net, 1, 1, d.data, d.n);
 	d.data[d.n - 1] ^= 1;
 	d.data[0] ^= 1;
-	net_put(net, 1, 1, d.data, d.n);
+	net_send_raw(net, 1, 1, d.data, d.n);
 	d.data[0] ^= 1;
 	d.data[4]++;
-	net_put(net, 1, 1, d.data, d.n);
-	net->keys = keys_of('3', 0);
+	net_send_raw(net, 1, 1, d.data, d.n);
+	net->keys = make_test_keys('3', 0);
 	net_send(net, 1, 2, net_datagram(net));
-	net->keys = keys_of('1', 0);
+	net->keys = make_test_keys('1', 0);
 	other.cluster_id++;
 	(void)net_encode(net, &other, &d);
-	net_put(net, 1, 1, d.data, d.n);
-	net->v.head.mode = 77;
+	net_send_raw(net, 1, 1, d.data, d.n);
+	net->v.header.mode = 77;
 	net_send(net, 1, 2, net_datagram(net));
-	net->v.head.mode = NODE_MODE_ONLINE;
-	assert_unheard(net);
-	assert_refused(SIZE, 4);
-	assert_refused(HMAC, 1);
-	assert_refused(MAGIC, 1);
-	assert_refused(CLUSTER, 1);
-	assert_refused(VERSION, 1);
-	assert_refused(KEY, 1);
-	assert_refused(FORMAT, 1);
+	net->v.header.mode = NODE_MODE_ONLINE;
+	assert_nothing_received(net);
+	assert_dropped(SIZE, 4);
+	assert_dropped(HMAC, 1);
+	assert_dropped(MAGIC, 1);
+	assert_dropped(CLUSTER, 1);
+	assert_dropped(VERSION, 1);
+	assert_dropped(KEY, 1);
+	assert_dropped(FORMAT, 1);
 	assert_int_equal(net_stats(net, 1, 0).received, 0);
 	assert_int_equal(net_stats(net, 1, 1).received, 0);
 	/* the newest of them is remembered until something good comes after it */
-	assert_int_equal(net_stats(net, 1, 0).refusal, HB_REFUSED_SIZE);
-	assert_int_equal(net_stats(net, 1, 1).refusal, HB_REFUSED_FORMAT);
-	assert_true(net_stats(net, 1, 1).refused_at.us > 0);
-	assert_int_equal(net_stats(net, 2, 1).refusal, HB_OK);
-	net_beat(net, 1, 1, 3);
-	assert_fresh(1);
+	assert_int_equal(net_stats(net, 1, 0).drop_reason, HB_DROP_SIZE);
+	assert_int_equal(net_stats(net, 1, 1).drop_reason, HB_DROP_FORMAT);
+	assert_true(net_stats(net, 1, 1).dropped_at.us > 0);
+	assert_int_equal(net_stats(net, 2, 1).drop_reason, HB_OK);
+	net_send_heartbeat(net, 1, 1, 3);
+	assert_new_heartbeats(1);
 	assert_true(
-		ha_time_before(net_stats(net, 1, 1).refused_at, net_stats(net, 1, 1).last_heard));
+		ha_time_before(net_stats(net, 1, 1).dropped_at, net_stats(net, 1, 1).last_received));
 }
 
 /* A copy of a state directory that is one start old: a second life has the number of the last one,
  * and is not taken for it when its sequence has grown enough. */
-LAN_TEST(second_life)
+UDP_TEST(duplicate_incarnation_is_dropped)
 {
 	for (unsigned int later = 0; later < 2; later++) { /* on the same boot, or after another */
 		uint64_t incarnation = NET_PEER_INC + later;
@@ -315,85 +315,85 @@ LAN_TEST(second_life)
 		for (uint64_t sequence = 1; sequence < 40; sequence++) {
 			bool second = sequence >= 20;
 
-			net_vector(net, 1, second ? sequence - 15 : sequence);
-			net->v.head.incarnation = incarnation;
+			net_prepare_heartbeat(net, 1, second ? sequence - 15 : sequence);
+			net->v.header.incarnation = incarnation;
 			if (second)
-				net->v.head.stamp.us = later ? sequence : 1000000 + sequence;
+				net->v.header.stamp.us = later ? sequence : 1000000 + sequence;
 			net_send(net, 1, 1, net_datagram(net));
 			assert_int_equal(net_receive_all(net).fresh[1], !second);
 		}
-		assert_int_equal(net_stats(net, 1, 0).refusal, HB_REFUSED_REPLAY);
+		assert_int_equal(net_stats(net, 1, 0).drop_reason, HB_DROP_REPLAY);
 	}
-	net_vector(net, 1, 1);
-	net->v.head.incarnation = NET_PEER_INC + 2; /* it has learned it */
+	net_prepare_heartbeat(net, 1, 1);
+	net->v.header.incarnation = NET_PEER_INC + 2; /* it has learned it */
 	net_send(net, 1, 1, net_datagram(net));
 	assert_int_equal(net_receive_all(net).fresh[1], 1);
 }
 
 /* It is heard, and does not know of us; or takes us for somebody else. */
-LAN_TEST(unheard)
+UDP_TEST(peer_that_does_not_receive_us)
 {
-	net->v.head.safety_hash = 0; /* as ours */
-	put_unverified(net, NET_PEER_INC, 1);
+	net->v.header.safety_hash = 0; /* as ours */
+	send_unverified_heartbeat(net, NET_PEER_INC, 1);
 	net_receive_all(net);
-	assert_true(net_stats(net, 1, 0).unheard_at.us > 0);
-	assert_int_equal(net_stats(net, 1, 0).refusal, HB_OK);
-	net->v.head.safety_hash = 1;
-	put_unverified(net, NET_PEER_INC, 2);
+	assert_true(net_stats(net, 1, 0).no_echo_at.us > 0);
+	assert_int_equal(net_stats(net, 1, 0).drop_reason, HB_OK);
+	net->v.header.safety_hash = 1;
+	send_unverified_heartbeat(net, NET_PEER_INC, 2);
 	net_receive_all(net);
-	assert_int_equal(net_stats(net, 1, 0).refusal, HB_REFUSED_SENDER);
+	assert_int_equal(net_stats(net, 1, 0).drop_reason, HB_DROP_SENDER);
 }
 
 /* One call looks at a bounded number, and the peer on the other link gets its share. */
-LAN_TEST(flood)
+UDP_TEST(flood_does_not_starve_other_link)
 {
 	unsigned int sent = 1500;
 
 	for (unsigned int i = 0; i < sent; i++)
-		net_put(net, 1, 0, "flood", 5);
-	net_beat(net, 1, 1, 2);
+		net_send_raw(net, 1, 0, "flood", 5);
+	net_send_heartbeat(net, 1, 1, 2);
 	assert_int_equal(net_receive(net->lan, NULL).fresh[1], 1);
-	assert_true(hb_lan_refused(net->lan, HB_REFUSED_SIZE) <= 1024);
+	assert_true(hb_udp_get_drop_count(net->lan, HB_DROP_SIZE) <= 1024);
 	assert_true(net_readable(net->lan));
 	net_receive_all(net);
-	assert_refused(SIZE, sent);
+	assert_dropped(SIZE, sent);
 }
 
-static void beat_at(struct net *net, uint64_t sequence, ha_time now)
+static void receive_heartbeat_at(struct net *net, uint64_t sequence, ha_time now)
 {
-	net_beat(net, 1, sequence, 1);
+	net_send_heartbeat(net, 1, sequence, 1);
 	assert_int_equal(net_receive(net->lan, &now).fresh[1], 1);
 }
 
-LAN_TEST(lost_and_late)
+UDP_TEST(lost_and_late_counters)
 {
 	ha_time now = {USEC_PER_SEC * 1000};
 	static const uint64_t gaps_us[] = {0, 50000, 90000, 150000, 40000};
 
 	for (unsigned int i = 0; i < COUNT(gaps_us); i++) {
 		now = ha_time_add(now, gaps_us[i]); /* late: over 100 ms, half of the timeout */
-		beat_at(net, 1 + i * 3, now);
+		receive_heartbeat_at(net, 1 + i * 3, now);
 	}
 	assert_in_range(net_stats(net, 1, 0).gap_us_max, 149000, 151000);
 	now = ha_time_add(now, 500000); /* a loss, after which both are counted anew */
-	beat_at(net, 16, now);
+	receive_heartbeat_at(net, 16, now);
 	assert_int_equal(net_stats(net, 1, 0).late, 2);
 	assert_int_equal(net_stats(net, 1, 0).gap_us_max, 0);
 	for (unsigned int i = 17; i < 37; i++) {
-		beat_at(net, i, now);
+		receive_heartbeat_at(net, i, now);
 	}
 	assert_int_equal(net_stats(net, 1, 0).lost, 10);
 	assert_int_equal(net_stats(net, 1, 0).received, 26);
 }
 
 /* Rule K20: after the offer of a lull no vector is late. */
-LAN_TEST(lull_is_not_late)
+UDP_TEST(offload_gap_is_not_late)
 {
 	for (unsigned int i = 1; i <= 4; i++) {
 		ha_time now = {USEC_PER_SEC * 1000 + i * 250000};
 
-		net_vector(net, 1, i);
-		net->v.head.peer[1].paths = i < 3;
+		net_prepare_heartbeat(net, 1, i);
+		net->v.header.peer[1].paths = i < 3;
 		net_send(net, 1, 1, net_datagram(net));
 		assert_int_equal(net_receive(net->lan, &now).fresh[1], 1);
 		assert_int_equal(net_stats(net, 1, 0).late, i == 4);
@@ -401,27 +401,27 @@ LAN_TEST(lull_is_not_late)
 }
 
 /* Another configuration: what is late by it. */
-LAN_TEST(reconfigured)
+UDP_TEST(reload_changes_late_threshold)
 {
 	struct hb_limits limits = NET_LIMITS;
 	ha_time now = {USEC_PER_SEC * 1000};
 
-	hb_lan_set_timing(net->lan, 2 * NET_TIMEOUT, 50);
+	hb_udp_set_timing(net->lan, 2 * NET_TIMEOUT, 50);
 	for (unsigned int i = 1; i < 4; i++) {
 		now = ha_time_add(now, i == 3 ? 250000 : 150000); /* late: over 200 ms now */
-		beat_at(net, i, now);
+		receive_heartbeat_at(net, i, now);
 	}
 	assert_int_equal(net_stats(net, 1, 0).late, 1);
 	/* a peer with other objects is heard all the same */
-	limits.objects_hash = net->v.head.objects_hash + 1;
+	limits.objects_hash = net->v.header.objects_hash + 1;
 	limits.n_groups++;
-	hb_lan_set_objects(net->lan, &limits);
-	beat_at(net, 4, now);
+	hb_udp_set_object_limits(net->lan, &limits);
+	receive_heartbeat_at(net, 4, now);
 }
 
-static void put_blob(struct net *net, uint64_t sequence, uint64_t to_incarnation, uint8_t to)
+static void send_event_message(struct net *net, uint64_t sequence, uint64_t to_incarnation, uint8_t to)
 {
-	struct hb_blob blob = {.from = 1,
+	struct hb_event_msg blob = {.from = 1,
 			       .to = to,
 			       .incarnation = NET_PEER_INC,
 			       .to_incarnation = to_incarnation,
@@ -429,36 +429,36 @@ static void put_blob(struct net *net, uint64_t sequence, uint64_t to_incarnation
 			       .data = (const uint8_t *)"event",
 			       .n = 5};
 	uint8_t datagram[HB_DATAGRAM_MAX];
-	int n = hb_wire_encode_blob(&blob, &NET_LIMITS, &net->keys, datagram);
+	int n = hb_wire_encode_event_msg(&blob, &NET_LIMITS, &net->keys, datagram);
 
 	assert_true(n > 0);
-	net_put(net, 1, 0, datagram, (size_t)n);
-	net_put(net, 1, 1, datagram, (size_t)n);
+	net_send_raw(net, 1, 0, datagram, (size_t)n);
+	net_send_raw(net, 1, 1, datagram, (size_t)n);
 }
 
-LAN_TEST(blobs)
+UDP_TEST(event_message_replay_protection)
 {
-	put_blob(net, 1, NET_INC, 0); /* before we know who speaks */
-	assert_int_equal(net_receive_all(net).blobs, 0);
-	net_beat(net, 1, 1, 3);
+	send_event_message(net, 1, NET_INC, 0); /* before we know who speaks */
+	assert_int_equal(net_receive_all(net).event_messages, 0);
+	net_send_heartbeat(net, 1, 1, 3);
 	net_receive_all(net);
 	for (unsigned int i = 0; i < 200; i++) /* far more than are kept at a time */
-		put_blob(net, 2 + i, NET_INC, 0);
-	assert_int_equal(net_receive_all(net).blobs, 200);
+		send_event_message(net, 2 + i, NET_INC, 0);
+	assert_int_equal(net_receive_all(net).event_messages, 200);
 	assert_int_equal(net_stats(net, 1, 0).duplicate + net_stats(net, 1, 1).duplicate, 201);
-	put_blob(net, 150, NET_INC, 0);	    /* recorded */
-	put_blob(net, 3, NET_INC, 0);	    /* long ago */
-	put_blob(net, 300, NET_INC - 1, 0); /* meant for our former life */
-	put_blob(net, 301, NET_INC, 2);	    /* or for another node */
-	assert_int_equal(net_receive_all(net).blobs, 0);
-	assert_refused(REPLAY, 8);
+	send_event_message(net, 150, NET_INC, 0);	    /* recorded */
+	send_event_message(net, 3, NET_INC, 0);	    /* long ago */
+	send_event_message(net, 300, NET_INC - 1, 0); /* meant for our former life */
+	send_event_message(net, 301, NET_INC, 2);	    /* or for another node */
+	assert_int_equal(net_receive_all(net).event_messages, 0);
+	assert_dropped(REPLAY, 8);
 }
 
 /* ---- the kernel path: node 0 probes, a bare socket plays the kernel of a peer ---- */
 
-static struct probe probe_of(ha_time now)
+static struct bpf_probe_request make_probe(ha_time now)
 {
-	return (struct probe){.incarnation = NET_INC,
+	return (struct bpf_probe_request){.incarnation = NET_INC,
 			      .stamp = now,
 			      .to_incarnation = NET_PEER_INC,
 			      .lease_epoch = 3,
@@ -474,21 +474,21 @@ static struct hb_probe_keys probe_keys(const struct net *net)
 }
 
 /* The next probe that node 1 got by `link`; skips the vector that the set-up sent. */
-static void probe_take(struct net *net, unsigned int link, uint8_t data[HB_PROBE_BYTES])
+static void receive_probe_at_peer(struct net *net, unsigned int link, uint8_t data[HB_PROBE_BYTES])
 {
 	ssize_t n;
 
 	do {
-		assert_true(readable(net->fd[1][link], PATIENCE_MS));
+		assert_true(readable(net->fd[1][link], WAIT_LIMIT_MS));
 		n = recv(net->fd[1][link], data, HB_PROBE_BYTES, MSG_TRUNC);
-	} while (n > 0 && !hb_probe_is(data, (size_t)n));
+	} while (n > 0 && !hb_is_probe_datagram(data, (size_t)n));
 	assert_int_equal(n, HB_PROBE_BYTES);
 	assert_int_equal(data[PROBE_AT_LINK], link);
 	assert_int_equal(data[PROBE_AT_FROM], 0);
 	assert_int_equal(data[PROBE_AT_TO], 1);
 }
 
-static const struct probe_answer LIVING = {.from_incarnation = NET_PEER_INC,
+static const struct bpf_probe_reply HEALTHY_REPLY = {.from_incarnation = NET_PEER_INC,
 					   .token = 5ULL << 52 | 77,
 					   .lease_epoch = 4,
 					   .progress = 9,
@@ -496,167 +496,167 @@ static const struct probe_answer LIVING = {.from_incarnation = NET_PEER_INC,
 
 static void send_probe(struct net *net, uint8_t peer, ha_time stamp)
 {
-	struct probe probe = probe_of(stamp);
+	struct bpf_probe_request probe = make_probe(stamp);
 
-	hb_lan_add_probe(net->lan, peer, &probe, stamp);
-	hb_lan_send_probes(net->lan);
+	hb_udp_queue_probe(net->lan, peer, &probe, stamp);
+	hb_udp_flush_probes(net->lan);
 }
 
 /* Probes node 1 now; data[k] is what it answers by link k. */
-static void probe_and_answer(struct net *net, uint8_t data[NET_LINKS][HB_PROBE_BYTES])
+static void probe_and_build_replies(struct net *net, uint8_t data[NET_LINKS][HB_PROBE_BYTES])
 {
 	struct hb_probe_keys keys = probe_keys(net);
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 
 	send_probe(net, 1, now);
 	for (unsigned int k = 0; k < NET_LINKS; k++) {
-		probe_take(net, k, data[k]);
+		receive_probe_at_peer(net, k, data[k]);
 		assert_int_equal(probe_get(data[k], PROBE_AT_STAMP), now.us);
-		probe_make_answer(data[k], &LIVING, &keys);
+		probe_make_answer(data[k], &HEALTHY_REPLY, &keys);
 	}
 }
 
-LAN_TEST(answers)
+UDP_TEST(probe_replies_are_delivered)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
-	struct heard h;
+	struct rx_summary h;
 
 	for (unsigned int i = 1; i <= 20; i++) {
-		probe_and_answer(net, data);
+		probe_and_build_replies(net, data);
 		for (unsigned int k = 0; k < NET_LINKS; k++)
-			net_put(net, 1, k, data[k], HB_PROBE_BYTES);
+			net_send_raw(net, 1, k, data[k], HB_PROBE_BYTES);
 		h = net_receive_all(net);
 		assert_int_equal(h.answers[1][0], 1);
 		assert_int_equal(h.answers[1][1], 1);
 		assert_int_equal(h.answers[2][0], 0);
 		assert_int_equal(h.answer.progress, 9);
 		assert_int_equal(h.answer.age_us, 123);
-		assert_int_equal(h.answer.token, LIVING.token);
+		assert_int_equal(h.answer.token, HEALTHY_REPLY.token);
 		assert_int_equal(h.answer.from_incarnation, NET_PEER_INC);
 		assert_int_equal(net_stats(net, 1, 0).probes, i);
-		assert_int_equal(net_stats(net, 1, 1).answers, i);
+		assert_int_equal(net_stats(net, 1, 1).probe_replies, i);
 	}
 	assert_int_equal(net_stats(net, 1, 0).sent, 1); /* beats only */
 	assert_int_equal(net_stats(net, 1, 0).received, 0);
-	for (unsigned int r = HB_OK + 1; r < HB_REFUSAL_COUNT_; r++)
-		assert_int_equal(hb_lan_refused(net->lan, (enum hb_refusal)r), 0);
+	for (unsigned int r = HB_OK + 1; r < HB_DROP_REASON_COUNT_; r++)
+		assert_int_equal(hb_udp_get_drop_count(net->lan, (enum hb_drop_reason)r), 0);
 }
 
 /* Sends nine probes and answers the last one, on link 0 only. */
-static void answer_one_of_nine(struct net *net)
+static void reply_to_one_of_nine(struct net *net)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
 
 	for (unsigned int i = 0; i < 9; i++)
-		probe_and_answer(net, data);
-	net_put(net, 1, 0, data[0], HB_PROBE_BYTES);
+		probe_and_build_replies(net, data);
+	net_send_raw(net, 1, 0, data[0], HB_PROBE_BYTES);
 	assert_int_equal(net_receive_all(net).answers[1][0], 1);
 }
 
 /* Rule D10. Probes that were sent before the peer's kernel first answered are no loss. */
-LAN_TEST(lossy)
+UDP_TEST(lossy_link_is_detected)
 {
-	hb_lan_set_timing(net->lan, 3600 * USEC_PER_SEC, 80);
-	answer_one_of_nine(net);
+	hb_udp_set_timing(net->lan, 3600 * USEC_PER_SEC, 80);
+	reply_to_one_of_nine(net);
 	assert_false(net_stats(net, 1, 0).lossy);
-	answer_one_of_nine(net);
+	reply_to_one_of_nine(net);
 	assert_true(net_stats(net, 1, 0).lossy);
 }
 
 /* Of many that wait, the newest of each link. */
-LAN_TEST(answers_bounded)
+UDP_TEST(only_newest_reply_per_link)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
 	uint64_t newest;
-	struct heard h;
+	struct rx_summary h;
 
 	for (unsigned int i = 0; i < 200; i++) {
-		probe_and_answer(net, data);
-		net_put(net, 1, 0, data[0], HB_PROBE_BYTES);
+		probe_and_build_replies(net, data);
+		net_send_raw(net, 1, 0, data[0], HB_PROBE_BYTES);
 	}
 	newest = probe_get(data[0], PROBE_AT_STAMP);
-	net_put(net, 1, 1, data[1], HB_PROBE_BYTES);
+	net_send_raw(net, 1, 1, data[1], HB_PROBE_BYTES);
 	h = net_receive(net->lan, NULL);
 	assert_int_equal(h.answers[1][0], 1);
 	assert_int_equal(h.answers[1][1], 1);
 	assert_int_equal(h.answer.stamp.us, newest);
 }
 
-static void check_answer_refused(struct net *net, const uint8_t data[HB_PROBE_BYTES],
-				 unsigned int node, unsigned int link, enum hb_refusal refusal)
+static void check_reply_dropped(struct net *net, const uint8_t data[HB_PROBE_BYTES],
+				 unsigned int node, unsigned int link, enum hb_drop_reason refusal)
 {
-	uint64_t before = hb_lan_refused(net->lan, refusal);
-	struct heard h;
+	uint64_t before = hb_udp_get_drop_count(net->lan, refusal);
+	struct rx_summary h;
 
-	net_put(net, node, link, data, HB_PROBE_BYTES);
+	net_send_raw(net, node, link, data, HB_PROBE_BYTES);
 	h = net_receive_all(net);
 	for (unsigned int n = 0; n < NET_NODES; n++)
 		assert_int_equal(h.answers[n][0] + h.answers[n][1], 0);
-	assert_int_equal(hb_lan_refused(net->lan, refusal), before + 1);
+	assert_int_equal(hb_udp_get_drop_count(net->lan, refusal), before + 1);
 }
 
-static void check_answer_taken(struct net *net, const uint8_t data[HB_PROBE_BYTES], uint8_t link)
+static void check_reply_accepted(struct net *net, const uint8_t data[HB_PROBE_BYTES], uint8_t link)
 {
-	net_put(net, 1, link, data, HB_PROBE_BYTES);
+	net_send_raw(net, 1, link, data, HB_PROBE_BYTES);
 	assert_int_equal(net_receive_all(net).answers[1][link], 1);
 }
 
-LAN_TEST(answers_refused)
+UDP_TEST(invalid_probe_replies_are_dropped)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES], old[NET_LINKS][HB_PROBE_BYTES];
 	struct hb_probe_keys keys = probe_keys(net);
 	uint8_t bad[HB_PROBE_BYTES];
 
-	probe_and_answer(net, old);
-	probe_and_answer(net, data);
-	check_answer_refused(net, data[0], 2, 0, HB_REFUSED_SENDER); /* another node's address */
-	check_answer_refused(net, data[0], 1, 1, HB_REFUSED_SENDER); /* or link */
+	probe_and_build_replies(net, old);
+	probe_and_build_replies(net, data);
+	check_reply_dropped(net, data[0], 2, 0, HB_DROP_SENDER); /* another node's address */
+	check_reply_dropped(net, data[0], 1, 1, HB_DROP_SENDER); /* or link */
 	memcpy(bad, data[0], sizeof bad);
 	bad[PROBE_AT_MAC] ^= 1;
-	check_answer_refused(net, bad, 1, 0, HB_REFUSED_HMAC);
+	check_reply_dropped(net, bad, 1, 0, HB_DROP_HMAC);
 	probe_put(bad, PROBE_AT_INCARNATION, NET_INC - 1); /* our former life asked */
 	probe_sign(bad, &keys);
-	check_answer_refused(net, bad, 1, 0, HB_REFUSED_REPLAY);
+	check_reply_dropped(net, bad, 1, 0, HB_DROP_REPLAY);
 	memcpy(bad, data[0], sizeof bad);
 	probe_put(bad, PROBE_AT_STAMP, probe_get(bad, PROBE_AT_STAMP) + 1); /* never sent */
 	probe_sign(bad, &keys);
-	check_answer_refused(net, bad, 1, 0, HB_REFUSED_REPLAY);
-	check_answer_taken(net, data[0], 0);
-	check_answer_refused(net, data[0], 1, 0, HB_REFUSED_REPLAY);
-	check_answer_refused(net, old[0], 1, 0, HB_REFUSED_REPLAY);
-	check_answer_taken(net, data[1], 1); /* the other link knows nothing of that */
+	check_reply_dropped(net, bad, 1, 0, HB_DROP_REPLAY);
+	check_reply_accepted(net, data[0], 0);
+	check_reply_dropped(net, data[0], 1, 0, HB_DROP_REPLAY);
+	check_reply_dropped(net, old[0], 1, 0, HB_DROP_REPLAY);
+	check_reply_accepted(net, data[1], 1); /* the other link knows nothing of that */
 }
 
 /* On its way or in our socket for longer than the timeout. */
-LAN_TEST(answers_late)
+UDP_TEST(late_probe_replies_are_dropped)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
 	ha_time later;
 
-	probe_and_answer(net, data);
-	outwait_timeout();
-	check_answer_refused(net, data[0], 1, 0, HB_REFUSED_STALE);
-	probe_and_answer(net, data);
-	net_put(net, 1, 0, data[0], HB_PROBE_BYTES);
-	later = ha_time_add(clock_boot(), NET_TIMEOUT + 1);
+	probe_and_build_replies(net, data);
+	wait_past_timeout();
+	check_reply_dropped(net, data[0], 1, 0, HB_DROP_STALE);
+	probe_and_build_replies(net, data);
+	net_send_raw(net, 1, 0, data[0], HB_PROBE_BYTES);
+	later = ha_time_add(clock_boottime(), NET_TIMEOUT + 1);
 	assert_int_equal(net_receive(net->lan, &later).answers[1][0], 0);
-	assert_refused(STALE, 2);
+	assert_dropped(STALE, 2);
 }
 
 /* A peer's probe that no kernel took; ours, sent back; two of one microsecond; to nobody. */
-LAN_TEST(probes)
+UDP_TEST(stray_and_invalid_probes)
 {
 	struct hb_probe_keys keys = probe_keys(net);
 	struct hb_probe_route route = {.cluster_id = NET_LIMITS.cluster_id, .from = 1, .to = 0};
-	ha_time now = clock_boot(), next = {now.us + 1};
-	struct probe probe = probe_of(now);
+	ha_time now = clock_boottime(), next = {now.us + 1};
+	struct bpf_probe_request probe = make_probe(now);
 	uint8_t data[HB_PROBE_BYTES];
 
 	hb_probe_encode(&route, &probe, &keys, data);
-	check_answer_refused(net, data, 1, 0, HB_REFUSED_PROBE);
+	check_reply_dropped(net, data, 1, 0, HB_DROP_PROBE);
 	send_probe(net, 1, now);
-	probe_take(net, 0, data);
-	check_answer_refused(net, data, 1, 0, HB_REFUSED_SENDER);
+	receive_probe_at_peer(net, 0, data);
+	check_reply_dropped(net, data, 1, 0, HB_DROP_SENDER);
 	send_probe(net, 1, now);
 	send_probe(net, 1, (ha_time){now.us - 1});
 	assert_int_equal(net_stats(net, 1, 0).probes, 1);
@@ -668,19 +668,19 @@ LAN_TEST(probes)
 }
 
 /* A system call for each would cost as much as the datagram. */
-LAN_TEST(probes_wait)
+UDP_TEST(probes_are_batched_with_heartbeat)
 {
-	struct vector own = {.head = {.incarnation = NET_INC, .n_peers = NET_NODES, .sequence = 2}};
-	struct probe probe = probe_of(clock_boot());
+	struct heartbeat own = {.header = {.incarnation = NET_INC, .n_peers = NET_NODES, .sequence = 2}};
+	struct bpf_probe_request probe = make_probe(clock_boottime());
 	uint64_t sent = net_stats(net, 1, 0).sent;
 
-	hb_lan_add_probe(net->lan, 1, &probe, probe.stamp);
+	hb_udp_queue_probe(net->lan, 1, &probe, probe.stamp);
 	assert_int_equal(net_stats(net, 1, 0).probes, 0);
-	hb_lan_send(net->lan, &own, 0, true, probe.stamp);
+	hb_udp_send_heartbeat(net->lan, &own, 0, true, probe.stamp);
 	assert_int_equal(net_stats(net, 1, 0).probes, 1);
 	assert_int_equal(net_stats(net, 1, 0).sent, sent + 1);
-	hb_lan_send(net->lan, &own, 0, true, probe.stamp);
-	hb_lan_send_probes(net->lan);
+	hb_udp_send_heartbeat(net->lan, &own, 0, true, probe.stamp);
+	hb_udp_flush_probes(net->lan);
 	assert_int_equal(net_stats(net, 1, 0).probes, 1);
 }
 
@@ -690,39 +690,39 @@ static void check_signed_with(struct net *net, uint32_t id)
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
 
 	net_receive_all(net);
-	probe_and_answer(net, data);
+	probe_and_build_replies(net, data);
 	assert_int_equal(probe_get(data[0], PROBE_AT_KEY) >> 32, id);
-	check_answer_taken(net, data[0], 0);
+	check_reply_accepted(net, data[0], 0);
 }
 
 /* While a peer is behind with the keys, probes too are signed with the former one. */
-LAN_TEST(probes_rotation)
+UDP_TEST(probe_key_during_rotation)
 {
-	struct hb_keys both = keys_of('2', '1');
+	struct hb_keys both = make_test_keys('2', '1');
 
-	hb_lan_set_keys(net->lan, &both);
-	net_beat(net, 1, 1, 1); /* it has the former one alone */
+	hb_udp_set_keys(net->lan, &both);
+	net_send_heartbeat(net, 1, 1, 1); /* it has the former one alone */
 	check_signed_with(net, both.id[1]);
 	net->keys = both;
-	net_beat(net, 1, 2, 1);
-	net_beat(net, 2, 1ULL << 39, 1);
+	net_send_heartbeat(net, 1, 2, 1);
+	net_send_heartbeat(net, 2, 1ULL << 39, 1);
 	check_signed_with(net, both.id[0]);
 }
 
 /* Before our incarnation is known nothing can be an answer to it. */
-LAN_TEST(answers_unasked)
+UDP_TEST(reply_before_first_send_is_dropped)
 {
 	struct hb_probe_route route = {.cluster_id = NET_LIMITS.cluster_id, .from = 0, .to = 1};
-	struct hb_lan_config config = net_config(0);
+	struct hb_udp_config config = net_config(0);
 	struct hb_probe_keys keys = probe_keys(net);
-	struct probe probe = probe_of(clock_boot());
+	struct bpf_probe_request probe = make_probe(clock_boottime());
 	uint8_t data[HB_PROBE_BYTES];
 
-	hb_lan_free(net->lan);
+	hb_udp_free(net->lan);
 	net->lan = net_lan(&config);
 	hb_probe_encode(&route, &probe, &keys, data);
-	probe_make_answer(data, &(struct probe_answer){.from_incarnation = 9}, &keys);
-	net_put(net, 1, 0, data, sizeof data);
+	probe_make_answer(data, &(struct bpf_probe_reply){.from_incarnation = 9}, &keys);
+	net_send_raw(net, 1, 0, data, sizeof data);
 	assert_int_equal(net_receive(net->lan, NULL).answers[1][0], 0);
-	assert_refused(REPLAY, 1);
+	assert_dropped(REPLAY, 1);
 }

@@ -7,33 +7,33 @@
 
 /* A node that does what the core would: remembers whom it heard, and echoes it. */
 struct node {
-	struct hb_lan *lan;
-	struct vector v;
-	uint64_t heard[NET_NODES]; /* newest sequence of each peer */
+	struct hb_udp *lan;
+	struct heartbeat v;
+	uint64_t last_sequence[NET_NODES]; /* newest sequence of each peer */
 };
 
-static struct vector_rows rows;
+static struct heartbeat_records rows;
 static struct node nodes[NET_NODES];
 static unsigned int n_nodes; /* so many are started */
 
-static void receive(struct node *node)
+static void receive_heartbeats(struct node *node)
 {
-	static struct hb_lan_message m;
-	ha_time now = clock_boot();
+	static struct hb_udp_message m;
+	ha_time now = clock_boottime();
 
-	while (hb_lan_receive(node->lan, now, &m) == 1) {
-		const struct vector_head *h = &m.decoded.vector.head;
-		struct peer_entry *entry = &node->v.head.peer[h->node];
+	while (hb_udp_receive(node->lan, now, &m) == 1) {
+		const struct heartbeat_header *h = &m.decoded.heartbeat.header;
+		struct peer_entry *entry = &node->v.header.peer[h->node];
 
-		if (h->incarnation >= entry->incarnation && h->sequence > node->heard[h->node]) {
+		if (h->incarnation >= entry->incarnation && h->sequence > node->last_sequence[h->node]) {
 			entry->incarnation = h->incarnation;
 			entry->stamp = h->stamp;
-			node->heard[h->node] = h->sequence;
+			node->last_sequence[h->node] = h->sequence;
 		}
 	}
 }
 
-static void start_nodes(struct hb_lan_config config, unsigned int n)
+static void start_nodes(struct hb_udp_config config, unsigned int n)
 {
 	for (n_nodes = 0; n_nodes < n; n_nodes++) {
 		struct node *node = &nodes[n_nodes];
@@ -41,68 +41,68 @@ static void start_nodes(struct hb_lan_config config, unsigned int n)
 
 		config.self = (uint8_t)n_nodes;
 		*node = (struct node){.lan = net_lan(&config)};
-		rng_vector(&rng, &config.limits, false, &rows, &node->v);
-		node->v.head.node = config.self;
-		node->v.head.incarnation = 10U + config.self;
-		node->v.head.sequence = 0;
-		memset(node->v.head.peer, 0, NET_NODES * sizeof *node->v.head.peer);
+		rng_heartbeat(&rng, &config.limits, false, &rows, &node->v);
+		node->v.header.node = config.self;
+		node->v.header.incarnation = 10U + config.self;
+		node->v.header.sequence = 0;
+		memset(node->v.header.peer, 0, NET_NODES * sizeof *node->v.header.peer);
 	}
 }
 
 static int stop_nodes(void **)
 {
 	while (n_nodes > 0)
-		hb_lan_free(nodes[--n_nodes].lan);
+		hb_udp_free(nodes[--n_nodes].lan);
 	return 0;
 }
 
-static void beat(struct node *node)
+static void send_heartbeat(struct node *node)
 {
-	node->v.head.sequence++;
-	node->v.head.stamp = clock_boot();
-	hb_lan_send(node->lan, &node->v, ~(node_mask)0, true, node->v.head.stamp);
+	node->v.header.sequence++;
+	node->v.header.stamp = clock_boottime();
+	hb_udp_send_heartbeat(node->lan, &node->v, ~(node_mask)0, true, node->v.header.stamp);
 }
 
 /* Each has heard the newest beat of each other. */
-static bool all_heard(void)
+static bool all_heartbeats_received(void)
 {
 	bool all = true;
 
 	for (unsigned int i = 0; i < n_nodes; i++) {
-		receive(&nodes[i]);
+		receive_heartbeats(&nodes[i]);
 		for (unsigned int k = 0; k < n_nodes; k++)
-			all &= k == i || nodes[i].heard[k] >= nodes[k].v.head.sequence;
+			all &= k == i || nodes[i].last_sequence[k] >= nodes[k].v.header.sequence;
 	}
 	return all;
 }
 
 /* Returns when to beat again: on a busy machine a beat may wait until it is refused as stale. */
-static ha_time beat_all(void)
+static ha_time send_all_heartbeats(void)
 {
 	for (unsigned int i = 0; i < n_nodes; i++)
-		beat(&nodes[i]);
+		send_heartbeat(&nodes[i]);
 	return in_ms(500);
 }
 
-static void rounds_of_beats(int n)
+static void exchange_heartbeats(int n)
 {
 	while (n-- > 0) {
-		ha_time again = beat_all();
+		ha_time again = send_all_heartbeats();
 
-		UNTIL (all_heard())
-			if (ha_time_reached(again, clock_boot()))
-				again = beat_all();
+		UNTIL (all_heartbeats_received())
+			if (ha_time_reached(again, clock_boottime()))
+				again = send_all_heartbeats();
 	}
 }
 
-TEST(exchange, NULL, stop_nodes)
+TEST(heartbeat_exchange_statistics, NULL, stop_nodes)
 {
 	enum { ROUNDS = 200 };
-	struct hb_lan_config config = net_config(0);
+	struct hb_udp_config config = net_config(0);
 
 	config.timeout_us = 10 * NET_WAIT_US; /* a delayed heartbeat must not be refused as stale */
 	start_nodes(config, NET_NODES);
-	rounds_of_beats(ROUNDS);
+	exchange_heartbeats(ROUNDS);
 	for (uint8_t i = 0; i < NET_NODES; i++) {
 		for (uint8_t k = 0; k < NET_NODES; k++) {
 			struct hb_link_stats a = lan_stats(nodes[i].lan, k, 0);
@@ -110,8 +110,8 @@ TEST(exchange, NULL, stop_nodes)
 
 			if (i == k)
 				continue;
-			assert_int_equal(a.sent, nodes[i].v.head.sequence);
-			assert_int_equal(b.sent, nodes[i].v.head.sequence);
+			assert_int_equal(a.sent, nodes[i].v.header.sequence);
+			assert_int_equal(b.sent, nodes[i].v.header.sequence);
 			assert_int_equal(a.send_errors + b.send_errors, 0);
 			assert_true(a.received + b.received > ROUNDS);
 			assert_int_equal(a.lost + b.lost, 0);
@@ -119,29 +119,29 @@ TEST(exchange, NULL, stop_nodes)
 			assert_in_range(a.rtt_us_p50, 1, a.rtt_us_p99);
 			assert_in_range(a.rtt_us_max, a.rtt_us_p99, NET_WAIT_US);
 		}
-		for (enum hb_refusal r = HB_OK; r < HB_REFUSAL_COUNT_; r++)
-			assert_int_equal(hb_lan_refused(nodes[i].lan, r), 0);
+		for (enum hb_drop_reason r = HB_OK; r < HB_DROP_REASON_COUNT_; r++)
+			assert_int_equal(hb_udp_get_drop_count(nodes[i].lan, r), 0);
 	}
 	/* nonsense from the caller is answered, not believed */
 	assert_int_equal(lan_stats(nodes[0].lan, NET_NODES, 0).sent, 0);
 	assert_int_equal(lan_stats(nodes[0].lan, 1, NET_LINKS).sent, 0);
-	assert_int_equal(hb_lan_refused(nodes[0].lan, HB_REFUSAL_COUNT_), 0);
+	assert_int_equal(hb_udp_get_drop_count(nodes[0].lan, HB_DROP_REASON_COUNT_), 0);
 }
 
 /* The key that a node signs with, by what arrives at node 0's peer 1. */
-static uint32_t signs_with(struct node *from, struct node *to, const struct hb_keys *keys)
+static uint32_t signing_key_id(struct node *from, struct node *to, const struct hb_keys *keys)
 {
-	static struct hb_lan_message m;
-	ha_time start = clock_boot();
+	static struct hb_udp_message m;
+	ha_time start = clock_boottime();
 
-	receive(to);
-	beat(from);
+	receive_heartbeats(to);
+	send_heartbeat(from);
 	for (;;) {
 		net_wait(to->lan);
-		while (hb_lan_receive(to->lan, clock_boot(), &m) == 1) {
-			if (m.decoded.from == from->v.head.node &&
-			    m.decoded.sequence == from->v.head.sequence) {
-				to->heard[m.decoded.from] = m.decoded.sequence;
+		while (hb_udp_receive(to->lan, clock_boottime(), &m) == 1) {
+			if (m.decoded.from == from->v.header.node &&
+			    m.decoded.sequence == from->v.header.sequence) {
+				to->last_sequence[m.decoded.from] = m.decoded.sequence;
 				return keys->id[m.decoded.key];
 			}
 		}
@@ -150,91 +150,91 @@ static uint32_t signs_with(struct node *from, struct node *to, const struct hb_k
 }
 
 /* The new file reaches one node after the other; not one beat may be refused on the way. */
-TEST(rotation, NULL, stop_nodes)
+TEST(key_rotation_drops_nothing, NULL, stop_nodes)
 {
-	struct hb_keys old = keys_of('1', 0), both = keys_of('2', '1'), new = keys_of('2', 0);
-	struct hb_lan_config config = net_config(0);
+	struct hb_keys old = make_test_keys('1', 0), both = make_test_keys('2', '1'), new = make_test_keys('2', 0);
+	struct hb_udp_config config = net_config(0);
 
 	config.timeout_us = 10 * NET_WAIT_US; /* a slow machine must not end a hearing */
 	start_nodes(config, NET_NODES);
-	rounds_of_beats(5);
+	exchange_heartbeats(5);
 	for (unsigned int done = 0; done < NET_NODES; done++) {
-		hb_lan_set_keys(nodes[done].lan, &both);
-		rounds_of_beats(5);
-		assert_true(signs_with(&nodes[0], &nodes[1], done < 1 ? &old : &both) ==
+		hb_udp_set_keys(nodes[done].lan, &both);
+		exchange_heartbeats(5);
+		assert_true(signing_key_id(&nodes[0], &nodes[1], done < 1 ? &old : &both) ==
 			    (done < NET_NODES - 1 ? old.id[0] : new.id[0]));
 	}
 	for (unsigned int done = 0; done < NET_NODES; done++) {
-		hb_lan_set_keys(nodes[done].lan, &new);
-		rounds_of_beats(5);
+		hb_udp_set_keys(nodes[done].lan, &new);
+		exchange_heartbeats(5);
 	}
 	for (unsigned int i = 0; i < NET_NODES; i++)
-		assert_int_equal(hb_lan_refused(nodes[i].lan, HB_REFUSED_KEY), 0);
-	hb_lan_set_keys(nodes[2].lan, &old); /* and a node that was forgotten is told apart */
-	beat(&nodes[2]);
+		assert_int_equal(hb_udp_get_drop_count(nodes[i].lan, HB_DROP_KEY), 0);
+	hb_udp_set_keys(nodes[2].lan, &old); /* and a node that was forgotten is told apart */
+	send_heartbeat(&nodes[2]);
 	net_wait(nodes[0].lan);
-	receive(&nodes[0]);
-	assert_true(hb_lan_refused(nodes[0].lan, HB_REFUSED_KEY) > 0);
+	receive_heartbeats(&nodes[0]);
+	assert_true(hb_udp_get_drop_count(nodes[0].lan, HB_DROP_KEY) > 0);
 }
 
 /* Blobs between real nodes: one peer, both links, once. */
-TEST(blob, NULL, stop_nodes)
+TEST(event_message_is_delivered_once, NULL, stop_nodes)
 {
-	static struct hb_lan_message m;
+	static struct hb_udp_message m;
 	unsigned int blobs = 0;
 
 	start_nodes(net_config(0), 2);
-	hb_lan_send_blob(nodes[0].lan, 1, "early", 5, clock_boot()); /* nobody is known yet */
-	rounds_of_beats(3);
-	receive(&nodes[1]);
-	hb_lan_send_blob(nodes[0].lan, 1, "hello", 5, clock_boot());
-	hb_lan_send_blob(nodes[0].lan, 0, "self", 4, clock_boot());
-	hb_lan_send_blob(nodes[0].lan, 9, "nobody", 6, clock_boot());
-	hb_lan_send_blob(nodes[0].lan, 1, &m, HB_BLOB_MAX + 1, clock_boot());
-	beat(&nodes[0]);
-	while (nodes[1].heard[0] < nodes[0].v.head.sequence) {
+	hb_udp_send_event_msg(nodes[0].lan, 1, "early", 5, clock_boottime()); /* nobody is known yet */
+	exchange_heartbeats(3);
+	receive_heartbeats(&nodes[1]);
+	hb_udp_send_event_msg(nodes[0].lan, 1, "hello", 5, clock_boottime());
+	hb_udp_send_event_msg(nodes[0].lan, 0, "self", 4, clock_boottime());
+	hb_udp_send_event_msg(nodes[0].lan, 9, "nobody", 6, clock_boottime());
+	hb_udp_send_event_msg(nodes[0].lan, 1, &m, HB_EVENT_MSG_MAX + 1, clock_boottime());
+	send_heartbeat(&nodes[0]);
+	while (nodes[1].last_sequence[0] < nodes[0].v.header.sequence) {
 		net_wait(nodes[1].lan);
-		while (hb_lan_receive(nodes[1].lan, clock_boot(), &m) == 1) {
-			if (m.decoded.type == HB_MESSAGE_VECTOR) {
-				nodes[1].heard[0] = m.decoded.sequence;
+		while (hb_udp_receive(nodes[1].lan, clock_boottime(), &m) == 1) {
+			if (m.decoded.type == HB_MESSAGE_HEARTBEAT) {
+				nodes[1].last_sequence[0] = m.decoded.sequence;
 				continue;
 			}
 			blobs++;
-			assert_int_equal(m.decoded.blob.n, 5);
-			assert_memory_equal(m.decoded.blob.data, "hello", 5);
+			assert_int_equal(m.decoded.event_msg.n, 5);
+			assert_memory_equal(m.decoded.event_msg.data, "hello", 5);
 		}
 	}
 	assert_int_equal(blobs, 1);
 }
 
-TEST(second_agent)
+TEST(port_in_use_is_retried)
 {
-	struct hb_lan_config config = net_config(0);
-	struct hb_lan *first = net_lan(&config);
-	struct hb_lan *second = net_lan(&config);
+	struct hb_udp_config config = net_config(0);
+	struct hb_udp *first = net_lan(&config);
+	struct hb_udp *second = net_lan(&config);
 
 	assert_false(lan_stats(second, 0, 0).open);
 	assert_int_equal(lan_stats(second, 0, 0).error, -EADDRINUSE);
-	assert_int_equal(hb_lan_retry(second), 0);
-	assert_int_equal(hb_lan_retry(first), 0);
-	hb_lan_free(first);
-	assert_true(hb_lan_retry(second) > 0);
+	assert_int_equal(hb_udp_reopen_links(second), 0);
+	assert_int_equal(hb_udp_reopen_links(first), 0);
+	hb_udp_free(first);
+	assert_true(hb_udp_reopen_links(second) > 0);
 	assert_true(lan_stats(second, 0, 0).open);
-	hb_lan_free(second);
-	assert_null(hb_lan_free(NULL));
+	hb_udp_free(second);
+	assert_null(hb_udp_free(NULL));
 }
 
-static void check_refused(const struct hb_lan_config *config, const char *message)
+static void check_config_rejected(const struct hb_udp_config *config, const char *message)
 {
 	char error[HB_ERROR_SIZE] = "";
-	struct hb_lan *lan = NULL;
+	struct hb_udp *lan = NULL;
 
-	assert_int_equal(hb_lan_new(config, &lan, error), -EINVAL);
+	assert_int_equal(hb_udp_new(config, &lan, error), -EINVAL);
 	assert_null(lan);
 	assert_has(error, message);
 }
 
-TEST(bad_addresses)
+TEST(unusable_addresses_are_rejected)
 {
 	static const struct {
 		unsigned int node, link;
@@ -253,16 +253,16 @@ TEST(bad_addresses)
 	};
 
 	EACH (c, cases) {
-		struct hb_lan_config config = net_config(0);
+		struct hb_udp_config config = net_config(0);
 
 		config.address[c->node][c->link] = endpoint(c->address, 0);
-		check_refused(&config, c->message);
+		check_config_rejected(&config, c->message);
 	}
 }
 
-TEST(bad_config)
+TEST(invalid_config_is_rejected)
 {
-	struct hb_lan_config c[9];
+	struct hb_udp_config c[9];
 
 	EACH (good, c)
 		*good = net_config(0);
@@ -276,31 +276,31 @@ TEST(bad_config)
 	c[7].address[2][1] = c[7].address[1][1];
 	c[8].address[0][1] = c[8].address[0][0];
 	for (int i = 0; i < 9; i++)
-		check_refused(&c[i], i < 7 ? "out of range" : "is the address of node");
+		check_config_rejected(&c[i], i < 7 ? "out of range" : "is the address of node");
 }
 
 /* Who has no peers needs no address. */
-TEST(alone)
+TEST(single_node_needs_no_link)
 {
-	struct hb_lan_config config = net_config(0);
+	struct hb_udp_config config = net_config(0);
 
 	config.limits.n_nodes = 1;
 	config.n_links = 0;
-	hb_lan_free(net_lan(&config));
+	hb_udp_free(net_lan(&config));
 }
 
 /* ---- in a network namespace of our own ---- */
 
-static void own_namespace(void)
+static void enter_private_netns(void)
 {
 	if (unshare(CLONE_NEWNET) < 0)
 		skip();
 	shell("ip link set lo up");
 }
 
-static struct hb_lan_config two_nodes(const char *first, const char *second)
+static struct hb_udp_config two_node_config(const char *first, const char *second)
 {
-	struct hb_lan_config config = net_config(0);
+	struct hb_udp_config config = net_config(0);
 
 	config.limits.n_nodes = 2;
 	config.n_links = 1;
@@ -318,64 +318,64 @@ static void change_addresses(const char *verb, const char *first, const char *se
 
 /* From here on tests change the namespace: they are the last ones. */
 /* pytest: netns */
-TEST(ipv6, NULL, stop_nodes)
+TEST(exchange_over_ipv6, NULL, stop_nodes)
 {
-	own_namespace();
+	enter_private_netns();
 	change_addresses("add", "fd00:7::1", "fd00:7::2");
-	start_nodes(two_nodes("fd00:7::1", "fd00:7::2"), 2);
-	rounds_of_beats(20);
-	assert_int_equal(hb_lan_refused(nodes[0].lan, HB_REFUSED_SENDER), 0);
+	start_nodes(two_node_config("fd00:7::1", "fd00:7::2"), 2);
+	exchange_heartbeats(20);
+	assert_int_equal(hb_udp_get_drop_count(nodes[0].lan, HB_DROP_SENDER), 0);
 }
 
 /* ::1 itself: a node alone, whose own datagram is not taken for a peer's. */
 /* pytest: netns */
 TEST(ipv6_loopback, NULL, stop_nodes)
 {
-	struct hb_lan_config config = two_nodes("::1", "::1");
+	struct hb_udp_config config = two_node_config("::1", "::1");
 	int fd;
 
-	own_namespace();
-	check_refused(&config, ""); /* twice the same */
+	enter_private_netns();
+	check_config_rejected(&config, ""); /* twice the same */
 	config.address[1][0] = (struct sockaddr_storage){};
 	start_nodes(config, 1);
 	fd = socket_at(SOCK_DGRAM, "::1", 0);
-	assert_true(sent_to(fd, "::1", NET_PORT, "x", 1));
+	assert_true(send_datagram_to(fd, "::1", NET_PORT, "x", 1));
 	assert_int_equal(net_receive(nodes[0].lan, NULL).fresh[1], 0);
-	assert_int_equal(hb_lan_refused(nodes[0].lan, HB_REFUSED_SENDER), 1);
+	assert_int_equal(hb_udp_get_drop_count(nodes[0].lan, HB_DROP_SENDER), 1);
 	assert_int_equal(close(fd), 0);
 }
 
 /* The address is not there when the agent starts, comes, goes, and comes back. */
-static void flap(const char *first, const char *second)
+static void check_address_flap(const char *first, const char *second)
 {
 	uint64_t errors;
 
-	start_nodes(two_nodes(first, second), 2);
+	start_nodes(two_node_config(first, second), 2);
 	assert_false(lan_stats(nodes[0].lan, 1, 0).open);
 	assert_int_equal(lan_stats(nodes[0].lan, 1, 0).error, -EADDRNOTAVAIL);
-	beat(&nodes[0]); /* to nobody, and nothing breaks */
-	assert_int_equal(hb_lan_retry(nodes[0].lan), 0);
+	send_heartbeat(&nodes[0]); /* to nobody, and nothing breaks */
+	assert_int_equal(hb_udp_reopen_links(nodes[0].lan), 0);
 	change_addresses("add", first, second);
-	assert_int_equal(hb_lan_retry(nodes[0].lan), 1);
-	assert_int_equal(hb_lan_retry(nodes[1].lan), 1);
-	assert_int_equal(hb_lan_retry(nodes[1].lan), 0);
-	rounds_of_beats(5);
+	assert_int_equal(hb_udp_reopen_links(nodes[0].lan), 1);
+	assert_int_equal(hb_udp_reopen_links(nodes[1].lan), 1);
+	assert_int_equal(hb_udp_reopen_links(nodes[1].lan), 0);
+	exchange_heartbeats(5);
 	/* the kernel may add the route of an IPv6 address a little later */
 	errors = lan_stats(nodes[0].lan, 1, 0).send_errors;
 	assert_true(lan_stats(nodes[0].lan, 1, 0).sent >= 5);
 	change_addresses("del", first, second);
 	for (int i = 0; i < 5; i++)
-		beat(&nodes[0]);
+		send_heartbeat(&nodes[0]);
 	assert_int_equal(lan_stats(nodes[0].lan, 1, 0).send_errors, errors + 5);
 	change_addresses("add", first, second);
-	rounds_of_beats(5);
+	exchange_heartbeats(5);
 	stop_nodes(NULL);
 }
 
 /* pytest: netns */
-TEST(flap)
+TEST(address_may_come_and_go)
 {
-	own_namespace();
-	flap("10.77.0.1", "10.77.0.2");
-	flap("fd00:8::1", "fd00:8::2");
+	enter_private_netns();
+	check_address_flap("10.77.0.1", "10.77.0.2");
+	check_address_flap("fd00:8::1", "fd00:8::2");
 }

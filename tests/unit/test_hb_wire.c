@@ -18,7 +18,7 @@ static const struct hb_limits LARGEST = {.cluster_id = ~0ULL,
 
 /* What a receiver has put together from the parts that came. */
 struct assembly {
-	struct vector_rows rows;
+	struct heartbeat_records rows;
 	/* how many rows came, repeated ones included */
 	unsigned int groups, resources, nodes, monitors, fences, volumes;
 };
@@ -28,29 +28,29 @@ static void start_assembly(struct assembly *as)
 {
 	*as = (struct assembly){};
 	for (unsigned int i = 0; i < NODES_MAX; i++)
-		as->rows.fences[i].by = NODE_NONE;
+		as->rows.fences[i].executor = NODE_NONE;
 }
 
-static void assemble(struct assembly *as, const struct vector *part)
+static void add_fragment(struct assembly *as, const struct heartbeat *part)
 {
-	memcpy(as->rows.group_intents + part->first_group, part->group_intents,
-	       part->n_groups * sizeof *part->group_intents);
-	memcpy(as->rows.group_actuals + part->first_group, part->group_actuals,
-	       part->n_groups * sizeof *part->group_actuals);
-	memcpy(as->rows.resource_actuals + part->first_resource, part->resource_actuals,
-	       part->n_resources * sizeof *part->resource_actuals);
-	memcpy(as->rows.node_intents + part->first_node, part->node_intents,
-	       part->n_nodes * sizeof *part->node_intents);
-	memcpy(as->rows.monitor_intents + part->first_monitor, part->monitor_intents,
-	       part->n_monitors * sizeof *part->monitor_intents);
-	memcpy(as->rows.monitor_actuals + part->first_monitor, part->monitor_actuals,
-	       part->n_monitors * sizeof *part->monitor_actuals);
+	memcpy(as->rows.desired_groups + part->first_group, part->desired_groups,
+	       part->n_groups * sizeof *part->desired_groups);
+	memcpy(as->rows.observed_groups + part->first_group, part->observed_groups,
+	       part->n_groups * sizeof *part->observed_groups);
+	memcpy(as->rows.observed_resources + part->first_resource, part->observed_resources,
+	       part->n_resources * sizeof *part->observed_resources);
+	memcpy(as->rows.desired_nodes + part->first_node, part->desired_nodes,
+	       part->n_nodes * sizeof *part->desired_nodes);
+	memcpy(as->rows.desired_monitors + part->first_monitor, part->desired_monitors,
+	       part->n_monitors * sizeof *part->desired_monitors);
+	memcpy(as->rows.observed_monitors + part->first_monitor, part->observed_monitors,
+	       part->n_monitors * sizeof *part->observed_monitors);
 	memcpy(as->rows.fences + part->first_fence, part->fences,
 	       part->n_fences * sizeof *part->fences);
-	memcpy(as->rows.volume_intents + part->first_volume, part->volume_intents,
-	       part->n_volumes * sizeof *part->volume_intents);
-	memcpy(as->rows.volume_actuals + part->first_volume, part->volume_actuals,
-	       part->n_volumes * sizeof *part->volume_actuals);
+	memcpy(as->rows.desired_volumes + part->first_volume, part->desired_volumes,
+	       part->n_volumes * sizeof *part->desired_volumes);
+	memcpy(as->rows.observed_volumes + part->first_volume, part->observed_volumes,
+	       part->n_volumes * sizeof *part->observed_volumes);
 	as->volumes += part->n_volumes;
 	as->monitors += part->n_monitors;
 	as->fences += part->n_fences;
@@ -59,134 +59,134 @@ static void assemble(struct assembly *as, const struct vector *part)
 	as->nodes += part->n_nodes;
 }
 
-static bool fences_said(const struct vector_rows *rows, const struct hb_limits *limits)
+static bool has_fence_records(const struct heartbeat_records *rows, const struct hb_limits *limits)
 {
 	for (unsigned int i = 0; i < limits->n_nodes; i++) {
-		const struct fence_row *row = &rows->fences[i];
+		const struct fence_target_record *row = &rows->fences[i];
 
-		if (row->by_epoch || row->off || row->state || row->check)
+		if (row->executor_epoch || row->off_incarnation || row->state || row->check)
 			return true;
 	}
 	return false;
 }
 
 /* What the former version has no words for. */
-static void forget_sites(struct vector_head *head)
+static void clear_site_fields(struct heartbeat_header *head)
 {
-	head->on_record = false;
-	head->site_left = 0;
+	head->etcd_ok = false;
+	head->site_lease_left = 0;
 	head->cluster.site = SITE_PASSIVE;
 	head->cluster.site_term = 0;
 	if (head->request.kind == REQUEST_SITE_PROMOTE || head->request.kind == REQUEST_SITE_DEMOTE)
 		head->request = (struct request){};
 }
 
-static void roundtrip(uint64_t seed, const struct hb_limits *limits, bool most)
+static void check_round_trip(uint64_t seed, const struct hb_limits *limits, bool most)
 {
-	static struct vector_rows rows, scratch;
+	static struct heartbeat_records rows, scratch;
 	static struct assembly as;
 	struct rng rng = {seed};
-	struct vector v;
+	struct heartbeat v;
 	struct hb_cursor cursor = {};
-	struct hb_keys keys = keys_of('1', '2');
+	struct hb_keys keys = make_test_keys('1', '2');
 	unsigned int part = 0;
 
-	rng_vector(&rng, limits, most, &rows, &v);
+	rng_heartbeat(&rng, limits, most, &rows, &v);
 	if (seed % 3 == 0)
-		forget_sites(&v.head);
+		clear_site_fields(&v.header);
 	for (unsigned int i = 0; i < limits->n_groups; i++)
-		rows.group_actuals[i].obstacle = (uint8_t)((i + seed) % OBSTACLE_COUNT_);
+		rows.observed_groups[i].unmet_prereq = (uint8_t)((i + seed) % PREREQ_COUNT_);
 	keys.sign = seed & 1;
 	start_assembly(&as);
 	do {
 		uint8_t datagram[HB_DATAGRAM_MAX];
-		size_t n = hb_wire_encode_vector(&v, limits, &keys, &cursor, datagram);
+		size_t n = hb_wire_encode_heartbeat(&v, limits, &keys, &cursor, datagram);
 		struct hb_decoded d;
 
 		assert_true(n <= HB_DATAGRAM_MAX);
 		assert_true(part < HB_PARTS_MAX);
-		assert_int_equal(datagram[4], seed % 3 ? WIRE_MAJOR : WIRE_BEFORE_SITES);
-		memset(&d, DIRT, sizeof d);
-		memset(&scratch, DIRT, sizeof scratch);
+		assert_int_equal(datagram[4], seed % 3 ? WIRE_MAJOR : WIRE_MAJOR_NO_SITES);
+		memset(&d, POISON_BYTE, sizeof d);
+		memset(&scratch, POISON_BYTE, sizeof scratch);
 		assert_int_equal(hb_wire_decode(&(struct hb_datagram){datagram, n}, limits, &keys,
 						&scratch, &d),
 				 HB_OK);
-		assert_int_equal(d.type, HB_MESSAGE_VECTOR);
+		assert_int_equal(d.type, HB_MESSAGE_HEARTBEAT);
 		assert_int_equal(d.part, part++);
-		assert_int_equal(d.from, v.head.node);
+		assert_int_equal(d.from, v.header.node);
 		assert_int_equal(d.newest_key, keys.id[0]);
-		assert_true(d.incarnation == v.head.incarnation);
-		assert_true(d.sequence == v.head.sequence);
-		assert_same_head(&v.head, &d.vector.head);
-		assemble(&as, &d.vector);
+		assert_true(d.incarnation == v.header.incarnation);
+		assert_true(d.sequence == v.header.sequence);
+		assert_same_header(&v.header, &d.heartbeat.header);
+		add_fragment(&as, &d.heartbeat);
 	} while (cursor.part > 0);
-	assert_int_equal(cursor.section + cursor.row, 0);
-	assert_same_rows(&rows, &as.rows, limits);
+	assert_int_equal(cursor.section + cursor.record, 0);
+	assert_same_records(&rows, &as.rows, limits);
 	assert_int_equal(as.groups, limits->n_groups);
 	assert_int_equal(as.resources, limits->n_resources);
 	assert_int_equal(as.nodes, limits->n_nodes);
 	assert_int_equal(as.monitors, limits->n_monitors);
 	assert_int_equal(as.volumes, limits->n_volumes);
-	assert_int_equal(as.fences, fences_said(&rows, limits) ? limits->n_nodes : 0);
+	assert_int_equal(as.fences, has_fence_records(&rows, limits) ? limits->n_nodes : 0);
 }
 
 /* All bytes that every row may have: still each part has at least one row. */
 TEST(roundtrip_fullest)
 {
-	static struct vector_rows rows, scratch;
+	static struct heartbeat_records rows, scratch;
 	static struct assembly as;
 	struct rng rng = {4};
 	struct hb_cursor cursor = {};
 	uint8_t body[HB_BODY_MAX];
-	struct vector v, back = {};
+	struct heartbeat v, back = {};
 	unsigned int parts = 0;
 
-	rng_vector(&rng, &LARGEST, true, &rows, &v);
-	v.head.request = (struct request){.kind = REQUEST_NODE_STOP};
+	rng_heartbeat(&rng, &LARGEST, true, &rows, &v);
+	v.header.request = (struct request){.kind = REQUEST_NODE_STOP};
 	for (unsigned int i = 0; i < GROUPS_MAX; i++)
-		memset(rows.group_intents[i].stopped, 0xff, sizeof rows.group_intents[i].stopped);
+		memset(rows.desired_groups[i].stopped, 0xff, sizeof rows.desired_groups[i].stopped);
 	for (unsigned int i = 0; i < MONITORS_MAX; i++) {
-		rows.monitor_intents[i].version.epoch = 1;
-		rows.monitor_actuals[i].restarts = 1;
+		rows.desired_monitors[i].version.epoch = 1;
+		rows.observed_monitors[i].restarts = 1;
 	}
 	for (unsigned int i = 0; i < NODES_MAX; i++)
-		rows.fences[i] = (struct fence_row){.by_epoch = EPOCH_MAX - 1, .off = 1, .by = 31};
+		rows.fences[i] = (struct fence_target_record){.executor_epoch = EPOCH_MAX - 1, .off_incarnation = 1, .executor = 31};
 	start_assembly(&as);
 	do {
 		size_t n = hb_wire_body_encode(&v, &LARGEST, &cursor, body, sizeof body);
 
 		assert_true(hb_wire_body_decode(body, n, &LARGEST, &scratch, &back));
-		assert_true(back.head.n_answers > 0);
+		assert_true(back.header.n_replies > 0);
 		assert_true(back.n_groups + back.n_resources + back.n_nodes + back.n_monitors +
 				    back.n_fences + back.n_volumes >
 			    0);
-		assemble(&as, &back);
+		add_fragment(&as, &back);
 		assert_true(++parts < HB_PARTS_MAX);
 	} while (cursor.part > 0);
-	assert_same_rows(&rows, &as.rows, &LARGEST);
+	assert_same_records(&rows, &as.rows, &LARGEST);
 	print_message("fullest vector: %u parts\n", parts);
 }
 
-static void make_realistic(const struct hb_limits *limits, struct vector_rows *rows,
-			   struct vector *v)
+static void make_realistic(const struct hb_limits *limits, struct heartbeat_records *rows,
+			   struct heartbeat *v)
 {
 	struct rng rng = {5};
 
-	rng_vector(&rng, limits, false, rows, v);
-	v->head.request = (struct request){};
-	v->head.n_answers = 0;
+	rng_heartbeat(&rng, limits, false, rows, v);
+	v->header.request = (struct request){};
+	v->header.n_replies = 0;
 	for (unsigned int i = 0; i < limits->n_groups; i++)
-		memset(rows->group_intents[i].stopped, 0, sizeof rows->group_intents[i].stopped);
+		memset(rows->desired_groups[i].stopped, 0, sizeof rows->desired_groups[i].stopped);
 	for (unsigned int i = 0; i < limits->n_monitors; i++) {
-		rows->monitor_intents[i] = (struct monitor_intent){};
-		rows->monitor_actuals[i] = (struct monitor_actual){.status = MONITOR_NORMAL};
+		rows->desired_monitors[i] = (struct monitor_desired){};
+		rows->observed_monitors[i] = (struct monitor_observed){.status = MONITOR_NORMAL};
 	}
 	for (unsigned int i = 0; i < limits->n_nodes; i++)
-		rows->fences[i] = (struct fence_row){.by = NODE_NONE, .check = FENCE_CHECK_NORMAL};
+		rows->fences[i] = (struct fence_target_record){.executor = NODE_NONE, .check = FENCE_CHECK_NORMAL};
 }
 
 /* What docs/wire.md promises for clusters as they are. */
-TEST(usual_sizes)
+TEST(fragment_counts_match_documentation)
 {
 	static const struct {
 		struct hb_limits limits;
@@ -200,13 +200,13 @@ TEST(usual_sizes)
 		 false},
 		{{.n_nodes = 32, .n_groups = 128, .n_resources = 512, .n_monitors = 512}, 10, true},
 	};
-	static struct vector_rows rows;
+	static struct heartbeat_records rows;
 	uint8_t body[HB_BODY_MAX];
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		struct hb_cursor cursor = {.lean = cases[i].lean};
+		struct hb_cursor cursor = {.use_continuation = cases[i].lean};
 		unsigned int parts = 0;
-		struct vector v;
+		struct heartbeat v;
 
 		make_realistic(&cases[i].limits, &rows, &v);
 		do {
@@ -219,57 +219,57 @@ TEST(usual_sizes)
 }
 
 /* Rule C3: what indexes of a peer with other objects mean is not known, but it is heard. */
-TEST(other_objects)
+TEST(peer_with_other_objects_is_decoded)
 {
-	static struct vector_rows rows, scratch;
+	static struct heartbeat_records rows, scratch;
 	static uint8_t body[65536];
 	struct hb_limits smaller = LARGEST;
 	struct rng rng = {6};
 	struct hb_cursor cursor = {};
-	struct vector v, back = {};
+	struct heartbeat v, back = {};
 	size_t n;
 
-	rng_vector(&rng, &LARGEST, true, &rows, &v);
-	v.head.request = (struct request){.kind = REQUEST_GROUP_STOP, .group = GROUPS_MAX - 1};
+	rng_heartbeat(&rng, &LARGEST, true, &rows, &v);
+	v.header.request = (struct request){.kind = REQUEST_GROUP_STOP, .group = GROUPS_MAX - 1};
 	n = hb_wire_body_encode(&v, &LARGEST, &cursor, body, sizeof body);
 	smaller.n_groups = smaller.n_resources = smaller.n_monitors = smaller.n_volumes = 1;
 	assert_false(hb_wire_body_decode(body, n, &smaller, &scratch, &back));
 	smaller.objects_hash++;
 	assert_true(hb_wire_body_decode(body, n, &smaller, &scratch, &back));
-	assert_int_equal(back.head.request.kind, REQUEST_NONE);
+	assert_int_equal(back.header.request.kind, REQUEST_NONE);
 	assert_int_equal(back.n_groups + back.n_resources + back.n_monitors + back.n_volumes, 0);
 	assert_int_equal(back.n_nodes, NODES_MAX);
-	v.head.request = back.head.request;
-	v.head.n_answers = back.head.n_answers;
-	assert_same_head(&v.head, &back.head);
+	v.header.request = back.header.request;
+	v.header.n_replies = back.header.n_replies;
+	assert_same_header(&v.header, &back.header);
 }
 
 /* Each part has the next answers, whatever the rows do. */
-TEST(answers)
+TEST(replies_rotate_through_fragments)
 {
-	static struct vector_rows rows, scratch;
+	static struct heartbeat_records rows, scratch;
 	struct rng rng = {3};
 	struct hb_cursor cursor = {};
-	struct vector v, back = {};
+	struct heartbeat v, back = {};
 	uint8_t body[HB_BODY_MAX];
 	unsigned int next = 0;
 
-	rng_vector(&rng, &LARGEST, true, &rows, &v);
-	for (unsigned int turn = 0; turn < 500; turn++) {
+	rng_heartbeat(&rng, &LARGEST, true, &rows, &v);
+	for (unsigned int iteration = 0; iteration < 500; iteration++) {
 		size_t n;
 
-		if (turn % 100 == 0) /* their number changes as nodes ask */
-			v.head.n_answers = (uint8_t[]){32, 0, 8, 9, 31}[turn / 100];
+		if (iteration % 100 == 0) /* their number changes as nodes ask */
+			v.header.n_replies = (uint8_t[]){32, 0, 8, 9, 31}[iteration / 100];
 		n = hb_wire_body_encode(&v, &LARGEST, &cursor, body, sizeof body);
 		assert_true(hb_wire_body_decode(body, n, &LARGEST, &scratch, &back));
-		if (next >= v.head.n_answers)
+		if (next >= v.header.n_replies)
 			next = 0;
-		assert_true(back.head.n_answers > 0 || v.head.n_answers == 0);
-		for (unsigned int i = 0; i < back.head.n_answers; i++, next++) {
-			assert_true(next < v.head.n_answers);
-			ASSERT_SAME(&back.head.answers[i], &v.head.answers[next], 1);
+		assert_true(back.header.n_replies > 0 || v.header.n_replies == 0);
+		for (unsigned int i = 0; i < back.header.n_replies; i++, next++) {
+			assert_true(next < v.header.n_replies);
+			ASSERT_SAME(&back.header.replies[i], &v.header.replies[next], 1);
 		}
-		if (next >= v.head.n_answers)
+		if (next >= v.header.n_replies)
 			next = 0;
 	}
 }
@@ -277,13 +277,13 @@ TEST(answers)
 TEST(roundtrip_small)
 {
 	for (uint64_t seed = 0; seed < 3000; seed++)
-		roundtrip(seed, &SMALL, false);
+		check_round_trip(seed, &SMALL_LIMITS, false);
 }
 
 TEST(roundtrip_largest)
 {
 	for (uint64_t seed = 0; seed < 100; seed++)
-		roundtrip(seed, &LARGEST, seed % 2);
+		check_round_trip(seed, &LARGEST, seed % 2);
 }
 
 TEST(roundtrip_any_size)
@@ -300,112 +300,112 @@ TEST(roundtrip_any_size)
 			.objects_hash = rng_next(&rng),
 		};
 
-		roundtrip(seed, &limits, rng_below(&rng, 2));
+		check_round_trip(seed, &limits, rng_below(&rng, 2));
 	}
 }
 
 /* The simulator sends the body alone; a large buffer takes all rows at once. */
-TEST(body_whole)
+TEST(large_buffer_takes_all_records)
 {
-	static struct vector_rows rows, scratch;
+	static struct heartbeat_records rows, scratch;
 	static uint8_t body[65536];
 	struct rng rng = {1};
 	struct hb_cursor cursor = {};
-	struct vector v, back = {};
+	struct heartbeat v, back = {};
 	size_t n;
 
-	rng_vector(&rng, &LARGEST, false, &rows, &v);
-	v.head.n_answers = 0;
-	rows.fences[0].off = 1;
+	rng_heartbeat(&rng, &LARGEST, false, &rows, &v);
+	v.header.n_replies = 0;
+	rows.fences[0].off_incarnation = 1;
 	n = hb_wire_body_encode(&v, &LARGEST, &cursor, body, sizeof body);
 	assert_int_equal(cursor.part, 0);
 	assert_true(hb_wire_body_decode(body, n, &LARGEST, &scratch, &back));
-	assert_same_head(&v.head, &back.head);
+	assert_same_header(&v.header, &back.header);
 	assert_int_equal(back.n_groups, GROUPS_MAX);
-	assert_same_rows(&rows, &scratch, &LARGEST);
+	assert_same_records(&rows, &scratch, &LARGEST);
 	for (size_t size = 0; size < 1000; size++)
 		assert_int_equal(hb_wire_body_encode(&v, &LARGEST, &cursor, body, size), 0);
 }
 
 /* An order ends: the row that says nothing any more is told as long as another row says something,
  * also when its part has only such rows. */
-TEST(fence_parts)
+TEST(empty_fence_records_are_sent_too)
 {
-	static struct vector_rows rows, scratch;
+	static struct heartbeat_records rows, scratch;
 	struct rng rng = {9};
 	struct hb_cursor cursor = {};
-	struct vector v, back = {};
+	struct heartbeat v, back = {};
 	uint8_t body[HB_BODY_MAX];
-	unsigned int parts = 0, told = 0;
+	unsigned int parts = 0, received = 0;
 	size_t bare;
 
-	rng_vector(&rng, &LARGEST, false, &rows, &v);
-	v.head.request = (struct request){};
-	v.head.n_answers = 0;
+	rng_heartbeat(&rng, &LARGEST, false, &rows, &v);
+	v.header.request = (struct request){};
+	v.header.n_replies = 0;
 	v.n_groups = v.n_resources = v.n_nodes = v.n_monitors = v.n_volumes = 0;
 	for (unsigned int i = 0; i < NODES_MAX; i++)
-		rows.fences[i] = (struct fence_row){.by = NODE_NONE};
+		rows.fences[i] = (struct fence_target_record){.executor = NODE_NONE};
 	bare = hb_wire_body_encode(&v, &LARGEST, &cursor, body, sizeof body);
 	assert_int_equal(cursor.part, 0);
 	rows.fences[3].check = FENCE_CHECK_NORMAL;
 	do {
 		size_t n = hb_wire_body_encode(&v, &LARGEST, &cursor, body,
-					       bare + SECTION_BYTES + ROWS_FIXED_BYTES + 8);
+					       bare + SECTION_BYTES + RECORDS_FIXED_BYTES + 8);
 
 		assert_true(hb_wire_body_decode(body, n, &LARGEST, &scratch, &back));
-		assert_int_equal(back.first_fence, told);
-		for (unsigned int i = 0; i < back.n_fences; i++, told++) {
-			assert_int_equal(back.fences[i].by, NODE_NONE);
-			assert_int_equal(back.fences[i].check, told == 3 ? FENCE_CHECK_NORMAL : 0);
+		assert_int_equal(back.first_fence, received);
+		for (unsigned int i = 0; i < back.n_fences; i++, received++) {
+			assert_int_equal(back.fences[i].executor, NODE_NONE);
+			assert_int_equal(back.fences[i].check, received == 3 ? FENCE_CHECK_NORMAL : 0);
 		}
 		parts++;
 	} while (cursor.part > 0);
-	assert_int_equal(told, NODES_MAX);
+	assert_int_equal(received, NODES_MAX);
 	assert_int_equal(parts, 4);
 	rows.fences[3].check = FENCE_CHECK_NONE;
 	assert_int_equal(hb_wire_body_encode(&v, &LARGEST, &cursor, body, sizeof body), bare);
 }
 
-TEST(blob)
+TEST(event_message_round_trip)
 {
-	static uint8_t data[HB_BLOB_MAX + 1];
+	static uint8_t data[HB_EVENT_MSG_MAX + 1];
 	uint8_t datagram[HB_DATAGRAM_MAX];
-	struct hb_keys keys = keys_of('1', '2');
-	static struct vector_rows scratch;
+	struct hb_keys keys = make_test_keys('1', '2');
+	static struct heartbeat_records scratch;
 	struct hb_decoded d;
 
 	for (size_t i = 0; i < sizeof data; i++)
 		data[i] = (uint8_t)(i * 7);
-	for (size_t n = 0; n <= HB_BLOB_MAX; n += 100) {
-		struct hb_blob blob = {.from = 2,
+	for (size_t n = 0; n <= HB_EVENT_MSG_MAX; n += 100) {
+		struct hb_event_msg blob = {.from = 2,
 				       .to = 1,
 				       .incarnation = 5,
 				       .to_incarnation = 6,
 				       .sequence = n,
 				       .data = data,
 				       .n = n};
-		int r = hb_wire_encode_blob(&blob, &SMALL, &keys, datagram);
+		int r = hb_wire_encode_event_msg(&blob, &SMALL_LIMITS, &keys, datagram);
 
 		assert_true(r > 0);
-		assert_int_equal(hb_wire_decode(&(struct hb_datagram){datagram, (size_t)r}, &SMALL,
+		assert_int_equal(hb_wire_decode(&(struct hb_datagram){datagram, (size_t)r}, &SMALL_LIMITS,
 						&keys, &scratch, &d),
 				 HB_OK);
-		assert_int_equal(d.type, HB_MESSAGE_BLOB);
+		assert_int_equal(d.type, HB_MESSAGE_EVENTS);
 		assert_int_equal(d.from, 2);
-		assert_int_equal(d.blob.to, 1);
+		assert_int_equal(d.event_msg.to, 1);
 		assert_int_equal(d.incarnation, 5);
-		assert_int_equal(d.blob.to_incarnation, 6);
+		assert_int_equal(d.event_msg.to_incarnation, 6);
 		assert_int_equal(d.sequence, n);
-		assert_int_equal(d.blob.n, n);
-		assert_memory_equal(d.blob.data, data, n);
+		assert_int_equal(d.event_msg.n, n);
+		assert_memory_equal(d.event_msg.data, data, n);
 		blob.to = 3;
-		r = hb_wire_encode_blob(&blob, &SMALL, &keys, datagram);
-		assert_int_equal(hb_wire_decode(&(struct hb_datagram){datagram, (size_t)r}, &SMALL,
+		r = hb_wire_encode_event_msg(&blob, &SMALL_LIMITS, &keys, datagram);
+		assert_int_equal(hb_wire_decode(&(struct hb_datagram){datagram, (size_t)r}, &SMALL_LIMITS,
 						&keys, &scratch, &d),
-				 HB_REFUSED_FORMAT);
+				 HB_DROP_FORMAT);
 	}
-	assert_int_equal(hb_wire_encode_blob(&(struct hb_blob){.data = data, .n = sizeof data},
-					     &SMALL, &keys, datagram),
+	assert_int_equal(hb_wire_encode_event_msg(&(struct hb_event_msg){.data = data, .n = sizeof data},
+					     &SMALL_LIMITS, &keys, datagram),
 			 -EMSGSIZE);
 }
 
@@ -425,7 +425,7 @@ static const struct hb_limits SEED_LIMITS[] = {/* as in fuzz_wire.c, which has m
 static void check_seed(const char *name, size_t limits, const uint8_t *datagram, size_t n)
 {
 	uint8_t expected[HB_DATAGRAM_MAX + 1], found[HB_DATAGRAM_MAX + 2];
-	static struct vector_rows scratch;
+	static struct heartbeat_records scratch;
 	struct hb_decoded d;
 	char path[256];
 	FILE *f;
@@ -451,11 +451,11 @@ static void check_seed(const char *name, size_t limits, const uint8_t *datagram,
 			 HB_OK);
 }
 
-TEST(seeds)
+TEST(fuzz_seeds_are_up_to_date)
 {
-	static struct vector_rows rows;
+	static struct heartbeat_records rows;
 	uint8_t datagram[HB_DATAGRAM_MAX];
-	struct hb_blob blob = {.from = 1,
+	struct hb_event_msg blob = {.from = 1,
 			       .to = 2,
 			       .incarnation = 5,
 			       .to_incarnation = 6,
@@ -466,13 +466,13 @@ TEST(seeds)
 	for (size_t i = 0; i < sizeof SEED_LIMITS / sizeof *SEED_LIMITS; i++) {
 		struct rng rng = {i + 1};
 		struct hb_cursor cursor = {};
-		struct vector v;
+		struct heartbeat v;
 		unsigned int part = 0;
 		char name[64];
 
-		rng_vector(&rng, &SEED_LIMITS[i], i != 3, &rows, &v);
+		rng_heartbeat(&rng, &SEED_LIMITS[i], i != 3, &rows, &v);
 		do {
-			size_t n = hb_wire_encode_vector(&v, &SEED_LIMITS[i], &SEED_KEYS, &cursor,
+			size_t n = hb_wire_encode_heartbeat(&v, &SEED_LIMITS[i], &SEED_KEYS, &cursor,
 							 datagram);
 
 			(void)snprintf(name, sizeof name, "vector-%u-nodes-part-%u",
@@ -483,5 +483,5 @@ TEST(seeds)
 		} while (cursor.part > 0);
 	}
 	check_seed("blob", 0, datagram,
-		   (size_t)hb_wire_encode_blob(&blob, &SEED_LIMITS[0], &SEED_KEYS, datagram));
+		   (size_t)hb_wire_encode_event_msg(&blob, &SEED_LIMITS[0], &SEED_KEYS, datagram));
 }

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 /* Runs in a copy of this program, and removes that copy as a package upgrade does. */
-static int check_replaced(const char *self)
+static int check_restart_after_unlink(const char *self)
 {
 	static const struct core_config config = {.n_nodes = 1,
 						  .n_links = 1,
@@ -23,14 +23,14 @@ static int check_replaced(const char *self)
 						  .drift_ppm = 1000,
 						  .startup_wait_us = 1000000,
 						  .request_timeout_us = 2000000};
-	struct host host = {0};
+	struct daemon_context host = {0};
 	const char *before, *after;
 
-	if (core_new(&config, NULL, NULL, clock_boot(), &host.core) < 0)
+	if (core_new(&config, NULL, NULL, clock_boottime(), &host.core) < 0)
 		return 2;
-	before = host_restart_obstacle(&host);
+	before = context_restart_blocker(&host);
 	(void)unlink(self);
-	after = host_restart_obstacle(&host);
+	after = context_restart_blocker(&host);
 	(void)core_free(host.core);
 	return !before && after && strstr(after, "holdfastd --hand-over") ? 0 : 1;
 }
@@ -49,6 +49,6 @@ TEST(no_restart_while_an_upgrade_is_pending)
 int main(int argc, char **argv)
 {
 	if (argc > 1 && strcmp(argv[1], "--replaced") == 0)
-		return check_replaced(argv[0]);
+		return check_restart_after_unlink(argv[0]);
 	return tests_run(NULL, NULL);
 }

@@ -6,86 +6,86 @@
 static const uint8_t fip_v4[16] = {[10] = 0xff, [11] = 0xff, [12] = 10, [13] = 1, [15] = 200};
 static const uint8_t fip_v6[16] = {0xfd, [15] = 200};
 
-enum kind {
+enum packet_kind {
 	TCP, /* these with IPv4 and with IPv6 */
 	FRAGMENT,
 	EMPTY,	 /* nothing behind the base header */
-	PASSING, /* to another's hardware address */
+	TRANSIT, /* to another's hardware address */
 	ARP_REQUEST,
 	ARP_REPLY,
-	ARP_ODD, /* link addresses of another kind: the others are elsewhere in the packet */
+	ARP_NON_ETHERNET, /* link addresses of another kind: the others are elsewhere in the packet */
 	SOLICIT, /* neighbour discovery of IPv6 */
-	SOLICIT_CUT,
+	SOLICIT_TRUNCATED,
 	ADVERTISE,
 };
 
 /* NEAR, of IPv6, is in the class of FIP: no hint tells them apart, and the map decides. */
-enum who { NOBODY, FIP, PEER, OTHER, NEAR };
+enum address_role { UNSPECIFIED, FIP, PEER, OTHER, SAME_HINT };
 
 static const struct packet {
 	const char *name;
-	enum rig_program program;
-	enum kind kind;
-	enum who sender, target;
+	enum test_program program;
+	enum packet_kind kind;
+	enum address_role sender, target;
 	bool dropped; /* without a lease */
 } packets[] = {
-	{"to it", RIG_INGRESS, TCP, PEER, FIP, true},
-	{"a fragment to it", RIG_INGRESS, FRAGMENT, PEER, FIP, true},
-	{"to it by way of another host", RIG_INGRESS, PASSING, PEER, FIP, false},
-	{"from it", RIG_EGRESS, TCP, FIP, PEER, true},
-	{"an empty one from it", RIG_EGRESS, EMPTY, FIP, PEER, true},
-	{"to it, out", RIG_EGRESS, TCP, PEER, FIP, false},
-	{"from it, in", RIG_INGRESS, TCP, FIP, PEER, false},
-	{"from another", RIG_EGRESS, TCP, OTHER, PEER, false},
-	{"to another", RIG_INGRESS, TCP, PEER, NEAR, false},
-	{"ARP request for it", RIG_INGRESS, ARP_REQUEST, PEER, FIP, true},
-	{"ARP reply of it", RIG_EGRESS, ARP_REPLY, FIP, PEER, true},
-	{"ARP reply of it, in", RIG_INGRESS, ARP_REPLY, FIP, PEER, false},
-	{"ARP request for it, out", RIG_EGRESS, ARP_REQUEST, PEER, FIP, false},
-	{"ARP announcement", RIG_EGRESS, ARP_REQUEST, FIP, FIP, true},
-	{"ARP announcement, in", RIG_INGRESS, ARP_REQUEST, FIP, FIP, false},
-	{"ARP probe of ours", RIG_EGRESS, ARP_REQUEST, NOBODY, FIP, false},
-	{"ARP probe of another", RIG_INGRESS, ARP_REQUEST, NOBODY, FIP, true},
-	{"ARP of another link layer", RIG_INGRESS, ARP_ODD, PEER, FIP, false},
-	{"solicitation", RIG_INGRESS, SOLICIT, PEER, FIP, true},
-	{"solicitation for another", RIG_INGRESS, SOLICIT, PEER, PEER, false},
-	{"solicitation cut off", RIG_INGRESS, SOLICIT_CUT, PEER, FIP, false},
-	{"solicitation of ours", RIG_EGRESS, SOLICIT, PEER, FIP, false},
-	{"probe of ours", RIG_EGRESS, SOLICIT, NOBODY, FIP, false},
-	{"probe of another", RIG_INGRESS, SOLICIT, NOBODY, FIP, true},
-	{"advertisement from another of our addresses", RIG_EGRESS, ADVERTISE, PEER, FIP, true},
-	{"advertisement, in", RIG_INGRESS, ADVERTISE, PEER, FIP, false},
+	{"to it", PROG_INGRESS, TCP, PEER, FIP, true},
+	{"a fragment to it", PROG_INGRESS, FRAGMENT, PEER, FIP, true},
+	{"to it by way of another host", PROG_INGRESS, TRANSIT, PEER, FIP, false},
+	{"from it", PROG_EGRESS, TCP, FIP, PEER, true},
+	{"an empty one from it", PROG_EGRESS, EMPTY, FIP, PEER, true},
+	{"to it, out", PROG_EGRESS, TCP, PEER, FIP, false},
+	{"from it, in", PROG_INGRESS, TCP, FIP, PEER, false},
+	{"from another", PROG_EGRESS, TCP, OTHER, PEER, false},
+	{"to another", PROG_INGRESS, TCP, PEER, SAME_HINT, false},
+	{"ARP request for it", PROG_INGRESS, ARP_REQUEST, PEER, FIP, true},
+	{"ARP reply of it", PROG_EGRESS, ARP_REPLY, FIP, PEER, true},
+	{"ARP reply of it, in", PROG_INGRESS, ARP_REPLY, FIP, PEER, false},
+	{"ARP request for it, out", PROG_EGRESS, ARP_REQUEST, PEER, FIP, false},
+	{"ARP announcement", PROG_EGRESS, ARP_REQUEST, FIP, FIP, true},
+	{"ARP announcement, in", PROG_INGRESS, ARP_REQUEST, FIP, FIP, false},
+	{"ARP probe of ours", PROG_EGRESS, ARP_REQUEST, UNSPECIFIED, FIP, false},
+	{"ARP probe of another", PROG_INGRESS, ARP_REQUEST, UNSPECIFIED, FIP, true},
+	{"ARP of another link layer", PROG_INGRESS, ARP_NON_ETHERNET, PEER, FIP, false},
+	{"solicitation", PROG_INGRESS, SOLICIT, PEER, FIP, true},
+	{"solicitation for another", PROG_INGRESS, SOLICIT, PEER, PEER, false},
+	{"solicitation cut off", PROG_INGRESS, SOLICIT_TRUNCATED, PEER, FIP, false},
+	{"solicitation of ours", PROG_EGRESS, SOLICIT, PEER, FIP, false},
+	{"probe of ours", PROG_EGRESS, SOLICIT, UNSPECIFIED, FIP, false},
+	{"probe of another", PROG_INGRESS, SOLICIT, UNSPECIFIED, FIP, true},
+	{"advertisement from another of our addresses", PROG_EGRESS, ADVERTISE, PEER, FIP, true},
+	{"advertisement, in", PROG_INGRESS, ADVERTISE, PEER, FIP, false},
 };
 
-static void address_of(enum who who, bool v6, uint8_t ret[16])
+static void make_address(enum address_role role, bool v6, uint8_t ret[16])
 {
 	memcpy(ret, v6 ? fip_v6 : fip_v4, 16);
-	if (who == NOBODY)
+	if (role == UNSPECIFIED)
 		memset(ret, 0, 16);
-	if (who == PEER)
+	if (role == PEER)
 		frame_address(ret, 1, v6);
-	if (who == OTHER || who == NEAR)
-		ret[who == NEAR && v6 ? 3 : 14] ^= 0x10;
+	if (role == OTHER || role == SAME_HINT)
+		ret[role == SAME_HINT && v6 ? 3 : 14] ^= 0x10;
 }
 
-static struct frame make(const struct packet *p, bool v6, unsigned int tags)
+static struct frame build_frame(const struct packet *p, bool v6, unsigned int tags)
 {
 	static const uint8_t group[16] = {0xff, 2, [11] = 1, 0xff, [15] = 200};
 	uint8_t sender[16], target[16];
 	struct frame f;
 
-	address_of(p->sender, v6, sender);
-	address_of(p->target, v6, target);
+	make_address(p->sender, v6, sender);
+	make_address(p->target, v6, target);
 	frame_ethernet(&f, v6 ? 0x86dd : p->kind >= ARP_REQUEST ? 0x0806 : 0x0800, tags);
 	if (p->kind >= SOLICIT) {
 		frame_ip(&f, sender, group, IPPROTO_ICMPV6, 24);
 		f.bytes[f.transport] = p->kind == ADVERTISE ? 136 : 135;
 		memcpy(f.bytes + f.transport + 8, target, 16);
-		f.n -= p->kind == SOLICIT_CUT;
+		f.n -= p->kind == SOLICIT_TRUNCATED;
 	} else if (p->kind >= ARP_REQUEST) {
 		put64(f.bytes + f.network,
 		      p->kind == ARP_REPLY ? 0x0001080006040002 : 0x0001080006040001);
-		f.bytes[f.network + 4] = p->kind == ARP_ODD ? 8 : 6;
+		f.bytes[f.network + 4] = p->kind == ARP_NON_ETHERNET ? 8 : 6;
 		memcpy(f.bytes + f.network + 8, f.bytes + 6, 6);
 		memcpy(f.bytes + f.network + 14, sender + 12, 4);
 		memcpy(f.bytes + f.network + 24, target + 12, 4);
@@ -97,33 +97,33 @@ static struct frame make(const struct packet *p, bool v6, unsigned int tags)
 	} else {
 		frame_ip(&f, sender, target, p->kind == EMPTY ? IPPROTO_NONE : IPPROTO_TCP,
 			 p->kind == EMPTY ? 0 : 40);
-		f.bytes[0] = p->kind == PASSING ? 2 : 0;
+		f.bytes[0] = p->kind == TRANSIT ? 2 : 0;
 	}
 	return f;
 }
 
 /* Rule K17: only what neighbours tell and ask each other is concerned. */
-static bool only_neighbours;
+static bool neighbour_discovery_only;
 
 /* With each number of tags; the last time without a link-layer header, if it can do without. */
 static void check_packet(const struct packet *p, bool v6, bool leased, const char *when)
 {
-	bool dropped = p->dropped && !leased && (p->kind >= ARP_REQUEST || !only_neighbours);
-	bool l3 = p->kind < PASSING || p->kind >= SOLICIT;
+	bool dropped = p->dropped && !leased && (p->kind >= ARP_REQUEST || !neighbour_discovery_only);
+	bool l3 = p->kind < TRANSIT || p->kind >= SOLICIT;
 	unsigned int count =
-		p->program == RIG_INGRESS ? KERNEL_COUNT_DROPPED_IN : KERNEL_COUNT_DROPPED_OUT;
+		p->program == PROG_INGRESS ? KERNEL_COUNT_DROPPED_IN : KERNEL_COUNT_DROPPED_OUT;
 
-	for (unsigned int way = 0; way < 3U + l3; way++) {
-		enum rig_program program = p->program + (way == 3 ? RIG_INGRESS_L3 : 0);
-		const char *name = text_of("%s, %s, IPv%d, %u tags, %s", when, p->name, v6 ? 6 : 4,
-					   way % 3, rig_names[program]);
-		struct kernel_state was = *rig.state;
-		struct frame f = make(p, v6, way % 3);
-		int r = rig_run(program, &f);
+	for (unsigned int variant = 0; variant < 3U + l3; variant++) {
+		enum test_program program = p->program + (variant == 3 ? PROG_INGRESS_L3 : 0);
+		const char *name = format_text("%s, %s, IPv%d, %u tags, %s", when, p->name, v6 ? 6 : 4,
+					   variant % 3, program_names[program]);
+		struct kernel_state before = *bpf_fixture.state;
+		struct frame f = build_frame(p, v6, variant % 3);
+		int r = run_bpf_program(program, &f);
 
 		if (r != (dropped ? DROP : PASS))
 			fail_msg("%s: verdict %d", name, r);
-		check_state(name, &was, dropped ? count : NONE);
+		check_state_unchanged(name, &before, dropped ? count : NONE);
 	}
 }
 
@@ -137,74 +137,74 @@ static void check_packets(bool leased, const char *when)
 	}
 }
 
-static void grant(uint8_t node, uint64_t generation, uint64_t until)
+static void set_grant(uint8_t node, uint64_t generation, uint64_t until)
 {
-	rig.state->peer[node].grant = generation << KERNEL_TIME_BITS | until;
+	bpf_fixture.state->peer[node].grant = generation << KERNEL_TIME_BITS | until;
 }
 
-TEST(filter, begin)
+TEST(fips_are_blocked_without_lease, reset_state_map)
 {
-	uint64_t now = clock_boot().us, later = now + 600 * SECOND;
+	uint64_t now = clock_boottime().us, later = now + 600 * SECOND;
 
 	check_packets(true, "nothing protected");
-	rig_protect(fip_v4, 1);
-	rig_protect(fip_v6, 1);
+	protect_address(fip_v4, 1);
+	protect_address(fip_v6, 1);
 	check_packets(false, "no lease");
-	lease_set_word(rig.state, 1, later, 3, 3);
+	lease_publish(bpf_fixture.state, 1, later, 3, 3);
 	check_packets(true, "by the agent's word");
-	rig.state->refused = 1ULL << KERNEL_TIME_BITS | 1;
+	bpf_fixture.state->refused = 1ULL << KERNEL_TIME_BITS | 1;
 	check_packets(false, "refused");
-	lease_set_word(rig.state, 2, later, 4, 4);
+	lease_publish(bpf_fixture.state, 2, later, 4, 4);
 	check_packets(true, "another lease");
-	lease_set_word(rig.state, 2, now - 1, 4, 4);
+	lease_publish(bpf_fixture.state, 2, now - 1, 4, 4);
 	check_packets(false, "lapsed");
-	grant(1, 2, later);
+	set_grant(1, 2, later);
 	check_packets(false, "two votes of four");
-	grant(2, 2, later);
+	set_grant(2, 2, later);
 	check_packets(true, "by grants");
-	grant(2, 2, now - 1);
+	set_grant(2, 2, now - 1);
 	check_packets(false, "a grant is over");
-	grant(2, 1, later);
+	set_grant(2, 1, later);
 	check_packets(false, "a grant of another lease");
-	grant(2, 2, later);
-	lease_set_word(rig.state, 2, 0, 4, 4);
+	set_grant(2, 2, later);
+	lease_publish(bpf_fixture.state, 2, 0, 4, 4);
 	check_packets(false, "the agent says no");
-	lease_set_word(rig.state, 3, later, 4, 4);
-	rig.state->votes_total = 1; /* alone */
+	lease_publish(bpf_fixture.state, 3, later, 4, 4);
+	bpf_fixture.state->votes_total = 1; /* alone */
 	check_packets(true, "single node");
-	lease_set_word(rig.state, 4, now - 1, 4, 4);
+	lease_publish(bpf_fixture.state, 4, now - 1, 4, 4);
 	check_packets(true, "single node, by its own vote");
-	rig.state->votes_total = 4;
+	bpf_fixture.state->votes_total = 4;
 	check_packets(false, "its own vote alone");
-	lease_hint_only(rig.state, NULL, 0);
+	lease_rebuild_hints(bpf_fixture.state, NULL, 0);
 	check_packets(true, "no hint");
-	assert_int_equal(bpf_map_delete_elem(rig.addresses, fip_v4), 0);
-	assert_int_equal(bpf_map_delete_elem(rig.addresses, fip_v6), 0);
-	lease_hint_set(rig.state, fip_v4);
-	lease_hint_set(rig.state, fip_v6);
+	assert_int_equal(bpf_map_delete_elem(bpf_fixture.addresses, fip_v4), 0);
+	assert_int_equal(bpf_map_delete_elem(bpf_fixture.addresses, fip_v6), 0);
+	lease_set_hint_bit(bpf_fixture.state, fip_v4);
+	lease_set_hint_bit(bpf_fixture.state, fip_v6);
 	check_packets(true, "a hint, but no address");
 }
 
 /* Rule K17: whatever the lease, neighbours learn nothing of it. */
-TEST(muted, begin)
+TEST(muted_fips_block_neighbour_discovery, reset_state_map)
 {
-	rig_protect(fip_v4, 1);
-	rig_protect(fip_v6, 1);
-	lease_set_word(rig.state, 1, clock_boot().us + 600 * SECOND, 3, 3);
-	rig.state->muted = 1;
+	protect_address(fip_v4, 1);
+	protect_address(fip_v6, 1);
+	lease_publish(bpf_fixture.state, 1, clock_boottime().us + 600 * SECOND, 3, 3);
+	bpf_fixture.state->muted = 1;
 	check_packets(true, "others are muted");
-	rig_protect(fip_v4, KERNEL_ADDRESS_MUTED);
-	rig_protect(fip_v6, KERNEL_ADDRESS_MUTED);
-	only_neighbours = true;
+	protect_address(fip_v4, KERNEL_ADDRESS_MUTED);
+	protect_address(fip_v6, KERNEL_ADDRESS_MUTED);
+	neighbour_discovery_only = true;
 	check_packets(false, "muted");
-	only_neighbours = false;
-	rig.state->muted = 0;
-	assert_int_equal(bpf_map_delete_elem(rig.addresses, fip_v4), 0);
-	assert_int_equal(bpf_map_delete_elem(rig.addresses, fip_v6), 0);
+	neighbour_discovery_only = false;
+	bpf_fixture.state->muted = 0;
+	assert_int_equal(bpf_map_delete_elem(bpf_fixture.addresses, fip_v4), 0);
+	assert_int_equal(bpf_map_delete_elem(bpf_fixture.addresses, fip_v6), 0);
 }
 
 /* A full map: each address is found, each of its neighbours is not. */
-TEST(filter_many, begin)
+TEST(lookup_in_full_address_map, reset_state_map)
 {
 	uint8_t peer[16], fip[16] = {[10] = 0xff, [11] = 0xff, [12] = 10, [13] = 9};
 	struct frame f;
@@ -213,26 +213,26 @@ TEST(filter_many, begin)
 	frame_address(peer, 1, 0);
 	for (unsigned int i = 0; i < 512; i++) {
 		put16(fip + 14, 2 * i);
-		rig_protect(fip, 1);
+		protect_address(fip, 1);
 	}
 	put16(fip + 14, 1);
-	assert_int_equal(bpf_map_update_elem(rig.addresses, fip, &one, BPF_ANY), -E2BIG);
+	assert_int_equal(bpf_map_update_elem(bpf_fixture.addresses, fip, &one, BPF_ANY), -E2BIG);
 	for (unsigned int i = 0; i < 1024; i++) {
 		put16(fip + 14, i);
 		frame_ethernet(&f, 0x0800, 0);
 		frame_ip(&f, peer, fip, IPPROTO_TCP, 40);
-		assert_int_equal(rig_run(RIG_INGRESS, &f), i & 1 ? PASS : DROP);
+		assert_int_equal(run_bpf_program(PROG_INGRESS, &f), i & 1 ? PASS : DROP);
 	}
 	for (unsigned int i = 0; i < 512; i++) {
 		put16(fip + 14, 2 * i);
-		assert_int_equal(bpf_map_delete_elem(rig.addresses, fip), 0);
+		assert_int_equal(bpf_map_delete_elem(bpf_fixture.addresses, fip), 0);
 	}
 }
 
 /* Probes and answers are not what the filter is about. */
-TEST(probe_without_lease, begin)
+TEST(probe_is_answered_without_lease, reset_state_map)
 {
-	rig_protect(fip_v4, 1);
-	check_answer("protected addresses, no lease", frame_probe(1, 0, 0, 1));
-	assert_int_equal(bpf_map_delete_elem(rig.addresses, fip_v4), 0);
+	protect_address(fip_v4, 1);
+	check_probe_answered("protected addresses, no lease", frame_probe(1, 0, 0, 1));
+	assert_int_equal(bpf_map_delete_elem(bpf_fixture.addresses, fip_v4), 0);
 }

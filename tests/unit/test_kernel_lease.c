@@ -17,16 +17,16 @@
 #define GENERATION 5ULL
 #define NOW	   1000000ULL
 #define LEASE	   40000ULL
-#define MADE	   (GENERATION << KERNEL_TIME_BITS | (NOW - 100)) /* a token */
+#define TOKEN	   (GENERATION << KERNEL_TIME_BITS | (NOW - 100)) /* a token */
 
 static struct kernel_state s;
 static uint64_t stamp;
 
 /* We hold a lease by the agent's word, nobody granted yet. */
-static int begin(void **)
+static int setup(void **)
 {
-	frame_state(&s);
-	lease_set_word(&s, GENERATION, NOW + LEASE, 7, 7);
+	init_test_state_map(&s);
+	lease_publish(&s, GENERATION, NOW + LEASE, 7, 7);
 	return 0;
 }
 
@@ -43,34 +43,34 @@ static int begin(void **)
 	PROBE(node, .flags = KERNEL_FLAG_GRANT, .token = made, .lease_us = us, __VA_ARGS__)
 #define REFUSAL(node, epoch) PROBE(node, .flags = KERNEL_FLAG_OUTSIDE, .installed = epoch)
 
-static struct kernel_probe answer_at(uint64_t now, struct kernel_probe probe)
+static struct kernel_probe process_probe_at(uint64_t now, struct kernel_probe probe)
 {
-	assert_true(lease_answer(&s, &probe, 0, now));
+	assert_true(lease_process_probe(&s, &probe, 0, now));
 	return probe;
 }
 
 /* ---- K1 ---- */
 
-TEST(token, begin)
+TEST(token_holds_generation_and_time, setup)
 {
-	assert_int_equal(lease_token(&s, NOW), GENERATION << 52 | NOW);
-	lease_set_word(&s, 4096 + 6, NOW, 7, 7); /* generations have 12 bits */
-	assert_int_equal(lease_token(&s, NOW), 6ULL << 52 | NOW);
-	assert_int_equal(lease_token(&s, KERNEL_TIME_MASK + 5), 6ULL << 52 | 4);
+	assert_int_equal(lease_make_token(&s, NOW), GENERATION << 52 | NOW);
+	lease_publish(&s, 4096 + 6, NOW, 7, 7); /* generations have 12 bits */
+	assert_int_equal(lease_make_token(&s, NOW), 6ULL << 52 | NOW);
+	assert_int_equal(lease_make_token(&s, KERNEL_TIME_MASK + 5), 6ULL << 52 | 4);
 }
 
 /* ---- K2, K3 ---- */
 
-TEST(word, begin)
+TEST(lease_word_sets_expiry, setup)
 {
-	assert_true(lease_valid(&s, NOW));
-	assert_true(lease_valid(&s, NOW + LEASE - 1));
-	assert_false(lease_valid(&s, NOW + LEASE));
-	lease_set_word(&s, GENERATION, UINT64_MAX, 7, 7); /* cut to what fits */
-	assert_true(lease_valid(&s, KERNEL_TIME_MASK - 1));
-	assert_int_equal(lease_generation(s.word), GENERATION);
-	lease_set_word(&s, GENERATION, 0, 7, 7);
-	assert_false(lease_valid(&s, 0));
+	assert_true(lease_is_valid_at(&s, NOW));
+	assert_true(lease_is_valid_at(&s, NOW + LEASE - 1));
+	assert_false(lease_is_valid_at(&s, NOW + LEASE));
+	lease_publish(&s, GENERATION, UINT64_MAX, 7, 7); /* cut to what fits */
+	assert_true(lease_is_valid_at(&s, KERNEL_TIME_MASK - 1));
+	assert_int_equal(lease_unpack_generation(s.lease), GENERATION);
+	lease_publish(&s, GENERATION, 0, 7, 7);
+	assert_false(lease_is_valid_at(&s, 0));
 }
 
 static void set_grant(uint8_t node, uint64_t generation, uint64_t until)
@@ -78,136 +78,136 @@ static void set_grant(uint8_t node, uint64_t generation, uint64_t until)
 	s.peer[node].grant = generation << KERNEL_TIME_BITS | until;
 }
 
-TEST(quorum, begin)
+TEST(grants_need_quorum, setup)
 {
 	uint64_t late = NOW + 2 * LEASE;
 
-	assert_false(lease_valid(&s, late));
+	assert_false(lease_is_valid_at(&s, late));
 	set_grant(1, GENERATION, late + 1);
-	assert_false(lease_valid(&s, late)); /* 2 of 4 votes are half, no quorum */
+	assert_false(lease_is_valid_at(&s, late)); /* 2 of 4 votes are half, no quorum */
 	set_grant(2, GENERATION, late + 2);
-	assert_true(lease_valid(&s, late));
-	assert_false(lease_valid(&s, late + 1)); /* the earlier one is over */
+	assert_true(lease_is_valid_at(&s, late));
+	assert_false(lease_is_valid_at(&s, late + 1)); /* the earlier one is over */
 	set_grant(1, GENERATION, late + 2);
-	assert_true(lease_valid(&s, late + 1));
+	assert_true(lease_is_valid_at(&s, late + 1));
 	set_grant(1, GENERATION - 1, late + 2);
-	assert_false(lease_valid(&s, late));
+	assert_false(lease_is_valid_at(&s, late));
 	s.peer[2].votes = 2;
-	assert_true(lease_valid(&s, late));
+	assert_true(lease_is_valid_at(&s, late));
 	s.votes_self = 0;
-	assert_false(lease_valid(&s, late));
+	assert_false(lease_is_valid_at(&s, late));
 	s.votes_self = 1;
-	lease_set_word(&s, GENERATION, 0, 7, 7);
-	assert_false(lease_valid(&s, late)); /* until 0: whatever else the map says */
-	lease_set_word(&s, GENERATION, 1, 7, 7);
-	assert_true(lease_valid(&s, late));
-	lease_set_word(&s, GENERATION + 1, 1, 7, 7);
-	assert_false(lease_valid(&s, late)); /* L7 */
+	lease_publish(&s, GENERATION, 0, 7, 7);
+	assert_false(lease_is_valid_at(&s, late)); /* until 0: whatever else the map says */
+	lease_publish(&s, GENERATION, 1, 7, 7);
+	assert_true(lease_is_valid_at(&s, late));
+	lease_publish(&s, GENERATION + 1, 1, 7, 7);
+	assert_false(lease_is_valid_at(&s, late)); /* L7 */
 }
 
-TEST(single_node, begin)
+TEST(single_node_needs_no_grant, setup)
 {
 	s.votes_total = 1;
-	assert_true(lease_valid(&s, NOW + 100 * LEASE));
-	lease_set_word(&s, GENERATION, 0, 7, 7);
-	assert_false(lease_valid(&s, NOW));
+	assert_true(lease_is_valid_at(&s, NOW + 100 * LEASE));
+	lease_publish(&s, GENERATION, 0, 7, 7);
+	assert_false(lease_is_valid_at(&s, NOW));
 	memset(&s, 0, sizeof(s));
-	assert_false(lease_valid(&s, 0)); /* a map that nobody has written */
+	assert_false(lease_is_valid_at(&s, 0)); /* a map that nobody has written */
 }
 
 /* All nodes count, none twice. */
-TEST(many_nodes, begin)
+TEST(each_node_counts_once, setup)
 {
 	s.votes_total = 32;
 	for (unsigned int n = 1; n < KERNEL_NODES_MAX; n++)
 		s.peer[n].votes = 1;
-	lease_set_word(&s, GENERATION, 1, 7, 7);
+	lease_publish(&s, GENERATION, 1, 7, 7);
 	for (unsigned int n = 31; n > 16; n--) {
 		set_grant((uint8_t)n, GENERATION, NOW + 1);
-		assert_false(lease_valid(&s, NOW));
+		assert_false(lease_is_valid_at(&s, NOW));
 	}
 	set_grant(16, GENERATION, NOW + 1);
-	assert_true(lease_valid(&s, NOW));
+	assert_true(lease_is_valid_at(&s, NOW));
 }
 
 /* ---- K4 ---- */
 
-TEST(grants, begin)
+TEST(grant_validation, setup)
 {
 	static const struct {
 		const char *name;
 		uint64_t token, lease_us, to_incarnation;
 		uint64_t word; /* 0: as set up */
 		uint64_t now;
-		bool taken;
+		bool expect_applied;
 	} cases[] = {
-		{"good", MADE, LEASE, FRAME_INCARNATION, 0, NOW, true},
-		{"at the last moment", MADE, LEASE, FRAME_INCARNATION, 0, NOW + LEASE - 1, true},
-		{"lapsed", MADE, LEASE, FRAME_INCARNATION, 0, NOW + LEASE, false},
-		{"of before", MADE - (1ULL << 52), LEASE, FRAME_INCARNATION, 0, NOW, false},
-		{"of after", MADE + (1ULL << 52), LEASE, FRAME_INCARNATION, 0, NOW, false},
-		{"from the future", MADE + 101, LEASE, FRAME_INCARNATION, 0, NOW, false},
-		{"of this moment", MADE + 100, LEASE, FRAME_INCARNATION, 0, NOW, true},
-		{"to another life", MADE, LEASE, FRAME_INCARNATION + 1, 0, NOW, false},
-		{"to nobody", MADE, LEASE, 0, 0, NOW, false},
-		{"no lease", MADE, LEASE, FRAME_INCARNATION, GENERATION << 52, NOW, false},
-		{"longest", MADE, LEASE_US_MAX, FRAME_INCARNATION, 0, NOW, true},
-		{"too long", MADE, LEASE_US_MAX + 1, FRAME_INCARNATION, 0, NOW, false},
-		{"absurd", MADE, UINT64_MAX, FRAME_INCARNATION, 0, NOW, false},
+		{"good", TOKEN, LEASE, FRAME_INCARNATION, 0, NOW, true},
+		{"at the last moment", TOKEN, LEASE, FRAME_INCARNATION, 0, NOW + LEASE - 1, true},
+		{"lapsed", TOKEN, LEASE, FRAME_INCARNATION, 0, NOW + LEASE, false},
+		{"of before", TOKEN - (1ULL << 52), LEASE, FRAME_INCARNATION, 0, NOW, false},
+		{"of after", TOKEN + (1ULL << 52), LEASE, FRAME_INCARNATION, 0, NOW, false},
+		{"from the future", TOKEN + 101, LEASE, FRAME_INCARNATION, 0, NOW, false},
+		{"of this moment", TOKEN + 100, LEASE, FRAME_INCARNATION, 0, NOW, true},
+		{"to another life", TOKEN, LEASE, FRAME_INCARNATION + 1, 0, NOW, false},
+		{"to nobody", TOKEN, LEASE, 0, 0, NOW, false},
+		{"no lease", TOKEN, LEASE, FRAME_INCARNATION, GENERATION << 52, NOW, false},
+		{"longest", TOKEN, LEASE_US_MAX, FRAME_INCARNATION, 0, NOW, true},
+		{"too long", TOKEN, LEASE_US_MAX + 1, FRAME_INCARNATION, 0, NOW, false},
+		{"absurd", TOKEN, UINT64_MAX, FRAME_INCARNATION, 0, NOW, false},
 	};
 
 	EACH (c, cases) {
-		(void)begin(state);
+		(void)setup(state);
 		if (c->word)
-			s.word = c->word;
-		answer_at(c->now,
+			s.lease = c->word;
+		process_probe_at(c->now,
 			  GRANT(1, c->token, c->lease_us, .to_incarnation = c->to_incarnation));
-		if (s.peer[1].grant != (c->taken ? c->token + c->lease_us : 0))
+		if (s.peer[1].grant != (c->expect_applied ? c->token + c->lease_us : 0))
 			fail_msg("%s: grant %llx", c->name, s.peer[1].grant);
-		assert_int_equal(s.count[KERNEL_COUNT_GRANT], c->taken);
+		assert_int_equal(s.count[KERNEL_COUNT_GRANT], c->expect_applied);
 		assert_int_equal(s.count[KERNEL_COUNT_LAPSED] + s.count[KERNEL_COUNT_UNVERIFIED],
-				 !c->taken);
+				 !c->expect_applied);
 	}
 }
 
-TEST(grant_grows, begin)
+TEST(grant_expiry_is_monotonic, setup)
 {
-	answer_at(NOW, GRANT(1, MADE, LEASE));
-	answer_at(NOW, GRANT(1, MADE - 50, LEASE, .link = 1)); /* overtaken by another link */
-	assert_int_equal(s.peer[1].grant, MADE + LEASE);
+	process_probe_at(NOW, GRANT(1, TOKEN, LEASE));
+	process_probe_at(NOW, GRANT(1, TOKEN - 50, LEASE, .link = 1)); /* overtaken by another link */
+	assert_int_equal(s.peer[1].grant, TOKEN + LEASE);
 	set_grant(1, GENERATION + 1, 1); /* left over from generations ago: it does not bind */
-	answer_at(NOW, GRANT(1, MADE, LEASE));
-	assert_int_equal(s.peer[1].grant, MADE + LEASE);
+	process_probe_at(NOW, GRANT(1, TOKEN, LEASE));
+	assert_int_equal(s.peer[1].grant, TOKEN + LEASE);
 }
 
-static void grant_by_both(uint64_t now, uint8_t flags)
+static void receive_grants_from_two_peers(uint64_t now, uint8_t flags)
 {
 	for (uint8_t n = 1; n <= 2; n++)
-		assert_int_equal(answer_at(now, GRANT(n, lease_token(&s, now), LEASE)).flags,
+		assert_int_equal(process_probe_at(now, GRANT(n, lease_make_token(&s, now), LEASE)).flags,
 				 flags);
 }
 
 /* Grants prolong each other without the agent, and what has lapsed stays so. */
-TEST(continuity, begin)
+TEST(grants_renew_but_never_revive_lease, setup)
 {
 	uint64_t now = NOW;
 
 	for (int i = 0; i < 1000; i++, now += LEASE / 2)
-		grant_by_both(now, KERNEL_FLAG_LEASED);
-	grant_by_both(now + LEASE, 0);
+		receive_grants_from_two_peers(now, KERNEL_FLAG_LEASED);
+	receive_grants_from_two_peers(now + LEASE, 0);
 	assert_int_equal(s.count[KERNEL_COUNT_LAPSED], 2);
-	assert_false(lease_valid(&s, now + LEASE));
+	assert_false(lease_is_valid_at(&s, now + LEASE));
 }
 
 /* ---- K5 ---- */
 
-TEST(refusal, begin)
+TEST(refusal_needs_newer_epoch, setup)
 {
 	static const struct {
 		const char *name;
 		uint8_t flags;
 		uint64_t accepted, installed, to_incarnation;
-		bool taken;
+		bool expect_applied;
 	} cases[] = {
 		{"newer", KERNEL_FLAG_OUTSIDE, 8, 7, FRAME_INCARNATION, true},
 		{"nothing is installed", KERNEL_FLAG_OUTSIDE, 8, 0, FRAME_INCARNATION, true},
@@ -220,69 +220,69 @@ TEST(refusal, begin)
 	EACH (c, cases) {
 		struct kernel_probe p;
 
-		(void)begin(state);
+		(void)setup(state);
 		s.installed = c->installed;
-		p = answer_at(NOW, PROBE(2, .flags = c->flags, .installed = c->accepted,
+		p = process_probe_at(NOW, PROBE(2, .flags = c->flags, .installed = c->accepted,
 					 .to_incarnation = c->to_incarnation));
-		if (lease_valid(&s, NOW) == c->taken)
+		if (lease_is_valid_at(&s, NOW) == c->expect_applied)
 			fail_msg("%s", c->name);
-		assert_int_equal(p.flags, c->taken ? KERNEL_FLAG_DARK : KERNEL_FLAG_LEASED);
-		assert_int_equal(s.count[KERNEL_COUNT_REFUSAL], c->taken);
+		assert_int_equal(p.flags, c->expect_applied ? KERNEL_FLAG_FIPS_BLOCKED : KERNEL_FLAG_LEASED);
+		assert_int_equal(s.count[KERNEL_COUNT_REFUSAL], c->expect_applied);
 	}
 }
 
-TEST(refusal_is_of_one_generation, begin)
+TEST(refusal_ends_only_one_generation, setup)
 {
 	set_grant(1, GENERATION, NOW + LEASE);
-	answer_at(NOW, GRANT(2, MADE, LEASE, .flags = KERNEL_FLAG_GRANT | KERNEL_FLAG_OUTSIDE,
+	process_probe_at(NOW, GRANT(2, TOKEN, LEASE, .flags = KERNEL_FLAG_GRANT | KERNEL_FLAG_OUTSIDE,
 			     .installed = 8));
 	assert_int_equal(s.refused_epoch, 8);
 	assert_int_equal(s.refused_by, 2);
 	assert_int_equal(s.peer[2].grant, 0); /* who refuses grants nothing */
-	lease_set_word(&s, GENERATION, NOW + 9 * LEASE, 7, 7);
-	assert_false(lease_valid(&s, NOW)); /* the agent's word does not undo it */
-	lease_set_word(&s, GENERATION + 1, NOW + LEASE, 9, 9);
-	assert_true(lease_valid(&s, NOW));
+	lease_publish(&s, GENERATION, NOW + 9 * LEASE, 7, 7);
+	assert_false(lease_is_valid_at(&s, NOW)); /* the agent's word does not undo it */
+	lease_publish(&s, GENERATION + 1, NOW + LEASE, 9, 9);
+	assert_true(lease_is_valid_at(&s, NOW));
 	/* and it is forgotten by the time that generation comes round */
-	lease_set_word(&s, GENERATION + 4096, NOW + LEASE, 9, 9);
-	assert_true(lease_valid(&s, NOW));
+	lease_publish(&s, GENERATION + 4096, NOW + LEASE, 9, 9);
+	assert_true(lease_is_valid_at(&s, NOW));
 	/* without a lease there is none to end */
-	lease_set_word(&s, GENERATION + 2, 0, 9, 9);
-	answer_at(NOW, REFUSAL(2, 99));
+	lease_publish(&s, GENERATION + 2, 0, 9, 9);
+	process_probe_at(NOW, REFUSAL(2, 99));
 	assert_int_equal(s.count[KERNEL_COUNT_REFUSAL], 1);
 }
 
 /* What the agent has yet to tell is refused before it does; not what comes of a newer view. */
-TEST(refusal_of_what_follows, begin)
+TEST(refusal_applies_to_next_lease, setup)
 {
-	lease_set_word(&s, GENERATION, 0, 0, 0);
-	assert_int_equal(answer_at(NOW, REFUSAL(2, 8)).flags, KERNEL_FLAG_DARK);
-	lease_set_word(&s, GENERATION + 1, NOW + LEASE, 7, 7);
-	assert_false(lease_valid(&s, NOW));
+	lease_publish(&s, GENERATION, 0, 0, 0);
+	assert_int_equal(process_probe_at(NOW, REFUSAL(2, 8)).flags, KERNEL_FLAG_FIPS_BLOCKED);
+	lease_publish(&s, GENERATION + 1, NOW + LEASE, 7, 7);
+	assert_false(lease_is_valid_at(&s, NOW));
 	/* who has an older view does not undo that */
-	assert_int_equal(answer_at(NOW, REFUSAL(2, 6)).flags, 0);
-	assert_false(lease_valid(&s, NOW));
-	lease_set_word(&s, GENERATION + 2, NOW + LEASE, 9, 9);
-	assert_true(lease_valid(&s, NOW));
+	assert_int_equal(process_probe_at(NOW, REFUSAL(2, 6)).flags, 0);
+	assert_false(lease_is_valid_at(&s, NOW));
+	lease_publish(&s, GENERATION + 2, NOW + LEASE, 9, 9);
+	assert_true(lease_is_valid_at(&s, NOW));
 	/* a life that has forgotten all is in no view (K10) */
-	lease_take_over(&s);
-	lease_set_word(&s, GENERATION + 4, NOW + LEASE, 3, 3);
-	assert_true(lease_valid(&s, NOW));
+	lease_reset_state(&s);
+	lease_publish(&s, GENERATION + 4, NOW + LEASE, 3, 3);
+	assert_true(lease_is_valid_at(&s, NOW));
 }
 
 /* ---- K7 ---- */
 
-TEST(read_back, begin)
+TEST(grants_can_be_read_back, setup)
 {
 	set_grant(1, GENERATION, NOW + 1);
 	set_grant(2, GENERATION - 1, NOW + 2);
-	assert_int_equal(lease_granted_until(&s, 1), NOW + 1);
-	assert_int_equal(lease_granted_until(&s, 2), 0);
+	assert_int_equal(lease_get_grant_expiry(&s, 1), NOW + 1);
+	assert_int_equal(lease_get_grant_expiry(&s, 2), 0);
 }
 
 /* ---- K8, K9 ---- */
 
-TEST(delegation, begin)
+TEST(delegated_grant_conditions, setup)
 {
 	static const struct {
 		const char *name;
@@ -301,11 +301,11 @@ TEST(delegation, begin)
 	EACH (c, cases) {
 		struct kernel_probe p;
 
-		(void)begin(state);
+		(void)setup(state);
 		s.grant_lease_us = LEASE;
 		s.peer[1].grant_incarnation = c->incarnation;
 		s.peer[1].grant_excluded = c->excluded;
-		p = answer_at(NOW,
+		p = process_probe_at(NOW,
 			      PROBE(1, .incarnation = c->prober, .lease_epoch = c->lease_epoch));
 		if (!(p.flags & KERNEL_FLAG_GRANT) == c->granted)
 			fail_msg("%s", c->name);
@@ -315,75 +315,75 @@ TEST(delegation, begin)
 	}
 }
 
-TEST(granted_at_grows, begin)
+TEST(granted_at_is_monotonic, setup)
 {
-	assert_true(lease_raise(&s.peer[1].granted_at, NOW));
-	assert_true(lease_raise(&s.peer[1].granted_at, NOW - 1)); /* another CPU was later */
+	assert_true(lease_atomic_max(&s.peer[1].granted_at, NOW));
+	assert_true(lease_atomic_max(&s.peer[1].granted_at, NOW - 1)); /* another CPU was later */
 	assert_int_equal(s.peer[1].granted_at, NOW);
 }
 
-TEST(not_delegated_to_other_life_of_ours, begin)
+TEST(no_grant_for_other_local_incarnation, setup)
 {
 	struct kernel_probe p = PROBE(1, .lease_epoch = 9, .to_incarnation = FRAME_INCARNATION - 1);
 
 	s.peer[1].grant_incarnation = FRAME_PEER;
-	assert_false(answer_at(NOW, p).flags & KERNEL_FLAG_GRANT);
+	assert_false(process_probe_at(NOW, p).flags & KERNEL_FLAG_GRANT);
 	assert_int_equal(s.peer[1].granted_at, 0);
 }
 
-TEST(take_back, begin)
+TEST(revoke_delegation, setup)
 {
 	__u64 incarnation[KERNEL_NODES_MAX] = {0, FRAME_PEER, FRAME_PEER};
 	__u64 excluded[KERNEL_NODES_MAX] = {0, 3, 4}, at[KERNEL_NODES_MAX];
 
-	lease_delegate(&s, incarnation, excluded, LEASE, at);
-	assert_true(lease_raise(&s.peer[1].granted_at, NOW));
-	assert_true(lease_raise(&s.peer[2].granted_at, NOW + 1));
+	lease_set_delegations(&s, incarnation, excluded, LEASE, at);
+	assert_true(lease_atomic_max(&s.peer[1].granted_at, NOW));
+	assert_true(lease_atomic_max(&s.peer[2].granted_at, NOW + 1));
 	incarnation[1] = 0;
-	lease_delegate(&s, incarnation, excluded, LEASE, at);
+	lease_set_delegations(&s, incarnation, excluded, LEASE, at);
 	assert_int_equal(at[1], NOW);
 	assert_int_equal(at[2], 0); /* still delegated to */
 	assert_int_equal(s.peer[1].grant_incarnation, 0);
 	assert_int_equal(s.peer[2].grant_incarnation, FRAME_PEER);
-	lease_take_over(&s); /* K10 */
+	lease_reset_state(&s); /* K10 */
 	assert_int_equal(s.peer[2].grant_incarnation, 0);
-	assert_false(lease_valid(&s, 0));
-	assert_int_equal(lease_generation(s.word), GENERATION + 1);
+	assert_false(lease_is_valid_at(&s, 0));
+	assert_int_equal(lease_unpack_generation(s.lease), GENERATION + 1);
 	assert_int_equal(s.incarnation, 0);
 }
 
 /* ---- the answer ---- */
 
-TEST(answer, begin)
+TEST(probe_reply_fields, setup)
 {
-	struct kernel_probe was = PROBE(2, .link = 1), p = was;
+	struct kernel_probe before = PROBE(2, .link = 1), p = before;
 
 	s.progress = 77;
 	s.progress_at = NOW - 300;
-	assert_true(lease_answer(&s, &p, 1, NOW));
-	assert_int_equal(p.type, KERNEL_ANSWER);
+	assert_true(lease_process_probe(&s, &p, 1, NOW));
+	assert_int_equal(p.type, KERNEL_REPLY);
 	assert_int_equal(p.from, 0);
 	assert_int_equal(p.to, 2);
 	assert_int_equal(p.link, 1);
 	assert_int_equal(p.flags, KERNEL_FLAG_GONE | KERNEL_FLAG_LEASED);
-	assert_int_equal(p.incarnation, was.incarnation);
-	assert_int_equal(p.stamp, was.stamp);
+	assert_int_equal(p.incarnation, before.incarnation);
+	assert_int_equal(p.stamp, before.stamp);
 	assert_int_equal(p.to_incarnation, FRAME_INCARNATION);
-	assert_int_equal(p.token, lease_token(&s, NOW));
+	assert_int_equal(p.token, lease_make_token(&s, NOW));
 	assert_int_equal(p.to_lease_epoch, 7);
 	assert_int_equal(p.progress, 77);
 	assert_int_equal(p.age_us, 300);
-	p = was;
-	assert_false(lease_answer(&s, &p, 1, NOW)); /* a replay */
+	p = before;
+	assert_false(lease_process_probe(&s, &p, 1, NOW)); /* a replay */
 	assert_int_equal(s.count[KERNEL_COUNT_REPLAY], 1);
 	p.stamp++;
 	s.progress_at = NOW + 1; /* set by another CPU meanwhile */
-	assert_true(lease_answer(&s, &p, 0, NOW));
+	assert_true(lease_process_probe(&s, &p, 0, NOW));
 	assert_int_equal(p.age_us, 0);
-	p = was;
+	p = before;
 	p.stamp += 2;
 	s.incarnation = 0;
-	assert_false(lease_answer(&s, &p, 0, NOW));
+	assert_false(lease_process_probe(&s, &p, 0, NOW));
 }
 
 /* ---- the race of K9 ---- */
@@ -392,7 +392,7 @@ TEST(answer, begin)
 #define RACE_S	    2	  /* enough, if both threads have a CPU */
 #define RACE_MAX_S  60	  /* on a busy machine */
 #define RACE_GRANTS 3000U /* rounds in which there were some */
-#define RACE_LEAST  100U  /* of those, where the threads hardly ever run at once */
+#define RACE_MIN_GRANTS  100U  /* of those, where the threads hardly ever run at once */
 
 struct race {
 	struct kernel_peer peer __attribute__((aligned(64)));
@@ -405,13 +405,13 @@ struct race {
 };
 
 /* The kernel: its clock counts the decisions, so that each grant has a time of its own. */
-static void *race_kernel(void *data)
+static void *run_kernel_thread(void *data)
 {
 	struct race *r = data;
 	struct kernel_probe p = {.incarnation = FRAME_PEER, .lease_epoch = 1};
 
 	for (uint64_t now = 1; !r->stop; now++) {
-		if (lease_delegated(&r->counts, &r->peer, &p, now)) {
+		if (lease_try_delegated_grant(&r->counts, &r->peer, &p, now)) {
 			r->grants++;
 			r->newest = now;
 		}
@@ -421,7 +421,7 @@ static void *race_kernel(void *data)
 }
 
 /* All that was begun before has been decided. */
-static void race_settle(const struct race *r)
+static void wait_for_pending_decisions(const struct race *r)
 {
 	uint64_t until = __atomic_load_n(&r->decided, __ATOMIC_ACQUIRE) + 2;
 
@@ -430,11 +430,11 @@ static void race_settle(const struct race *r)
 }
 
 /* Mostly until the kernel is amid a decision, at some point of it. */
-static void race_overlap(const struct race *r, unsigned int round)
+static void spin_into_decision(const struct race *r, unsigned int round)
 {
-	uint64_t was = r->decided;
+	uint64_t before = r->decided;
 
-	for (unsigned int k = 0; k < 5000 && r->decided < was + round % 3; k++)
+	for (unsigned int k = 0; k < 5000 && r->decided < before + round % 3; k++)
 		;
 	for (volatile unsigned int k = 0; k < round % 64; k++)
 		;
@@ -444,27 +444,27 @@ static void race_overlap(const struct race *r, unsigned int round)
  * The agent delegates, takes back and reads the time of the newest grant (K9). Whatever the
  * kernel decides from then on until the next delegation is no grant that is newer.
  */
-TEST(race, begin)
+TEST(revocation_races_with_grants, setup)
 {
 	static struct race r;
 	uint64_t with_grants = 0, last = 0;
-	time_t begun = time(NULL);
+	time_t started_at = time(NULL);
 	unsigned int i;
 	pthread_t thread;
 
-	assert_int_equal(pthread_create(&thread, NULL, race_kernel, &r), 0);
+	assert_int_equal(pthread_create(&thread, NULL, run_kernel_thread, &r), 0);
 	for (i = 0; i < ROUNDS; i++) {
-		time_t took = time(NULL) - begun;
+		time_t elapsed = time(NULL) - started_at;
 		uint64_t at;
 
-		if (took >= RACE_MAX_S || (took >= RACE_S && with_grants >= RACE_GRANTS))
+		if (elapsed >= RACE_MAX_S || (elapsed >= RACE_S && with_grants >= RACE_GRANTS))
 			break;
 		LEASE_WRITE(r.peer.grant_incarnation, FRAME_PEER);
-		race_overlap(&r, i);
+		spin_into_decision(&r, i);
 		LEASE_WRITE(r.peer.grant_incarnation, 0);
 		LEASE_BARRIER();
 		at = LEASE_READ(r.peer.granted_at);
-		race_settle(&r);
+		wait_for_pending_decisions(&r);
 		if (r.newest > at)
 			fail_msg("round %u: taken back at %lu, granted at %lu", i, at, r.newest);
 		with_grants += at != last;
@@ -474,7 +474,7 @@ TEST(race, begin)
 	assert_int_equal(pthread_join(thread, NULL), 0);
 	print_message("%u delegations taken back, %lu grants in %lu of them\n", i, r.grants,
 		      with_grants);
-	assert_true(with_grants >= RACE_LEAST);
+	assert_true(with_grants >= RACE_MIN_GRANTS);
 }
 
 /* ---- SipHash ---- */
@@ -484,7 +484,7 @@ TEST(race, begin)
  *   openssl mac -macopt hexkey:000102030405060708090a0b0c0d0e0f -macopt size:16 -in FILE SIPHASH
  * (OpenSSL 3.0.19); the first and the second are also in the table of SipHash's authors.
  */
-TEST(siphash, begin)
+TEST(siphash_test_vectors, setup)
 {
 	static const struct {
 		size_t n;
@@ -512,7 +512,7 @@ TEST(siphash, begin)
 
 /* ---- hints ---- */
 
-static int hint_bits(void)
+static int count_hint_bits(void)
 {
 	int bits = 0;
 
@@ -521,21 +521,21 @@ static int hint_bits(void)
 	return bits;
 }
 
-TEST(hints, begin)
+TEST(address_hint_bits, setup)
 {
 	uint8_t two[2][16] = {{[12] = 10, [15] = 1}, {[12] = 10, [15] = 2}};
 
-	lease_hint_set(&s, two[0]);
-	lease_hint_set(&s, two[1]);
-	lease_hint_set(&s, two[1]);
-	assert_int_equal(hint_bits(), 2);
-	lease_hint_only(&s, two[1], 1);
-	assert_int_equal(hint_bits(), 1);
+	lease_set_hint_bit(&s, two[0]);
+	lease_set_hint_bit(&s, two[1]);
+	lease_set_hint_bit(&s, two[1]);
+	assert_int_equal(count_hint_bits(), 2);
+	lease_rebuild_hints(&s, two[1], 1);
+	assert_int_equal(count_hint_bits(), 1);
 	/* every class is within the words, and all are used by a subnet's addresses */
 	memset(s.hint, 0, sizeof(s.hint));
 	for (unsigned int i = 0; i < 65536; i++) {
 		put16(two[0] + 14, i);
-		lease_hint_set(&s, two[0]);
+		lease_set_hint_bit(&s, two[0]);
 	}
-	assert_int_equal(hint_bits(), 64 * KERNEL_HINT_WORDS);
+	assert_int_equal(count_hint_bits(), 64 * KERNEL_HINT_WORDS);
 }

@@ -10,21 +10,21 @@
 #include "tests/unit/hb_vector.h"
 
 /* The frame is refused or passed on: untouched, nothing but `count` changed. */
-static void check_refused(const char *name, struct frame f, int verdict, unsigned int count)
+static void check_not_answered(const char *name, struct frame f, int verdict, unsigned int count)
 {
-	struct kernel_state was = *rig.state;
+	struct kernel_state before = *bpf_fixture.state;
 	struct frame out = f;
-	int r = rig_run(RIG_INGRESS, &out);
+	int r = run_bpf_program(PROG_INGRESS, &out);
 
 	if (r != verdict)
 		fail_msg("%s: verdict %d, not %d", name, r, verdict);
 	if (out.n != f.n || memcmp(out.bytes, f.bytes, f.n) != 0)
 		fail_msg("%s: the frame was changed", name);
-	check_state(name, &was, count);
+	check_state_unchanged(name, &before, count);
 }
 
 /* Of each peer, by IPv4 and IPv6, in up to two VLANs, with each key. */
-TEST(answers, begin)
+TEST(valid_probes_are_answered, reset_state_map)
 {
 	for (unsigned int i = 0; i < 2 * 2 * 2 * 3; i++) {
 		uint8_t from = 1 + i % 2, link = i / 2 % 2, key = i / 4 % 2;
@@ -32,34 +32,34 @@ TEST(answers, begin)
 
 		put32(frame_payload(&f) + AT_KEY, frame_keys[key].id);
 		frame_sign(&f);
-		frame_sums(&f, false);
-		assert_int_equal(check_answer(text_of("case %u", i), f), KERNEL_FLAG_GONE);
+		frame_update_checksums(&f, false);
+		assert_int_equal(check_probe_answered(format_text("case %u", i), f), KERNEL_FLAG_GONE);
 	}
 	/* a third tag is not looked behind */
-	check_refused("three tags", frame_probe(1, 0, 3, 100), PASS, NONE);
+	check_not_answered("three tags", frame_probe(1, 0, 3, 100), PASS, NONE);
 }
 
-TEST(agent_is_there, begin)
+TEST(reply_shows_whether_agent_listens, reset_state_map)
 {
 	for (uint8_t link = 0; link < 2; link++) {
 		int fd = socket_at(SOCK_DGRAM, link ? "fd00::1" : "10.1.0.1", FRAME_PORT);
 
-		assert_int_equal(check_answer("with a socket", frame_probe(1, link, 0, 1)), 0);
+		assert_int_equal(check_probe_answered("with a socket", frame_probe(1, link, 0, 1)), 0);
 		close(fd);
-		assert_int_equal(check_answer("without", frame_probe(1, link, 0, 2)),
+		assert_int_equal(check_probe_answered("without", frame_probe(1, link, 0, 2)),
 				 KERNEL_FLAG_GONE);
 	}
 }
 
 /* A sum of 0 in IPv4 means none, and stays; every sum that can come of the answer is right. */
-TEST(sums, begin)
+TEST(reply_checksums, reset_state_map)
 {
 	struct frame f = frame_probe(1, 0, 0, 1);
 
 	put16(f.bytes + f.transport + 6, 0);
-	check_answer("no sum", f);
+	check_probe_answered("no sum", f);
 	for (uint64_t stamp = 2; stamp < 1000; stamp++)
-		check_answer("sums", frame_probe(1, stamp & 1, 0, stamp));
+		check_probe_answered("sums", frame_probe(1, stamp & 1, 0, stamp));
 }
 
 /* ---- what goes in and what it does ---- */
@@ -69,7 +69,7 @@ struct field {
 	uint64_t value;
 };
 
-static struct frame probe_with(uint64_t stamp, const struct field *fields, size_t n)
+static struct frame build_probe_with_fields(uint64_t stamp, const struct field *fields, size_t n)
 {
 	struct frame f = frame_probe(1, 0, 0, stamp);
 
@@ -80,66 +80,66 @@ static struct frame probe_with(uint64_t stamp, const struct field *fields, size_
 			put64(frame_payload(&f) + fields[i].at, fields[i].value);
 	}
 	frame_sign(&f);
-	frame_sums(&f, false);
+	frame_update_checksums(&f, false);
 	return f;
 }
 
 #define PROBE_WITH(stamp, ...)                                 \
-	probe_with(stamp, (const struct field[]){__VA_ARGS__}, \
+	build_probe_with_fields(stamp, (const struct field[]){__VA_ARGS__}, \
 		   sizeof((const struct field[]){__VA_ARGS__}) / sizeof(struct field))
 
-TEST(lease_in_answers, begin)
+TEST(lease_state_in_replies, reset_state_map)
 {
-	uint64_t now = clock_boot().us, token;
+	uint64_t now = clock_boottime().us, token;
 
-	lease_set_word(rig.state, 5, now + 60 * SECOND, 9, 9);
-	assert_int_equal(check_answer("leased", frame_probe(1, 0, 0, 1)),
+	lease_publish(bpf_fixture.state, 5, now + 60 * SECOND, 9, 9);
+	assert_int_equal(check_probe_answered("leased", frame_probe(1, 0, 0, 1)),
 			 KERNEL_FLAG_LEASED | KERNEL_FLAG_GONE);
 
 	/* a grant is taken (K4) */
 	token = 5ULL << KERNEL_TIME_BITS | now;
-	check_answer("grant", PROBE_WITH(2, {AT_FLAGS, KERNEL_FLAG_GRANT}, {AT_TOKEN, token},
+	check_probe_answered("grant", PROBE_WITH(2, {AT_FLAGS, KERNEL_FLAG_GRANT}, {AT_TOKEN, token},
 					 {AT_LEASE, 1000}));
-	assert_int_equal(rig.state->peer[1].grant, token + 1000);
-	assert_int_equal(rig.state->count[KERNEL_COUNT_GRANT], 1);
+	assert_int_equal(bpf_fixture.state->peer[1].grant, token + 1000);
+	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_GRANT], 1);
 
 	/* one of another generation is not, nor one for another incarnation of ours */
-	check_answer("stale grant",
+	check_probe_answered("stale grant",
 		     PROBE_WITH(3, {AT_FLAGS, KERNEL_FLAG_GRANT},
 				{AT_TOKEN, 4ULL << KERNEL_TIME_BITS | now}, {AT_LEASE, 9000}));
-	assert_int_equal(rig.state->count[KERNEL_COUNT_LAPSED], 1);
-	check_answer("for another life",
+	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_LAPSED], 1);
+	check_probe_answered("for another life",
 		     PROBE_WITH(4, {AT_FLAGS, KERNEL_FLAG_GRANT}, {AT_TOKEN, token},
 				{AT_LEASE, 9000}, {AT_TO_INCARNATION, FRAME_INCARNATION - 1}));
-	assert_int_equal(rig.state->count[KERNEL_COUNT_UNVERIFIED], 1);
-	assert_int_equal(rig.state->peer[1].grant, token + 1000);
+	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_UNVERIFIED], 1);
+	assert_int_equal(bpf_fixture.state->peer[1].grant, token + 1000);
 
 	/* in our agent's name (K8) */
-	rig.state->grant_lease_us = 4321;
-	rig.state->peer[1].grant_excluded = 8;
-	rig.state->peer[1].grant_incarnation = FRAME_PEER;
-	assert_int_equal(check_answer("granted", PROBE_WITH(5, {AT_LEASE_EPOCH, 8})),
+	bpf_fixture.state->grant_lease_us = 4321;
+	bpf_fixture.state->peer[1].grant_excluded = 8;
+	bpf_fixture.state->peer[1].grant_incarnation = FRAME_PEER;
+	assert_int_equal(check_probe_answered("granted", PROBE_WITH(5, {AT_LEASE_EPOCH, 8})),
 			 KERNEL_FLAG_GRANT | KERNEL_FLAG_LEASED | KERNEL_FLAG_GONE);
-	assert_in_range(rig.state->peer[1].granted_at, now, clock_boot().us);
-	assert_int_equal(check_answer("L8", PROBE_WITH(6, {AT_LEASE_EPOCH, 7})),
+	assert_in_range(bpf_fixture.state->peer[1].granted_at, now, clock_boottime().us);
+	assert_int_equal(check_probe_answered("L8", PROBE_WITH(6, {AT_LEASE_EPOCH, 7})),
 			 KERNEL_FLAG_LEASED | KERNEL_FLAG_GONE);
 
 	/* a refusal ends the lease at once (K5) */
-	assert_int_equal(check_answer("refusal", PROBE_WITH(7, {AT_FLAGS, KERNEL_FLAG_OUTSIDE},
+	assert_int_equal(check_probe_answered("refusal", PROBE_WITH(7, {AT_FLAGS, KERNEL_FLAG_OUTSIDE},
 							    {AT_ACCEPTED, 10})),
-			 KERNEL_FLAG_GONE | KERNEL_FLAG_DARK);
-	assert_int_equal(rig.state->refused_epoch, 10);
-	assert_int_equal(rig.state->refused_by, 1);
+			 KERNEL_FLAG_GONE | KERNEL_FLAG_FIPS_BLOCKED);
+	assert_int_equal(bpf_fixture.state->refused_epoch, 10);
+	assert_int_equal(bpf_fixture.state->refused_by, 1);
 }
 
 /* ---- probes that are refused ---- */
 
-enum part { ETHERNET, NETWORK, TRANSPORT, PROBE };
+enum frame_layer { ETHERNET, NETWORK, TRANSPORT, PROBE };
 
 /* A change of a good probe. */
-struct bad {
+struct bad_probe {
 	const char *name;
-	enum part part;
+	enum frame_layer part;
 	int at;
 	uint8_t value;
 	bool sign;
@@ -147,7 +147,7 @@ struct bad {
 	unsigned int count;
 };
 
-static const struct bad bad_both[] = {
+static const struct bad_probe bad_both[] = {
 	{"magic", PROBE, 3, 'q', true, PASS, NONE},
 	{"an answer", PROBE, AT_TYPE, 2, true, PASS, NONE},
 	{"type 0", PROBE, AT_TYPE, 0, true, DROP, KERNEL_COUNT_FORMAT},
@@ -187,7 +187,7 @@ static const struct bad bad_both[] = {
 	{"not IP", NETWORK, -2, 0x99, true, PASS, NONE},
 };
 
-static const struct bad bad_v4[] = {
+static const struct bad_probe bad_v4[] = {
 	{"another link", PROBE, AT_LINK, 1, true, DROP, KERNEL_COUNT_SENDER},
 	{"another source", NETWORK, 15, 9, true, DROP, KERNEL_COUNT_SENDER},
 	{"source of a multicast", NETWORK, 12, 239, true, DROP, KERNEL_COUNT_SENDER},
@@ -205,7 +205,7 @@ static const struct bad bad_v4[] = {
 	{"TCP", NETWORK, 9, 6, true, PASS, NONE},
 };
 
-static const struct bad bad_v6[] = {
+static const struct bad_probe bad_v6[] = {
 	{"another link", PROBE, AT_LINK, 0, true, DROP, KERNEL_COUNT_SENDER},
 	{"another source", NETWORK, 23, 9, true, DROP, KERNEL_COUNT_SENDER},
 	{"source of a multicast", NETWORK, 8, 0xff, true, DROP, KERNEL_COUNT_SENDER},
@@ -218,65 +218,65 @@ static const struct bad bad_v6[] = {
 	{"TCP", NETWORK, 6, 6, true, PASS, NONE},
 };
 
-static void check_bad(const struct bad *bad, uint8_t link, unsigned int tags)
+static void check_bad_probe(const struct bad_probe *bad, uint8_t link, unsigned int tags)
 {
-	const char *name = text_of("%s, link %u, %u tags", bad->name, link, tags);
+	const char *name = format_text("%s, link %u, %u tags", bad->name, link, tags);
 	struct frame f = frame_probe(1, link, tags, 0x1000);
-	const size_t begin_of[] = {0, f.network, f.transport, f.transport + 8};
-	uint8_t *at = f.bytes + begin_of[bad->part] + bad->at;
+	const size_t layer_offset[] = {0, f.network, f.transport, f.transport + 8};
+	uint8_t *at = f.bytes + layer_offset[bad->part] + bad->at;
 
 	if (*at == bad->value)
 		fail_msg("%s: no change", name);
 	*at = bad->value;
 	if (bad->sign)
 		frame_sign(&f);
-	check_refused(name, f, bad->verdict, bad->count);
+	check_not_answered(name, f, bad->verdict, bad->count);
 }
 
-TEST(refused, begin)
+TEST(malformed_probes_are_not_answered, reset_state_map)
 {
 	for (unsigned int tags = 0; tags <= 2; tags++) {
 		EACH (bad, bad_both) {
-			check_bad(bad, 0, tags);
-			check_bad(bad, 1, tags);
+			check_bad_probe(bad, 0, tags);
+			check_bad_probe(bad, 1, tags);
 		}
 		EACH (bad, bad_v4)
-			check_bad(bad, 0, tags);
+			check_bad_probe(bad, 0, tags);
 		EACH (bad, bad_v6)
-			check_bad(bad, 1, tags);
+			check_bad_probe(bad, 1, tags);
 	}
 }
 
 /* An incarnation of 0 means none everywhere. */
-TEST(no_incarnation, begin)
+TEST(zero_incarnation_is_not_answered, reset_state_map)
 {
-	check_refused("prober without", PROBE_WITH(1, {AT_INCARNATION, 0}), DROP,
+	check_not_answered("prober without", PROBE_WITH(1, {AT_INCARNATION, 0}), DROP,
 		      KERNEL_COUNT_FORMAT);
-	rig.state->incarnation = 0;
-	check_refused("no agent yet", frame_probe(1, 0, 0, 1), PASS, NONE);
-	rig.state->port = 0;
-	check_refused("no agent ever", frame_probe(1, 0, 0, 1), PASS, NONE);
+	bpf_fixture.state->incarnation = 0;
+	check_not_answered("no agent yet", frame_probe(1, 0, 0, 1), PASS, NONE);
+	bpf_fixture.state->port = 0;
+	check_not_answered("no agent ever", frame_probe(1, 0, 0, 1), PASS, NONE);
 }
 
 /* An absent address is never that of a packet; an absent key signs nothing. */
-TEST(unset, begin)
+TEST(unset_address_and_key_never_match, reset_state_map)
 {
 	struct frame f = frame_probe(1, 1, 0, 1);
 
 	memset(f.bytes + f.network + 8, 0, 16);
-	memset(rig.state->peer[1].address[1], 0, 16);
-	check_refused("source ::", f, DROP, KERNEL_COUNT_SENDER);
+	memset(bpf_fixture.state->peer[1].address[1], 0, 16);
+	check_not_answered("source ::", f, DROP, KERNEL_COUNT_SENDER);
 	f = frame_probe(1, 1, 0, 1);
 	memset(f.bytes + f.network + 24, 0, 16);
-	memset(rig.state->address[1], 0, 16);
-	check_refused("destination ::", f, PASS, NONE);
+	memset(bpf_fixture.state->address[1], 0, 16);
+	check_not_answered("destination ::", f, PASS, NONE);
 	f = frame_probe(1, 0, 0, 1);
-	rig.state->key[0].present = 0;
-	check_refused("key taken out", f, DROP, KERNEL_COUNT_KEY);
+	bpf_fixture.state->key[0].present = 0;
+	check_not_answered("key taken out", f, DROP, KERNEL_COUNT_KEY);
 }
 
 /* What the map has beyond the numbers of nodes and links does not count, nor what it has of us. */
-TEST(beyond, begin)
+TEST(out_of_range_nodes_and_links, reset_state_map)
 {
 	static const struct {
 		const char *name;
@@ -288,7 +288,7 @@ TEST(beyond, begin)
 	};
 
 	for (size_t i = 0; i < COUNT(cases); i++) {
-		struct kernel_state *s = rig.state;
+		struct kernel_state *s = bpf_fixture.state;
 		struct frame f = frame_probe(1, 0, 0, 1);
 
 		frame_payload(&f)[cases[i].at] = cases[i].value;
@@ -298,60 +298,60 @@ TEST(beyond, begin)
 		memcpy(s->peer[4].address, s->peer[1].address, sizeof(s->peer[4].address));
 		memcpy(s->peer[1].address[2], s->peer[1].address[0], 16);
 		memcpy(s->address[2], s->address[0], 16);
-		check_refused(cases[i].name, f, DROP, KERNEL_COUNT_SENDER);
+		check_not_answered(cases[i].name, f, DROP, KERNEL_COUNT_SENDER);
 	}
 }
 
 /* The frame is not answered, and stays as it is, and so does the state but for its counters.
  * Returns by how much those have grown. */
 static uint64_t check_untouched(const struct frame *f, const struct frame *out,
-				struct kernel_state *was)
+				struct kernel_state *before)
 {
 	uint64_t counted = 0;
 
 	assert_int_equal(out->n, f->n);
 	assert_memory_equal(out->bytes, f->bytes, f->n);
 	for (unsigned int i = 0; i < KERNEL_COUNT_COUNT_; i++)
-		counted += rig.state->count[i] - was->count[i];
-	memcpy(was->count, rig.state->count, sizeof(was->count));
-	assert_memory_equal(was, rig.state, sizeof(*was));
+		counted += bpf_fixture.state->count[i] - before->count[i];
+	memcpy(before->count, bpf_fixture.state->count, sizeof(before->count));
+	assert_memory_equal(before, bpf_fixture.state, sizeof(*before));
 	return counted;
 }
 
-TEST(each_byte_counts, begin)
+TEST(every_payload_byte_is_verified, reset_state_map)
 {
 	for (int at = 0; at < KERNEL_PROBE_BYTES; at++) {
-		struct kernel_state was = *rig.state;
+		struct kernel_state before = *bpf_fixture.state;
 		struct frame f = frame_probe(1, at & 1, 0, 0x1000), out;
 
 		frame_payload(&f)[at] ^= 1;
 		out = f;
-		if (rig_run(RIG_INGRESS, &out) == ANSWER)
+		if (run_bpf_program(PROG_INGRESS, &out) == ANSWER)
 			fail_msg("byte %d is not looked at", at);
-		check_untouched(&f, &out, &was);
+		check_untouched(&f, &out, &before);
 	}
 }
 
 /* Frames cut off anywhere, and with more behind. TEST_RUN wants whole headers of what it
  * takes for IP, which is not what is behind a tag. */
-TEST(lengths, begin)
+TEST(truncated_and_padded_frames, reset_state_map)
 {
 	for (unsigned int i = 0; i < 2 * 3; i++) {
 		unsigned int link = i % 2, tags = i / 2;
 		struct frame f = frame_probe(1, link == 1, tags, 0x1000);
-		size_t whole = f.n, known = f.transport + 8 + 8; /* magic to `to` */
+		size_t full_size = f.n, min_recognized = f.transport + 8 + 8; /* magic to `to` */
 
-		for (f.n = tags ? 15 : f.transport; f.n <= whole + 40; f.n++)
-			if (f.n != whole)
-				check_refused(
-					text_of("%zu bytes, link %u, %u tags", f.n, link, tags), f,
-					f.n < known ? PASS : DROP,
-					f.n < known ? NONE : KERNEL_COUNT_SIZE);
+		for (f.n = tags ? 15 : f.transport; f.n <= full_size + 40; f.n++)
+			if (f.n != full_size)
+				check_not_answered(
+					format_text("%zu bytes, link %u, %u tags", f.n, link, tags), f,
+					f.n < min_recognized ? PASS : DROP,
+					f.n < min_recognized ? NONE : KERNEL_COUNT_SIZE);
 	}
 }
 
 /* Source routes and the like are not followed; without our magic they are none of our business. */
-TEST(options, begin)
+TEST(probes_with_ip_options_are_dropped, reset_state_map)
 {
 	for (unsigned int words = 1; words <= 10; words++) {
 		struct frame plain = frame_probe(1, 0, 0, 0x1000), f = plain;
@@ -363,36 +363,36 @@ TEST(options, begin)
 		f.n += 4 * words;
 		f.transport += 4 * words;
 		put16(f.bytes + f.network + 2, f.n - f.network);
-		frame_sums(&f, false);
-		check_refused("options", f, DROP, KERNEL_COUNT_SIZE);
+		frame_update_checksums(&f, false);
+		check_not_answered("options", f, DROP, KERNEL_COUNT_SIZE);
 		frame_payload(&f)[0] ^= 1;
-		check_refused("options, not ours", f, PASS, NONE);
+		check_not_answered("options, not ours", f, PASS, NONE);
 	}
 }
 
-TEST(replays, begin)
+TEST(replayed_probes_are_dropped, reset_state_map)
 {
 	struct frame f = frame_probe(1, 0, 0, 100);
 
-	check_answer("first", f);
-	check_refused("twice", f, DROP, KERNEL_COUNT_REPLAY);
-	check_refused("older", frame_probe(1, 0, 0, 99), DROP, KERNEL_COUNT_REPLAY);
-	check_answer("another link",
+	check_probe_answered("first", f);
+	check_not_answered("twice", f, DROP, KERNEL_COUNT_REPLAY);
+	check_not_answered("older", frame_probe(1, 0, 0, 99), DROP, KERNEL_COUNT_REPLAY);
+	check_probe_answered("another link",
 		     frame_probe(1, 1, 0, 50)); /* links and peers count by themselves */
-	check_answer("another peer", frame_probe(2, 0, 0, 50));
-	check_answer("newer", frame_probe(1, 0, 0, 101));
-	check_answer("next life", PROBE_WITH(1, {AT_INCARNATION, FRAME_PEER + 1}));
-	check_answer("who does not know us",
+	check_probe_answered("another peer", frame_probe(2, 0, 0, 50));
+	check_probe_answered("newer", frame_probe(1, 0, 0, 101));
+	check_probe_answered("next life", PROBE_WITH(1, {AT_INCARNATION, FRAME_PEER + 1}));
+	check_probe_answered("who does not know us",
 		     PROBE_WITH(2, {AT_INCARNATION, FRAME_PEER + 1}, {AT_TO_INCARNATION, 0}));
-	check_refused("former life", frame_probe(1, 0, 0, 1000), DROP, KERNEL_COUNT_REPLAY);
+	check_not_answered("former life", frame_probe(1, 0, 0, 1000), DROP, KERNEL_COUNT_REPLAY);
 	f = PROBE_WITH(0, {AT_INCARNATION, FRAME_PEER + 2});
-	check_answer("stamp 0 of a new life", f);
-	check_refused("stamp 0 again", f, DROP, KERNEL_COUNT_REPLAY);
+	check_probe_answered("stamp 0 of a new life", f);
+	check_not_answered("stamp 0 again", f, DROP, KERNEL_COUNT_REPLAY);
 }
 
 /* ---- at random ---- */
 
-static void mutate(struct rng *rng, struct frame *f)
+static void mutate_frame(struct rng *rng, struct frame *f)
 {
 	unsigned int size = (unsigned int)f->n;
 
@@ -407,12 +407,12 @@ static void mutate(struct rng *rng, struct frame *f)
 static bool check_mutation(const struct frame *good, const struct frame *f)
 {
 	size_t addresses = good->network + (good->v6 ? 8 : 12), udp = good->transport;
-	struct kernel_state was = *rig.state;
+	struct kernel_state before = *bpf_fixture.state;
 	struct frame out = *f;
-	int r = rig_run(RIG_INGRESS, &out);
+	int r = run_bpf_program(PROG_INGRESS, &out);
 
 	if (r != ANSWER) {
-		assert_int_equal(check_untouched(f, &out, &was), r == DROP);
+		assert_int_equal(check_untouched(f, &out, &before), r == DROP);
 		return false;
 	}
 	/* payload, ports, length and addresses are those of the good one */
@@ -421,11 +421,11 @@ static bool check_mutation(const struct frame *good, const struct frame *f)
 	assert_memory_equal(f->bytes + addresses, good->bytes + addresses, good->v6 ? 32 : 8);
 	assert_int_equal(f->n, out.n);
 	assert_int_equal(f->n, good->n);
-	*rig.state = was;
+	*bpf_fixture.state = before;
 	return true;
 }
 
-TEST(mutations, begin)
+TEST(random_mutations, reset_state_map)
 {
 	unsigned int answers = 0, rounds = 60000;
 	struct rng rng = {42};
@@ -434,7 +434,7 @@ TEST(mutations, begin)
 		struct frame good = frame_probe(1 + (i & 1), i >> 1 & 1, (i >> 2) % 3, 0x1000),
 			     f = good;
 
-		mutate(&rng, &f);
+		mutate_frame(&rng, &f);
 		answers += check_mutation(&good, &f);
 	}
 	print_message("%u mutations, %u still were the probe and were answered\n", rounds, answers);

@@ -36,7 +36,7 @@ struct part {
 	uint8_t a;
 	uint32_t b;
 };
-struct first {
+struct original {
 	struct part parts[3];
 	uint16_t timer;
 	union {
@@ -61,19 +61,19 @@ struct extended {
 	};
 	struct extended_part parts[3];
 };
-_Static_assert(sizeof(struct extended) >= sizeof(struct first), "a buffer for both");
+_Static_assert(sizeof(struct extended) >= sizeof(struct original), "a buffer for both");
 
 struct types {
 	struct btf *btf;
 	int u8, u16, s16, u32, pointer, in_union;
 };
 
-static void field(const struct types *t, const char *name, int type, size_t offset)
+static void add_field(const struct types *t, const char *name, int type, size_t offset)
 {
 	assert_int_equal(btf__add_field(t->btf, name, type, (__u32)offset * 8, 0), 0);
 }
 
-static struct types common_types(enum change change)
+static struct types build_common_types(enum change change)
 {
 	struct types t = {.btf = btf__new_empty()};
 	int half;
@@ -91,65 +91,65 @@ static struct types common_types(enum change change)
 		assert_int_equal(btf__add_enum_value(t.btf, "MODE_NEW", 2), 0);
 	assert_int_equal(btf__add_enum_value(t.btf, "MODE_COUNT_", change == EXTENDED ? 3 : 2), 0);
 	half = btf__add_struct(t.btf, NULL, 2);
-	field(&t, "low", t.u8, change == MOVED_IN_UNION);
-	field(&t, "high", t.u8, change != MOVED_IN_UNION);
+	add_field(&t, "low", t.u8, change == MOVED_IN_UNION);
+	add_field(&t, "high", t.u8, change != MOVED_IN_UNION);
 	t.in_union = btf__add_union(t.btf, NULL, 4);
-	field(&t, "whole", t.u32, 0);
-	field(&t, "half", half, 0);
+	add_field(&t, "whole", t.u32, 0);
+	add_field(&t, "half", half, 0);
 	return t;
 }
 
-static struct btf *extended_types(void)
+static struct btf *build_extended_types(void)
 {
-	struct types t = common_types(EXTENDED);
+	struct types t = build_common_types(EXTENDED);
 	int part = btf__add_struct(t.btf, "part", sizeof(struct extended_part)), parts, anonymous;
 
-	field(&t, "b", t.u32, offsetof(struct extended_part, b));
-	field(&t, "added", t.u8, offsetof(struct extended_part, added));
-	field(&t, "a", t.u8, offsetof(struct extended_part, a));
-	field(&t, "more", t.u32, offsetof(struct extended_part, more));
+	add_field(&t, "b", t.u32, offsetof(struct extended_part, b));
+	add_field(&t, "added", t.u8, offsetof(struct extended_part, added));
+	add_field(&t, "a", t.u8, offsetof(struct extended_part, a));
+	add_field(&t, "more", t.u32, offsetof(struct extended_part, more));
 	parts = btf__add_array(t.btf, t.u32, part, 3);
 	anonymous = btf__add_struct(t.btf, NULL, 4);
-	field(&t, "timer", t.u16, 0);
-	field(&t, "added", t.u16, 2);
+	add_field(&t, "timer", t.u16, 0);
+	add_field(&t, "added", t.u16, 2);
 	assert_true(btf__add_struct(t.btf, "state", sizeof(struct extended)) > 0);
-	field(&t, "pointer", t.pointer, offsetof(struct extended, pointer));
-	field(&t, "u", t.in_union, offsetof(struct extended, u));
-	field(&t, NULL, anonymous, offsetof(struct extended, timer));
-	field(&t, "parts", parts, offsetof(struct extended, parts));
+	add_field(&t, "pointer", t.pointer, offsetof(struct extended, pointer));
+	add_field(&t, "u", t.in_union, offsetof(struct extended, u));
+	add_field(&t, NULL, anonymous, offsetof(struct extended, timer));
+	add_field(&t, "parts", parts, offsetof(struct extended, parts));
 	return t.btf;
 }
 
-static struct btf *first_types(enum change change)
+static struct btf *build_original_types(enum change change)
 {
-	struct types t = common_types(change);
+	struct types t = build_common_types(change);
 	int part = btf__add_struct(t.btf, "part", sizeof(struct part)), parts;
 	int timer = change == WIDER	 ? t.u32
 		    : change == NARROWER ? t.u8
 		    : change == SIGNED	 ? t.s16
 					 : t.u16;
 
-	field(&t, "a", t.u8, offsetof(struct part, a));
-	field(&t, "b", t.u32, offsetof(struct part, b));
+	add_field(&t, "a", t.u8, offsetof(struct part, a));
+	add_field(&t, "b", t.u32, offsetof(struct part, b));
 	parts = btf__add_array(t.btf, t.u32, part, 3U + (change == LONGER) - (change == SHORTER));
-	assert_true(btf__add_struct(t.btf, "state", sizeof(struct first)) > 0);
-	field(&t, "parts", change == NOT_AN_ARRAY ? t.u32 : parts, offsetof(struct first, parts));
+	assert_true(btf__add_struct(t.btf, "state", sizeof(struct original)) > 0);
+	add_field(&t, "parts", change == NOT_AN_ARRAY ? t.u32 : parts, offsetof(struct original, parts));
 	assert_int_equal(btf__add_field(t.btf, change == RENAMED ? "expiry" : "timer", timer,
-					offsetof(struct first, timer) * 8, change == BIT_FIELD),
+					offsetof(struct original, timer) * 8, change == BIT_FIELD),
 			 0);
-	field(&t, "u", t.in_union, offsetof(struct first, u));
-	field(&t, "pointer", t.pointer, offsetof(struct first, pointer));
+	add_field(&t, "u", t.in_union, offsetof(struct original, u));
+	add_field(&t, "pointer", t.pointer, offsetof(struct original, pointer));
 	return t.btf;
 }
 
 static char error[LAYOUT_ERROR_SIZE];
 
 /* `dst` has room for a struct extended. */
-static int migrate(enum change from, const void *src, enum change to, void *dst,
+static int migrate_state(enum change from, const void *src, enum change to, void *dst,
 		   const char *const *dropped)
 {
 	const enum change changes[] = {from, to};
-	struct layout layouts[2];
+	struct struct_layout layouts[2];
 	struct btf *btf[2];
 	int r;
 
@@ -157,17 +157,17 @@ static int migrate(enum change from, const void *src, enum change to, void *dst,
 		bool extended = changes[i] == EXTENDED;
 		__u32 n;
 
-		btf[i] = extended ? extended_types() : first_types(changes[i]);
-		layouts[i] = (struct layout){
+		btf[i] = extended ? build_extended_types() : build_original_types(changes[i]);
+		layouts[i] = (struct struct_layout){
 			.name = "state",
 			.types = btf__raw_data(btf[i], &n),
-			.size = extended ? sizeof(struct extended) : sizeof(struct first),
+			.size = extended ? sizeof(struct extended) : sizeof(struct original),
 			.dropped = dropped,
 		};
-		layouts[i].bytes = n;
+		layouts[i].types_size = n;
 	}
 	memset(dst, 0, sizeof(struct extended));
-	r = layout_copy(&layouts[0], src, &layouts[1], dst, error);
+	r = layout_migrate_struct(&layouts[0], src, &layouts[1], dst, error);
 	btf__free(btf[0]);
 	btf__free(btf[1]);
 	return r;
@@ -175,11 +175,11 @@ static int migrate(enum change from, const void *src, enum change to, void *dst,
 
 TEST(added_and_reordered_fields)
 {
-	struct first from = {.parts = {{1, 2}, {3, UINT32_MAX}}, .timer = 200, .u.whole = 77777};
+	struct original from = {.parts = {{1, 2}, {3, UINT32_MAX}}, .timer = 200, .u.whole = 77777};
 	struct extended to;
 
 	from.pointer = &from;
-	assert_int_equal(migrate(UNCHANGED, &from, EXTENDED, &to, NULL), 0);
+	assert_int_equal(migrate_state(UNCHANGED, &from, EXTENDED, &to, NULL), 0);
 	assert_true(to.timer == 200 && to.added == 0 && to.u == 77777 && !to.pointer);
 	assert_true(to.parts[0].a == 1 && to.parts[0].b == 2 && to.parts[0].added == 0);
 	assert_true(to.parts[1].a == 3 && to.parts[1].b == UINT32_MAX && to.parts[1].more == 0);
@@ -208,63 +208,63 @@ TEST(every_other_change_is_refused)
 	struct extended to;
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		assert_int_equal(migrate(cases[i].from, &from, cases[i].to, &to, NULL), -ERANGE);
+		assert_int_equal(migrate_state(cases[i].from, &from, cases[i].to, &to, NULL), -ERANGE);
 		assert_string_equal(error, cases[i].error);
 	}
-	assert_int_equal(migrate(UNCHANGED, &from, BIT_FIELD, &to, NULL), -EINVAL);
+	assert_int_equal(migrate_state(UNCHANGED, &from, BIT_FIELD, &to, NULL), -EINVAL);
 }
 
-TEST(dropped_entries)
+TEST(entries_listed_as_dropped_may_vanish)
 {
 	const char *dropped[] = {"added", "parts[].added", "parts[].more", NULL, NULL};
 	const struct extended from = {.timer = 5, .added = 6, .parts[2] = {.a = 7, .more = 8}};
 	union {
-		struct first state;
+		struct original state;
 		struct extended space;
 	} to;
 
-	assert_int_equal(migrate(EXTENDED, &from, UNCHANGED, &to, dropped), -ERANGE);
+	assert_int_equal(migrate_state(EXTENDED, &from, UNCHANGED, &to, dropped), -ERANGE);
 	assert_string_equal(error, "enum mode.MODE_NEW no longer exists");
 	dropped[3] = "enum mode.MODE_NEW";
-	assert_int_equal(migrate(EXTENDED, &from, UNCHANGED, &to, dropped), 0);
+	assert_int_equal(migrate_state(EXTENDED, &from, UNCHANGED, &to, dropped), 0);
 	assert_true(to.state.timer == 5 && to.state.parts[2].a == 7);
 
 	dropped[0] = "lease";
-	assert_int_equal(layout_check("lease.us: uint64\nlease[]: bool\n", "", dropped, error), 0);
-	assert_int_equal(layout_check("lease_until: uint64\n", "", dropped, error), -ERANGE);
-	assert_int_equal(layout_check("lease: uint64\n", "lease: bool\n", dropped, error), -ERANGE);
+	assert_int_equal(layout_check_compatible("lease.us: uint64\nlease[]: bool\n", "", dropped, error), 0);
+	assert_int_equal(layout_check_compatible("lease_until: uint64\n", "", dropped, error), -ERANGE);
+	assert_int_equal(layout_check_compatible("lease: uint64\n", "lease: bool\n", dropped, error), -ERANGE);
 }
 
 /* Each byte of it is reached, but for pointers. */
-TEST(core)
+TEST(core_state_is_copied_completely)
 {
-	uint8_t *from = malloc(core_size()), *to = calloc(1, core_size());
-	struct layout core = resume_layout();
+	uint8_t *from = malloc(core_state_size()), *to = calloc(1, core_state_size());
+	struct struct_layout core = hot_restart_core_layout();
 	size_t differ = 0;
 
 	assert_true(from && to);
-	for (size_t i = 0; i < core_size(); i++)
+	for (size_t i = 0; i < core_state_size(); i++)
 		from[i] = (uint8_t)(i % 255 + 1);
-	core.size = core_size() + 1;
-	assert_int_equal(layout_copy(&core, from, &core, to, error), -EINVAL);
-	core.size = core_size();
-	assert_int_equal(layout_copy(&core, from, &core, to, error), 0);
-	for (size_t i = 0; i < core_size(); i++)
+	core.size = core_state_size() + 1;
+	assert_int_equal(layout_migrate_struct(&core, from, &core, to, error), -EINVAL);
+	core.size = core_state_size();
+	assert_int_equal(layout_migrate_struct(&core, from, &core, to, error), 0);
+	for (size_t i = 0; i < core_state_size(); i++)
 		differ += from[i] != to[i];
 	assert_in_range(differ, sizeof(void *), 256); /* and holes beside them */
 	free(from);
 	free(to);
 }
 
-TEST(damaged)
+TEST(damaged_type_info_is_rejected)
 {
-	const struct layout none = {.name = "core", .types = "nothing", .bytes = 7};
-	struct layout core = resume_layout();
+	const struct struct_layout none = {.name = "core", .types = "nothing", .types_size = 7};
+	struct struct_layout core = hot_restart_core_layout();
 	uint8_t from = 0, to = 0;
 
-	assert_int_equal(layout_copy(&none, &from, &core, &to, error), -EINVAL);
+	assert_int_equal(layout_migrate_struct(&none, &from, &core, &to, error), -EINVAL);
 	core.name = "none";
-	assert_int_equal(layout_copy(&core, &from, &core, &to, error), -EINVAL);
+	assert_int_equal(layout_migrate_struct(&core, &from, &core, &to, error), -EINVAL);
 	assert_string_equal(error, "unreadable type information");
 }
 
@@ -282,25 +282,25 @@ static void write_schema(const char *version, const char *schema)
 }
 
 /* GOLDEN_UPDATE records additions. It cannot hide an incompatible change. */
-TEST(recorded_schema)
+TEST(schema_matches_golden_file)
 {
-	const struct layout core = resume_layout();
+	const struct struct_layout core = hot_restart_core_layout();
 	_cleanup_free_ char *recorded = NULL, *schema = NULL;
 	char version[40];
 	size_t n;
 
-	(void)snprintf(version, sizeof version, "# MEANING %" PRIu64 "\n", resume_meaning());
-	assert_int_equal(layout_schema(&core, &schema), 0);
+	(void)snprintf(version, sizeof version, "# STATE_VERSION %" PRIu64 "\n", hot_restart_state_version());
+	assert_int_equal(layout_format_schema(&core, &schema), 0);
 	assert_non_null(strstr(schema, "\nenum group_state.GROUP_ONLINE: "));
 	assert_int_equal(file_load(SCHEMA_FILE, 1 << 20, &recorded, &n, NULL), 0);
-	if (strstr(recorded, version) && layout_check(recorded, schema, core.dropped, error) < 0)
+	if (strstr(recorded, version) && layout_check_compatible(recorded, schema, core.dropped, error) < 0)
 		fail_msg("The core state changed incompatibly: %s. Every hot restart into this "
 			 "build would be refused. Undo the change (append new enum values), or, in "
-			 "agent/resume.c, list a removed entry in dropped[] or raise MEANING. Then "
+			 "agent/resume.c, list a removed entry in dropped[] or raise STATE_VERSION. Then "
 			 "run: make state-schema",
 			 error);
 	if (getenv("GOLDEN_UPDATE"))
 		write_schema(version, schema);
-	else if (!strstr(recorded, version) || layout_check(schema, recorded, NULL, error) < 0)
+	else if (!strstr(recorded, version) || layout_check_compatible(schema, recorded, NULL, error) < 0)
 		fail_msg(SCHEMA_FILE " lacks additions to the core state. Run: make state-schema");
 }

@@ -12,7 +12,7 @@
 
 enum { WEB, DB, ELSEWHERE, GROUPS };
 
-static int set_up(void **state)
+static int setup(void **state)
 {
 	static const struct {
 		uint16_t group;
@@ -31,35 +31,35 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int teardown(void **state)
 {
 	free(*state);
 	return 0;
 }
 
 /* It is at least the time of all stops, each with what its program may leave, and not much more. */
-static void assert_limit(const struct config *config, const struct leave_group *groups,
+static void assert_limit(const struct config *config, const struct shutdown_group *groups,
 			 unsigned int stops_s, unsigned int resources)
 {
-	uint64_t us = leave_limit_us(config, groups);
+	uint64_t us = shutdown_timeout_us(config, groups);
 
 	assert_in_range(us, SECONDS(stops_s + 7 * resources), SECONDS(stops_s + 11 * resources));
 }
 
-TEST(only_what_is_here, set_up, tear_down)
+TEST(only_local_groups_count, setup, teardown)
 {
-	struct leave_group groups[GROUPS] = {[WEB] = {true, true}, [ELSEWHERE] = {false, true}};
+	struct shutdown_group groups[GROUPS] = {[WEB] = {true, true}, [ELSEWHERE] = {false, true}};
 
 	assert_limit(*state, groups, 12, 2);
-	groups[DB] = (struct leave_group){true, true}; /* side by side */
+	groups[DB] = (struct shutdown_group){true, true}; /* side by side */
 	assert_limit(*state, groups, 60, 1);
-	groups[DB].here = groups[WEB].here = false;
-	assert_int_equal(leave_limit_us(*state, groups), 0);
+	groups[DB].active_here = groups[WEB].active_here = false;
+	assert_int_equal(shutdown_timeout_us(*state, groups), 0);
 }
 
-TEST(repeated, set_up, tear_down)
+TEST(stop_retries_extend_timeout, setup, teardown)
 {
-	const struct leave_group groups[GROUPS] = {[DB] = {true, true}};
+	const struct shutdown_group groups[GROUPS] = {[DB] = {true, true}};
 	struct config *config = *state;
 
 	config->resources[2].stop_retries = 2;
@@ -67,9 +67,9 @@ TEST(repeated, set_up, tear_down)
 }
 
 /* The database stops after the web, and that after a group of another node. */
-TEST(one_after_another, set_up, tear_down)
+TEST(ordered_stops_add_up, setup, teardown)
 {
-	struct leave_group groups[GROUPS] = {[WEB] = {true, true}, [DB] = {true, true}};
+	struct shutdown_group groups[GROUPS] = {[WEB] = {true, true}, [DB] = {true, true}};
 	struct config *config = *state;
 
 	config->groups[DB] = (struct group_config){.n_stop_after = 1,
@@ -80,7 +80,7 @@ TEST(one_after_another, set_up, tear_down)
 	config->groups[WEB] = config->groups[DB];
 	config->groups[WEB].stop_after[0] = ELSEWHERE;
 	assert_limit(config, groups, 72, 3); /* which runs nowhere */
-	groups[ELSEWHERE].running = true;
+	groups[ELSEWHERE].active_anywhere = true;
 	assert_limit(config, groups, 672, 4);
 	config->groups[WEB].stop_wait_us = SECONDS(30);
 	assert_limit(config, groups, 102, 3);

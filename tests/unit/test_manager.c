@@ -12,21 +12,21 @@
 
 #include <sys/mman.h>
 
-#define MANY 8 /* clients: more than a lane takes */
+#define N_CLIENTS 8 /* clients: more than a lane takes */
 
-static struct host_world world;
-static struct host *const host = &world.host;
+static struct context_fixture agent_fixture;
+static struct daemon_context *const host = &agent_fixture.host;
 static struct fixture f;
 static struct raw client;
 static sd_event_source *timer;
 static uint8_t *memory; /* of the core */
-static uint64_t first;	/* number of the first event */
+static uint64_t first_event_number;	/* number of the first event */
 
 /* ---- the agent ---- */
 
 static char config_text[2048];
 
-static struct config *load(const char *text)
+static struct config *load_config_text(const char *text)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	struct config *config = NULL;
@@ -55,18 +55,18 @@ static struct config *make_config(void)
 		"	{ name = \"s\"; type = \"script\"; command = [ \"/bin/a\", \"hush5\" ];\n"
 		"	  before_final = [ \"/bin/a\", \"hush6\" ]; } );\n",
 		directory, path);
-	return load(config_text);
+	return load_config_text(config_text);
 }
 
-static const char *name_of(void *, enum names_kind kind, uint16_t index)
+static const char *lookup_event_name(void *, enum event_name_kind kind, uint16_t index)
 {
-	const struct event_names names = names_of(host->config);
+	const struct event_names names = config_event_names(host->config);
 
-	return kind == NAMED_VOLUME ? "data" : event_name(&names, kind, index);
+	return kind == NAMED_VOLUME ? "data" : event_resolve_object_name(&names, kind, index);
 }
 
 /* n2 falls silent and web fails over; a volume that is long gone is spoken of, too. */
-static void make_history(void)
+static void append_failover_events(void)
 {
 	static const struct event events[] = {
 		{.id = EVENT_VOLUME_COMPLETE, .at = {1000000}},
@@ -79,50 +79,50 @@ static void make_history(void)
 		struct event_record record = {.event = *e,
 					      .origin_incarnation = 1,
 					      .wall_us = e->at.us,
-					      .here_wall_us = e->at.us};
+					      .local_wall_us = e->at.us};
 
 		record.event.group = e->id == EVENT_GROUP_PLACED ? 1 : UINT16_MAX;
 		record.event.resource = UINT16_MAX;
-		names_keep(&record, &(struct event_names){.name = name_of});
+		event_names_store(&record, &(struct event_names){.name = lookup_event_name});
 		(void)store_append_event(api.store, &record);
 	}
 }
 
-static void make_core(void)
+static void create_shared_core(void)
 {
 	static struct core_config config;
 	struct core *core;
 
 	config_to_core(host->config, 0, &config);
-	assert_int_equal(core_new(&config, NULL, NULL, clock_boot(), &core), 0);
+	assert_int_equal(core_new(&config, NULL, NULL, clock_boottime(), &core), 0);
 	api.core_fd = memfd_create("core", MFD_CLOEXEC);
-	assert_int_equal(ftruncate(api.core_fd, (off_t)(MANAGER_CORE_AT + core_size())), 0);
-	memory = mmap(NULL, core_size(), PROT_READ | PROT_WRITE, MAP_SHARED, api.core_fd,
-		      MANAGER_CORE_AT);
-	host->core = core_place(core, memory);
+	assert_int_equal(ftruncate(api.core_fd, (off_t)(MANAGER_CORE_OFFSET + core_state_size())), 0);
+	memory = mmap(NULL, core_state_size(), PROT_READ | PROT_WRITE, MAP_SHARED, api.core_fd,
+		      MANAGER_CORE_OFFSET);
+	host->core = core_move_to_memory(core, memory);
 }
 
 static int on_timer(sd_event_source *source, uint64_t, void *)
 {
-	manager_dispatch(api.manager, clock_boot());
+	manager_dispatch(api.manager, clock_boottime());
 	return sd_event_source_set_time_relative(source, 10 * USEC_PER_MSEC);
 }
 
-static int begin(void **)
+static int setup(void **)
 {
 	const struct store_config store = {.directory = directory, .ring_records = 256};
 	static struct durable_state durable;
 	char error[STORE_ERROR_SIZE];
 
-	world = (struct host_world){.host.text = config_text};
-	world_begin(&world, make_config());
-	api_begin(host);
-	make_core();
+	agent_fixture = (struct context_fixture){.host.config_text = config_text};
+	context_fixture_init(&agent_fixture, make_config());
+	init_idle_api(host);
+	create_shared_core();
 	if (store_new(&store, &api.store, &durable, error) < 0)
 		fail_msg("%s", error);
-	first = store_next_number(api.store);
-	make_history();
-	assert_int_equal(ctl_start(&api), 0);
+	first_event_number = store_next_event_number(api.store);
+	append_failover_events();
+	assert_int_equal(api_start(&api), 0);
 	assert_true(sd_event_add_time(host->event, &timer, CLOCK_BOOTTIME, 0, 1, on_timer, NULL) >=
 		    0);
 	assert_true(sd_event_source_set_enabled(timer, SD_EVENT_ON) >= 0);
@@ -131,54 +131,54 @@ static int begin(void **)
 	return 0;
 }
 
-static int end(void **)
+static int teardown(void **)
 {
 	static const char *const files[] = {EVENTS_FILE, STORE_LOCK_FILE, STATE_FILE};
-	_cleanup_close_ int folder = open(directory, O_PATH | O_CLOEXEC);
+	_cleanup_close_ int dir_fd = open(directory, O_PATH | O_CLOEXEC);
 
 	raw_close(&client);
-	ctl_stop(&api);
-	api.store = store_free(api.store, GENEROUS_US);
+	api_stop(&api);
+	api.store = store_free(api.store, TEST_TIMEOUT_US);
 	timer = sd_event_source_unref(timer);
-	(void)munmap(TAKE_PTR(host->core), core_size());
+	(void)munmap(TAKE_PTR(host->core), core_state_size());
 	(void)close(api.core_fd);
-	world_end(&world);
+	context_fixture_done(&agent_fixture);
 	(void)config_free(host->config);
 	for (size_t i = 0; i < COUNT(files); i++)
-		(void)unlinkat(folder, files[i], 0);
+		(void)unlinkat(dir_fd, files[i], 0);
 	return 0;
 }
 
 /* ---- clients ---- */
 
 /* `parameters`: for json_of(). `flag`: "more" or "oneway"; NULL: none. */
-static void call(struct raw *by, const char *method, const char *parameters, const char *flag)
+static void send_call(struct raw *conn, const char *method, const char *parameters, const char *flag)
 {
-	json_t *json = json_pack("{s:s+, s:o, s:b}", "method", CTL_INTERFACE, method, "parameters",
-				 json_of(parameters), flag ?: "more", flag != NULL);
+	json_t *json = json_pack("{s:s+, s:o, s:b}", "method", VARLINK_INTERFACE, method, "parameters",
+				 json_from_text(parameters), flag ?: "more", flag != NULL);
 	_cleanup_free_ char *text = json_dumps(json, JSON_COMPACT);
 
 	json_decref(json);
-	raw_send_text(&f, by, text);
+	raw_send_text(&f, conn, text);
 }
 
 /* The reply, which is good until the next one. */
-static const json_t *next_reply(struct raw *by)
+static const json_t *next_reply(struct raw *conn)
 {
 	static json_t *reply;
 
 	json_decref(reply);
-	reply = raw_next(&f, by);
+	reply = raw_next_reply(&f, conn);
 	assert_non_null(reply);
 	return reply;
 }
 
 /* The reply as text, with ' for ", which has all of `parts`. It is good until the next one. */
-static const char *ask(const char *method, const char *parameters, const char *const parts[])
+static const char *call_and_expect(const char *method, const char *parameters, const char *const parts[])
 {
 	static char *text;
 
-	call(&client, method, parameters, NULL);
+	send_call(&client, method, parameters, NULL);
 	free(text);
 	text = json_dumps(next_reply(&client), JSON_COMPACT);
 	for (char *c = text; (c = strchr(c, '"'));)
@@ -189,45 +189,45 @@ static const char *ask(const char *method, const char *parameters, const char *c
 	return text;
 }
 
-#define ASK(method, parameters, ...) \
-	ask(method, parameters, (const char *const[]){__VA_ARGS__, NULL})
+#define CALL_AND_EXPECT(method, parameters, ...) \
+	call_and_expect(method, parameters, (const char *const[]){__VA_ARGS__, NULL})
 
 /* ---- answers ---- */
 
-TEST(manager_answers, begin, end)
+TEST(manager_replies_to_queries, setup, teardown)
 {
-	ASK("Explain", "{'group':'web'}", "'title':'group web failed over from n2 to n3",
+	CALL_AND_EXPECT("Explain", "{'group':'web'}", "'title':'group web failed over from n2 to n3",
 	    "'waits':['", "'name':'group-placed'");
-	ASK("Explain", "{}", "group web failed over");
-	ASK("Explain", "{'group':'empty'}", "there was no failover yet", "'waits':['");
-	ASK("Explain", "{'group':'none'}", "io.holdfast.Agent.NoSuchGroup", "'none'");
-	ASK("Explain", "{'group':''}", "io.holdfast.Agent.NoSuchGroup");
-	ASK("Explain", "{'group':1}", "org.varlink.service.InvalidParameter", "group");
-	ASK("Explain", "{'number':-1}", "org.varlink.service.InvalidParameter", "number");
-	ASK("Explain", "{'number':99}", "io.holdfast.Agent.NoSuchEvent", "99");
-	ASK("GetFailovers", "{}", "'failovers':[{", "'group':'web','planned':false",
+	CALL_AND_EXPECT("Explain", "{}", "group web failed over");
+	CALL_AND_EXPECT("Explain", "{'group':'empty'}", "there was no failover yet", "'waits':['");
+	CALL_AND_EXPECT("Explain", "{'group':'none'}", "io.holdfast.Agent.NoSuchGroup", "'none'");
+	CALL_AND_EXPECT("Explain", "{'group':''}", "io.holdfast.Agent.NoSuchGroup");
+	CALL_AND_EXPECT("Explain", "{'group':1}", "org.varlink.service.InvalidParameter", "group");
+	CALL_AND_EXPECT("Explain", "{'number':-1}", "org.varlink.service.InvalidParameter", "number");
+	CALL_AND_EXPECT("Explain", "{'number':99}", "io.holdfast.Agent.NoSuchEvent", "99");
+	CALL_AND_EXPECT("GetFailovers", "{}", "'failovers':[{", "'group':'web','planned':false",
 	    "'origin':'n1'");
-	ASK("GetStatus", "{}", "'cluster':'c'", "'quorate':false", "'name':'r3'");
-	ASK("VolumeDelete", "{'volume':'data'}", "NoSuchVolume");
+	CALL_AND_EXPECT("GetStatus", "{}", "'cluster':'c'", "'quorate':false", "'name':'r3'");
+	CALL_AND_EXPECT("VolumeDelete", "{'volume':'data'}", "NoSuchVolume");
 }
 
 /* The numbers of the next reply's events, "1 2 3", and whether some are left out. */
-static void expect_events(struct raw *by, const char *wanted)
+static void expect_events(struct raw *conn, const char *expected)
 {
-	const json_t *parameters = json_at(next_reply(by), "parameters"), *event;
-	char said[256] = "";
+	const json_t *parameters = json_at(next_reply(conn), "parameters"), *event;
+	char actual[256] = "";
 	size_t i, n = 0;
 
 	json_array_foreach (json_at(parameters, "events"), i, event)
-		n += (size_t)snprintf(said + n, sizeof said - n, "%s%d", n ? " " : "",
+		n += (size_t)snprintf(actual + n, sizeof actual - n, "%s%d", n ? " " : "",
 				      (int)json_integer_value(json_at(event, "number")) -
-					      (int)first);
+					      (int)first_event_number);
 	if (json_is_true(json_at(parameters, "left_out")))
-		(void)snprintf(said + n, sizeof said - n, " and others");
-	assert_string_equal(said, wanted);
+		(void)snprintf(actual + n, sizeof actual - n, " and others");
+	assert_string_equal(actual, expected);
 }
 
-TEST(events, begin, end)
+TEST(get_events_ranges, setup, teardown)
 {
 	static const struct {
 		unsigned int limit;
@@ -247,48 +247,48 @@ TEST(events, begin, end)
 	for (size_t i = 0; i < COUNT(cases); i++) {
 		(void)snprintf(text, sizeof text,
 			       cases[i].from ? "{'limit':%u,'%s':%d}" : "{'limit':%u}",
-			       cases[i].limit, cases[i].from, (int)first + cases[i].number);
-		call(&client, "GetEvents", text, NULL);
+			       cases[i].limit, cases[i].from, (int)first_event_number + cases[i].number);
+		send_call(&client, "GetEvents", text, NULL);
 		expect_events(&client, cases[i].wanted);
 	}
-	ASK("GetEvents", "{'follow':true}", "InvalidParameter", "follow");
-	ASK("GetEvents", "{'limit':-1}", "InvalidParameter", "limit");
+	CALL_AND_EXPECT("GetEvents", "{'follow':true}", "InvalidParameter", "follow");
+	CALL_AND_EXPECT("GetEvents", "{'limit':-1}", "InvalidParameter", "limit");
 }
 
 /* Who follows takes no place of other questions, and hears of events although the manager has been
  * ended. The next manager answers those. */
-TEST(followers, begin, end)
+TEST(event_followers_survive_manager_exit, setup, teardown)
 {
-	struct raw followers[MANY];
+	struct raw followers[N_CLIENTS];
 
-	for (unsigned int i = 0; i < MANY; i++) {
+	for (unsigned int i = 0; i < N_CLIENTS; i++) {
 		followers[i] = raw_connect();
-		call(&followers[i], "GetEvents", "{'follow':true,'limit':1}", "more");
+		send_call(&followers[i], "GetEvents", "{'follow':true,'limit':1}", "more");
 		expect_events(&followers[i], "3");
 	}
-	ASK("Explain", "{}", "group web failed over");
-	proc_job_end(host->jobs, 1); /* the only one */
-	while (world.n_said == 0)
+	CALL_AND_EXPECT("Explain", "{}", "group web failed over");
+	proc_job_abort(host->jobs, 1); /* the only one */
+	while (agent_fixture.n_events == 0)
 		run_once(&f);
-	assert_int_equal(world.said[0].id, EVENT_MANAGER_ENDED);
-	make_history();
-	store_call_readers(api.store);
-	for (unsigned int i = 0; i < MANY; i++) {
+	assert_int_equal(agent_fixture.events[0].id, EVENT_MANAGER_ENDED);
+	append_failover_events();
+	store_wake_event_readers(api.store);
+	for (unsigned int i = 0; i < N_CLIENTS; i++) {
 		expect_events(&followers[i], "4 5 6 7");
 		raw_close(&followers[i]);
 	}
 	run_until_clients(&f, 1);
-	ASK("Explain", "{}", "group web failed over");
+	CALL_AND_EXPECT("Explain", "{}", "group web failed over");
 }
 
-TEST(settings, begin, end)
+TEST(get_settings, setup, teardown)
 {
-	ASK("GetSettings", "{'kind':'monitor'}", "'name':'u'", "'name':'s'", "hush4");
-	ASK("GetSettings", "{'kind':'group','name':'web'}", "[{'name':'web'", "failback");
-	ASK("GetSettings", "{'kind':'cluster','name':'x'}", "'objects':[{");
-	ASK("GetSettings", "{'kind':'group','name':'x'}", "NoSuchGroup", "'group':'x'");
-	ASK("GetSettings", "{'kind':'group','name':1}", "InvalidParameter", "name");
-	ASK("GetSettings", "{'kind':'x'}", "InvalidParameter", "kind");
+	CALL_AND_EXPECT("GetSettings", "{'kind':'monitor'}", "'name':'u'", "'name':'s'", "hush4");
+	CALL_AND_EXPECT("GetSettings", "{'kind':'group','name':'web'}", "[{'name':'web'", "failback");
+	CALL_AND_EXPECT("GetSettings", "{'kind':'cluster','name':'x'}", "'objects':[{");
+	CALL_AND_EXPECT("GetSettings", "{'kind':'group','name':'x'}", "NoSuchGroup", "'group':'x'");
+	CALL_AND_EXPECT("GetSettings", "{'kind':'group','name':1}", "InvalidParameter", "name");
+	CALL_AND_EXPECT("GetSettings", "{'kind':'x'}", "InvalidParameter", "kind");
 }
 
 /* The text of GetConfig, in which something is `hidden` or not. */
@@ -296,7 +296,7 @@ static const char *get_config(bool hidden)
 {
 	const json_t *reply;
 
-	call(&client, "GetConfig", "{}", NULL);
+	send_call(&client, "GetConfig", "{}", NULL);
 	reply = next_reply(&client);
 	assert_int_equal(json_is_true(json_at(reply, "parameters.hidden")), hidden);
 	return json_string_value(json_at(reply, "parameters.text"));
@@ -304,131 +304,131 @@ static const char *get_config(bool hidden)
 
 /* Who may not change the configuration is shown no value that may be a secret. What he gets is a
  * configuration all the same: `holdfast simulate` reads it. */
-TEST(hidden, begin, end)
+TEST(secrets_are_hidden_from_non_admins, setup, teardown)
 {
-	_cleanup_free_ char *whole = config_print(host->config);
+	_cleanup_free_ char *full_text = config_print(host->config);
 	const char *text = get_config(false);
 
-	assert_string_equal(text, whole);
+	assert_string_equal(text, full_text);
 	for (char c = '1'; c <= '6'; c++)
 		assert_non_null(strstr(text, (char[]){'h', 'u', 's', 'h', c, '\0'}));
-	ASK("Lower", "{'access':'operate','origin':'n9','uid':7}", "{}");
+	CALL_AND_EXPECT("Lower", "{'access':'operate','origin':'n9','uid':7}", "{}");
 	text = get_config(true);
 	assert_null(strstr(text, "hush"));
-	(void)config_free(load(text));
-	assert_null(strstr(ASK("GetSettings", "{'kind':'resource'}", "r3"), "hush"));
+	(void)config_free(load_config_text(text));
+	assert_null(strstr(CALL_AND_EXPECT("GetSettings", "{'kind':'resource'}", "r3"), "hush"));
 }
 
 /* Replies that nobody reads wait for themselves alone. */
-TEST(slow_clients, begin, end)
+TEST(slow_clients_block_no_others, setup, teardown)
 {
-	struct raw slow[MANY];
+	struct raw slow[N_CLIENTS];
 
-	for (unsigned int i = 0; i < MANY; i++) {
+	for (unsigned int i = 0; i < N_CLIENTS; i++) {
 		slow[i] = raw_connect();
 		for (unsigned int k = 0; k < 300; k++)
-			call(&slow[i], "Explain", "{}", NULL);
+			send_call(&slow[i], "Explain", "{}", NULL);
 	}
-	ASK("Explain", "{}", "group web failed over");
-	for (unsigned int i = 0; i < MANY; i++)
+	CALL_AND_EXPECT("Explain", "{}", "group web failed over");
+	for (unsigned int i = 0; i < N_CLIENTS; i++)
 		raw_close(&slow[i]);
 	run_until_clients(&f, 1);
 }
 
 /* Neither a question nor an order that is refused gets a reply. */
-TEST(oneway, begin, end)
+TEST(oneway_calls_get_no_reply, setup, teardown)
 {
-	call(&client, "GetFailovers", "{}", "oneway");
-	call(&client, "VolumeDelete", "{'volume':'data'}", "oneway");
-	ASK("Explain", "{}", "group web failed over");
+	send_call(&client, "GetFailovers", "{}", "oneway");
+	send_call(&client, "VolumeDelete", "{'volume':'data'}", "oneway");
+	CALL_AND_EXPECT("Explain", "{}", "group web failed over");
 }
 
 /* ---- copies (manage/look.c), made by this process while another one is the agent ---- */
 
-#define TURNS	     1500
-#define CONFIG_TURNS 100 /* so many have the same configuration */
+#define ITERATIONS	     1500
+#define CONFIG_ITERATIONS 100 /* so many have the same configuration */
 
-FAKE(void, facts_collect)(const struct question *)
+FAKE(void, health_input_collect)(const struct request_context *)
 {
 }
 
-FAKE(uint64_t, line_say)(struct word)
+FAKE(uint64_t, agent_conn_send)(struct manager_msg)
 {
 	return (uint64_t)usleep(100); /* the board is written anew in any case */
 }
 
 /* Each turn puts its number all over core and board. The cluster's name, a letter, counts the
  * configurations, and is also the first byte of the core. */
-static void write_turn(unsigned int turn)
+static void simulate_loop_iteration(unsigned int iteration)
 {
 	char *name = strchr(config_text, '"') + 1, number[16];
 
-	board_turn_begins(api.board, clock_boot());
-	if (turn % CONFIG_TURNS == 0) {
+	status_shm_lock_core(api.shm, clock_boottime());
+	if (iteration % CONFIG_ITERATIONS == 0) {
 		++*name;
-		board_config_changed(&api);
+		status_shm_on_config_change(&api);
 	}
-	memset(memory, (int)turn, core_size());
+	memset(memory, (int)iteration, core_state_size());
 	memory[0] = (uint8_t)*name;
-	board_turn_ends(api.board, HA_TIME_NEVER);
-	(void)snprintf(number, sizeof number, "%u", turn);
-	api.late_us_max = turn;
+	status_shm_unlock_core(api.shm, HA_TIME_NEVER);
+	(void)snprintf(number, sizeof number, "%u", iteration);
+	api.late_us_max = iteration;
 	for (warnings.n = 0; warnings.n < WARNINGS_MAX;)
 		warnings.text[warnings.n++] = number;
-	board_write(&api, false);
+	status_shm_write(&api, false);
 	warnings.n = 0;
 }
 
 /* The shared core holds only a byte pattern. A real query would use its bytes as array indices. */
-FAKE(void, core_disk_info)(const struct core *, ha_time, struct core_disk_info *ret)
+FAKE(void, core_get_disk_info)(const struct core *, ha_time, struct core_disk_info *ret)
 {
 	*ret = (struct core_disk_info){};
 }
 
-FAKE(void, core_peer_info)(const struct core *, uint8_t, ha_time, struct core_peer_info *ret)
+FAKE(void, core_get_peer_info)(const struct core *, uint8_t, ha_time, struct core_peer_info *ret)
 {
 	*ret = (struct core_peer_info){};
 }
 
-FAKE(void, core_self_info)(const struct core *, ha_time, struct core_self_info *ret)
+FAKE(void, core_get_self_info)(const struct core *, ha_time, struct core_self_info *ret)
 {
 	*ret = (struct core_self_info){};
 }
 
-TEST(never_torn, begin, end)
+TEST(state_copy_is_never_torn, setup, teardown)
 {
-	const int fds[] = {api.board_fd, api.core_fd, store_events_fd(api.store)};
-	static struct question q;
+	const int fds[] = {api.shm_fd, api.core_fd, store_events_fd(api.store)};
+	static struct request_context q;
 	pid_t agent;
 
-	assert_int_equal(look_open(&q, fds), 0);
-	write_turn(1);
+	assert_int_equal(state_copy_open(&q, fds), 0);
+	simulate_loop_iteration(1);
 	agent = fork();
 	if (agent == 0) {
-		for (unsigned int turn = 2; turn < TURNS; turn++) {
-			write_turn(turn);
-			(void)usleep(turn % 8 * 100);
+		for (unsigned int iteration = 2; iteration < ITERATIONS; iteration++) {
+			simulate_loop_iteration(iteration);
+			(void)usleep(iteration % 8 * 100);
 		}
 		_exit(0);
 	}
 	while (waitpid(agent, NULL, WNOHANG) == 0) {
 		const uint8_t *core;
 
-		look(&q);
+		state_copy_refresh(&q);
 		core = (const uint8_t *)q.core;
 		assert_int_equal(core[0], q.config->cluster_name[0]);
-		assert_int_equal(memcmp(core + 1, core + 2, core_size() - 2), 0);
-		assert_int_equal(core[0], 'c' + q.board->late_us_max / CONFIG_TURNS);
+		assert_int_equal(memcmp(core + 1, core + 2, core_state_size() - 2), 0);
+		assert_int_equal(core[0], 'c' + q.shm->late_us_max / CONFIG_ITERATIONS);
 		for (size_t i = 0; i < WARNINGS_MAX; i++)
-			assert_int_equal(atoi(q.board->warnings[i]), q.board->late_us_max);
+			assert_int_equal(atoi(q.shm->warnings[i]), q.shm->late_us_max);
 	}
 }
 
 /* A process of the shortcut looks. False: it has not got its copy without asking the agent. */
-static bool looks_alone(void)
+static bool can_copy_without_agent(void)
 {
-	const int fds[] = {api.board_fd, api.core_fd, store_events_fd(api.store)};
-	static struct question q;
+	const int fds[] = {api.shm_fd, api.core_fd, store_events_fd(api.store)};
+	static struct request_context q;
 	int status, gone[2];
 	pid_t pid;
 
@@ -436,9 +436,9 @@ static bool looks_alone(void)
 	(void)close(gone[1]);
 	pid = fork();
 	if (pid == 0) {
-		if (look_open(&q, fds) < 0)
+		if (state_copy_open(&q, fds) < 0)
 			abort();
-		look_without_line(&q, gone[0]);
+		state_copy_refresh_fast_path(&q, gone[0]);
 		_exit(EXIT_SUCCESS);
 	}
 	(void)close(gone[0]);
@@ -446,18 +446,18 @@ static bool looks_alone(void)
 	return WEXITSTATUS(status) == EXIT_SUCCESS;
 }
 
-TEST(the_shortcut_asks_only_when_it_must, begin, end)
+TEST(fast_path_asks_agent_only_if_stale, setup, teardown)
 {
-	write_turn(1);
-	api.board->at.us -= USEC_PER_SEC / 2;
-	api.board->signs.fresh_until = HA_TIME_NEVER;
-	assert_true(looks_alone());
-	board_turn_ends(api.board, (ha_time){clock_boot().us - USEC_PER_SEC / 2}); /* it hangs */
-	assert_false(looks_alone());
-	board_turn_ends(api.board, HA_TIME_NEVER);
-	assert_true(looks_alone());
-	board_spoil(api.board);
-	assert_false(looks_alone());
+	simulate_loop_iteration(1);
+	api.shm->at.us -= USEC_PER_SEC / 2;
+	api.shm->seqlock.valid_until = HA_TIME_NEVER;
+	assert_true(can_copy_without_agent());
+	status_shm_unlock_core(api.shm, (ha_time){clock_boottime().us - USEC_PER_SEC / 2}); /* it hangs */
+	assert_false(can_copy_without_agent());
+	status_shm_unlock_core(api.shm, HA_TIME_NEVER);
+	assert_true(can_copy_without_agent());
+	status_shm_invalidate(api.shm);
+	assert_false(can_copy_without_agent());
 }
 
 int main(void)

@@ -13,78 +13,78 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
-#define WIDTH	   4 /* of the lanes of questions */
-#define TRIES	   6
-#define ORDERS_MAX 32
-#define SILENCE_S  20
+#define QUEUE_WIDTH	   4 /* of the lanes of questions */
+#define MAX_ATTEMPTS	   6
+#define JOBS_MAX_PENDING 32
+#define UNRESPONSIVE_S  20
 
-static struct ctl_call call;
+static struct varlink_call call;
 
 /* ---- the agent ---- */
 
-FAKE(bool, ctl_call_is_oneway)(const struct ctl_call *c)
+FAKE(bool, varlink_call_is_oneway)(const struct varlink_call *c)
 {
 	return c->oneway;
 }
 
-FAKE(enum ctl_access, ctl_call_access)(const struct ctl_call *c)
+FAKE(enum varlink_access, varlink_call_access)(const struct varlink_call *c)
 {
-	return c->viewer ? CTL_ACCESS_VIEW : CTL_ACCESS_ADMIN;
+	return c->viewer ? VARLINK_ACCESS_VIEW : VARLINK_ACCESS_ADMIN;
 }
 
-FAKE(const char *, ctl_call_origin)(const struct ctl_call *c)
+FAKE(const char *, varlink_call_origin)(const struct varlink_call *c)
 {
 	return c->viewer ? "n2" : NULL;
 }
 
-FAKE(int, ctl_call_socket)(const struct ctl_call *)
+FAKE(int, varlink_call_get_socket)(const struct varlink_call *)
 {
-	return api.board_fd; /* any descriptor */
+	return api.shm_fd; /* any descriptor */
 }
 
 FAKE(int, store_events_fd)(const struct store *)
 {
-	return api.board_fd;
+	return api.shm_fd;
 }
 
 static struct event_record newest;
 
-static void record(struct host *, const struct event *event)
+static void record_event(struct daemon_context *, const struct event *event)
 {
 	newest = (struct event_record){.event = *event, .origin_number = newest.origin_number + 1};
-	board_heard(&api, event, &newest);
+	status_shm_apply_event(&api, event, &newest);
 }
 
-FAKE(uint64_t, store_origin_newest)(const struct store *, uint8_t)
+FAKE(uint64_t, store_newest_from_origin)(const struct store *, uint8_t)
 {
 	return newest.origin_number;
 }
 
 /* The agent hears all that was said. */
-static void run(void)
+static void drain_event_loop(void)
 {
 	while (sd_event_run(host.event, 0) > 0)
 		;
 }
 
 /* A turn of the agent, as if it were so much later. */
-static void turn_after(unsigned int seconds)
+static void dispatch_after(unsigned int seconds)
 {
-	manager_dispatch(api.manager, ha_time_add(clock_boot(), seconds * USEC_PER_SEC));
-	run();
+	manager_dispatch(api.manager, ha_time_add(clock_boottime(), seconds * USEC_PER_SEC));
+	drain_event_loop();
 }
 
 /* ---- the manager ---- */
 
 static struct {
-	bool missing, told_to_end;
+	bool missing, stop_requested;
 	int socket; /* -1: it does not run */
 	uint32_t starts;
 	proc_done_fn *done;
 	void *userdata;
 } program;
 
-FAKE(int, program_find)(const char *, char ret[PATH_MAX])
+FAKE(int, program_find_executable)(const char *, char ret[PATH_MAX])
 {
 	if (program.missing)
 		return -ENOENT;
@@ -92,55 +92,55 @@ FAKE(int, program_find)(const char *, char ret[PATH_MAX])
 	return 0;
 }
 
-FAKE(int, proc_job_run)
+FAKE(int, proc_job_start)
 (struct proc_jobs *, const struct proc_program *p, proc_done_fn *done, void *data)
 {
 	program.socket = dup(p->input);
 	program.done = done;
 	program.userdata = data;
-	program.told_to_end = false;
+	program.stop_requested = false;
 	return (int)++program.starts;
 }
 
-FAKE(void, proc_job_end)(struct proc_jobs *, uint32_t)
+FAKE(void, proc_job_abort)(struct proc_jobs *, uint32_t)
 {
-	program.told_to_end = true;
+	program.stop_requested = true;
 }
 
-static void manager_starts(void)
+static void simulate_manager_start(void)
 {
-	char word;
+	char msg;
 
-	turn_after(1);
-	assert_int_equal(recv(program.socket, &word, 1, MSG_DONTWAIT), 1); /* with the memory */
+	dispatch_after(1);
+	assert_int_equal(recv(program.socket, &msg, 1, MSG_DONTWAIT), 1); /* with the memory */
 	assert_int_equal(send(program.socket, "r", 1, 0), 1);
-	run();
+	drain_event_loop();
 }
 
-static void manager_ends(void)
+static void simulate_manager_exit(void)
 {
 	assert_int_equal(close(program.socket), 0);
 	program.socket = -1;
-	program.done(program.starts, &(struct proc_end){.how = PROC_EXITED}, program.userdata);
-	run();
+	program.done(program.starts, &(struct proc_result){.outcome = PROC_EXITED}, program.userdata);
+	drain_event_loop();
 }
 
-static int begin(void **state)
+static int setup(void **state)
 {
 	log_set_level(LOG_LEVEL_ERR);
 	program.missing = false;
-	(void)world_begin(state);
-	api.core_fd = api.board_fd;
-	host.record = record;
-	call = (struct ctl_call){0};
+	(void)api_fixture_setup(state);
+	api.core_fd = api.shm_fd;
+	host.log_event = record_event;
+	call = (struct varlink_call){0};
 	assert_true(sd_event_new(&host.event) >= 0);
-	manager_starts();
+	simulate_manager_start();
 	return 0;
 }
 
-static int end(void **state)
+static int teardown(void **state)
 {
-	(void)world_end(state);
+	(void)api_fixture_teardown(state);
 	(void)close(program.socket);
 	sd_event_unref(host.event);
 	return 0;
@@ -149,53 +149,53 @@ static int end(void **state)
 /* ---- its processes ---- */
 
 struct process {
-	struct asking;
-	int line;
+	struct manager_request;
+	int agent_fd;
 	bool has_client;
 	pid_t pid;
 };
 
 /* `id` tells it from others. */
-static void ask(struct ctl_call *by, enum lane lane, uint32_t id)
+static void submit_request(struct varlink_call *caller, enum request_queue queue, uint32_t id)
 {
-	manager_ask(api.manager, by, &(struct asking){.lane = (uint8_t)lane, .id = id}, NULL);
+	manager_submit_request(api.manager, caller, &(struct manager_request){.queue = (uint8_t)queue, .id = id}, NULL);
 }
 
-static bool has_word(int fd)
+static bool has_message(int fd)
 {
 	char byte;
 
 	return recv(fd, &byte, 1, MSG_DONTWAIT | MSG_PEEK) > 0;
 }
 
-static void say(const struct process *p, enum word_kind kind, uint64_t number)
+static void send_to_agent(const struct process *p, enum manager_msg_kind kind, uint64_t number)
 {
-	const struct word word = {.kind = (uint8_t)kind, .pid = p->pid, .number = number};
+	const struct manager_msg msg = {.kind = (uint8_t)kind, .pid = p->pid, .number = number};
 
-	assert_int_equal(send(p->line, &word, sizeof word, MSG_NOSIGNAL), sizeof word);
-	run();
+	assert_int_equal(send(p->agent_fd, &msg, sizeof msg, MSG_NOSIGNAL), sizeof msg);
+	drain_event_loop();
 }
 
 /* The next question that the manager has got is the one with this `id`. */
-static struct process take(uint32_t id)
+static struct process accept_request(uint32_t id)
 {
-	struct file_parcel parcel;
+	struct passed_fds parcel;
 	struct process p = {0};
 
-	assert_true(file_receive(program.socket, &p, sizeof(struct asking) + strlen("{}"),
+	assert_true(file_receive_with_fds(program.socket, &p, sizeof(struct manager_request) + strlen("{}"),
 				 MSG_DONTWAIT, &parcel) > 0);
 	assert_int_equal(p.id, id);
-	p.line = parcel.fd[0];
+	p.agent_fd = parcel.fd[0];
 	p.has_client = parcel.n > 1 && close(parcel.fd[1]) == 0;
 	p.pid = 0;
-	say(&p, WORD_TAKEN, 0);
+	send_to_agent(&p, MANAGER_MSG_ACCEPTED, 0);
 	return p;
 }
 
-static struct process ask_and_take(struct ctl_call *by, enum lane lane)
+static struct process submit_and_accept(struct varlink_call *caller, enum request_queue queue)
 {
-	ask(by, lane, 99);
-	return take(99);
+	submit_request(caller, queue, 99);
+	return accept_request(99);
 }
 
 /* What the agent answers to its last word, if it has by now. */
@@ -203,366 +203,366 @@ static bool is_answered(const struct process *p)
 {
 	uint64_t number;
 
-	return recv(p->line, &number, sizeof number, MSG_DONTWAIT) == sizeof number;
+	return recv(p->agent_fd, &number, sizeof number, MSG_DONTWAIT) == sizeof number;
 }
 
 static bool is_hung_up(const struct process *p)
 {
 	char byte;
 
-	return recv(p->line, &byte, 1, MSG_DONTWAIT) == 0;
+	return recv(p->agent_fd, &byte, 1, MSG_DONTWAIT) == 0;
 }
 
-static void dies(struct process p)
+static void simulate_process_exit(struct process p)
 {
-	assert_int_equal(close(p.line), 0);
-	run();
+	assert_int_equal(close(p.agent_fd), 0);
+	drain_event_loop();
 }
 
-static void replies_and_ends(struct process p)
+static void reply_and_exit(struct process p)
 {
-	say(&p, WORD_BEGINS, 0);
-	say(&p, WORD_ENDS, 0);
-	dies(p);
+	send_to_agent(&p, MANAGER_MSG_REPLY_BEGINS, 0);
+	send_to_agent(&p, MANAGER_MSG_REPLY_ENDS, 0);
+	simulate_process_exit(p);
 }
 
-#define assert_nothing_asked() assert_false(has_word(program.socket))
-#define assert_told(by, part)  assert_non_null(strstr(said(by, "message"), part))
+#define assert_no_request() assert_false(has_message(program.socket))
+#define assert_reply_message(by, part)  assert_non_null(strstr(last_reply_string(by, "message"), part))
 
 /* ---- lanes ---- */
 
-TEST(who_asks, begin, end)
+TEST(request_carries_caller_identity, setup, teardown)
 {
-	struct ctl_call viewer = {.viewer = true, .more = true}, oneway = {.oneway = true};
-	struct process p = ask_and_take(&call, LANE_ADMIN);
+	struct varlink_call viewer = {.viewer = true, .more = true}, oneway = {.oneway = true};
+	struct process p = submit_and_accept(&call, QUEUE_ADMIN);
 
-	assert_true(p.has_client && p.admin && !p.more && !p.own && p.from == 0 && p.uid == 1017);
-	p = ask_and_take(&viewer, LANE_SHORT);
+	assert_true(p.has_client && p.admin && !p.more && !p.internal && p.from == 0 && p.uid == 1017);
+	p = submit_and_accept(&viewer, QUEUE_SHORT);
 	assert_true(p.has_client && !p.admin && p.more && p.from == 1);
-	p = ask_and_take(NULL, LANE_ORDER);
-	assert_true(!p.has_client && !p.admin && p.own);
-	p = ask_and_take(&oneway, LANE_ORDER);
+	p = submit_and_accept(NULL, QUEUE_JOB);
+	assert_true(!p.has_client && !p.admin && p.internal);
+	p = submit_and_accept(&oneway, QUEUE_JOB);
 	assert_false(p.has_client);
-	replies_and_ends(p);
+	reply_and_exit(p);
 	assert_true(oneway.ended && !oneway.dropped);
 }
 
 /* A lane that is full holds up no other one, and who steps aside makes room. */
-TEST(widths, begin, end)
+TEST(queue_concurrency_limits, setup, teardown)
 {
-	static const enum lane lanes[] = {LANE_LONG, LANE_SHORT, LANE_ADMIN};
-	struct ctl_call calls[COUNT(lanes)][WIDTH + 2] = {0};
-	struct process working[COUNT(lanes)][WIDTH];
+	static const enum request_queue lanes[] = {QUEUE_LONG, QUEUE_SHORT, QUEUE_ADMIN};
+	struct varlink_call calls[COUNT(lanes)][QUEUE_WIDTH + 2] = {0};
+	struct process working[COUNT(lanes)][QUEUE_WIDTH];
 
 	for (size_t l = 0; l < COUNT(lanes); l++) {
-		for (uint32_t i = 0; i < WIDTH + 2; i++)
-			ask(&calls[l][i], lanes[l], i);
-		for (uint32_t i = 0; i < WIDTH; i++)
-			working[l][i] = take(i);
-		assert_nothing_asked();
+		for (uint32_t i = 0; i < QUEUE_WIDTH + 2; i++)
+			submit_request(&calls[l][i], lanes[l], i);
+		for (uint32_t i = 0; i < QUEUE_WIDTH; i++)
+			working[l][i] = accept_request(i);
+		assert_no_request();
 	}
 	for (size_t l = 0; l < COUNT(lanes); l++) {
-		replies_and_ends(working[l][1]);
+		reply_and_exit(working[l][1]);
 		assert_true(calls[l][1].ended && !calls[l][1].dropped);
-		assert_int_equal(take(WIDTH).lane, lanes[l]);
-		assert_nothing_asked();
-		say(&working[l][0], WORD_TURN, LANE_ASIDE);
+		assert_int_equal(accept_request(QUEUE_WIDTH).queue, lanes[l]);
+		assert_no_request();
+		send_to_agent(&working[l][0], MANAGER_MSG_ENTER_QUEUE, QUEUE_WAITING);
 		assert_true(is_answered(&working[l][0]));
-		assert_int_equal(take(WIDTH + 1).lane, lanes[l]);
+		assert_int_equal(accept_request(QUEUE_WIDTH + 1).queue, lanes[l]);
 	}
 }
 
 /* Of those that wait, the one that was given first comes next. */
-TEST(one_change_at_a_time, begin, end)
+TEST(one_change_at_a_time, setup, teardown)
 {
-	struct ctl_call calls[3] = {0};
+	struct varlink_call calls[3] = {0};
 	struct process p[3];
 
 	for (size_t i = 0; i < 3; i++)
-		p[i] = ask_and_take(&calls[i], LANE_ORDER);
-	assert_false(manager_is_changing(api.manager));
-	say(&p[0], WORD_TURN, LANE_CHANGE);
-	say(&p[2], WORD_TURN, LANE_CHANGE);
-	say(&p[1], WORD_TURN, LANE_CHANGE);
-	turn_after(2 * SILENCE_S); /* neither a change nor the wait for one is silence */
-	assert_false(program.told_to_end);
+		p[i] = submit_and_accept(&calls[i], QUEUE_JOB);
+	assert_false(manager_is_changing_config(api.manager));
+	send_to_agent(&p[0], MANAGER_MSG_ENTER_QUEUE, QUEUE_CONFIG_CHANGE);
+	send_to_agent(&p[2], MANAGER_MSG_ENTER_QUEUE, QUEUE_CONFIG_CHANGE);
+	send_to_agent(&p[1], MANAGER_MSG_ENTER_QUEUE, QUEUE_CONFIG_CHANGE);
+	dispatch_after(2 * UNRESPONSIVE_S); /* neither a change nor the wait for one is silence */
+	assert_false(program.stop_requested);
 	for (size_t i = 0; i < 3; i++) {
-		assert_true(manager_is_changing(api.manager));
+		assert_true(manager_is_changing_config(api.manager));
 		for (size_t k = i; k < 3; k++)
 			assert_int_equal(is_answered(&p[k]), k == i);
-		replies_and_ends(p[i]);
+		reply_and_exit(p[i]);
 	}
-	assert_false(manager_is_changing(api.manager));
+	assert_false(manager_is_changing_config(api.manager));
 }
 
 /* The core is half changed then, and a process could only wait. */
-TEST(not_within_a_turn, begin, end)
+TEST(no_dispatch_during_loop_iteration, setup, teardown)
 {
-	board_turn_begins(api.board, clock_boot());
-	ask(&call, LANE_ADMIN, 1);
-	assert_nothing_asked();
-	turn_after(0);
-	dies(take(1));
+	status_shm_lock_core(api.shm, clock_boottime());
+	submit_request(&call, QUEUE_ADMIN, 1);
+	assert_no_request();
+	dispatch_after(0);
+	simulate_process_exit(accept_request(1));
 }
 
 /* Orders go on without their clients, so the limit of clients is none for them. */
-TEST(too_many_orders, begin, end)
+TEST(job_limit_replies_busy, setup, teardown)
 {
-	struct process first = ask_and_take(&call, LANE_ORDER);
+	struct process first = submit_and_accept(&call, QUEUE_JOB);
 
-	for (unsigned int i = 1; i <= ORDERS_MAX; i++) {
-		assert_true(manager_gone(api.manager, &call));
-		ask(&call, LANE_ORDER, i);
-		if (i < ORDERS_MAX)
-			(void)take(i);
+	for (unsigned int i = 1; i <= JOBS_MAX_PENDING; i++) {
+		assert_true(manager_drop_call(api.manager, &call));
+		submit_request(&call, QUEUE_JOB, i);
+		if (i < JOBS_MAX_PENDING)
+			(void)accept_request(i);
 	}
-	assert_string_equal(said(&call, "answer"), "busy");
-	(void)ask_and_take(NULL, LANE_ORDER); /* those of the agent do not count, */
-	call = (struct ctl_call){0};
-	command_tell(&api, &call, &(struct command){.kind = REQUEST_GROUP_STOP}); /* nor commands */
-	replies_and_ends(take(0));
-	replies_and_ends(first);
-	(void)ask_and_take(&call, LANE_ORDER);
+	assert_string_equal(last_reply_string(&call, "answer"), "busy");
+	(void)submit_and_accept(NULL, QUEUE_JOB); /* those of the agent do not count, */
+	call = (struct varlink_call){0};
+	command_reply_via_manager(&api, &call, &(struct command){.kind = REQUEST_GROUP_STOP}); /* nor commands */
+	reply_and_exit(accept_request(0));
+	reply_and_exit(first);
+	(void)submit_and_accept(&call, QUEUE_JOB);
 }
 
 /* ---- a process that ends ---- */
 
-static int64_t found; /* by the manager; -1: there was none */
+static int64_t check_result; /* by the manager; -1: there was none */
 
-static void go_on(struct api *, struct ctl_call *by, json_t *parameters, const struct word *word)
+static void on_check_done(struct api *, struct varlink_call *caller, json_t *parameters, const struct manager_msg *msg)
 {
-	found = word ? (int64_t)word->number : -1;
-	ctl_reply(by, json_incref(parameters));
+	check_result = msg ? (int64_t)msg->number : -1;
+	varlink_reply(caller, json_incref(parameters));
 }
 
 /* A command that is only checked there comes back, also if all processes for it fail. */
-TEST(handed_back, begin, end)
+TEST(checked_command_returns_to_agent, setup, teardown)
 {
-	const struct asking asking = {.lane = LANE_ORDER, .command.kind = REQUEST_GROUP_STOP};
+	const struct manager_request asking = {.queue = QUEUE_JOB, .command.kind = REQUEST_GROUP_STOP};
 	struct process p;
 
-	manager_check(api.manager, &call, &asking, NULL, go_on);
-	p = take(0);
-	say(&p, WORD_CHECKED, 7);
-	assert_true(call.ended && found == 7 && is_hung_up(&p));
-	call = (struct ctl_call){0};
-	manager_check(api.manager, &call, &asking, NULL, go_on);
-	for (unsigned int i = 0; i < TRIES; i++) {
-		dies(take(0));
-		if (program.told_to_end) {
-			manager_ends();
-			manager_starts();
+	manager_validate_call(api.manager, &call, &asking, NULL, on_check_done);
+	p = accept_request(0);
+	send_to_agent(&p, MANAGER_MSG_VALIDATED, 7);
+	assert_true(call.ended && check_result == 7 && is_hung_up(&p));
+	call = (struct varlink_call){0};
+	manager_validate_call(api.manager, &call, &asking, NULL, on_check_done);
+	for (unsigned int i = 0; i < MAX_ATTEMPTS; i++) {
+		simulate_process_exit(accept_request(0));
+		if (program.stop_requested) {
+			simulate_manager_exit();
+			simulate_manager_start();
 		}
 	}
-	turn_after(0);
-	assert_true(call.ended && !call.error && found == -1);
+	dispatch_after(0);
+	assert_true(call.ended && !call.error && check_result == -1);
 }
 
 /* If it has done nothing, the question is asked again; but not for ever. */
-TEST(asked_again, begin, end)
+TEST(request_is_retried_up_to_limit, setup, teardown)
 {
-	dies(ask_and_take(&call, LANE_ADMIN));
-	replies_and_ends(take(99));
-	assert_true(call.ended && !call.error && !program.told_to_end);
+	simulate_process_exit(submit_and_accept(&call, QUEUE_ADMIN));
+	reply_and_exit(accept_request(99));
+	assert_true(call.ended && !call.error && !program.stop_requested);
 
-	call = (struct ctl_call){0};
-	ask(&call, LANE_ADMIN, 1);
-	for (unsigned int i = 1; i <= TRIES; i++) {
+	call = (struct varlink_call){0};
+	submit_request(&call, QUEUE_ADMIN, 1);
+	for (unsigned int i = 1; i <= MAX_ATTEMPTS; i++) {
 		assert_false(call.ended);
-		dies(take(1));
-		assert_int_equal(program.told_to_end, i == 2); /* the fault may be the manager's */
+		simulate_process_exit(accept_request(1));
+		assert_int_equal(program.stop_requested, i == 2); /* the fault may be the manager's */
 		if (i == 2) {
-			manager_ends();
-			manager_starts();
+			simulate_manager_exit();
+			simulate_manager_start();
 		}
 	}
-	assert_told(&call, "holdfast-manager does not answer on n1");
-	assert_nothing_asked();
+	assert_reply_message(&call, "holdfast-manager does not answer on n1");
+	assert_no_request();
 }
 
 /* An order is never carried out twice. To wait for a turn is not to act. */
-TEST(interrupted, begin, end)
+TEST(interrupted_job_is_not_repeated, setup, teardown)
 {
-	for (enum lane lane = LANE_CHANGE; lane <= LANE_STEPS; lane++) {
-		struct ctl_call acts = {0}, waits = {0};
-		struct process first = ask_and_take(&acts, LANE_ORDER);
-		struct process second = ask_and_take(&waits, LANE_ORDER);
+	for (enum request_queue queue = QUEUE_CONFIG_CHANGE; queue <= QUEUE_VOLUME_STEPS; queue++) {
+		struct varlink_call acts = {0}, waits = {0};
+		struct process first = submit_and_accept(&acts, QUEUE_JOB);
+		struct process second = submit_and_accept(&waits, QUEUE_JOB);
 
-		say(&first, WORD_TURN, lane);
-		say(&second, WORD_TURN, lane);
-		dies(second);
-		second = take(99);
-		assert_int_equal(second.lane, LANE_ORDER);
-		dies(first);
-		assert_told(&acts, "It may have taken effect");
-		assert_nothing_asked();
-		replies_and_ends(second);
+		send_to_agent(&first, MANAGER_MSG_ENTER_QUEUE, queue);
+		send_to_agent(&second, MANAGER_MSG_ENTER_QUEUE, queue);
+		simulate_process_exit(second);
+		second = accept_request(99);
+		assert_int_equal(second.queue, QUEUE_JOB);
+		simulate_process_exit(first);
+		assert_reply_message(&acts, "It may have taken effect");
+		assert_no_request();
+		reply_and_exit(second);
 	}
 }
 
 /* A client that may have got half a reply gets no other one. */
-TEST(half_a_reply, begin, end)
+TEST(partial_reply_drops_client, setup, teardown)
 {
-	struct process p = ask_and_take(&call, LANE_LONG);
+	struct process p = submit_and_accept(&call, QUEUE_LONG);
 
-	say(&p, WORD_BEGINS, 0);
-	dies(p);
+	send_to_agent(&p, MANAGER_MSG_REPLY_BEGINS, 0);
+	simulate_process_exit(p);
 	assert_true(call.dropped && !call.error);
-	assert_nothing_asked();
+	assert_no_request();
 }
 
 /* A job is in hand while its process runs; then a round finds out what has become of it. */
-TEST(job_let_go, begin, end)
+TEST(job_is_released_on_process_exit, setup, teardown)
 {
-	const struct job *job = &api.board->jobs[0];
+	const struct job *job = &api.shm->jobs[0];
 
 	for (int replied = 1; replied >= 0; replied--) {
 		struct process p;
 
-		call = (struct ctl_call){0};
-		p = ask_and_take(&call, LANE_ORDER);
-		say(&p, WORD_JOB_BEGINS, 0);
-		assert_true(is_answered(&p) && job->in_hand && job->uid == 1017);
+		call = (struct varlink_call){0};
+		p = submit_and_accept(&call, QUEUE_JOB);
+		send_to_agent(&p, MANAGER_MSG_JOB_BEGINS, 0);
+		assert_true(is_answered(&p) && job->process_running && job->uid == 1017);
 		if (replied)
-			replies_and_ends(p);
+			reply_and_exit(p);
 		else
-			dies(p);
-		assert_true(call.ended && !job->in_hand && job->state == JOB_RUNNING);
-		assert_nothing_asked(); /* which would begin a second job */
+			simulate_process_exit(p);
+		assert_true(call.ended && !job->process_running && job->state == JOB_RUNNING);
+		assert_no_request(); /* which would begin a second job */
 	}
 }
 
 /* ---- silence ---- */
 
-TEST(silent_process, begin, end)
+TEST(unresponsive_process_is_killed, setup, teardown)
 {
-	struct process p = ask_and_take(&call, LANE_ADMIN);
+	struct process p = submit_and_accept(&call, QUEUE_ADMIN);
 	int status;
 
 	p.pid = fork();
 	if (p.pid == 0)
-		_exit((int)sleep(SILENCE_S));
-	say(&p, WORD_LOOK, 0);
+		_exit((int)sleep(UNRESPONSIVE_S));
+	send_to_agent(&p, MANAGER_MSG_REFRESH, 0);
 	assert_true(is_answered(&p));
-	assert_in_range(ha_time_since(manager_deadline(api.manager), clock_boot()),
-			SILENCE_S / 2 * USEC_PER_SEC, SILENCE_S * USEC_PER_SEC);
-	turn_after(SILENCE_S);
+	assert_in_range(ha_time_since(manager_deadline(api.manager), clock_boottime()),
+			UNRESPONSIVE_S / 2 * USEC_PER_SEC, UNRESPONSIVE_S * USEC_PER_SEC);
+	dispatch_after(UNRESPONSIVE_S);
 	assert_int_equal(waitpid(p.pid, &status, 0), p.pid);
-	assert_true(WIFSIGNALED(status) && !program.told_to_end && !call.ended);
-	turn_after(3 * SILENCE_S); /* its line is still open, as if it could not be killed */
-	assert_told(&call, "does not answer");
+	assert_true(WIFSIGNALED(status) && !program.stop_requested && !call.ended);
+	dispatch_after(3 * UNRESPONSIVE_S); /* its line is still open, as if it could not be killed */
+	assert_reply_message(&call, "does not answer");
 	assert_true(is_hung_up(&p));
 }
 
 /* The next one gets the question that it has not taken, and those that came meanwhile. */
-TEST(silent_manager, begin, end)
+TEST(unresponsive_manager_is_restarted, setup, teardown)
 {
-	struct ctl_call second = {0};
+	struct varlink_call second = {0};
 
-	ask(&call, LANE_ADMIN, 1);
-	turn_after(1);
-	assert_true(program.told_to_end);
-	ask(&second, LANE_ADMIN, 2);
-	manager_ends();
+	submit_request(&call, QUEUE_ADMIN, 1);
+	dispatch_after(1);
+	assert_true(program.stop_requested);
+	submit_request(&second, QUEUE_ADMIN, 2);
+	simulate_manager_exit();
 	assert_int_equal(newest.event.id, EVENT_MANAGER_ENDED);
 	assert_string_equal(newest.event.text, "it did not answer");
-	manager_starts();
-	replies_and_ends(take(1));
-	replies_and_ends(take(2));
+	simulate_manager_start();
+	reply_and_exit(accept_request(1));
+	reply_and_exit(accept_request(2));
 	assert_true(call.ended && !call.error && second.ended && !second.error);
 }
 
-TEST(silent_manager_and_no_patience, begin, end)
+TEST(abandoned_request_is_not_resent, setup, teardown)
 {
-	ask(&call, LANE_ADMIN, 1);
-	assert_true(manager_gone(api.manager, &call));
-	turn_after(1);
-	assert_true(program.told_to_end);
-	manager_ends();
-	manager_starts();
-	assert_nothing_asked();
+	submit_request(&call, QUEUE_ADMIN, 1);
+	assert_true(manager_drop_call(api.manager, &call));
+	dispatch_after(1);
+	assert_true(program.stop_requested);
+	simulate_manager_exit();
+	simulate_manager_start();
+	assert_no_request();
 }
 
 /* It would never fit into the socket, and be tried for ever. */
-TEST(parameters_that_grow, begin, end)
+TEST(oversized_parameters_are_rejected, setup, teardown)
 {
 	json_t *lists = json_array();
 
-	for (size_t i = 0; i < CTL_MESSAGE_MAX / sizeof "0.1"; i++)
+	for (size_t i = 0; i < VARLINK_MESSAGE_MAX / sizeof "0.1"; i++)
 		json_array_append_new(lists, json_real(0.1));
-	manager_ask(api.manager, &call, &(struct asking){0}, json_pack("{s:o}", "lists", lists));
-	assert_told(&call, "too long");
-	assert_nothing_asked();
+	manager_submit_request(api.manager, &call, &(struct manager_request){0}, json_pack("{s:o}", "lists", lists));
+	assert_reply_message(&call, "too long");
+	assert_no_request();
 }
 
 /* ---- no manager ---- */
 
 /* What the core has answered is told all the same. */
-static void ask_in_vain(void (*meanwhile)(void), const char *why)
+static void check_requests_fail(void (*meanwhile)(void), const char *errmsg)
 {
 	static const struct {
 		struct command command;
 		const char *error, *answer;
 	} cases[] = {
-		{{.kind = REQUEST_GROUP_STOP, .code = ANSWER_ACCEPTED}, "", "accepted"},
-		{{.kind = REQUEST_GROUP_STOP, .code = ANSWER_NO_QUORUM}, "Refused", "no-quorum"},
-		{{.kind = REQUEST_GROUP_STOP, .code = ANSWER_ACCEPTED, .wait = true},
+		{{.kind = REQUEST_GROUP_STOP, .code = REPLY_ACCEPTED}, "", "accepted"},
+		{{.kind = REQUEST_GROUP_STOP, .code = REPLY_NO_QUORUM}, "Refused", "no-quorum"},
+		{{.kind = REQUEST_GROUP_STOP, .code = REPLY_ACCEPTED, .wait = true},
 		 "Refused",
 		 "timeout"},
 	};
-	struct ctl_call calls[COUNT(cases)] = {0};
+	struct varlink_call calls[COUNT(cases)] = {0};
 
-	ask(&call, LANE_ADMIN, 1);
+	submit_request(&call, QUEUE_ADMIN, 1);
 	for (size_t i = 0; i < COUNT(cases); i++)
-		command_tell(&api, &calls[i], &cases[i].command);
+		command_reply_via_manager(&api, &calls[i], &cases[i].command);
 	meanwhile();
-	assert_told(&call, why);
+	assert_reply_message(&call, errmsg);
 	for (size_t i = 0; i < COUNT(cases); i++) {
 		assert_string_equal(calls[i].error ?: "", cases[i].error);
-		assert_string_equal(said(&calls[i], "answer"), cases[i].answer);
+		assert_string_equal(last_reply_string(&calls[i], "answer"), cases[i].answer);
 	}
 }
 
-static void ends_at_each_start(void)
+static void crash_manager_repeatedly(void)
 {
-	for (unsigned int i = 0; i < TRIES; i++) {
-		manager_ends();
-		turn_after(1);
+	for (unsigned int i = 0; i < MAX_ATTEMPTS; i++) {
+		simulate_manager_exit();
+		dispatch_after(1);
 	}
 }
 
-TEST(manager_does_not_start, begin, end)
+TEST(manager_does_not_start, setup, teardown)
 {
-	ask_in_vain(ends_at_each_start, "holdfast-manager does not answer on n1");
+	check_requests_fail(crash_manager_repeatedly, "holdfast-manager does not answer on n1");
 }
 
-TEST(manager_not_installed, begin, end)
+TEST(manager_not_installed, setup, teardown)
 {
 	api.manager = manager_free(api.manager);
 	program.missing = true;
 	assert_int_equal(manager_new(&api, &api.manager), 0);
-	ask_in_vain(run, "holdfast-manager is not installed");
+	check_requests_fail(drain_event_loop, "holdfast-manager is not installed");
 	assert_int_equal(manager_deadline(api.manager).us, HA_TIME_NEVER.us);
 }
 
 /* ---- a client that goes ---- */
 
-TEST(client_gone, begin, end)
+TEST(disconnect_cancels_query_but_not_job, setup, teardown)
 {
-	struct process p = ask_and_take(&call, LANE_LONG);
+	struct process p = submit_and_accept(&call, QUEUE_LONG);
 
-	assert_true(manager_gone(api.manager, &call));
+	assert_true(manager_drop_call(api.manager, &call));
 	assert_true(is_hung_up(&p)); /* a question ends with its client */
-	assert_false(manager_gone(api.manager, &call));
+	assert_false(manager_drop_call(api.manager, &call));
 
-	p = ask_and_take(&call, LANE_ORDER);
-	assert_true(manager_gone(api.manager, &call));
+	p = submit_and_accept(&call, QUEUE_JOB);
+	assert_true(manager_drop_call(api.manager, &call));
 	assert_false(is_hung_up(&p)); /* an order goes on, */
-	dies(p);
-	p = take(99); /* and is even given again */
+	simulate_process_exit(p);
+	p = accept_request(99); /* and is even given again */
 	assert_false(p.has_client);
-	say(&p, WORD_TURN, LANE_CHANGE);
+	send_to_agent(&p, MANAGER_MSG_ENTER_QUEUE, QUEUE_CONFIG_CHANGE);
 	assert_true(is_answered(&p));
-	replies_and_ends(p);
+	reply_and_exit(p);
 	assert_false(call.ended);
 }

@@ -23,7 +23,7 @@
 	"\"name\":\"n1\",\"self\":true,\"state\":\"left\"}," servers "]}}}"
 #define SERVER(name, state) "{\"name\":\"" name "\",\"self\":false,\"state\":\"" state "\"}"
 
-#define HEARD SERVER("n2", "silent") "," SERVER("n3", "heard") "," SERVER("n4", "heard")
+#define REACHABLE_PEERS SERVER("n2", "silent") "," SERVER("n3", "heard") "," SERVER("n4", "heard")
 
 static char directory[] = "/tmp/test_member.XXXXXX";
 static pid_t children[2];
@@ -40,14 +40,14 @@ static bool read_until(int fd, char end, char *text, size_t size)
 }
 
 /* Of the others n3 has no quorum either, n4 has; n2 does not answer. */
-static void serve(int fd, const char *status)
+static void serve_status(int fd, const char *status)
 {
 	char text[1024];
 
 	if (!status && read_until(fd, '\n', text, sizeof text)) {
 		if (strcmp(text, "n2") == 0)
 			pause();
-		status = strcmp(text, "n4") == 0 ? STATUS("true", HEARD) : STATUS("false", HEARD);
+		status = strcmp(text, "n4") == 0 ? STATUS("true", REACHABLE_PEERS) : STATUS("false", REACHABLE_PEERS);
 		(void)!write(fd, "ok\n", 3);
 	}
 	while (read_until(fd, '\0', text, sizeof text))
@@ -56,7 +56,7 @@ static void serve(int fd, const char *status)
 }
 
 /* `status` NULL: the way to the others. */
-static pid_t play(const char *name, const char *status)
+static pid_t spawn_fake_server(const char *name, const char *status)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0), client;
@@ -73,7 +73,7 @@ static pid_t play(const char *name, const char *status)
 		while ((client = accept(fd, NULL, NULL)) >= 0) {
 			if (fork() == 0) {
 				(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-				serve(client, status);
+				serve_status(client, status);
 			}
 			(void)close(client);
 		}
@@ -83,7 +83,7 @@ static pid_t play(const char *name, const char *status)
 	return pid;
 }
 
-static void end(void)
+static void kill_fake_servers(void)
 {
 	for (size_t i = 0; i < 2; i++)
 		if (children[i] > 0) {
@@ -93,58 +93,58 @@ static void end(void)
 		}
 }
 
-TEST(find_member)
+TEST(finds_node_with_quorum)
 {
 	static const struct {
 		const char *status;
 		int result;
 		const char *name;
 	} cases[] = {
-		{STATUS("true", HEARD), 0, ""},
-		{STATUS("false", HEARD), 1, "n4"},
+		{STATUS("true", REACHABLE_PEERS), 0, ""},
+		{STATUS("false", REACHABLE_PEERS), 1, "n4"},
 		{STATUS("false", SERVER("n3", "heard")), -EHOSTUNREACH, ""},
 		{STATUS("false", SERVER("n2", "silent")), -EHOSTUNREACH, ""},
 		{STATUS("false", SERVER("n2", "left") "," SERVER("n4", "left")), 0, ""},
 	};
-	struct ctl_member member;
+	struct varlink_member member;
 	char path[64];
 
 	(void)snprintf(path, sizeof path, "%s/agent.sock", directory);
-	assert_int_equal(ctl_find_member(path, &member), -ENOENT);
-	children[1] = play(CTL_PEER_SOCKET, NULL);
+	assert_int_equal(varlink_find_member(path, &member), -ENOENT);
+	children[1] = spawn_fake_server(VARLINK_PEER_SOCKET, NULL);
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		ha_time began = clock_boot();
+		ha_time started_at = clock_boottime();
 
-		children[0] = play("agent.sock", cases[i].status);
-		assert_int_equal(ctl_find_member(path, &member), cases[i].result);
+		children[0] = spawn_fake_server("agent.sock", cases[i].status);
+		assert_int_equal(varlink_find_member(path, &member), cases[i].result);
 		assert_string_equal(member.name, cases[i].name);
-		assert_true(ha_time_since(clock_boot(), began) < 10 * USEC_PER_SEC);
+		assert_true(ha_time_since(clock_boottime(), started_at) < 10 * USEC_PER_SEC);
 		(void)kill(children[0], SIGKILL);
 		(void)waitpid(children[0], NULL, 0);
 	}
 	children[0] = 0;
 }
 
-static int set_up(void **state)
+static int setup(void **state)
 {
 	(void)state;
 	return mkdtemp(directory) ? 0 : -1;
 }
 
-static int tear_down(void **state)
+static int teardown(void **state)
 {
 	char path[64];
 
 	(void)state;
-	end();
+	kill_fake_servers();
 	(void)snprintf(path, sizeof path, "%s/agent.sock", directory);
 	(void)unlink(path);
-	(void)snprintf(path, sizeof path, "%s/" CTL_PEER_SOCKET, directory);
+	(void)snprintf(path, sizeof path, "%s/" VARLINK_PEER_SOCKET, directory);
 	(void)unlink(path);
 	return rmdir(directory);
 }
 
 int main(void)
 {
-	return tests_run(set_up, tear_down);
+	return tests_run(setup, teardown);
 }

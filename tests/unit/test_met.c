@@ -2,58 +2,58 @@
 #include "agent/peers/met.h"
 #include "tests/unit/test.h"
 
-#define LIFE 3
+#define INCARNATION 3
 
-static struct met met;
+static struct event_filter met;
 static uint64_t number;
 
-static struct event_record happens(enum event_id id, uint8_t node)
+static struct event_record record_event(enum event_id id, uint8_t node)
 {
 	struct event_record r = {.event = {.id = (uint16_t)id, .node = node},
 				 .origin_number = ++number,
-				 .origin_incarnation = LIFE};
+				 .origin_incarnation = INCARNATION};
 
-	met_note(&met, &r.event, r.origin_number);
+	event_filter_record(&met, &r.event, r.origin_number);
 	return r;
 }
 
-static int begin(void **state)
+static int setup(void **state)
 {
 	(void)state;
-	met = (struct met){0};
+	met = (struct event_filter){0};
 	return 0;
 }
 
-TEST(what_each_sees_is_kept, begin)
+TEST(first_contact_events_stay_local, setup)
 {
-	struct event_record heard = happens(EVENT_NODE_HEARD, 4), up = happens(EVENT_LINK_UP, 4),
-			    kernel = happens(EVENT_KERNEL_UP, 4),
-			    view = happens(EVENT_VIEW_INSTALLED, NODE_NONE),
-			    started = happens(EVENT_AGENT_STARTED, 4);
+	struct event_record heard = record_event(EVENT_NODE_HEARD, 4), up = record_event(EVENT_LINK_UP, 4),
+			    kernel = record_event(EVENT_KERNEL_UP, 4),
+			    view = record_event(EVENT_VIEW_INSTALLED, NODE_NONE),
+			    started = record_event(EVENT_AGENT_STARTED, 4);
 
-	assert_true(met_keeps(&met, &heard, LIFE));
-	assert_true(met_keeps(&met, &up, LIFE));
-	assert_true(met_keeps(&met, &kernel, LIFE));
-	assert_false(met_keeps(&met, &view, LIFE));
-	assert_false(met_keeps(&met, &started, LIFE));
+	assert_true(event_filter_is_local_only(&met, &heard, INCARNATION));
+	assert_true(event_filter_is_local_only(&met, &up, INCARNATION));
+	assert_true(event_filter_is_local_only(&met, &kernel, INCARNATION));
+	assert_false(event_filter_is_local_only(&met, &view, INCARNATION));
+	assert_false(event_filter_is_local_only(&met, &started, INCARNATION));
 }
 
-TEST(a_return_is_told, begin)
+TEST(reconnect_events_are_replicated, setup)
 {
-	struct event_record first = happens(EVENT_NODE_HEARD, 4),
-			    silent = happens(EVENT_NODE_SILENT, 4),
-			    again = happens(EVENT_NODE_HEARD, 4),
-			    other = happens(EVENT_NODE_HEARD, 5);
+	struct event_record first = record_event(EVENT_NODE_HEARD, 4),
+			    silent = record_event(EVENT_NODE_SILENT, 4),
+			    again = record_event(EVENT_NODE_HEARD, 4),
+			    other = record_event(EVENT_NODE_HEARD, 5);
 
-	assert_true(met_keeps(&met, &first, LIFE));
-	assert_false(met_keeps(&met, &silent, LIFE));
-	assert_false(met_keeps(&met, &again, LIFE));
-	assert_true(met_keeps(&met, &other, LIFE));
+	assert_true(event_filter_is_local_only(&met, &first, INCARNATION));
+	assert_false(event_filter_is_local_only(&met, &silent, INCARNATION));
+	assert_false(event_filter_is_local_only(&met, &again, INCARNATION));
+	assert_true(event_filter_is_local_only(&met, &other, INCARNATION));
 }
 
-TEST(a_former_life_is_told, begin)
+TEST(old_incarnation_is_replicated, setup)
 {
-	struct event_record former = happens(EVENT_NODE_HEARD, 4);
+	struct event_record old = record_event(EVENT_NODE_HEARD, 4);
 
-	assert_false(met_keeps(&met, &former, LIFE + 1));
+	assert_false(event_filter_is_local_only(&met, &old, INCARNATION + 1));
 }

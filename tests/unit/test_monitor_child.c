@@ -8,18 +8,18 @@
 #include <errno.h>
 #include <signal.h>
 
-static char flag[128];
+static char flag_path[128];
 
-int child_signal(pid_t pid, int number)
+int child_signal_group(pid_t pid, int number)
 {
-	if (access(flag, F_OK) == 0)
+	if (access(flag_path, F_OK) == 0)
 		return 0;
 	if (kill(-pid, number) < 0 && kill(pid, number) < 0)
 		return -errno;
 	return 0;
 }
 
-static unsigned int count_children(struct monitor_world *w)
+static unsigned int count_children(struct monitor_fixture *w)
 {
 	char command[256];
 	unsigned int n = 0;
@@ -36,23 +36,23 @@ static unsigned int count_children(struct monitor_world *w)
 
 /* It is given up and counted, no second one is started on top of it, others go on; and when it
  * ends after all, so do the checks. */
-TEST(unkillable, monitor_world_setup, monitor_world_teardown)
+TEST(unkillable_check_is_abandoned, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	static char *hang[] = {(char *)(uintptr_t) "/bin/sleep", (char *)(uintptr_t) "1000", NULL};
 	static char *good[] = {(char *)(uintptr_t) "/bin/true", NULL};
 	struct monitor_config *m = add_monitor(w, MONITOR_SCRIPT);
 	struct monitor_stats stats;
-	const struct said *s;
+	const struct seen_report *s;
 	int pid = 0;
 
 	m->command = hang;
 	m->timeout_us = 100 * USEC_PER_MSEC;
 	m = add_monitor(w, MONITOR_SCRIPT);
 	m->command = good;
-	(void)snprintf(flag, sizeof flag, "%s/unkillable", w->directory);
+	(void)snprintf(flag_path, sizeof flag_path, "%s/unkillable", w->directory);
 	write_file(w, "unkillable", "");
-	run_all(w);
+	enable_all_monitors(w);
 	s = await_status(w, 0, MONITOR_ERROR);
 	assert_string_equal(s->text, "not finished within 100ms");
 	/* while its end is awaited */
@@ -63,43 +63,43 @@ TEST(unkillable, monitor_world_setup, monitor_world_teardown)
 	while (sscanf(s->text, "process %d of an earlier check hangs and cannot be killed", &pid) !=
 	       1);
 	assert_true(pid > 0 && kill(pid, 0) == 0);
-	stats = stats_of(w, 0);
+	stats = fetch_monitor_stats(w, 0);
 	assert_true(stats.stuck == 1 && stats.timeouts >= 3 && stats.timeouts == stats.failures);
 	assert_true(count_children(w) <= 2); /* that one, and perhaps one of the other monitor */
-	for (int i = 0; stats_of(w, 1).checks < 5; i++) {
+	for (int i = 0; fetch_monitor_stats(w, 1).checks < 5; i++) {
 		assert_true(i < 600);
-		run_world(w, 100000);
+		run_loop_for(w, 100000);
 	}
 	/* the disk answers again */
-	assert_int_equal(unlink(flag), 0);
+	assert_int_equal(unlink(flag_path), 0);
 	assert_int_equal(kill(pid, SIGKILL), 0);
 	do
 		s = await_status(w, 0, MONITOR_ERROR);
 	while (strcmp(s->text, "not finished within 100ms") != 0);
-	assert_true(stats_of(w, 0).stuck == 1);
+	assert_true(fetch_monitor_stats(w, 0).stuck == 1);
 }
 
-TEST(stopped_while_stuck, monitor_world_setup, monitor_world_teardown)
+TEST(stuck_check_is_remembered_across_stop, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	static char *hang[] = {(char *)(uintptr_t) "/bin/sleep", (char *)(uintptr_t) "1000", NULL};
 	struct monitor_config *m = add_monitor(w, MONITOR_SCRIPT);
-	const struct said *s;
+	const struct seen_report *s;
 	int pid = 0;
 
 	m->command = hang;
 	m->timeout_us = 100 * USEC_PER_MSEC;
-	(void)snprintf(flag, sizeof flag, "%s/unkillable", w->directory);
+	(void)snprintf(flag_path, sizeof flag_path, "%s/unkillable", w->directory);
 	write_file(w, "unkillable", "");
-	run_all(w);
+	enable_all_monitors(w);
 	do
 		s = await_status(w, 0, MONITOR_ERROR);
 	while (sscanf(s->text, "process %d of", &pid) != 1);
-	monitor_order(w->monitors, 0, false, false);
-	run_world(w, 300000);
-	monitor_order(w->monitors, 0, true, false);
+	monitor_set_running(w->monitors, 0, false, false);
+	run_loop_for(w, 300000);
+	monitor_set_running(w->monitors, 0, true, false);
 	s = await_status(w, 0, MONITOR_ERROR);
 	assert_int_equal(sscanf(s->text, "process %d of", &pid), 1);
 	assert_int_equal(kill(pid, SIGKILL), 0);
-	assert_int_equal(unlink(flag), 0);
+	assert_int_equal(unlink(flag_path), 0);
 }

@@ -15,7 +15,7 @@ struct server {
 };
 
 /* A listener on loopback; IPv6 if `v6`. */
-static int listener(bool v6, uint16_t *ret_port)
+static int open_listener(bool v6, uint16_t *ret_port)
 {
 	struct sockaddr_in6 a6 = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
 	struct sockaddr_in a4 = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
@@ -31,11 +31,11 @@ static int listener(bool v6, uint16_t *ret_port)
 	return fd;
 }
 
-TEST(tcp, monitor_world_setup, monitor_world_teardown)
+TEST(tcp_connect_results, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	uint16_t p4, p6, closed;
-	int l4 = listener(false, &p4), l6 = listener(true, &p6), gone = listener(false, &closed);
+	int l4 = open_listener(false, &p4), l6 = open_listener(true, &p6), gone = open_listener(false, &closed);
 	struct monitor_config *m;
 	char text[EVENT_TEXT_SIZE];
 
@@ -52,10 +52,10 @@ TEST(tcp, monitor_world_setup, monitor_world_teardown)
 	m = add_monitor(w, MONITOR_TCP);
 	m->address = (char *)(uintptr_t) "localhost";
 	m->port = 1;
-	run_all(w);
-	expect_good(w, 0);
+	enable_all_monitors(w);
+	expect_healthy(w, 0);
 	w->read = 0;
-	expect_good(w, 1);
+	expect_healthy(w, 1);
 	w->read = 0;
 	(void)snprintf(text, sizeof text, "127.0.0.1:%u: connection refused", closed);
 	expect_error(w, 2, text);
@@ -72,10 +72,10 @@ TEST(tcp, monitor_world_setup, monitor_world_teardown)
 
 /* A server that answers every request with these bytes, `drip`: one every 50 ms. Then it closes
  * the connection, or keeps it (`keep`). */
-static struct server serve(const char *answer, bool drip, bool keep)
+static struct server start_server(const char *response, bool drip, bool keep)
 {
 	struct server server;
-	int fd = listener(false, &server.port);
+	int fd = open_listener(false, &server.port);
 
 	server.pid = fork();
 	assert_true(server.pid >= 0);
@@ -97,10 +97,10 @@ static struct server serve(const char *answer, bool drip, bool keep)
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 		if (read(c, request, sizeof request) <= 0)
 			_exit(1);
-		for (size_t i = 0; drip && answer[i]; i++)
-			if (write(c, answer + i, 1) != 1 || usleep(50000) < 0)
+		for (size_t i = 0; drip && response[i]; i++)
+			if (write(c, response + i, 1) != 1 || usleep(50000) < 0)
 				_exit(1);
-		if (!drip && write(c, answer, strlen(answer)) < 0)
+		if (!drip && write(c, response, strlen(response)) < 0)
 			_exit(1);
 		if (keep)
 			(void)sleep(1000);
@@ -114,14 +114,14 @@ static void stop_server(const struct server *server)
 	assert_int_equal(waitpid(server->pid, NULL, 0), server->pid);
 }
 
-struct http_story {
-	const char *answer;
+struct http_case {
+	const char *response;
 	uint16_t want; /* http_status */
 	bool drip, keep;
 	const char *text; /* of the error, after the endpoint; NULL: good */
 };
 
-static const struct http_story http_stories[] = {
+static const struct http_case http_cases[] = {
 	{"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n", 0, false, false, NULL},
 	{"HTTP/1.0 302 Found\r\nLocation: /x\r\n\r\nbody", 0, false, true, NULL},
 	{"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\n\r\n", 0, false, true, NULL},
@@ -135,19 +135,19 @@ static const struct http_story http_stories[] = {
 	 0, true, true, "no complete answer within 1s"},
 	{"", 0, false, true, "no complete answer within 1s"},
 };
-#define HTTP_STORIES (sizeof http_stories / sizeof *http_stories)
+#define N_HTTP_CASES (sizeof http_cases / sizeof *http_cases)
 
-TEST(http, monitor_world_setup, monitor_world_teardown)
+TEST(http_response_results, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
-	struct server servers[HTTP_STORIES];
-	static char urls[HTTP_STORIES][64];
+	struct monitor_fixture *w = *state;
+	struct server servers[N_HTTP_CASES];
+	static char urls[N_HTTP_CASES][64];
 
-	for (size_t i = 0; i < HTTP_STORIES; i++) {
-		const struct http_story *s = &http_stories[i];
+	for (size_t i = 0; i < N_HTTP_CASES; i++) {
+		const struct http_case *s = &http_cases[i];
 		struct monitor_config *m = add_monitor(w, MONITOR_HTTP);
 
-		servers[i] = serve(s->answer, s->drip, s->keep);
+		servers[i] = start_server(s->response, s->drip, s->keep);
 		(void)snprintf(urls[i], sizeof urls[i], "http://127.0.0.1:%u/x?y=1",
 			       servers[i].port);
 		m->url = urls[i];
@@ -156,37 +156,37 @@ TEST(http, monitor_world_setup, monitor_world_teardown)
 		if (s->text && strstr(s->text, "within"))
 			m->timeout_us = USEC_PER_SEC;
 	}
-	run_all(w);
-	for (size_t i = 0; i < HTTP_STORIES; i++) {
+	enable_all_monitors(w);
+	for (size_t i = 0; i < N_HTTP_CASES; i++) {
 		char text[EVENT_TEXT_SIZE];
 
 		w->read = 0;
 		(void)snprintf(text, sizeof text, "127.0.0.1:%u: %s", servers[i].port,
-			       http_stories[i].text ? http_stories[i].text : "");
-		if (http_stories[i].text)
+			       http_cases[i].text ? http_cases[i].text : "");
+		if (http_cases[i].text)
 			expect_error(w, (uint16_t)i, text);
 		else
-			expect_good(w, (uint16_t)i);
+			expect_healthy(w, (uint16_t)i);
 	}
-	for (size_t i = 0; i < HTTP_STORIES; i++)
+	for (size_t i = 0; i < N_HTTP_CASES; i++)
 		stop_server(&servers[i]);
 }
 
 /* A header without end is not read without end. */
-TEST(http_endless_header, monitor_world_setup, monitor_world_teardown)
+TEST(http_header_size_is_limited, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
-	static char answer[100000], url[64];
+	struct monitor_fixture *w = *state;
+	static char response[100000], url[64];
 	struct server server;
 	char text[EVENT_TEXT_SIZE];
 
-	(void)memset(answer, 'a', sizeof answer - 1);
-	(void)memcpy(answer, "HTTP/1.1 200 OK\r\n", 17);
-	server = serve(answer, false, true);
+	(void)memset(response, 'a', sizeof response - 1);
+	(void)memcpy(response, "HTTP/1.1 200 OK\r\n", 17);
+	server = start_server(response, false, true);
 	(void)snprintf(url, sizeof url, "http://127.0.0.1:%u", server.port);
 	add_monitor(w, MONITOR_HTTP)->url = url;
 	add_monitor(w, MONITOR_HTTP)->url = (char *)(uintptr_t) "https://127.0.0.1/";
-	run_all(w);
+	enable_all_monitors(w);
 	(void)snprintf(text, sizeof text, "127.0.0.1:%u: the header of its answer is too long",
 		       server.port);
 	expect_error(w, 0, text);

@@ -14,56 +14,56 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 
-#define BEAT_US	   (10 * USEC_PER_MSEC)
-#define BEATS_MAX  100000
+#define TICK_US	   (10 * USEC_PER_MSEC)
+#define TICKS_MAX  100000
 #define ROUNDS_MAX 30 /* of measuring until each monitor has checked */
 
-struct beats {
+struct tick_stats {
 	sd_event_source *timer;
 	ha_time due;
 	size_t n;
-	uint64_t late_us[BEATS_MAX];
+	uint64_t late_us[TICKS_MAX];
 };
 
-static struct beats beats;
+static struct tick_stats ticks;
 
-static int on_beat(sd_event_source *source, uint64_t usec, void *userdata)
+static int on_tick(sd_event_source *source, uint64_t usec, void *userdata)
 {
-	ha_time now = clock_boot();
+	ha_time now = clock_boottime();
 
 	(void)usec;
 	(void)userdata;
-	if (beats.n < BEATS_MAX)
-		beats.late_us[beats.n++] = ha_time_since(now, beats.due);
-	beats.due = ha_time_max(ha_time_add(beats.due, BEAT_US), now);
-	assert_true(sd_event_source_set_time(source, beats.due.us) >= 0);
+	if (ticks.n < TICKS_MAX)
+		ticks.late_us[ticks.n++] = ha_time_since(now, ticks.due);
+	ticks.due = ha_time_max(ha_time_add(ticks.due, TICK_US), now);
+	assert_true(sd_event_source_set_time(source, ticks.due.us) >= 0);
 	assert_true(sd_event_source_set_enabled(source, SD_EVENT_ONESHOT) >= 0);
 	return 0;
 }
 
-static int by_size(const void *a, const void *b)
+static int compare_u64(const void *a, const void *b)
 {
 	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
 
 	return x < y ? -1 : x > y;
 }
 
-static void print_beats(const char *what)
+static void print_tick_latency(const char *label)
 {
-	size_t n = beats.n;
+	size_t n = ticks.n;
 
 	assert_true(n > 0);
-	qsort(beats.late_us, n, sizeof *beats.late_us, by_size);
+	qsort(ticks.late_us, n, sizeof *ticks.late_us, compare_u64);
 	print_message(
 		"%s: %zu beats, lateness in us: median %llu, p99 %llu, p99.9 %llu, max %llu\n",
-		what, n, (unsigned long long)beats.late_us[n / 2],
-		(unsigned long long)beats.late_us[n - 1 - n / 100],
-		(unsigned long long)beats.late_us[n - 1 - n / 1000],
-		(unsigned long long)beats.late_us[n - 1]);
-	beats.n = 0;
+		label, n, (unsigned long long)ticks.late_us[n / 2],
+		(unsigned long long)ticks.late_us[n - 1 - n / 100],
+		(unsigned long long)ticks.late_us[n - 1 - n / 1000],
+		(unsigned long long)ticks.late_us[n - 1]);
+	ticks.n = 0;
 }
 
-static uint64_t measure_us(void)
+static uint64_t measurement_duration_us(void)
 {
 	const char *seconds = getenv("HF_LOAD_SECONDS");
 
@@ -96,7 +96,7 @@ static int on_connection(sd_event_source *source, int fd, uint32_t events, void 
 	return 0;
 }
 
-static void add_all(struct monitor_world *w, uint16_t port)
+static void add_max_monitors(struct monitor_fixture *w, uint16_t port)
 {
 	static char *program[] = {(char *)(uintptr_t) "/bin/true", NULL};
 
@@ -116,24 +116,24 @@ static void add_all(struct monitor_world *w, uint16_t port)
 	}
 }
 
-static bool all_have_checked(struct monitor_world *w)
+static bool all_have_checked(struct monitor_fixture *w)
 {
 	for (uint16_t i = 0; i < w->config->n_monitors; i++) {
 		struct monitor_stats stats;
 
-		monitor_stats(w->monitors, i, &stats);
+		monitor_get_stats(w->monitors, i, &stats);
 		if (stats.checks < 2)
 			return false;
 	}
 	return true;
 }
 
-static void print_monitors(struct monitor_world *w)
+static void print_monitor_stats(struct monitor_fixture *w)
 {
 	struct monitor_stats sum = {0}, s;
 
 	for (uint16_t i = 0; i < w->config->n_monitors; i++) {
-		monitor_stats(w->monitors, i, &s);
+		monitor_get_stats(w->monitors, i, &s);
 		sum.checks += s.checks;
 		sum.failures += s.failures;
 		sum.late += s.late;
@@ -148,9 +148,9 @@ static void print_monitors(struct monitor_world *w)
 	assert_true(sum.failures == 0);
 }
 
-TEST(load, monitor_world_setup, monitor_world_teardown)
+TEST(event_loop_latency_with_512_monitors, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	sd_event_source *accepts = NULL;
 	uint16_t port;
 	int fd = open_listener(&port);
@@ -158,31 +158,31 @@ TEST(load, monitor_world_setup, monitor_world_teardown)
 	(void)prctl(PR_SET_NAME, "hf-load"); /* what process looks for */
 	assert_true(sd_event_add_io(w->event, &accepts, fd, 1 /* EPOLLIN */, on_connection, w) >=
 		    0);
-	add_all(w, port);
+	add_max_monitors(w, port);
 	start_monitors(w); /* forked before the priority is changed, as the agent does it */
-	if (getenv("HF_LOAD_REALTIME") && realtime_schedule() < 0)
+	if (getenv("HF_LOAD_REALTIME") && realtime_enable_scheduling() < 0)
 		print_message("no real-time priority here\n");
-	beats.due = ha_time_add(clock_boot(), BEAT_US);
-	assert_true(sd_event_add_time(w->event, &beats.timer, CLOCK_BOOTTIME, beats.due.us, 1,
-				      on_beat, NULL) >= 0);
-	assert_true(sd_event_source_set_priority(beats.timer, -30) >= 0);
-	run_world(w, measure_us());
-	print_beats("without monitors");
+	ticks.due = ha_time_add(clock_boottime(), TICK_US);
+	assert_true(sd_event_add_time(w->event, &ticks.timer, CLOCK_BOOTTIME, ticks.due.us, 1,
+				      on_tick, NULL) >= 0);
+	assert_true(sd_event_source_set_priority(ticks.timer, -30) >= 0);
+	run_loop_for(w, measurement_duration_us());
+	print_tick_latency("without monitors");
 	for (uint16_t i = 0; i < w->config->n_monitors; i++)
-		monitor_order(w->monitors, i, true, false);
+		monitor_set_running(w->monitors, i, true, false);
 	for (int i = 0; i < ROUNDS_MAX && (i == 0 || !all_have_checked(w)); i++) {
-		run_world(w, measure_us());
+		run_loop_for(w, measurement_duration_us());
 		monitor_stats_refresh(w->monitors);
-		run_world(w, 200000);
+		run_loop_for(w, 200000);
 	}
-	print_beats("with 512 monitors");
-	print_monitors(w);
+	print_tick_latency("with 512 monitors");
+	print_monitor_stats(w);
 	assert_true(all_have_checked(w));
 	assert_int_equal(w->deaths, 0);
 	for (size_t i = 0; i < w->n; i++)
-		assert_int_equal(w->said[i].status, MONITOR_NORMAL);
+		assert_int_equal(w->reports[i].status, MONITOR_NORMAL);
 	assert_int_equal(w->n, MONITORS_MAX);
-	sd_event_source_disable_unref(beats.timer);
+	sd_event_source_disable_unref(ticks.timer);
 	sd_event_source_disable_unref(accepts);
 	(void)close(fd);
 }

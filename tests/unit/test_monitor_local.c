@@ -8,17 +8,17 @@
 #include <sys/wait.h>
 
 /* A process that only waits, under this name from its first moment. */
-static pid_t sleeper(const char *name)
+static pid_t spawn_idle_process(const char *name)
 {
-	char ours[16];
+	char own_name[16];
 	pid_t pid;
 
-	(void)prctl(PR_GET_NAME, ours);
+	(void)prctl(PR_GET_NAME, own_name);
 	(void)prctl(PR_SET_NAME, name);
 	pid = fork();
 	assert_true(pid >= 0);
 	if (pid > 0) {
-		(void)prctl(PR_SET_NAME, ours);
+		(void)prctl(PR_SET_NAME, own_name);
 		return pid;
 	}
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -26,13 +26,13 @@ static pid_t sleeper(const char *name)
 		(void)pause();
 }
 
-static void end_process(pid_t pid)
+static void kill_and_reap(pid_t pid)
 {
 	assert_int_equal(kill(pid, SIGKILL), 0);
 	assert_int_equal(waitpid(pid, NULL, 0), pid);
 }
 
-static void write_pid(const struct monitor_world *w, const char *name, pid_t pid)
+static void write_pid_file(const struct monitor_fixture *w, const char *name, pid_t pid)
 {
 	char text[32];
 
@@ -40,37 +40,37 @@ static void write_pid(const struct monitor_world *w, const char *name, pid_t pid
 	write_file(w, name, text);
 }
 
-TEST(pid, monitor_world_setup, monitor_world_teardown)
+TEST(process_exit_is_detected_immediately, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
-	pid_t first = sleeper("hf-first"), second = sleeper("hf-second");
+	struct monitor_fixture *w = *state;
+	pid_t first = spawn_idle_process("hf-first"), second = spawn_idle_process("hf-second");
 	struct monitor_config *m = add_monitor(w, MONITOR_PID);
 	char want[EVENT_TEXT_SIZE];
-	const struct said *s;
+	const struct seen_report *s;
 
-	m->pid_file = path_of(w, "a.pid");
+	m->pid_file = fixture_path(w, "a.pid");
 	m->interval_us = 3600 * USEC_PER_SEC; /* what follows is noticed without it */
-	write_pid(w, "a.pid", first);
-	run_all(w);
-	expect_good(w, 0);
-	end_process(first);
-	s = await_verdict(w, 0);
+	write_pid_file(w, "a.pid", first);
+	enable_all_monitors(w);
+	expect_healthy(w, 0);
+	kill_and_reap(first);
+	s = await_result(w, 0);
 	(void)snprintf(want, sizeof want, "process %d of %.40s is not running", (int)first,
 		       m->pid_file);
 	assert_int_equal(s->status, MONITOR_ERROR);
 	assert_string_equal(s->text, want);
 	/* a new service with a new file */
-	write_pid(w, "a.pid", second);
-	monitor_order(w->monitors, 0, false, false);
-	monitor_order(w->monitors, 0, true, false);
-	expect_good(w, 0);
-	end_process(second);
-	assert_int_equal(await_verdict(w, 0)->status, MONITOR_ERROR);
+	write_pid_file(w, "a.pid", second);
+	monitor_set_running(w->monitors, 0, false, false);
+	monitor_set_running(w->monitors, 0, true, false);
+	expect_healthy(w, 0);
+	kill_and_reap(second);
+	assert_int_equal(await_result(w, 0)->status, MONITOR_ERROR);
 }
 
-TEST(pid_files, monitor_world_setup, monitor_world_teardown)
+TEST(invalid_pid_files, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	static const struct {
 		const char *name, *content, *fault;
 	} files[] = {
@@ -82,18 +82,18 @@ TEST(pid_files, monitor_world_setup, monitor_world_teardown)
 	};
 	char fifo[128], want[300];
 
-	(void)snprintf(fifo, sizeof fifo, "%s", path_of(w, "fifo.pid"));
+	(void)snprintf(fifo, sizeof fifo, "%s", fixture_path(w, "fifo.pid"));
 	assert_int_equal(mkfifo(fifo, 0600), 0);
 	for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
 		if (files[i].content)
 			write_file(w, files[i].name, files[i].content);
-		add_monitor(w, MONITOR_PID)->pid_file = strdup(path_of(w, files[i].name));
+		add_monitor(w, MONITOR_PID)->pid_file = strdup(fixture_path(w, files[i].name));
 	}
 	add_monitor(w, MONITOR_PID)->pid_file = fifo;
-	run_all(w);
+	enable_all_monitors(w);
 	for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
 		w->read = 0;
-		(void)snprintf(want, sizeof want, "%s%s", path_of(w, files[i].name),
+		(void)snprintf(want, sizeof want, "%s%s", fixture_path(w, files[i].name),
 			       files[i].fault);
 		expect_error(w, (uint16_t)i, want);
 		free(w->config->monitors[i].pid_file);
@@ -105,7 +105,7 @@ TEST(pid_files, monitor_world_setup, monitor_world_teardown)
 
 /* A process with the number of one that has ended, as the kernel gives it in time; -1: not now, or
  * not allowed here. */
-static pid_t sleeper_with_number(pid_t pid)
+static pid_t spawn_with_pid(pid_t pid)
 {
 	FILE *file = fopen("/proc/sys/kernel/ns_last_pid", "we");
 	pid_t got;
@@ -115,51 +115,51 @@ static pid_t sleeper_with_number(pid_t pid)
 	(void)fprintf(file, "%d", (int)pid - 1);
 	if (fclose(file) != 0)
 		return -1;
-	got = sleeper("hf-other");
+	got = spawn_idle_process("hf-other");
 	if (got == pid)
 		return got;
-	end_process(got);
+	kill_and_reap(got);
 	return -1;
 }
 
 /* pytest: root */
-TEST(pid_that_was_used_again, monitor_world_setup, monitor_world_teardown)
+TEST(reused_pid_is_detected, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
-	pid_t first = sleeper("hf-first"), other = -1;
+	struct monitor_fixture *w = *state;
+	pid_t first = spawn_idle_process("hf-first"), other = -1;
 	char want[300];
 
-	add_monitor(w, MONITOR_PID)->pid_file = path_of(w, "a.pid");
-	write_pid(w, "a.pid", first);
-	run_all(w);
-	expect_good(w, 0);
+	add_monitor(w, MONITOR_PID)->pid_file = fixture_path(w, "a.pid");
+	write_pid_file(w, "a.pid", first);
+	enable_all_monitors(w);
+	expect_healthy(w, 0);
 	/* stopped meanwhile, so only what it remembers can tell */
-	monitor_order(w->monitors, 0, false, false);
-	run_world(w, 200000);
-	end_process(first);
+	monitor_set_running(w->monitors, 0, false, false);
+	run_loop_for(w, 200000);
+	kill_and_reap(first);
 	for (int i = 0; i < 200 && other < 0; i++)
-		other = sleeper_with_number(first);
+		other = spawn_with_pid(first);
 	if (other < 0) {
 		print_message("no process with a number of our choice, skipped\n");
 		skip();
 	}
-	monitor_order(w->monitors, 0, true, false);
+	monitor_set_running(w->monitors, 0, true, false);
 	(void)snprintf(want, sizeof want,
 		       "process %d of %.40s has ended; another process has its number "
 		       "now",
-		       (int)first, path_of(w, "a.pid"));
+		       (int)first, fixture_path(w, "a.pid"));
 	w->read = w->n;
 	expect_error(w, 0, want);
 	/* the file says it anew: that one is meant */
-	write_pid(w, "a.pid", other);
+	write_pid_file(w, "a.pid", other);
 	(void)await_status(w, 0, MONITOR_NORMAL);
-	end_process(other);
+	kill_and_reap(other);
 }
 
 /* pytest: root */
-TEST(pid_file_below_run, monitor_world_setup, monitor_world_teardown)
+TEST(pid_file_under_run, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	char path[64];
 	pid_t pid;
 	FILE *file;
@@ -168,42 +168,42 @@ TEST(pid_file_below_run, monitor_world_setup, monitor_world_teardown)
 	file = fopen(path, "we");
 	if (!file)
 		skip();
-	pid = sleeper("hf-run");
+	pid = spawn_idle_process("hf-run");
 	(void)fprintf(file, "%d\n", (int)pid);
 	assert_int_equal(fclose(file), 0);
 	add_monitor(w, MONITOR_PID)->pid_file = path;
-	run_all(w);
-	expect_good(w, 0);
-	end_process(pid);
+	enable_all_monitors(w);
+	expect_healthy(w, 0);
+	kill_and_reap(pid);
 	(void)await_status(w, 0, MONITOR_ERROR);
 	assert_int_equal(unlink(path), 0);
 }
 
-TEST(process_names, monitor_world_setup, monitor_world_teardown)
+TEST(process_is_matched_by_name, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	char name[16], absent[32];
 	pid_t a, b;
 
 	(void)snprintf(name, sizeof name, "hf%d(x) y", (int)(getpid() % 100000));
 	(void)snprintf(absent, sizeof absent, "hf-%d-none", (int)getpid());
-	a = sleeper(name);
-	b = sleeper(name);
+	a = spawn_idle_process(name);
+	b = spawn_idle_process(name);
 	add_monitor(w, MONITOR_PROCESS)->process = name;
 	add_monitor(w, MONITOR_PROCESS)->process = name;
 	w->config->monitors[1].minimum = 2;
 	add_monitor(w, MONITOR_PROCESS)->process = absent;
 	add_monitor(w, MONITOR_PROCESS)->process = (char *)(uintptr_t) "/proc/no/such/program";
-	run_all(w);
-	expect_good(w, 0);
+	enable_all_monitors(w);
+	expect_healthy(w, 0);
 	w->read = 0;
-	expect_good(w, 1);
+	expect_healthy(w, 1);
 	w->read = 0;
 	(void)snprintf(absent, sizeof absent, "no process hf-%d-", (int)getpid());
 	assert_true(strstr(await_status(w, 2, MONITOR_ERROR)->text, absent) != NULL);
 	w->read = 0;
 	expect_error(w, 3, "no process /proc/no/such/program is running");
-	end_process(b);
+	kill_and_reap(b);
 	w->read = w->n;
 	assert_true(strstr(await_status(w, 1, MONITOR_ERROR)->text, "are running, at least "
 								    "2 should") != NULL);
@@ -214,14 +214,14 @@ TEST(process_names, monitor_world_setup, monitor_world_teardown)
 	assert_int_equal(waitpid(a, NULL, 0), a);
 }
 
-TEST(process_paths, monitor_world_setup, monitor_world_teardown)
+TEST(process_is_matched_by_path, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	static char program[256], linked[256];
 	char command[512];
 	pid_t pid;
 
-	(void)snprintf(program, sizeof program, "%s", path_of(w, "own-sleep"));
+	(void)snprintf(program, sizeof program, "%s", fixture_path(w, "own-sleep"));
 	(void)snprintf(command, sizeof command, "cp \"$(readlink -f $(command -v sleep))\" %s",
 		       program);
 	assert_int_equal(system(command), 0);
@@ -234,44 +234,44 @@ TEST(process_paths, monitor_world_setup, monitor_world_teardown)
 	}
 	add_monitor(w, MONITOR_PROCESS)->process = program;
 	/* as /bin/sleep, where /bin is a link */
-	(void)snprintf(linked, sizeof linked, "%s/own-sleep", path_of(w, "folder"));
-	assert_int_equal(symlink(".", path_of(w, "folder")), 0);
+	(void)snprintf(linked, sizeof linked, "%s/own-sleep", fixture_path(w, "folder"));
+	assert_int_equal(symlink(".", fixture_path(w, "folder")), 0);
 	add_monitor(w, MONITOR_PROCESS)->process = linked;
-	run_all(w);
+	enable_all_monitors(w);
 	(void)await_status(w, 0, MONITOR_NORMAL);
 	w->read = 0;
 	(void)await_status(w, 1, MONITOR_NORMAL);
 	/* replaced by an update, it is still that program */
 	assert_int_equal(unlink(program), 0);
-	run_world(w, 400000);
-	assert_int_equal(w->said[w->n - 1].status, MONITOR_NORMAL);
-	end_process(pid);
+	run_loop_for(w, 400000);
+	assert_int_equal(w->reports[w->n - 1].status, MONITOR_NORMAL);
+	kill_and_reap(pid);
 	(void)await_status(w, 0, MONITOR_ERROR);
 }
 
 /* ---- user space, disks ---- */
 
-TEST(user_space, monitor_world_setup, monitor_world_teardown)
+TEST(userspace_check_needs_run_directory, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
-	static char away[128];
+	struct monitor_fixture *w = *state;
+	static char renamed[128];
 
 	add_monitor(w, MONITOR_USERSPACE);
-	run_all(w);
-	expect_good(w, 0);
-	(void)snprintf(away, sizeof away, "%s.away", w->directory);
-	assert_int_equal(rename(w->directory, away), 0);
+	enable_all_monitors(w);
+	expect_healthy(w, 0);
+	(void)snprintf(renamed, sizeof renamed, "%s.away", w->directory);
+	assert_int_equal(rename(w->directory, renamed), 0);
 	expect_error(w, 0, "cannot open the run directory: no such file or directory");
-	assert_int_equal(rename(away, w->directory), 0);
+	assert_int_equal(rename(renamed, w->directory), 0);
 	(void)await_status(w, 0, MONITOR_NORMAL);
-	monitor_order(w->monitors, 0, false, false);
-	run_world(w, 300000);
+	monitor_set_running(w->monitors, 0, false, false);
+	run_loop_for(w, 300000);
 	assert_false(file_exists(w, "m0.check"));
 }
 
-TEST(watchdog_is_refused, monitor_world_setup, monitor_world_teardown)
+TEST(invalid_watchdog_is_rejected, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	struct monitor_config *m = add_monitor(w, MONITOR_USERSPACE);
 
 	m->watchdog = (char *)(uintptr_t) "/dev/null";
@@ -280,7 +280,7 @@ TEST(watchdog_is_refused, monitor_world_setup, monitor_world_teardown)
 	m = add_monitor(w, MONITOR_USERSPACE);
 	m->watchdog = (char *)(uintptr_t) "/dev/null";
 	m->interval_us = m->timeout_us = 5 * USEC_PER_SEC;
-	run_all(w);
+	enable_all_monitors(w);
 	expect_error(w, 0, "/dev/null is not a watchdog");
 	w->read = 0;
 	expect_error(w, 1, "cannot open /dev/no-watchdog-here: No such file or directory");
@@ -288,9 +288,9 @@ TEST(watchdog_is_refused, monitor_world_setup, monitor_world_teardown)
 	expect_error(w, 2, "a timeout of 5 s is too short for the watchdog: at least 6 s");
 }
 
-TEST(disk, monitor_world_setup, monitor_world_teardown)
+TEST(disk_usage_read_and_write_checks, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	struct monitor_config *m;
 	char want[300];
 
@@ -304,10 +304,10 @@ TEST(disk, monitor_world_setup, monitor_world_teardown)
 	m->limit_percent = 0;
 	m = add_monitor(w, MONITOR_DISK); /* 2 */
 	m->method = DISK_READ;
-	m->path = path_of(w, "data");
+	m->path = fixture_path(w, "data");
 	m = add_monitor(w, MONITOR_DISK); /* 3 */
 	m->method = DISK_READ;
-	m->path = path_of(w, "empty");
+	m->path = fixture_path(w, "empty");
 	m = add_monitor(w, MONITOR_DISK); /* 4 */
 	m->method = DISK_WRITE;
 	m->path = w->directory;
@@ -317,10 +317,10 @@ TEST(disk, monitor_world_setup, monitor_world_teardown)
 	m = add_monitor(w, MONITOR_DISK); /* 6 */
 	m->method = DISK_READ;
 	m->path = (char *)(uintptr_t) "/nonexistent";
-	run_all(w);
+	enable_all_monitors(w);
 	for (uint16_t i = 0; i <= 4; i += 2) {
 		w->read = 0;
-		expect_good(w, i);
+		expect_healthy(w, i);
 	}
 	w->read = 0;
 	assert_true(strstr(await_status(w, 1, MONITOR_ERROR)->text, "% used, the limit is 0%"));
@@ -333,8 +333,8 @@ TEST(disk, monitor_world_setup, monitor_world_teardown)
 	expect_error(w, 5, want);
 	w->read = 0;
 	expect_error(w, 6, "/nonexistent: cannot be opened: no such file or directory");
-	monitor_order(w->monitors, 4, false, false);
+	monitor_set_running(w->monitors, 4, false, false);
 	for (int i = 0; i < 200 && file_exists(w, ".holdfast-m4.check"); i++)
-		run_world(w, 50000); /* it may be writing right now */
+		run_loop_for(w, 50000); /* it may be writing right now */
 	assert_false(file_exists(w, ".holdfast-m4.check"));
 }

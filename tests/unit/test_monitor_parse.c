@@ -12,7 +12,7 @@
 
 /* ---- URLs ---- */
 
-TEST(urls)
+TEST(parse_urls)
 {
 	static const struct {
 		const char *text, *host, *port, *path; /* host NULL: refused */
@@ -79,7 +79,7 @@ static void check_reply(const char *text, int want, unsigned int status)
 	}
 }
 
-TEST(replies)
+TEST(parse_http_replies)
 {
 	struct http_reply reply = {0};
 
@@ -105,7 +105,7 @@ TEST(replies)
 	assert_int_equal(http_reply_feed(&reply, "HTTP/1.1 200 OK\r\n\r\n", 19), -EBADMSG);
 }
 
-TEST(endless_replies)
+TEST(endless_replies_are_rejected)
 {
 	struct http_reply reply = {0};
 	char data[1000];
@@ -131,7 +131,7 @@ TEST(endless_replies)
 
 /* ---- processes ---- */
 
-TEST(pid_files)
+TEST(parse_pid_files)
 {
 	static const struct {
 		const char *text;
@@ -162,10 +162,10 @@ TEST(pid_files)
 	}
 }
 
-#define REST \
+#define STAT_TAIL \
 	"1 42 42 0 -1 4194560 100 0 0 0 1 2 0 0 20 0 1 0 778899 12345 678 18446744073709551615\n"
 
-TEST(stat)
+TEST(parse_proc_stat)
 {
 	static const char *const bad[] = {
 		"",
@@ -174,30 +174,30 @@ TEST(stat)
 		"42 (sh)",
 		"42 (sh) S",
 		"42 (sh) S ",
-		"x (sh) S " REST,
-		"42 sh S " REST,
+		"x (sh) S " STAT_TAIL,
+		"42 sh S " STAT_TAIL,
 		"42 (sh) S 1 2 3",
-		"0 (sh) S " REST,
-		"42 (sh)S " REST,
+		"0 (sh) S " STAT_TAIL,
+		"42 (sh)S " STAT_TAIL,
 	};
 	char long_name[400];
 	struct proc_stat stat;
-	const char *text = "42 (sh) S " REST;
+	const char *text = "42 (sh) S " STAT_TAIL;
 
 	assert_int_equal(proc_stat_parse(text, strlen(text), &stat), 0);
 	assert_true(stat.pid == 42 && stat.state == 'S' && stat.start_ticks == 778899);
 	assert_string_equal(stat.name, "sh");
-	text = "7 (a) R (b) ) Z " REST;
+	text = "7 (a) R (b) ) Z " STAT_TAIL;
 	assert_int_equal(proc_stat_parse(text, strlen(text), &stat), 0);
 	assert_string_equal(stat.name, "a) R (b) ");
 	assert_int_equal(stat.state, 'Z');
-	text = "7 () S " REST;
+	text = "7 () S " STAT_TAIL;
 	assert_int_equal(proc_stat_parse(text, strlen(text), &stat), 0);
 	assert_string_equal(stat.name, "");
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
 		if (proc_stat_parse(bad[i], strlen(bad[i]), &stat) != -EBADMSG)
 			fail_msg("taken: \"%s\"", bad[i]);
-	(void)snprintf(long_name, sizeof long_name, "9 (%0200d) S %s", 0, REST);
+	(void)snprintf(long_name, sizeof long_name, "9 (%0200d) S %s", 0, STAT_TAIL);
 	assert_int_equal(proc_stat_parse(long_name, strlen(long_name), &stat), 0);
 	assert_int_equal(strlen(stat.name), sizeof stat.name - 1);
 }
@@ -220,7 +220,7 @@ TEST(stat_of_this_process)
 /* ---- ICMP ---- */
 
 /* What the other end makes of a request. */
-static void turn_around(uint8_t packet[ECHO_SIZE], bool v6)
+static void make_echo_reply(uint8_t packet[ECHO_SIZE], bool v6)
 {
 	uint32_t sum;
 
@@ -234,7 +234,7 @@ static void turn_around(uint8_t packet[ECHO_SIZE], bool v6)
 	packet[3] = (uint8_t)sum;
 }
 
-TEST(echo)
+TEST(parse_echo_replies)
 {
 	const struct echo echo = {
 		.id = 0x1234, .sequence = 0xfedc, .cookie = 0x0123456789abcdefULL};
@@ -242,25 +242,25 @@ TEST(echo)
 	struct echo got;
 
 	for (int v6 = 0; v6 < 2; v6++) {
-		echo_build(&echo, v6, packet);
-		assert_int_equal(echo_parse(packet, ECHO_SIZE, v6, false, &got), -EBADMSG);
-		turn_around(packet, v6);
-		assert_int_equal(echo_parse(packet, ECHO_SIZE, v6, false, &got), 0);
+		echo_build_request(&echo, v6, packet);
+		assert_int_equal(echo_parse_reply(packet, ECHO_SIZE, v6, false, &got), -EBADMSG);
+		make_echo_reply(packet, v6);
+		assert_int_equal(echo_parse_reply(packet, ECHO_SIZE, v6, false, &got), 0);
 		assert_true(got.id == echo.id && got.sequence == echo.sequence &&
 			    got.cookie == echo.cookie);
 		for (size_t n = 0; n < ECHO_SIZE; n++)
-			assert_int_equal(echo_parse(packet, n, v6, false, &got), -EBADMSG);
+			assert_int_equal(echo_parse_reply(packet, n, v6, false, &got), -EBADMSG);
 		packet[1] = 3; /* code */
-		assert_int_equal(echo_parse(packet, ECHO_SIZE, v6, false, &got), -EBADMSG);
+		assert_int_equal(echo_parse_reply(packet, ECHO_SIZE, v6, false, &got), -EBADMSG);
 	}
 	/* a damaged byte */
-	echo_build(&echo, false, packet);
-	turn_around(packet, false);
+	echo_build_request(&echo, false, packet);
+	make_echo_reply(packet, false);
 	packet[ECHO_SIZE - 1] ^= 1;
-	assert_int_equal(echo_parse(packet, ECHO_SIZE, false, false, &got), -EBADMSG);
+	assert_int_equal(echo_parse_reply(packet, ECHO_SIZE, false, false, &got), -EBADMSG);
 }
 
-TEST(echo_behind_ip_headers)
+TEST(parse_echo_after_ip_header)
 {
 	const struct echo echo = {.id = 1, .sequence = 2, .cookie = 3};
 	uint8_t packet[60 + ECHO_SIZE] = {0};
@@ -272,57 +272,57 @@ TEST(echo_behind_ip_headers)
 		packet[0] = (uint8_t)(0x40 | words);
 		packet[9] = 1;
 		if (words >= 5) {
-			echo_build(&echo, false, packet + header);
-			turn_around(packet + header, false);
+			echo_build_request(&echo, false, packet + header);
+			make_echo_reply(packet + header, false);
 		}
-		assert_int_equal(echo_parse(packet, header + ECHO_SIZE, false, true, &got),
+		assert_int_equal(echo_parse_reply(packet, header + ECHO_SIZE, false, true, &got),
 				 words >= 5 ? 0 : -EBADMSG);
-		assert_int_equal(echo_parse(packet, header + ECHO_SIZE - 1, false, true, &got),
+		assert_int_equal(echo_parse_reply(packet, header + ECHO_SIZE - 1, false, true, &got),
 				 -EBADMSG);
 	}
 	packet[9] = 17; /* UDP */
-	assert_int_equal(echo_parse(packet, sizeof packet, false, true, &got), -EBADMSG);
+	assert_int_equal(echo_parse_reply(packet, sizeof packet, false, true, &got), -EBADMSG);
 }
 
 /* ---- lines ---- */
 
-TEST(lines)
+TEST(split_lines)
 {
 	static const char text[] = "first\n\n  \nsecond \r\nlast";
-	struct lines lines = {0};
+	struct line_buffer lines = {0};
 	unsigned int n = 0;
 	bool line;
 
 	/* in pieces of every size */
 	for (size_t piece = 1; piece < sizeof text; piece++) {
-		lines = (struct lines){0};
+		lines = (struct line_buffer){0};
 		n = 0;
 		for (size_t at = 0; at < sizeof text - 1;) {
 			size_t left = sizeof text - 1 - at;
 
-			at += lines_feed(&lines, text + at, left < piece ? left : piece, &line);
+			at += line_buffer_feed(&lines, text + at, left < piece ? left : piece, &line);
 			n += line;
 		}
 		assert_int_equal(n, 2);
 		assert_string_equal(lines.last, "second");
-		assert_true(lines_end(&lines));
+		assert_true(line_buffer_flush(&lines));
 		assert_string_equal(lines.last, "last");
-		assert_false(lines_end(&lines));
+		assert_false(line_buffer_flush(&lines));
 	}
 }
 
-TEST(long_lines)
+TEST(long_lines_are_truncated)
 {
-	struct lines lines = {0};
+	struct line_buffer lines = {0};
 	char data[1000];
 	bool line = false;
 
 	(void)memset(data, 'x', sizeof data);
 	data[0] = '\0';
 	for (int i = 0; i < 100; i++)
-		assert_int_equal(lines_feed(&lines, data, sizeof data, &line), sizeof data);
+		assert_int_equal(line_buffer_feed(&lines, data, sizeof data, &line), sizeof data);
 	assert_false(line);
-	assert_int_equal(lines_feed(&lines, "\nnext", 5, &line), 1);
+	assert_int_equal(line_buffer_feed(&lines, "\nnext", 5, &line), 1);
 	assert_true(line);
 	assert_int_equal(strlen(lines.last), LINE_MAX_BYTES - 1);
 	assert_int_equal(lines.last[0], '?');

@@ -14,7 +14,7 @@
 
 static const ha_time start = {1000 * S};
 
-static struct monitor_plan plan_of(struct monitor_plan_config config)
+static struct monitor_plan make_plan(struct monitor_plan_config config)
 {
 	struct monitor_plan plan;
 
@@ -26,7 +26,7 @@ static struct monitor_plan plan_of(struct monitor_plan_config config)
 	return plan;
 }
 
-static ha_time after(uint64_t us)
+static ha_time time_after_start(uint64_t us)
 {
 	return ha_time_add(start, us);
 }
@@ -34,13 +34,13 @@ static ha_time after(uint64_t us)
 /* ---- verdicts ---- */
 
 /* Checks: g good, f failed, t timed out, i impossible. Verdicts told: n, c, e, or - for none. */
-struct story {
-	const char *checks, *told;
+struct report_case {
+	const char *checks, *reports;
 	uint8_t retries;
 	bool no_retry_on_timeout, no_recover_on_timeout;
 };
 
-static const struct story stories[] = {
+static const struct report_case report_cases[] = {
 	{"gggg", "n---", 0, false, false},
 	{"fff", "eee", 0, false, false},
 	{"gffg", "neen", 0, false, false},
@@ -73,7 +73,7 @@ static const struct story stories[] = {
 	{"tfff", "c--e", 2, true, true},
 };
 
-static enum monitor_outcome outcome_of(char c)
+static enum monitor_outcome parse_outcome(char c)
 {
 	return c == 'g'	  ? MONITOR_GOOD
 	       : c == 'f' ? MONITOR_FAILED
@@ -81,9 +81,9 @@ static enum monitor_outcome outcome_of(char c)
 			  : MONITOR_TIMED_OUT;
 }
 
-static char told_as(const struct monitor_plan *plan, bool told)
+static char report_letter(const struct monitor_plan *plan, bool reported)
 {
-	if (!told)
+	if (!reported)
 		return '-';
 	return plan->status == MONITOR_NORMAL	 ? 'n'
 	       : plan->status == MONITOR_CAUTION ? 'c'
@@ -91,87 +91,87 @@ static char told_as(const struct monitor_plan *plan, bool told)
 						 : '?';
 }
 
-static void check_story(const struct monitor_plan_config *config, const char *checks,
+static void check_reports(const struct monitor_plan_config *config, const char *checks,
 			const char *expected)
 {
-	struct monitor_plan plan = plan_of(*config);
-	char told[16] = "";
+	struct monitor_plan plan = make_plan(*config);
+	char reported[16] = "";
 
-	monitor_plan_run(&plan, true, start);
+	monitor_plan_start(&plan, true, start);
 	for (size_t k = 0; checks[k]; k++) {
-		bool tell;
+		bool is_reported;
 
-		(void)monitor_plan_begin(&plan, plan.due);
-		tell = monitor_plan_end(&plan, outcome_of(checks[k]), plan.started);
-		told[k] = told_as(&plan, tell);
+		(void)monitor_plan_begin_check(&plan, plan.due);
+		is_reported = monitor_plan_end_check(&plan, parse_outcome(checks[k]), plan.started);
+		reported[k] = report_letter(&plan, is_reported);
 	}
-	if (strcmp(told, expected) != 0)
-		fail_msg("%s, %u retries: told %s, not %s", checks, config->retries, told,
+	if (strcmp(reported, expected) != 0)
+		fail_msg("%s, %u retries: told %s, not %s", checks, config->retries, reported,
 			 expected);
 }
 
-TEST(verdicts)
+TEST(status_reports_for_check_sequences)
 {
-	for (size_t i = 0; i < sizeof stories / sizeof *stories; i++) {
-		const struct story *s = &stories[i];
+	for (size_t i = 0; i < sizeof report_cases / sizeof *report_cases; i++) {
+		const struct report_case *s = &report_cases[i];
 		const struct monitor_plan_config config = {
 			.retries = s->retries,
 			.retry_on_timeout = !s->no_retry_on_timeout,
 			.recover_on_timeout = !s->no_recover_on_timeout};
 
-		check_story(&config, s->checks, s->told);
+		check_reports(&config, s->checks, s->reports);
 	}
 }
 
 /* An error ends after so many good checks in a row; a mere caution with the first one. */
-TEST(rise)
+TEST(error_clears_after_rise_checks)
 {
 	const struct monitor_plan_config config = {
 		.rise = 3, .retry_on_timeout = true, .recover_on_timeout = true};
-	struct monitor_plan_config patient = config;
+	struct monitor_plan_config with_retry = config;
 
-	patient.retries = 1;
-	check_story(&config, "gfggfgggf", "ne--e--ne");
-	check_story(&patient, "gfgffggg", "ncnce--n");
+	with_retry.retries = 1;
+	check_reports(&config, "gfggfgggf", "ne--e--ne");
+	check_reports(&with_retry, "gfgffggg", "ncnce--n");
 }
 
 /* Also if it was stopped in between, since its target was moved away. */
-TEST(rise_after_a_stop)
+TEST(rise_applies_after_a_stop)
 {
-	struct monitor_plan plan = plan_of((struct monitor_plan_config){.rise = 2});
+	struct monitor_plan plan = make_plan((struct monitor_plan_config){.rise = 2});
 
-	monitor_plan_run(&plan, true, start);
-	(void)monitor_plan_begin(&plan, plan.due);
-	assert_true(monitor_plan_end(&plan, MONITOR_FAILED, start));
+	monitor_plan_start(&plan, true, start);
+	(void)monitor_plan_begin_check(&plan, plan.due);
+	assert_true(monitor_plan_end_check(&plan, MONITOR_FAILED, start));
 	monitor_plan_stop(&plan);
-	monitor_plan_run(&plan, true, after(S));
-	(void)monitor_plan_begin(&plan, plan.due);
-	assert_false(monitor_plan_end(&plan, MONITOR_GOOD, after(2 * S)));
-	(void)monitor_plan_begin(&plan, plan.due);
-	assert_true(monitor_plan_end(&plan, MONITOR_GOOD, after(3 * S)));
+	monitor_plan_start(&plan, true, time_after_start(S));
+	(void)monitor_plan_begin_check(&plan, plan.due);
+	assert_false(monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(2 * S)));
+	(void)monitor_plan_begin_check(&plan, plan.due);
+	assert_true(monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(3 * S)));
 	assert_int_equal(plan.status, MONITOR_NORMAL);
 }
 
-TEST(run_begins_anew)
+TEST(restart_resets_retry_count)
 {
 	struct monitor_plan plan =
-		plan_of((struct monitor_plan_config){.retries = 1, .retry_on_timeout = true});
+		make_plan((struct monitor_plan_config){.retries = 1, .retry_on_timeout = true});
 
-	monitor_plan_run(&plan, true, start);
-	(void)monitor_plan_begin(&plan, plan.due);
-	assert_true(monitor_plan_end(&plan, MONITOR_FAILED, start));
-	(void)monitor_plan_begin(&plan, plan.due);
-	assert_true(monitor_plan_end(&plan, MONITOR_FAILED, start));
+	monitor_plan_start(&plan, true, start);
+	(void)monitor_plan_begin_check(&plan, plan.due);
+	assert_true(monitor_plan_end_check(&plan, MONITOR_FAILED, start));
+	(void)monitor_plan_begin_check(&plan, plan.due);
+	assert_true(monitor_plan_end_check(&plan, MONITOR_FAILED, start));
 	assert_int_equal(plan.status, MONITOR_ERROR);
 	monitor_plan_stop(&plan);
 	assert_int_equal(plan.status, MONITOR_OFFLINE);
 	assert_true(monitor_plan_deadline(&plan).us == UINT64_MAX);
-	monitor_plan_run(&plan, true, after(S));
-	(void)monitor_plan_begin(&plan, plan.due);
-	assert_true(monitor_plan_end(&plan, MONITOR_FAILED, after(2 * S)));
+	monitor_plan_start(&plan, true, time_after_start(S));
+	(void)monitor_plan_begin_check(&plan, plan.due);
+	assert_true(monitor_plan_end_check(&plan, MONITOR_FAILED, time_after_start(2 * S)));
 	assert_int_equal(plan.status, MONITOR_CAUTION);
-	(void)monitor_plan_begin(&plan, plan.due);
-	assert_true(monitor_plan_end(&plan, MONITOR_GOOD, after(3 * S)));
+	(void)monitor_plan_begin_check(&plan, plan.due);
+	assert_true(monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(3 * S)));
 	assert_int_equal(plan.status, MONITOR_NORMAL);
 }
 
@@ -179,116 +179,116 @@ TEST(run_begins_anew)
 
 TEST(interval_is_from_start_to_start)
 {
-	struct monitor_plan plan = plan_of((struct monitor_plan_config){0});
+	struct monitor_plan plan = make_plan((struct monitor_plan_config){0});
 
-	monitor_plan_run(&plan, true, start);
+	monitor_plan_start(&plan, true, start);
 	assert_true(monitor_plan_deadline(&plan).us == start.us);
-	assert_true(monitor_plan_begin(&plan, start) == 0);
+	assert_true(monitor_plan_begin_check(&plan, start) == 0);
 	/* the time limit while it checks */
-	assert_true(monitor_plan_deadline(&plan).us == after(5 * S).us);
-	(void)monitor_plan_end(&plan, MONITOR_GOOD, after(3 * S));
-	assert_true(monitor_plan_deadline(&plan).us == after(10 * S).us);
+	assert_true(monitor_plan_deadline(&plan).us == time_after_start(5 * S).us);
+	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(3 * S));
+	assert_true(monitor_plan_deadline(&plan).us == time_after_start(10 * S).us);
 	/* lateness does not add up */
-	assert_true(monitor_plan_begin(&plan, after(10 * S + 40 * MS)) == 40 * MS);
-	(void)monitor_plan_end(&plan, MONITOR_GOOD, after(11 * S));
-	assert_true(monitor_plan_deadline(&plan).us == after(20 * S).us);
+	assert_true(monitor_plan_begin_check(&plan, time_after_start(10 * S + 40 * MS)) == 40 * MS);
+	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(11 * S));
+	assert_true(monitor_plan_deadline(&plan).us == time_after_start(20 * S).us);
 }
 
-TEST(long_check_is_followed_at_once_and_not_made_up)
+TEST(missed_checks_are_not_made_up)
 {
 	struct monitor_plan plan =
-		plan_of((struct monitor_plan_config){.interval_us = S, .timeout_us = 60 * S});
+		make_plan((struct monitor_plan_config){.interval_us = S, .timeout_us = 60 * S});
 
-	monitor_plan_run(&plan, true, start);
-	(void)monitor_plan_begin(&plan, start);
-	(void)monitor_plan_end(&plan, MONITOR_GOOD, after(7 * S + 300 * MS));
-	assert_true(monitor_plan_deadline(&plan).us == after(7 * S + 300 * MS).us);
-	(void)monitor_plan_begin(&plan, after(7 * S + 300 * MS));
-	(void)monitor_plan_end(&plan, MONITOR_GOOD, after(7 * S + 400 * MS));
+	monitor_plan_start(&plan, true, start);
+	(void)monitor_plan_begin_check(&plan, start);
+	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(7 * S + 300 * MS));
+	assert_true(monitor_plan_deadline(&plan).us == time_after_start(7 * S + 300 * MS).us);
+	(void)monitor_plan_begin_check(&plan, time_after_start(7 * S + 300 * MS));
+	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(7 * S + 400 * MS));
 	/* one interval later, not seven checks in a row */
-	assert_true(monitor_plan_deadline(&plan).us == after(8 * S + 300 * MS).us);
+	assert_true(monitor_plan_deadline(&plan).us == time_after_start(8 * S + 300 * MS).us);
 }
 
 /* A check that takes 10 ms, when it is due. True: there is a verdict. */
-static bool check_now(struct monitor_plan *plan, enum monitor_outcome outcome)
+static bool run_due_check(struct monitor_plan *plan, enum monitor_outcome outcome)
 {
-	(void)monitor_plan_begin(plan, plan->due);
-	return monitor_plan_end(plan, outcome, ha_time_add(plan->started, 10 * MS));
+	(void)monitor_plan_begin_check(plan, plan->due);
+	return monitor_plan_end_check(plan, outcome, ha_time_add(plan->started, 10 * MS));
 }
 
 /* A service that listens a while after its start is looked for every second. */
 TEST(failures_of_the_first_wait_do_not_count)
 {
-	struct monitor_plan plan = plan_of((struct monitor_plan_config){.first_wait_us = 3 * S});
+	struct monitor_plan plan = make_plan((struct monitor_plan_config){.first_wait_us = 3 * S});
 
-	monitor_plan_run(&plan, true, start);
-	assert_false(check_now(&plan, MONITOR_FAILED));
-	assert_false(check_now(&plan, MONITOR_TIMED_OUT));
-	assert_true(plan.due.us == after(2 * S).us);
-	assert_true(check_now(&plan, MONITOR_GOOD));
+	monitor_plan_start(&plan, true, start);
+	assert_false(run_due_check(&plan, MONITOR_FAILED));
+	assert_false(run_due_check(&plan, MONITOR_TIMED_OUT));
+	assert_true(plan.due.us == time_after_start(2 * S).us);
+	assert_true(run_due_check(&plan, MONITOR_GOOD));
 	/* from then on as always */
-	assert_true(plan.due.us == after(12 * S).us);
-	assert_true(check_now(&plan, MONITOR_FAILED));
+	assert_true(plan.due.us == time_after_start(12 * S).us);
+	assert_true(run_due_check(&plan, MONITOR_FAILED));
 	assert_int_equal(plan.status, MONITOR_ERROR);
 	/* anew after a recovery, but not longer than it lasts */
 	monitor_plan_stop(&plan);
-	monitor_plan_run(&plan, true, start);
+	monitor_plan_start(&plan, true, start);
 	for (int i = 0; i < 3; i++)
-		assert_false(check_now(&plan, MONITOR_FAILED));
-	assert_true(plan.due.us == after(3 * S).us);
-	assert_true(check_now(&plan, MONITOR_FAILED));
+		assert_false(run_due_check(&plan, MONITOR_FAILED));
+	assert_true(plan.due.us == time_after_start(3 * S).us);
+	assert_true(run_due_check(&plan, MONITOR_FAILED));
 	assert_int_equal(plan.status, MONITOR_ERROR);
 }
 
-TEST(first_wait_can_be_left_out)
+TEST(first_wait_can_be_skipped)
 {
-	struct monitor_plan plan = plan_of((struct monitor_plan_config){.first_wait_us = 60 * S});
+	struct monitor_plan plan = make_plan((struct monitor_plan_config){.first_wait_us = 60 * S});
 
-	monitor_plan_run(&plan, false, start);
-	assert_true(check_now(&plan, MONITOR_FAILED));
+	monitor_plan_start(&plan, false, start);
+	assert_true(run_due_check(&plan, MONITOR_FAILED));
 }
 
-TEST(ratio_stretches_the_time_limit_only)
+TEST(ratio_scales_only_the_timeout)
 {
-	struct monitor_plan plan = plan_of((struct monitor_plan_config){.interval_us = 10 * S});
+	struct monitor_plan plan = make_plan((struct monitor_plan_config){.interval_us = 10 * S});
 
-	monitor_plan_ratio(&plan, 7);
-	assert_true(monitor_plan_limit_us(&plan) == 35 * S);
-	monitor_plan_run(&plan, true, start);
-	(void)monitor_plan_begin(&plan, start);
-	assert_true(monitor_plan_deadline(&plan).us == after(35 * S).us);
+	monitor_plan_set_timeout_ratio(&plan, 7);
+	assert_true(monitor_plan_timeout_us(&plan) == 35 * S);
+	monitor_plan_start(&plan, true, start);
+	(void)monitor_plan_begin_check(&plan, start);
+	assert_true(monitor_plan_deadline(&plan).us == time_after_start(35 * S).us);
 	/* of the check in progress, too */
-	monitor_plan_ratio(&plan, 10000);
-	assert_true(monitor_plan_deadline(&plan).us == after(50000 * S).us);
-	(void)monitor_plan_end(&plan, MONITOR_GOOD, after(S));
-	assert_true(monitor_plan_deadline(&plan).us == after(10 * S).us);
-	monitor_plan_ratio(&plan, 0);
-	assert_true(monitor_plan_limit_us(&plan) == 5 * S);
+	monitor_plan_set_timeout_ratio(&plan, 10000);
+	assert_true(monitor_plan_deadline(&plan).us == time_after_start(50000 * S).us);
+	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(S));
+	assert_true(monitor_plan_deadline(&plan).us == time_after_start(10 * S).us);
+	monitor_plan_set_timeout_ratio(&plan, 0);
+	assert_true(monitor_plan_timeout_us(&plan) == 5 * S);
 	plan.config.timeout_us = UINT64_MAX - 1;
-	monitor_plan_ratio(&plan, 3);
-	assert_true(monitor_plan_limit_us(&plan) == UINT64_MAX);
+	monitor_plan_set_timeout_ratio(&plan, 3);
+	assert_true(monitor_plan_timeout_us(&plan) == UINT64_MAX);
 }
 
-TEST(hurry)
+TEST(expedited_check_timing)
 {
-	struct monitor_plan plan = plan_of((struct monitor_plan_config){.place = 1});
+	struct monitor_plan plan = make_plan((struct monitor_plan_config){.slot = 1});
 
-	monitor_plan_hurry(&plan, start); /* stopped */
+	monitor_plan_expedite(&plan, start); /* stopped */
 	assert_true(monitor_plan_deadline(&plan).us == UINT64_MAX);
-	monitor_plan_run(&plan, true, after(2500 * MS));
-	monitor_plan_hurry(&plan, after(2500 * MS)); /* the first check has its place */
-	assert_true(monitor_plan_deadline(&plan).us == after(3 * S).us);
-	(void)monitor_plan_begin(&plan, after(3 * S));
-	monitor_plan_hurry(&plan, after(3 * S)); /* it checks already */
-	assert_true(monitor_plan_deadline(&plan).us == after(8 * S).us);
-	(void)monitor_plan_end(&plan, MONITOR_GOOD, after(3 * S + 10 * MS));
+	monitor_plan_start(&plan, true, time_after_start(2500 * MS));
+	monitor_plan_expedite(&plan, time_after_start(2500 * MS)); /* the first check has its place */
+	assert_true(monitor_plan_deadline(&plan).us == time_after_start(3 * S).us);
+	(void)monitor_plan_begin_check(&plan, time_after_start(3 * S));
+	monitor_plan_expedite(&plan, time_after_start(3 * S)); /* it checks already */
+	assert_true(monitor_plan_deadline(&plan).us == time_after_start(8 * S).us);
+	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(3 * S + 10 * MS));
 	/* not more often than every 100 ms */
-	monitor_plan_hurry(&plan, after(3 * S + 20 * MS));
-	assert_true(monitor_plan_deadline(&plan).us == after(3 * S + 100 * MS).us);
-	(void)monitor_plan_begin(&plan, after(3 * S + 100 * MS));
-	(void)monitor_plan_end(&plan, MONITOR_GOOD, after(3 * S + 101 * MS));
-	monitor_plan_hurry(&plan, after(5 * S));
-	assert_true(monitor_plan_deadline(&plan).us == after(5 * S).us);
+	monitor_plan_expedite(&plan, time_after_start(3 * S + 20 * MS));
+	assert_true(monitor_plan_deadline(&plan).us == time_after_start(3 * S + 100 * MS).us);
+	(void)monitor_plan_begin_check(&plan, time_after_start(3 * S + 100 * MS));
+	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(3 * S + 101 * MS));
+	monitor_plan_expedite(&plan, time_after_start(5 * S));
+	assert_true(monitor_plan_deadline(&plan).us == time_after_start(5 * S).us);
 }
 
 /* 512 monitors that begin at once: in each hundredth of the second about five of them start. */
@@ -301,11 +301,11 @@ TEST(starts_are_spread)
 		unsigned int in[100] = {0}, most = 0;
 
 		for (unsigned int i = 0; i < counts[c]; i++) {
-			struct monitor_plan plan = plan_of((struct monitor_plan_config){
-				.interval_us = S, .place = (uint16_t)i});
+			struct monitor_plan plan = make_plan((struct monitor_plan_config){
+				.interval_us = S, .slot = (uint16_t)i});
 			uint64_t us;
 
-			monitor_plan_run(&plan, true, start);
+			monitor_plan_start(&plan, true, start);
 			us = ha_time_since(monitor_plan_deadline(&plan), start);
 			assert_true(us < S);
 			in[us * slots / S]++;
@@ -320,17 +320,17 @@ TEST(starts_are_spread)
 TEST(spread_is_a_second_at_most)
 {
 	for (unsigned int i = 0; i < MONITORS_MAX; i++) {
-		struct monitor_plan plan = plan_of((struct monitor_plan_config){
-			.interval_us = 3600 * S, .place = (uint16_t)i});
+		struct monitor_plan plan = make_plan((struct monitor_plan_config){
+			.interval_us = 3600 * S, .slot = (uint16_t)i});
 
-		monitor_plan_run(&plan, true, start);
+		monitor_plan_start(&plan, true, start);
 		assert_true(ha_time_since(plan.due, start) < MONITOR_SPREAD_US);
 	}
 }
 
 /* ---- figures ---- */
 
-static int by_size(const void *a, const void *b)
+static int compare_u64(const void *a, const void *b)
 {
 	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
 
@@ -338,7 +338,7 @@ static int by_size(const void *a, const void *b)
 }
 
 /* The histogram's p99 against the exact one, over durations from microseconds to an hour. */
-TEST(p99)
+TEST(p99_is_close_to_exact_value)
 {
 	static uint64_t all[5000];
 	static struct monitor_durations d;
@@ -350,11 +350,11 @@ TEST(p99)
 		seed = seed * 6364136223846793005ULL + 1442695040888963407ULL;
 		all[i] = (seed >> 33) % (1ULL << (1 + (seed >> 20) % 32));
 		sum += all[i];
-		monitor_stats_add(&d, i % 10 ? MONITOR_GOOD : MONITOR_TIMED_OUT, all[i]);
+		monitor_stats_add_check(&d, i % 10 ? MONITOR_GOOD : MONITOR_TIMED_OUT, all[i]);
 	}
-	monitor_stats_get(&d, &stats);
+	monitor_stats_summarize(&d, &stats);
 	assert_true(stats.last_us == all[4999]);
-	qsort(all, 5000, sizeof *all, by_size);
+	qsort(all, 5000, sizeof *all, compare_u64);
 	exact = all[5000 - 5000 / 100 - 1];
 	assert_true(stats.p99_us >= exact && stats.p99_us <= exact + exact / 8 + 1);
 	assert_true(stats.min_us == all[0] && stats.max_us == all[4999]);
@@ -362,50 +362,50 @@ TEST(p99)
 	assert_true(stats.checks == 5000 && stats.failures == 500 && stats.timeouts == 500);
 }
 
-TEST(figures_of_few)
+TEST(stats_with_few_samples)
 {
 	static struct monitor_durations d;
 	struct monitor_stats stats;
 
 	memset(&d, 0, sizeof d);
-	monitor_stats_get(&d, &stats);
+	monitor_stats_summarize(&d, &stats);
 	assert_true(stats.checks == 0 && stats.p99_us == 0 && stats.mean_us == 0);
-	monitor_stats_add(&d, MONITOR_FAILED, 1000000);
-	monitor_stats_get(&d, &stats);
+	monitor_stats_add_check(&d, MONITOR_FAILED, 1000000);
+	monitor_stats_summarize(&d, &stats);
 	assert_true(stats.p99_us == 1000000 && stats.min_us == 1000000);
 	assert_true(stats.failures == 1 && stats.timeouts == 0);
-	monitor_stats_add(&d, MONITOR_GOOD, UINT64_MAX / 4);
-	monitor_stats_get(&d, &stats);
+	monitor_stats_add_check(&d, MONITOR_GOOD, UINT64_MAX / 4);
+	monitor_stats_summarize(&d, &stats);
 	assert_true(stats.max_us == UINT64_MAX / 4);
 }
 
 /* It forgets: what was slow once does not count for ever. */
-TEST(p99_is_of_late)
+TEST(p99_reflects_recent_checks)
 {
 	static struct monitor_durations d;
 	struct monitor_stats stats;
 
 	memset(&d, 0, sizeof d);
 	for (int i = 0; i < 5000; i++)
-		monitor_stats_add(&d, MONITOR_GOOD, 1000000);
+		monitor_stats_add_check(&d, MONITOR_GOOD, 1000000);
 	for (int i = 0; i < 200000; i++)
-		monitor_stats_add(&d, MONITOR_GOOD, 100);
-	monitor_stats_get(&d, &stats);
+		monitor_stats_add_check(&d, MONITOR_GOOD, 100);
+	monitor_stats_summarize(&d, &stats);
 	assert_true(stats.p99_us < 120);
 	assert_true(stats.max_us == 1000000);
 }
 
-TEST(lateness)
+TEST(late_checks_are_counted)
 {
 	static struct monitor_durations d;
 	struct monitor_stats stats;
 
 	memset(&d, 0, sizeof d);
-	monitor_stats_late(&d, 40 * MS, 100 * MS);
-	monitor_stats_late(&d, 90 * MS, S);
+	monitor_stats_add_lateness(&d, 40 * MS, 100 * MS);
+	monitor_stats_add_lateness(&d, 90 * MS, S);
 	assert_true(d.stats.late == 0);
-	monitor_stats_late(&d, 60 * MS, 100 * MS);
-	monitor_stats_late(&d, 110 * MS, S);
-	monitor_stats_get(&d, &stats);
+	monitor_stats_add_lateness(&d, 60 * MS, 100 * MS);
+	monitor_stats_add_lateness(&d, 110 * MS, S);
+	monitor_stats_summarize(&d, &stats);
 	assert_true(stats.late == 2 && stats.late_max_us == 110 * MS);
 }

@@ -12,7 +12,7 @@
 
 static char directory[64];
 
-static bool is_there(const char *name)
+static bool flag_file_exists(const char *name)
 {
 	char path[96];
 
@@ -20,22 +20,22 @@ static bool is_there(const char *name)
 	return access(path, F_OK) == 0;
 }
 
-static int toy_looks(const struct resource_config *resource,
-		     struct resource_look ret[static RESOURCE_LOOKS_MAX],
-		     char why[static EVENT_TEXT_SIZE])
+static int fake_list_checks(const struct resource_config *resource,
+		     struct resource_check ret[static RESOURCE_CHECKS_MAX],
+		     char errmsg[static EVENT_TEXT_SIZE])
 {
 	(void)resource;
-	if (is_there("dumb")) {
-		(void)snprintf(why, EVENT_TEXT_SIZE, "no metadata");
+	if (flag_file_exists("dumb")) {
+		(void)snprintf(errmsg, EVENT_TEXT_SIZE, "no metadata");
 		return -EIO;
 	}
-	ret[0] = (struct resource_look){.depth = 0, .interval_s = 1, .timeout_s = 2};
-	ret[1] = (struct resource_look){.depth = 10, .interval_s = 2, .timeout_s = 2};
+	ret[0] = (struct resource_check){.depth = 0, .interval_s = 1, .timeout_s = 2};
+	ret[1] = (struct resource_check){.depth = 10, .interval_s = 2, .timeout_s = 2};
 	return 2;
 }
 
-static enum resource_found toy_look(const struct resource_config *resource,
-				    const struct resource_look *look,
+static enum resource_probe_result fake_run_check(const struct resource_config *resource,
+				    const struct resource_check *check,
 				    const struct resource_runner *runner,
 				    char text[static EVENT_TEXT_SIZE])
 {
@@ -47,22 +47,22 @@ static enum resource_found toy_look(const struct resource_config *resource,
 	char depth[8], shell[] = "/bin/sh", c[] = "-c";
 	char *argv[] = {shell, c, (char *)(uintptr_t)script, directory, depth, NULL};
 	struct proc_program program = {.argv = argv};
-	struct proc_end end;
+	struct proc_result end;
 
 	(void)resource;
-	(void)snprintf(depth, sizeof depth, "%u", look->depth);
+	(void)snprintf(depth, sizeof depth, "%u", check->depth);
 	runner->run(&program, "reason:", &end, text, runner->userdata);
-	if (is_there("unsure"))
-		return RESOURCE_UNSURE;
-	return proc_is_good(&end) ? RESOURCE_RUNS : RESOURCE_GONE;
+	if (flag_file_exists("unsure"))
+		return RESOURCE_PROBE_UNKNOWN;
+	return proc_succeeded(&end) ? RESOURCE_PROBE_RUNNING : RESOURCE_PROBE_STOPPED;
 }
 
-static const struct resource_type toy = {.name = "toy", .asked = true};
+static const struct resource_type fake_type = {.name = "toy", .has_monitor = true};
 
 /* In the place of resource/looks.c. */
-const struct resource_watcher *resource_watcher(const struct resource_type *)
+const struct resource_monitor_ops *resource_get_monitor_ops(const struct resource_type *)
 {
-	static const struct resource_watcher watcher = {toy_looks, toy_look};
+	static const struct resource_monitor_ops watcher = {fake_list_checks, fake_run_check};
 
 	return &watcher;
 }
@@ -70,97 +70,97 @@ const struct resource_watcher *resource_watcher(const struct resource_type *)
 /* Resource 1 of 2, beside a monitor: so it is check 2. */
 #define CHECK 2
 
-static struct monitor_world *toy_world(void **state)
+static struct monitor_fixture *start_fake_resources(void **state)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 
 	(void)snprintf(directory, sizeof directory, "%s", w->directory);
 	(void)add_monitor(w, MONITOR_DISK);
 	w->config->n_resources = 2;
 	for (int i = 0; i < 2; i++) {
 		(void)snprintf(w->config->resources[i].name, NAME_SIZE, "r%d", i);
-		w->config->resources[i].type = &toy;
+		w->config->resources[i].type = &fake_type;
 	}
 	start_monitors(w);
-	assert_int_equal(monitor_of_resource(w->config, 1), CHECK);
+	assert_int_equal(monitor_index_of_resource(w->config, 1), CHECK);
 	return w;
 }
 
-static void remove_file(const struct monitor_world *w, const char *name)
+static void remove_file(const struct monitor_fixture *w, const char *name)
 {
-	assert_int_equal(unlink(path_of(w, name)), 0);
+	assert_int_equal(unlink(fixture_path(w, name)), 0);
 }
 
 /* ---- stories ---- */
 
 /* Its own word counts at once, with its reason; after the next start it is asked anew. */
-TEST(it_says_that_it_is_gone, monitor_world_setup, monitor_world_teardown)
+TEST(reported_failure_is_an_immediate_error, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = toy_world(state);
+	struct monitor_fixture *w = start_fake_resources(state);
 	struct monitor_stats stats;
 
-	monitor_order(w->monitors, CHECK, true, false);
-	expect_good(w, CHECK);
+	monitor_set_running(w->monitors, CHECK, true, false);
+	expect_healthy(w, CHECK);
 	write_file(w, "sick", "");
 	expect_error(w, CHECK, "it is ill");
-	monitor_order(w->monitors, CHECK, false, false);
+	monitor_set_running(w->monitors, CHECK, false, false);
 	remove_file(w, "sick");
-	monitor_order(w->monitors, CHECK, true, false);
-	expect_good(w, CHECK);
-	stats = stats_of(w, CHECK);
-	assert_true(stats.checks >= 3 && stats.good.us);
-	assert_int_equal(stats_of(w, CHECK - 1).checks, 0); /* the other one does not run */
+	monitor_set_running(w->monitors, CHECK, true, false);
+	expect_healthy(w, CHECK);
+	stats = fetch_monitor_stats(w, CHECK);
+	assert_true(stats.checks >= 3 && stats.last_good_at.us);
+	assert_int_equal(fetch_monitor_stats(w, CHECK - 1).checks, 0); /* the other one does not run */
 }
 
 /* A deeper look that was never good is left out; one that was good counts. */
-TEST(depths, monitor_world_setup, monitor_world_teardown)
+TEST(deep_check_counts_after_first_success, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = toy_world(state);
+	struct monitor_fixture *w = start_fake_resources(state);
 
 	write_file(w, "shallow", "");
-	monitor_order(w->monitors, CHECK, true, false);
-	expect_good(w, CHECK);
+	monitor_set_running(w->monitors, CHECK, true, false);
+	expect_healthy(w, CHECK);
 	assert_string_equal(await_status(w, CHECK, MONITOR_CAUTION)->text, "it is ill");
-	expect_good(w, CHECK);
+	expect_healthy(w, CHECK);
 	remove_file(w, "shallow");
-	monitor_order(w->monitors, CHECK, false, false);
-	monitor_order(w->monitors, CHECK, true, false);
-	expect_good(w, CHECK);
-	run_world(w, 3 * USEC_PER_SEC);
+	monitor_set_running(w->monitors, CHECK, false, false);
+	monitor_set_running(w->monitors, CHECK, true, false);
+	expect_healthy(w, CHECK);
+	run_loop_for(w, 3 * USEC_PER_SEC);
 	write_file(w, "shallow", "");
 	expect_error(w, CHECK, "it is ill");
 }
 
 /* One that hangs is ended, and counts the second time. */
-TEST(it_hangs, monitor_world_setup, monitor_world_teardown)
+TEST(second_timeout_is_an_error, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = toy_world(state);
+	struct monitor_fixture *w = start_fake_resources(state);
 
-	monitor_order(w->monitors, CHECK, true, false);
-	expect_good(w, CHECK);
+	monitor_set_running(w->monitors, CHECK, true, false);
+	expect_healthy(w, CHECK);
 	write_file(w, "hangs", "");
-	assert_string_equal(await_verdict(w, CHECK)->text, "no answer within 2s");
+	assert_string_equal(await_result(w, CHECK)->text, "no answer within 2s");
 	expect_error(w, CHECK, "no answer within 2s");
 }
 
 /* Who does not know leaves all as it is, and says so once. */
-TEST(nobody_knows, monitor_world_setup, monitor_world_teardown)
+TEST(unknown_result_warns_once, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = toy_world(state);
+	struct monitor_fixture *w = start_fake_resources(state);
 
 	write_file(w, "dumb", "");
-	monitor_order(w->monitors, CHECK, true, false);
+	monitor_set_running(w->monitors, CHECK, true, false);
 	assert_string_equal(await_status(w, CHECK, MONITOR_CAUTION)->text, "no metadata");
 	remove_file(w, "dumb");
-	monitor_order(w->monitors, CHECK, false, false);
-	monitor_order(w->monitors, CHECK, true, false);
-	expect_good(w, CHECK);
+	monitor_set_running(w->monitors, CHECK, false, false);
+	monitor_set_running(w->monitors, CHECK, true, false);
+	expect_healthy(w, CHECK);
 	write_file(w, "unsure", "");
 	(void)await_status(w, CHECK, MONITOR_CAUTION);
-	run_world(w, 3 * USEC_PER_SEC);
+	run_loop_for(w, 3 * USEC_PER_SEC);
 	assert_int_equal(w->read, w->n);
 	remove_file(w, "unsure");
-	expect_good(w, CHECK);
+	expect_healthy(w, CHECK);
 }
 
 /* Those that wait for the next check. */
@@ -179,21 +179,21 @@ static void kill_children(pid_t pid)
 }
 
 /* Nor is it gone because this node can create no process to ask. */
-TEST(nobody_can_ask, monitor_world_setup, monitor_world_teardown)
+TEST(spawn_failure_is_not_a_resource_error, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = toy_world(state);
+	struct monitor_fixture *w = start_fake_resources(state);
 	struct rlimit before, few;
 	pid_t pid = await_worker(w);
 
-	monitor_order(w->monitors, CHECK, true, false);
-	expect_good(w, CHECK);
+	monitor_set_running(w->monitors, CHECK, true, false);
+	expect_healthy(w, CHECK);
 	assert_int_equal(prlimit(pid, RLIMIT_NOFILE, NULL, &before), 0);
 	few = (struct rlimit){.rlim_cur = 3, .rlim_max = before.rlim_max};
 	assert_int_equal(prlimit(pid, RLIMIT_NOFILE, &few, NULL), 0);
 	kill_children(pid);
 	(void)await_status(w, CHECK, MONITOR_CAUTION);
-	run_world(w, 4 * USEC_PER_SEC);
+	run_loop_for(w, 4 * USEC_PER_SEC);
 	assert_int_equal(w->read, w->n);
 	assert_int_equal(prlimit(pid, RLIMIT_NOFILE, &before, NULL), 0);
-	expect_good(w, CHECK);
+	expect_healthy(w, CHECK);
 }

@@ -2,25 +2,25 @@
 /* Monitors that run a script. */
 #include "monitor_world.h"
 
-TEST(script_good, monitor_world_setup, monitor_world_teardown)
+TEST(script_success_is_reported_once, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	struct monitor_stats stats;
 
 	add_script(w, "echo fine; exit 0");
-	run_all(w);
-	expect_good(w, 0);
-	run_world(w, 500000);
+	enable_all_monitors(w);
+	expect_healthy(w, 0);
+	run_loop_for(w, 500000);
 	assert_int_equal(w->n, 1); /* said once */
-	stats = stats_of(w, 0);
+	stats = fetch_monitor_stats(w, 0);
 	assert_true(stats.checks >= 2 && stats.failures == 0 && stats.max_us > 0);
 	assert_true(stats.min_us <= stats.mean_us && stats.mean_us <= stats.max_us);
 	assert_true(stats.p99_us <= stats.max_us && stats.p99_us >= stats.min_us);
 }
 
-TEST(script_failures_name_the_cause, monitor_world_setup, monitor_world_teardown)
+TEST(script_failures_name_the_cause, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	static char *missing[] = {(char *)(uintptr_t) "/nonexistent/program", NULL};
 
 	add_script(w, "exit 3");
@@ -30,7 +30,7 @@ TEST(script_failures_name_the_cause, monitor_world_setup, monitor_world_teardown
 	w->config->monitors[3].retries = 100; /* which do not help */
 	add_script(w, "printf 'no end of line'; exit 2");
 	add_script(w, "exit 0")->user = (char *)(uintptr_t) "no-such-user-hf";
-	run_all(w);
+	enable_all_monitors(w);
 	expect_error(w, 0, "exit status 3");
 	w->read = 0;
 	expect_error(w, 1, "exit status 1: second: ?[1m caf\303\251");
@@ -45,91 +45,91 @@ TEST(script_failures_name_the_cause, monitor_world_setup, monitor_world_teardown
 }
 
 /* The whole process group goes, also what ignores SIGTERM; the next check waits for that. */
-TEST(script_that_hangs, monitor_world_setup, monitor_world_teardown)
+TEST(hung_script_is_killed_with_its_group, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	char command[256];
-	const struct said *s;
+	const struct seen_report *s;
 
 	add_script(w,
 		   "trap '' TERM; echo $$ >>$D/pids; sleep 1000 & echo $! >>$D/pids; wait; wait");
 	w->config->monitors[0].timeout_us = 300 * USEC_PER_MSEC;
 	add_script(w, "exit 0"); /* is not disturbed */
-	run_all(w);
+	enable_all_monitors(w);
 	s = await_status(w, 0, MONITOR_ERROR);
 	assert_string_equal(s->text, "not finished within 300ms");
 	/* or it was killed just in time for the next check, which hangs too */
 	for (int i = 0; i < 50 && strcmp(s->text, "not finished within 300ms") == 0; i++)
 		s = await_status(w, 0, MONITOR_ERROR);
 	assert_string_equal(s->text, "an earlier check did not end within 300ms");
-	for (int i = 0; stats_of(w, 1).checks < 3; i++) {
+	for (int i = 0; fetch_monitor_stats(w, 1).checks < 3; i++) {
 		assert_true(i < 600);
-		run_world(w, 100000);
+		run_loop_for(w, 100000);
 	}
-	monitor_order(w->monitors, 0, false, false);
+	monitor_set_running(w->monitors, 0, false, false);
 	/* nothing of it is left in the end */
 	(void)snprintf(command, sizeof command,
 		       "for p in $(cat %s/pids); do kill -0 $p 2>/dev/null && exit 1; done; true",
 		       w->directory);
 	for (int i = 0; system(command) != 0; i++) {
 		assert_true(i < 600);
-		run_world(w, 100000);
+		run_loop_for(w, 100000);
 	}
 }
 
 /* It may clean up when it is ended. */
-TEST(script_is_asked_first, monitor_world_setup, monitor_world_teardown)
+TEST(script_gets_sigterm_first, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 
 	add_script(w, "trap 'echo bye >$D/cleaned; exit 0' TERM; sleep 1000 & wait");
 	w->config->monitors[0].timeout_us = 500 * USEC_PER_MSEC;
-	run_all(w);
+	enable_all_monitors(w);
 	(void)await_status(w, 0, MONITOR_ERROR);
 	for (int i = 0; !file_exists(w, "cleaned"); i++) {
 		assert_true(i < 600);
-		run_world(w, 100000);
+		run_loop_for(w, 100000);
 	}
 }
 
-TEST(script_that_floods, monitor_world_setup, monitor_world_teardown)
+TEST(output_flood_blocks_no_other_check, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	struct monitor_stats stats;
 
 	add_script(w, "exec yes flood")->timeout_us = 2 * USEC_PER_SEC;
 	add_script(w, "exec head -c 1000000 /dev/zero"); /* one endless line */
 	add_script(w, "exit 0");
-	run_all(w);
+	enable_all_monitors(w);
 	(void)await_status(w, 0, MONITOR_ERROR);
 	w->read = 0;
-	expect_good(w, 1);
-	stats = stats_of(w, 2);
+	expect_healthy(w, 1);
+	stats = fetch_monitor_stats(w, 2);
 	assert_true(stats.checks >= 5 && stats.failures == 0);
 	assert_true(w->deaths == 0);
 }
 
 /* What it leaves behind does not live on, and does not hold up the check. */
-TEST(script_background_child_ends_with_it, monitor_world_setup, monitor_world_teardown)
+TEST(script_background_child_ends_with_it, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	char command[256];
 
 	add_script(w, "sleep 1000 & echo $! >$D/pid; exit 0")->interval_us = 3600 * USEC_PER_SEC;
-	run_all(w);
-	expect_good(w, 0);
+	enable_all_monitors(w);
+	expect_healthy(w, 0);
 	(void)snprintf(command, sizeof command, "! kill -0 $(cat %s/pid) 2>/dev/null",
 		       w->directory);
 	for (int i = 0; system(command) != 0; i++) {
 		assert_true(i < 600);
-		run_world(w, 100000);
+		run_loop_for(w, 100000);
 	}
 }
 
 /* pytest: root */
-TEST(script_user_and_environment, monitor_world_setup, monitor_world_teardown)
+TEST(script_user_and_environment, monitor_fixture_setup, monitor_fixture_teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 
 	add_script(w, "test $(id -un) = nobody && test $USER = nobody &&"
 		      "test $HOLDFAST_MONITOR = m0 && test \"$(pwd)\" = / &&"
@@ -137,6 +137,6 @@ TEST(script_user_and_environment, monitor_world_setup, monitor_world_teardown)
 		->user = (char *)(uintptr_t) "nobody";
 	if (geteuid() != 0)
 		skip();
-	run_all(w);
-	expect_good(w, 0);
+	enable_all_monitors(w);
+	expect_healthy(w, 0);
 }

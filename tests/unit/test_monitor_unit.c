@@ -7,20 +7,20 @@
 #include <sys/un.h>
 #include <systemd/sd-bus.h>
 
-struct manager {
-	struct monitor_world *world;
+struct fake_systemd {
+	struct monitor_fixture *world;
 	int listener;
 	sd_event_source *source;
 	sd_bus *server; /* of the newest connection */
 	unsigned int connections, calls;
-	bool silent; /* answers nothing, not even the greeting if `deaf` */
-	bool deaf;
-	const char *refuse; /* every call, with this text */
+	bool ignore_calls; /* answers nothing, not even the greeting if `deaf` */
+	bool ignore_connections;
+	const char *error_text; /* every call, with this text */
 	const char *active, *load, *sub;
-	char where[128];
+	char bus_address[128];
 };
 
-static struct manager manager;
+static struct fake_systemd manager;
 
 static int on_call(sd_bus_message *m, void *userdata, sd_bus_error *error)
 {
@@ -33,11 +33,11 @@ static int on_call(sd_bus_message *m, void *userdata, sd_bus_error *error)
 	if (!sd_bus_message_is_method_call(m, "org.freedesktop.DBus.Properties", "Get"))
 		return 0;
 	manager.calls++;
-	if (manager.silent)
+	if (manager.ignore_calls)
 		return 1;
-	if (manager.refuse)
+	if (manager.error_text)
 		return sd_bus_reply_method_errorf(m, SD_BUS_ERROR_ACCESS_DENIED, "%s",
-						  manager.refuse);
+						  manager.error_text);
 	assert_string_equal(sd_bus_message_get_destination(m), "org.freedesktop.systemd1");
 	assert_string_equal(sd_bus_message_get_path(m),
 			    "/org/freedesktop/systemd1/unit/pg_4014_2eservice");
@@ -61,7 +61,7 @@ static int on_connect(sd_event_source *source, int fd, uint32_t events, void *us
 	assert_true(peer >= 0);
 	manager.connections++;
 	manager.server = sd_bus_close_unref(manager.server);
-	if (manager.deaf)
+	if (manager.ignore_connections)
 		return 0; /* stays connected, and nobody reads */
 	assert_true(sd_bus_new(&manager.server) >= 0);
 	assert_true(sd_bus_set_fd(manager.server, peer, peer) >= 0);
@@ -73,7 +73,7 @@ static int on_connect(sd_event_source *source, int fd, uint32_t events, void *us
 	return 0;
 }
 
-static void open_manager(void)
+static void start_fake_systemd(void)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 
@@ -88,7 +88,7 @@ static void open_manager(void)
 				    EPOLLIN, on_connect, NULL) >= 0);
 }
 
-static void close_manager(void)
+static void stop_fake_systemd(void)
 {
 	manager.source = sd_event_source_disable_unref(manager.source);
 	manager.server = sd_bus_close_unref(manager.server);
@@ -99,15 +99,15 @@ static void close_manager(void)
 
 static int setup(void **state)
 {
-	int r = monitor_world_setup(state);
+	int r = monitor_fixture_setup(state);
 	struct monitor_config *m;
 
-	manager = (struct manager){
+	manager = (struct fake_systemd){
 		.world = *state, .active = "active", .load = "loaded", .sub = "running"};
-	open_manager();
-	(void)snprintf(manager.where, sizeof manager.where, "unix:path=%s/bus",
+	start_fake_systemd();
+	(void)snprintf(manager.bus_address, sizeof manager.bus_address, "unix:path=%s/bus",
 		       manager.world->directory);
-	assert_int_equal(setenv("DBUS_SYSTEM_BUS_ADDRESS", manager.where, 1), 0);
+	assert_int_equal(setenv("DBUS_SYSTEM_BUS_ADDRESS", manager.bus_address, 1), 0);
 	m = add_monitor(manager.world, MONITOR_SYSTEMD);
 	m->unit = (char *)(uintptr_t) "pg@14.service";
 	return r;
@@ -115,16 +115,16 @@ static int setup(void **state)
 
 static int teardown(void **state)
 {
-	close_manager();
-	return monitor_world_teardown(state);
+	stop_fake_systemd();
+	return monitor_fixture_teardown(state);
 }
 
-TEST(states, setup, teardown)
+TEST(unit_states_map_to_status, setup, teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 
-	run_all(w);
-	expect_good(w, 0);
+	enable_all_monitors(w);
+	expect_healthy(w, 0);
 	manager.active = "failed";
 	manager.sub = "failed";
 	expect_error(w, 0, "pg@14.service is failed (failed, loaded)");
@@ -138,72 +138,72 @@ TEST(states, setup, teardown)
 	(void)await_status(w, 0, MONITOR_NORMAL);
 }
 
-TEST(refusal_is_said, setup, teardown)
+TEST(dbus_error_is_reported, setup, teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 
-	manager.refuse = "not for you";
-	run_all(w);
+	manager.error_text = "not for you";
+	enable_all_monitors(w);
 	expect_error(w, 0, "pg@14.service: not for you");
 }
 
-TEST(systemd_that_hangs, setup, teardown)
+TEST(hung_systemd_times_out, setup, teardown)
 {
-	struct monitor_world *w = *state;
-	const struct said *s;
+	struct monitor_fixture *w = *state;
+	const struct seen_report *s;
 
 	w->config->monitors[0].timeout_us = 200 * USEC_PER_MSEC;
-	manager.silent = true;
-	run_all(w);
-	s = await_verdict(w, 0);
+	manager.ignore_calls = true;
+	enable_all_monitors(w);
+	s = await_result(w, 0);
 	assert_int_equal(s->status, MONITOR_ERROR);
 	assert_string_equal(s->text, "pg@14.service: no answer from systemd within 200ms");
-	assert_true(stats_of(w, 0).timeouts >= 1);
-	manager.silent = false;
+	assert_true(fetch_monitor_stats(w, 0).timeouts >= 1);
+	manager.ignore_calls = false;
 	(void)await_status(w, 0, MONITOR_NORMAL);
 }
 
 /* A bus that takes the connection and then says nothing: another one is opened. */
-TEST(bus_that_does_not_greet, setup, teardown)
+TEST(reconnects_if_bus_never_greets, setup, teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 
 	w->config->monitors[0].timeout_us = 200 * USEC_PER_MSEC;
-	manager.deaf = true;
-	run_all(w);
-	assert_int_equal(await_verdict(w, 0)->status, MONITOR_ERROR);
-	manager.deaf = false;
+	manager.ignore_connections = true;
+	enable_all_monitors(w);
+	assert_int_equal(await_result(w, 0)->status, MONITOR_ERROR);
+	manager.ignore_connections = false;
 	(void)await_status(w, 0, MONITOR_NORMAL);
 	assert_true(manager.connections >= 2);
 }
 
 TEST(bus_is_restarted, setup, teardown)
 {
-	struct monitor_world *w = *state;
-	const struct said *s;
+	struct monitor_fixture *w = *state;
+	const struct seen_report *s;
 
-	run_all(w);
-	expect_good(w, 0);
-	close_manager();
-	s = await_verdict(w, 0);
+	enable_all_monitors(w);
+	expect_healthy(w, 0);
+	stop_fake_systemd();
+	s = await_result(w, 0);
 	assert_int_equal(s->status, MONITOR_ERROR);
 	assert_true(strstr(s->text, "pg@14.service: ") == s->text);
 	/* until there is a bus again */
-	(void)await_verdict(w, 0);
-	s = await_verdict(w, 0);
+	(void)await_result(w, 0);
+	s = await_result(w, 0);
 	assert_string_equal(s->text, "pg@14.service: no connection to systemd: connection refused");
-	open_manager();
+	start_fake_systemd();
 	(void)await_status(w, 0, MONITOR_NORMAL);
 }
 
-TEST(no_bus, setup, teardown)
+TEST(missing_bus_is_reported, setup, teardown)
 {
-	struct monitor_world *w = *state;
+	struct monitor_fixture *w = *state;
 	char path[128];
 
 	(void)snprintf(path, sizeof path, "%s/bus", w->directory);
-	close_manager();
+	stop_fake_systemd();
 	assert_int_equal(unlink(path), 0);
-	run_all(w);
+	enable_all_monitors(w);
 	expect_error(w, 0, "pg@14.service: no connection to systemd: no such file or directory");
 }

@@ -12,7 +12,7 @@ struct namer {
 	char name[NAME_SIZE];
 };
 
-static const char *name(void *userdata, enum names_kind kind, uint16_t index)
+static const char *generate_name(void *userdata, enum event_name_kind kind, uint16_t index)
 {
 	static const uint16_t ends[] = {0, NODES_MAX, GROUPS_MAX, RESOURCES_MAX, MONITORS_MAX};
 	struct namer *namer = userdata;
@@ -26,21 +26,21 @@ static const char *name(void *userdata, enum names_kind kind, uint16_t index)
 	return n > 0 ? namer->name : NULL;
 }
 
-static struct event_record keep(const struct event *event, size_t length)
+static struct event_record make_record_with_names(const struct event *event, size_t length)
 {
 	struct namer namer = {.length = length};
 	struct event_record record = {.event = *event};
 
-	names_keep(&record, &(struct event_names){.name = name, .userdata = &namer});
+	event_names_store(&record, &(struct event_names){.name = generate_name, .userdata = &namer});
 	return record;
 }
 
 static void check_message(const struct event_record *record, const char *message)
 {
-	const struct event_names names = names_kept(record);
+	const struct event_names names = event_names_from_record(record);
 	char text[512];
 
-	assert_string_equal(event_format(&record->event, &names, text, sizeof text), message);
+	assert_string_equal(event_format_message(&record->event, &names, text, sizeof text), message);
 }
 
 static const struct event restart = {.id = EVENT_MONITOR_RESTART,
@@ -57,71 +57,71 @@ static const struct event members = {.id = EVENT_VIEW_INSTALLED,
 				     .arg = {0xffffffff, 0x3}};
 
 /* All that a message can name, and lists as far as there is room. */
-TEST(kept)
+TEST(names_are_stored_in_record)
 {
-	struct event_record record = keep(&restart, 0);
-	struct event_names names = names_kept(&record);
+	struct event_record record = make_record_with_names(&restart, 0);
+	struct event_names names = event_names_from_record(&record);
 	char text[512];
 
-	assert_int_equal(event_monitor_arg(&restart), 0);
-	assert_int_equal(event_monitor_arg(&members), -1);
+	assert_int_equal(event_monitor_arg_position(&restart), 0);
+	assert_int_equal(event_monitor_arg_position(&members), -1);
 	check_message(&record,
 		      "monitor m511 restarts resource r511 of group g127 on n31, restart 1 of 3");
-	assert_null(event_name(&names, NAMED_NODE, 1));
-	assert_null(event_name(&names, NAMED_NODE, NODE_NONE));
-	assert_null(event_name(&names, NAMED_GROUP, UINT16_MAX));
-	record = keep(&restart, NAME_SIZE - 1);
-	names = names_kept(&record);
-	(void)event_format(&record.event, &names, text, sizeof text);
+	assert_null(event_resolve_object_name(&names, NAMED_NODE, 1));
+	assert_null(event_resolve_object_name(&names, NAMED_NODE, NODE_NONE));
+	assert_null(event_resolve_object_name(&names, NAMED_GROUP, UINT16_MAX));
+	record = make_record_with_names(&restart, NAME_SIZE - 1);
+	names = event_names_from_record(&record);
+	(void)event_format_message(&record.event, &names, text, sizeof text);
 	assert_null(strchr(text, '#'));
-	record = keep(&members, 18);
-	names = names_kept(&record);
-	(void)event_format(&record.event, &names, text, sizeof text);
+	record = make_record_with_names(&members, 18);
+	names = event_names_from_record(&record);
+	(void)event_format_message(&record.event, &names, text, sizeof text);
 	assert_null(strchr(text, '#'));
 	assert_non_null(strstr(text, " more have joined the cluster, which now consists of "
 				     "n0xxxxxxxxxxxxxxxx, "));
 }
 
 /* From the disk or another node may come anything. */
-TEST(nonsense)
+TEST(corrupt_names_stay_terminated)
 {
-	struct event_record record = keep(&restart, 0);
+	struct event_record record = make_record_with_names(&restart, 0);
 
 	for (int byte = 0; byte < 256; byte++) {
 		for (size_t end = 0; end <= sizeof record.names; end++) {
-			const struct event_names names = names_kept(&record);
+			const struct event_names names = event_names_from_record(&record);
 
 			memset(record.names, byte, end);
 			for (uint8_t i = 0; i < NODES_MAX; i++) {
-				const char *found = event_name(&names, NAMED_NODE, i);
+				const char *found = event_resolve_object_name(&names, NAMED_NODE, i);
 
 				assert_true(!found || memchr(found, 0, sizeof record.names));
 			}
 		}
-		record = keep(&restart, 0);
+		record = make_record_with_names(&restart, 0);
 	}
 }
 
 /* Another node counts from the other end, and knows no monitor. */
-static uint16_t find(void *userdata, enum names_kind kind, const char *name, uint16_t index)
+static uint16_t find_reversed_index(void *userdata, enum event_name_kind kind, const char *name, uint16_t index)
 {
 	(void)userdata;
 	assert_int_equal(name[0], " ngrm"[kind]);
 	return kind == NAMED_MONITOR ? UINT16_MAX : 1000 - index;
 }
 
-TEST(translated)
+TEST(indices_are_translated_by_name)
 {
-	struct event_record record = keep(&restart, 0);
+	struct event_record record = make_record_with_names(&restart, 0);
 
-	names_translate(&record, find, NULL);
+	event_names_remap_indexes(&record, find_reversed_index, NULL);
 	assert_int_equal(record.event.group, 1000 - (GROUPS_MAX - 1));
 	assert_int_equal(record.event.resource, 1000 - (RESOURCES_MAX - 1));
 	assert_int_equal(record.event.node, (uint8_t)(1000 - (NODES_MAX - 1)));
 	assert_int_equal(record.event.arg[0], UINT16_MAX);
 	assert_int_equal(record.event.arg[1], 1);
-	record = keep(&members, 0);
-	names_translate(&record, find, NULL);
+	record = make_record_with_names(&members, 0);
+	event_names_remap_indexes(&record, find_reversed_index, NULL);
 	assert_int_equal(record.event.group, UINT16_MAX);
 	assert_int_equal(record.event.arg[0], 0xffffffff);
 }

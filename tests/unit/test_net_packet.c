@@ -7,7 +7,7 @@
 
 static const uint8_t mac[NET_MAC_SIZE] = {0x02, 0x11, 0x22, 0x33, 0x44, 0x55};
 
-static struct net_ip ip_of(const char *text)
+static struct net_ip parse_ip(const char *text)
 {
 	int family = strchr(text, ':') ? AF_INET6 : AF_INET;
 	uint8_t bytes[16];
@@ -24,7 +24,7 @@ TEST(arp_bytes)
 	} cases[] = {
 		{PACKET_ARP_PROBE, {0, 1, 8, 0, 6, 4, 0, 1, 0x02, 0x11, 0x22, 0x33, 0x44, 0x55,
 				    0, 0, 0, 0, 0, 0, 0, 0, 0,	  0,	10,   1,    2,	  3}},
-		{PACKET_ARP_QUESTION,
+		{PACKET_ARP_QUERY,
 		 {0, 1, 8, 0, 6,    4,	  0,	1,    0x02, 0x11, 0x22, 0x33, 0x44, 0x55,
 		  0, 0, 0, 0, 0x02, 0x11, 0x22, 0x33, 0x44, 0x55, 10,	1,    2,    3}},
 		{PACKET_ARP_ANNOUNCE_REQUEST,
@@ -34,7 +34,7 @@ TEST(arp_bytes)
 		 {0,  1, 8, 0, 6,    4,	   0,	 2,    0x02, 0x11, 0x22, 0x33, 0x44, 0x55,
 		  10, 1, 2, 3, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 10,	 1,    2,    3}},
 	};
-	struct net_ip ip = ip_of("10.1.2.3");
+	struct net_ip ip = parse_ip("10.1.2.3");
 	uint8_t got[PACKET_ARP_SIZE];
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -45,7 +45,7 @@ TEST(arp_bytes)
 
 TEST(arp_parse)
 {
-	struct net_ip ip = ip_of("10.1.2.3");
+	struct net_ip ip = parse_ip("10.1.2.3");
 	uint8_t packet[PACKET_ARP_SIZE + 18];
 	struct packet_claim claim;
 
@@ -56,8 +56,8 @@ TEST(arp_parse)
 			assert_int_equal(packet_parse_arp(packet, size, &claim), -EBADMSG);
 		/* with the padding of the smallest Ethernet frame */
 		assert_int_equal(packet_parse_arp(packet, sizeof(packet), &claim),
-				 form == PACKET_ARP_QUESTION ? -ENOMSG : 0);
-		if (form == PACKET_ARP_QUESTION)
+				 form == PACKET_ARP_QUERY ? -ENOMSG : 0);
+		if (form == PACKET_ARP_QUERY)
 			continue; /* it claims nothing */
 		assert_true(net_ip_equal(&claim.ip, &ip));
 		assert_int_equal(claim.probe, form == PACKET_ARP_PROBE);
@@ -66,7 +66,7 @@ TEST(arp_parse)
 	}
 }
 
-TEST(arp_refused)
+TEST(malformed_arp_is_rejected)
 {
 	static const struct {
 		size_t at;
@@ -82,7 +82,7 @@ TEST(arp_refused)
 		{8, 0x03, -EBADMSG}, /* a group cannot send */
 		{14, 10, 0},
 	};
-	struct net_ip ip = ip_of("10.1.2.3");
+	struct net_ip ip = parse_ip("10.1.2.3");
 	uint8_t packet[PACKET_ARP_SIZE];
 	struct packet_claim claim;
 
@@ -111,7 +111,7 @@ TEST(advertisement_bytes)
 		2, 1, 0x02, 0x11, 0x22, 0x33, 0x44, 0x55,
 	};
 	/* clang-format on */
-	struct net_ip ip = ip_of("fd00::99");
+	struct net_ip ip = parse_ip("fd00::99");
 	struct packet_claim claim;
 	uint8_t got[PACKET_ND_SIZE];
 
@@ -126,10 +126,10 @@ TEST(advertisement_bytes)
 	assert_memory_equal(claim.mac, mac, NET_MAC_SIZE);
 }
 
-TEST(solicitation)
+TEST(build_and_parse_solicitation)
 {
-	struct net_ip ip = ip_of("fd00::12:3456"), source = ip_of("fe80::1");
-	struct net_ip group = ip_of("ff02::1:ff12:3456");
+	struct net_ip ip = parse_ip("fd00::12:3456"), source = parse_ip("fe80::1");
+	struct net_ip group = parse_ip("ff02::1:ff12:3456");
 	const uint8_t group_mac[NET_MAC_SIZE] = {0x33, 0x33, 0xff, 0x12, 0x34, 0x56};
 	uint8_t got[PACKET_ND_SIZE], got_mac[NET_MAC_SIZE];
 	struct packet_claim claim;
@@ -151,9 +151,9 @@ TEST(solicitation)
 	assert_memory_equal(got_mac, group_mac, NET_MAC_SIZE);
 }
 
-TEST(nd_broken)
+TEST(corrupt_nd_is_rejected)
 {
-	struct net_ip ip = ip_of("fd00::99");
+	struct net_ip ip = parse_ip("fd00::99");
 	struct packet_claim claim;
 	uint8_t packet[PACKET_ND_SIZE];
 
@@ -176,10 +176,10 @@ TEST(nd_broken)
 
 /* Every case makes one byte larger and one smaller by the same, both at even or both at odd
  * places, so that the checksum stays right and only the rule is left to refuse it. */
-TEST(nd_refused_by_rule)
+TEST(invalid_nd_fields_are_rejected)
 {
 	static const struct {
-		const char *why;
+		const char *name;
 		size_t up, down;
 		uint8_t by;
 		int result;
@@ -192,7 +192,7 @@ TEST(nd_refused_by_rule)
 		{"other type", 66, 40, 2, -ENOMSG},
 		{"group as target", 48, 66, 2, -EBADMSG},
 	};
-	struct net_ip ip = ip_of("fd00::99");
+	struct net_ip ip = parse_ip("fd00::99");
 	const uint8_t other[NET_MAC_SIZE] = {0x82, 0x11, 0x22, 0x33, 0x44, 0x55};
 	struct packet_claim claim;
 	uint8_t packet[PACKET_ND_SIZE];
@@ -206,14 +206,14 @@ TEST(nd_refused_by_rule)
 		packet[cases[i].down] = (uint8_t)(packet[cases[i].down] - cases[i].by);
 		r = packet_parse_nd(packet, sizeof(packet), &claim);
 		if (r != cases[i].result)
-			fail_msg("%s: %d", cases[i].why, r);
+			fail_msg("%s: %d", cases[i].name, r);
 	}
 	packet_build_advertisement(packet, &ip, other, false);
 	packet[7] = 254; /* forwarded; not part of the checksum */
 	assert_int_equal(packet_parse_nd(packet, sizeof(packet), &claim), -EBADMSG);
 }
 
-TEST(ip)
+TEST(ip_address_helpers)
 {
 	static const struct {
 		const char *a, *b;
@@ -248,16 +248,16 @@ TEST(ip)
 	char text[NET_IP_STRLEN], mac_text[NET_MAC_STRLEN];
 
 	for (size_t i = 0; i < sizeof(subnets) / sizeof(subnets[0]); i++) {
-		struct net_ip a = ip_of(subnets[i].a), b = ip_of(subnets[i].b);
+		struct net_ip a = parse_ip(subnets[i].a), b = parse_ip(subnets[i].b);
 
 		assert_int_equal(net_ip_same_subnet(&a, &b, subnets[i].prefix), subnets[i].same);
 	}
 	for (size_t i = 0; i < sizeof(hosts) / sizeof(hosts[0]); i++) {
-		struct net_ip ip = ip_of(hosts[i].ip);
+		struct net_ip ip = parse_ip(hosts[i].ip);
 
 		assert_int_equal(net_ip_is_host(&ip), hosts[i].host);
 		assert_string_equal(net_ip_format(text, &ip), hosts[i].ip);
 	}
-	assert_int_equal(net_ip_tail(&(struct net_ip){AF_INET, {10, 1, 2, 3}}), 0x0a010203);
+	assert_int_equal(net_ip_last_32_bits(&(struct net_ip){AF_INET, {10, 1, 2, 3}}), 0x0a010203);
 	assert_string_equal(net_mac_format(mac_text, mac), "02:11:22:33:44:55");
 }

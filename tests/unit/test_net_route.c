@@ -7,24 +7,24 @@
 #include <errno.h>
 #include <string.h>
 
-struct text {
+struct route_case {
 	int family;
-	const char *text, *back; /* NULL: the same */
+	const char *text, *formatted; /* NULL: the same */
 };
 
-static void check_text(const struct text *t, bool rule)
+static void check_round_trip(const struct route_case *t, bool rule)
 {
-	char why[NET_ROUTE_WHY], buf[NET_ROUTE_STRLEN];
+	char errmsg[NET_ROUTE_ERRMSG_SIZE], buf[NET_ROUTE_STRLEN];
 	struct net_route r;
 
-	assert_int_equal(net_route_parse(t->text, rule, &r, why), 0);
+	assert_int_equal(net_route_parse(t->text, rule, &r, errmsg), 0);
 	assert_int_equal(net_route_family(&r), t->family);
-	assert_string_equal(net_route_format(buf, &r), t->back ? t->back : t->text);
+	assert_string_equal(net_route_format(buf, &r), t->formatted ? t->formatted : t->text);
 }
 
-TEST(read_and_written)
+TEST(parse_and_format_round_trip)
 {
-	static const struct text routes[] = {
+	static const struct route_case routes[] = {
 		{AF_INET, "default via 10.0.0.1", NULL},
 		{AF_INET, "  default\tvia 10.0.0.1 ", "default via 10.0.0.1"},
 		{AF_INET, "10.9.0.0/16 via 10.0.0.9 dev eth1 src 10.0.0.5", NULL},
@@ -36,7 +36,7 @@ TEST(read_and_written)
 		{AF_INET6, "default via fe80::1", NULL},
 		{AF_INET6, "2001:DB8:0::/47 via fd00::9", "2001:db8::/47 via fd00::9"},
 	};
-	static const struct text rules[] = {
+	static const struct route_case rules[] = {
 		{0, "table 100", NULL},
 		{AF_INET, "from 10.0.0.0/24 lookup 100", "from 10.0.0.0/24 table 100"},
 		{AF_INET6, "from all to fd00::/8 iif eth1 fwmark 0x10/0xff table 7", NULL},
@@ -45,16 +45,16 @@ TEST(read_and_written)
 	};
 
 	for (size_t i = 0; i < sizeof routes / sizeof *routes; i++)
-		check_text(&routes[i], false);
+		check_round_trip(&routes[i], false);
 	for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
-		check_text(&rules[i], true);
+		check_round_trip(&rules[i], true);
 }
 
-TEST(refused)
+TEST(invalid_text_is_rejected)
 {
 	static const struct {
 		bool rule;
-		const char *text, *why;
+		const char *text, *errmsg;
 	} bad[] = {
 		{false, "", "must begin with its destination, such as default or 10.9.0.0/16"},
 		{false, "via 10.0.0.1",
@@ -83,11 +83,11 @@ TEST(refused)
 		 "\"via\" is not known here. There are from, to, iif, fwmark, "
 		 "suppress_prefixlength, priority, table"},
 	};
-	char why[NET_ROUTE_WHY];
+	char errmsg[NET_ROUTE_ERRMSG_SIZE];
 	struct net_route r;
 
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-		assert_int_equal(net_route_parse(bad[i].text, bad[i].rule, &r, why), -EINVAL);
-		assert_string_equal(why, bad[i].why);
+		assert_int_equal(net_route_parse(bad[i].text, bad[i].rule, &r, errmsg), -EINVAL);
+		assert_string_equal(errmsg, bad[i].errmsg);
 	}
 }

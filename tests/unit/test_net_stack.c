@@ -23,7 +23,7 @@ struct device {
 
 static struct net net;
 
-static void put_info(struct nl_msg *msg, const struct device *d)
+static void put_link_info(struct nl_msg *msg, const struct device *d)
 {
 	struct nlattr *info = nla_nest_start(msg, IFLA_LINKINFO), *data;
 
@@ -43,7 +43,7 @@ static void put_info(struct nl_msg *msg, const struct device *d)
 	nla_nest_end(msg, info);
 }
 
-static void report(const struct device *d)
+static void report_link(const struct device *d)
 {
 	struct nl_msg *msg = nlmsg_alloc_simple(RTM_NEWLINK, 0);
 	struct ifinfomsg body = {.ifi_index = d->index,
@@ -59,27 +59,27 @@ static void report(const struct device *d)
 		assert_int_equal(nla_put_u32(msg, IFLA_LINK, d->link), 0);
 	if (d->in_other_namespace)
 		assert_int_equal(nla_put_u32(msg, IFLA_LINK_NETNSID, 0), 0);
-	put_info(msg, d);
+	put_link_info(msg, d);
 	assert_int_equal(netlink_parse_link(nlmsg_hdr(msg), &link), 0);
 	assert_true(table_put_link(&net.table, &link) >= 0);
 	nlmsg_free(msg);
 }
-#define REPORT(i, ...)	  report(&(struct device){.index = i, .name = __VA_ARGS__})
+#define REPORT_LINK(i, ...)	  report_link(&(struct device){.index = i, .name = __VA_ARGS__})
 #define PORT_OF(i, kind_) .master = i, .master_kind = kind_
 
 /* br0 - bond0.10 - bond0 - eth0 and eth1; eth2 stands alone. */
 static void build_stack(void)
 {
-	table_done(&net.table);
-	REPORT(ETH0, "eth0", PORT_OF(BOND0, "bond"));
-	REPORT(ETH1, "eth1", PORT_OF(BOND0, "bond"));
-	REPORT(ETH2, "eth2");
-	REPORT(BOND0, "bond0", .kind = "bond");
-	REPORT(VLAN10, "bond0.10", .kind = "vlan", .link = BOND0, PORT_OF(BR0, "bridge"));
-	REPORT(BR0, "br0", .kind = "bridge");
+	table_free_entries(&net.table);
+	REPORT_LINK(ETH0, "eth0", PORT_OF(BOND0, "bond"));
+	REPORT_LINK(ETH1, "eth1", PORT_OF(BOND0, "bond"));
+	REPORT_LINK(ETH2, "eth2");
+	REPORT_LINK(BOND0, "bond0", .kind = "bond");
+	REPORT_LINK(VLAN10, "bond0.10", .kind = "vlan", .link = BOND0, PORT_OF(BR0, "bridge"));
+	REPORT_LINK(BR0, "br0", .kind = "bridge");
 }
 
-static const char *shared(int a, int b)
+static const char *shared_device_name(int a, int b)
 {
 	static char name[NET_DEVICE_SIZE];
 
@@ -89,26 +89,26 @@ static const char *shared(int a, int b)
 TEST(shared_devices)
 {
 	build_stack();
-	assert_string_equal(shared(BOND0, VLAN10), "bond0");
-	assert_string_equal(shared(BR0, BOND0), "bond0");
-	assert_string_equal(shared(ETH2, ETH2), "eth2");
-	assert_string_equal(shared(BR0, ETH2), "none");
-	assert_string_equal(shared(0, 0), "none");
-	REPORT(OTHER_A, "vx0", .kind = "vxlan", .vxlan_link = ETH2);
-	assert_string_equal(shared(OTHER_A, ETH2), "eth2");
+	assert_string_equal(shared_device_name(BOND0, VLAN10), "bond0");
+	assert_string_equal(shared_device_name(BR0, BOND0), "bond0");
+	assert_string_equal(shared_device_name(ETH2, ETH2), "eth2");
+	assert_string_equal(shared_device_name(BR0, ETH2), "none");
+	assert_string_equal(shared_device_name(0, 0), "none");
+	REPORT_LINK(OTHER_A, "vx0", .kind = "vxlan", .vxlan_link = ETH2);
+	assert_string_equal(shared_device_name(OTHER_A, ETH2), "eth2");
 }
 
-TEST(what_is_no_common_device)
+TEST(peers_and_vrfs_share_no_device)
 {
 	build_stack();
-	REPORT(OTHER_A, "veth0", .kind = "veth", .link = ETH2); /* its peer */
-	assert_string_equal(shared(OTHER_A, ETH2), "none");
-	REPORT(OTHER_A, "red0", PORT_OF(ETH2, "vrf"));
-	assert_string_equal(shared(OTHER_A, ETH2), "none");
-	REPORT(OTHER_A, "mv0", .kind = "macvlan", .link = ETH2, .in_other_namespace = true);
-	assert_string_equal(shared(OTHER_A, ETH2), "none");
-	REPORT(OTHER_B, "mv1", .kind = "macvlan", .link = ETH2, .in_other_namespace = true);
-	assert_string_equal(shared(OTHER_A, OTHER_B), "(on the host)");
+	REPORT_LINK(OTHER_A, "veth0", .kind = "veth", .link = ETH2); /* its peer */
+	assert_string_equal(shared_device_name(OTHER_A, ETH2), "none");
+	REPORT_LINK(OTHER_A, "red0", PORT_OF(ETH2, "vrf"));
+	assert_string_equal(shared_device_name(OTHER_A, ETH2), "none");
+	REPORT_LINK(OTHER_A, "mv0", .kind = "macvlan", .link = ETH2, .in_other_namespace = true);
+	assert_string_equal(shared_device_name(OTHER_A, ETH2), "none");
+	REPORT_LINK(OTHER_B, "mv1", .kind = "macvlan", .link = ETH2, .in_other_namespace = true);
+	assert_string_equal(shared_device_name(OTHER_A, OTHER_B), "(on the host)");
 }
 
 TEST(bond_loses_a_port)
@@ -117,24 +117,24 @@ TEST(bond_loses_a_port)
 
 	build_stack();
 	assert_true(net_has_bonds(&net));
-	assert_false(net_find_weak_bond(&net, BR0, &bond));
+	assert_false(net_find_degraded_bond(&net, BR0, &bond));
 
-	REPORT(ETH1, "eth1", PORT_OF(BOND0, "bond"), .no_carrier = true);
-	assert_true(net_find_weak_bond(&net, BR0, &bond));
+	REPORT_LINK(ETH1, "eth1", PORT_OF(BOND0, "bond"), .no_carrier = true);
+	assert_true(net_find_degraded_bond(&net, BR0, &bond));
 	assert_string_equal(bond.name, "bond0");
 	assert_string_equal(bond.failed_port, "eth1");
 	assert_int_equal(bond.ports, 2);
 	assert_int_equal(bond.working, 1);
-	assert_false(net_find_weak_bond(&net, ETH2, &bond));
+	assert_false(net_find_degraded_bond(&net, ETH2, &bond));
 
 	/* The ARP monitor fails a port that has a carrier. */
-	REPORT(ETH1, "eth1", PORT_OF(BOND0, "bond"), .mii = MII_DOWN);
-	assert_true(net_find_weak_bond(&net, BOND0, &bond));
-	REPORT(ETH1, "eth1", PORT_OF(BOND0, "bond"), .mii = MII_UP);
-	assert_false(net_find_weak_bond(&net, BOND0, &bond));
+	REPORT_LINK(ETH1, "eth1", PORT_OF(BOND0, "bond"), .mii = MII_DOWN);
+	assert_true(net_find_degraded_bond(&net, BOND0, &bond));
+	REPORT_LINK(ETH1, "eth1", PORT_OF(BOND0, "bond"), .mii = MII_UP);
+	assert_false(net_find_degraded_bond(&net, BOND0, &bond));
 
-	REPORT(ETH1, "eth1");
-	assert_true(net_find_weak_bond(&net, BOND0, &bond));
+	REPORT_LINK(ETH1, "eth1");
+	assert_true(net_find_degraded_bond(&net, BOND0, &bond));
 	assert_int_equal(bond.ports, 1);
 	assert_string_equal(bond.failed_port, "");
 }
@@ -142,12 +142,12 @@ TEST(bond_loses_a_port)
 TEST(interface_lookup)
 {
 	const uint8_t bytes[4] = {10, 0, 0, 1};
-	const struct net_address own = {.link = BR0, .ip = net_ip_from(AF_INET, bytes)};
+	const struct net_address local = {.link = BR0, .ip = net_ip_from(AF_INET, bytes)};
 	struct sockaddr_storage address = {.ss_family = AF_UNSPEC};
 	char name[NET_DEVICE_SIZE] = "";
 
 	build_stack();
-	assert_int_equal(table_put_address(&net.table, &own), 1);
+	assert_int_equal(table_put_address(&net.table, &local), 1);
 	assert_int_equal(net_interface_by_address(&net, &address), 0);
 	assert_int_equal(address_parse("10.0.0.2", &address), 0);
 	assert_int_equal(net_interface_by_address(&net, &address), 0);
@@ -157,7 +157,7 @@ TEST(interface_lookup)
 	assert_int_equal(net_interface_by_name(&net, "bond1"), 0);
 
 	assert_true(net_interface_is_up(&net, ETH2, name));
-	table_link(&net.table, BR0)->flags = 0;
+	table_find_link(&net.table, BR0)->flags = 0;
 	assert_false(net_interface_is_up(&net, BR0, name));
 	assert_false(net_interface_is_up(&net, OTHER_A, name));
 	assert_string_equal(name, "br0"); /* the last one that exists */

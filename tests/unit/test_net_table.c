@@ -15,7 +15,7 @@
 
 #define RUNNING (IFF_UP | IFF_RUNNING | 1U << 16)
 
-static struct net_ip ip_of(const char *text)
+static struct net_ip parse_ip(const char *text)
 {
 	int family = strchr(text, ':') ? AF_INET6 : AF_INET;
 	uint8_t bytes[16];
@@ -36,20 +36,20 @@ static void put_link(struct net_table *t, int index, unsigned int flags)
 	assert_true(table_put_link(t, &link) >= 0);
 }
 
-static struct net_address row_of(int link, const char *ip, uint8_t prefix)
+static struct net_address make_address(int link, const char *ip, uint8_t prefix)
 {
 	return (struct net_address){
-		.link = link, .ip = ip_of(ip), .subnet = ip_of(ip), .prefix = prefix};
+		.link = link, .ip = parse_ip(ip), .subnet = parse_ip(ip), .prefix = prefix};
 }
 
-static void put(struct net_table *t, int link, const char *ip, uint8_t prefix)
+static void put_address(struct net_table *t, int link, const char *ip, uint8_t prefix)
 {
-	struct net_address row = row_of(link, ip, prefix);
+	struct net_address entry = make_address(link, ip, prefix);
 
-	assert_int_equal(table_put_address(t, &row), 1);
+	assert_int_equal(table_put_address(t, &entry), 1);
 }
 
-TEST(subnet)
+TEST(subnet_lookup_selects_best_link)
 {
 	static const struct {
 		const char *ip;
@@ -64,88 +64,88 @@ TEST(subnet)
 		{"10.1.0.99", 1, 1},  {"10.1.0.99", 3, 0},
 	};
 	struct net_table t = {0};
-	struct net_address row;
+	struct net_address entry;
 
 	for (int i = 1; i <= 3; i++)
 		put_link(&t, i, RUNNING);
 	put_link(&t, 4, IFF_UP);
 	put_link(&t, 5, 0);
-	put(&t, 1, "10.0.0.1", 8);
-	put(&t, 2, "10.1.0.1", 24);
-	put(&t, 4, "192.168.0.2", 24);
-	put(&t, 3, "192.168.0.1", 24);
-	put(&t, 5, "172.16.0.1", 16);
-	put(&t, 2, "fd00::1", 64);
+	put_address(&t, 1, "10.0.0.1", 8);
+	put_address(&t, 2, "10.1.0.1", 24);
+	put_address(&t, 4, "192.168.0.2", 24);
+	put_address(&t, 3, "192.168.0.1", 24);
+	put_address(&t, 5, "172.16.0.1", 16);
+	put_address(&t, 2, "fd00::1", 64);
 	table_drop_address(&t,
-			   &(struct net_address){.link = 1, .ip = ip_of("10.0.0.1"), .prefix = 8});
-	put(&t, 1, "10.0.0.1", 15);
-	put(&t, 3, "10.9.0.1", 32);
-	row = row_of(3, "10.8.0.1", 24);
-	row.proto = NET_ADDRESS_PROTO;
-	assert_int_equal(table_put_address(&t, &row), 1);
-	assert_int_equal(table_put_address(&t, &row), 0); /* replaced */
-	row = row_of(1, "10.200.0.1", 32);
-	row.subnet = ip_of("10.7.0.2");
-	assert_int_equal(table_put_address(&t, &row), 1);
+			   &(struct net_address){.link = 1, .ip = parse_ip("10.0.0.1"), .prefix = 8});
+	put_address(&t, 1, "10.0.0.1", 15);
+	put_address(&t, 3, "10.9.0.1", 32);
+	entry = make_address(3, "10.8.0.1", 24);
+	entry.proto = NET_ADDRESS_PROTO;
+	assert_int_equal(table_put_address(&t, &entry), 1);
+	assert_int_equal(table_put_address(&t, &entry), 0); /* replaced */
+	entry = make_address(1, "10.200.0.1", 32);
+	entry.subnet = parse_ip("10.7.0.2");
+	assert_int_equal(table_put_address(&t, &entry), 1);
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		struct net_ip ip = ip_of(cases[i].ip);
-		const struct net_address *got = table_subnet(&t, cases[i].link, &ip);
+		struct net_ip ip = parse_ip(cases[i].ip);
+		const struct net_address *got = table_find_subnet_address(&t, cases[i].link, &ip);
 
 		if ((got ? got->link : 0) != cases[i].want)
 			fail_msg("%s: link %d", cases[i].ip, got ? got->link : 0);
 	}
-	table_done(&t);
+	table_free_entries(&t);
 }
 
-TEST(links)
+TEST(add_find_and_drop_links)
 {
 	struct net_table t = {0};
-	struct net_ip ip = ip_of("10.0.0.1");
+	struct net_ip ip = parse_ip("10.0.0.1");
 
 	for (int i = 1; i <= 100; i++) /* past several growths */
 		put_link(&t, i, RUNNING);
-	put(&t, 1, "10.0.0.1", 24);
-	put(&t, 2, "10.0.0.1", 24);
-	put(&t, 2, "10.0.0.1", 32);
-	assert_string_equal(table_link(&t, 77)->name, "eth77");
-	assert_int_equal(table_link_by_name(&t, "eth100")->index, 100);
-	assert_null(table_link_by_name(&t, "eth101"));
-	assert_int_equal(table_address_elsewhere(&t, 1, &ip)->link, 2);
-	assert_true(table_is_local_mac(&t, table_link(&t, 5)->mac));
+	put_address(&t, 1, "10.0.0.1", 24);
+	put_address(&t, 2, "10.0.0.1", 24);
+	put_address(&t, 2, "10.0.0.1", 32);
+	assert_string_equal(table_find_link(&t, 77)->name, "eth77");
+	assert_int_equal(table_find_link_by_name(&t, "eth100")->index, 100);
+	assert_null(table_find_link_by_name(&t, "eth101"));
+	assert_int_equal(table_find_on_other_link(&t, 1, &ip)->link, 2);
+	assert_true(table_is_local_mac(&t, table_find_link(&t, 5)->mac));
 	table_drop_link(&t, 2);
-	assert_null(table_link(&t, 2));
-	assert_null(table_address(&t, 2, &ip));
-	assert_null(table_address_elsewhere(&t, 1, &ip));
-	assert_non_null(table_address(&t, 1, &ip));
+	assert_null(table_find_link(&t, 2));
+	assert_null(table_find_address(&t, 2, &ip));
+	assert_null(table_find_on_other_link(&t, 1, &ip));
+	assert_non_null(table_find_address(&t, 1, &ip));
 	assert_int_equal(t.n_links, 99);
 	put_link(&t, 1, 0);
-	assert_false(net_link_is_running(table_link(&t, 1)));
+	assert_false(net_link_is_running(table_find_link(&t, 1)));
 	assert_int_equal(t.n_links, 99);
-	table_done(&t);
-	assert_null(table_link(&t, 1));
+	table_free_entries(&t);
+	assert_null(table_find_link(&t, 1));
 }
 
-TEST(dependents)
+TEST(secondaries_depend_on_primary)
 {
-	struct net_address primary = row_of(1, "10.0.0.1", 24), other = row_of(1, "10.0.0.2", 24);
+	struct net_address primary = make_address(1, "10.0.0.1", 24), other = make_address(1, "10.0.0.2", 24);
 	struct net_table t = {0};
 
 	put_link(&t, 1, RUNNING);
 	assert_int_equal(table_put_address(&t, &primary), 1);
-	assert_false(table_has_dependents(&t, &primary));
+	assert_false(table_has_secondaries(&t, &primary));
 	assert_int_equal(table_put_address(&t, &other), 1);
-	assert_false(table_has_dependents(&t, &primary));
+	assert_false(table_has_secondaries(&t, &primary));
 	other.flags = IFA_F_SECONDARY;
 	assert_int_equal(table_put_address(&t, &other), 0);
-	assert_true(table_has_dependents(&t, &primary));
-	assert_false(table_has_dependents(&t, &other));
+	assert_true(table_has_secondaries(&t, &primary));
+	assert_false(table_has_secondaries(&t, &other));
 	primary.prefix = 25;
-	assert_false(table_has_dependents(&t, &primary));
-	table_done(&t);
+	assert_false(table_has_secondaries(&t, &primary));
+	table_free_entries(&t);
 }
 
-static struct nl_msg *message(int type, const void *body, size_t size)
+static struct nl_msg *new_message(int type, const void *body, size_t size)
 {
 	struct nl_msg *msg = nlmsg_alloc_simple(type, 0);
 
@@ -160,34 +160,34 @@ TEST(parse_address)
 				 .ifa_prefixlen = 24,
 				 .ifa_index = 7,
 				 .ifa_flags = IFA_F_SECONDARY};
-	struct nl_msg *msg = message(RTM_NEWADDR, &body, sizeof(body));
-	struct net_ip ip = ip_of("10.0.0.9"), peer = ip_of("10.0.0.1");
-	struct net_address row;
+	struct nl_msg *msg = new_message(RTM_NEWADDR, &body, sizeof(body));
+	struct net_ip ip = parse_ip("10.0.0.9"), peer = parse_ip("10.0.0.1");
+	struct net_address entry;
 	uint8_t proto = 0x48;
 
-	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &row), -EBADMSG); /* no address */
+	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &entry), -EBADMSG); /* no address */
 	assert_int_equal(nla_put(msg, IFA_ADDRESS, 4, peer.bytes), 0);
-	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &row), 0);
-	assert_true(net_ip_equal(&row.ip, &peer));
+	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &entry), 0);
+	assert_true(net_ip_equal(&entry.ip, &peer));
 	assert_int_equal(nla_put(msg, IFA_LOCAL, 4, ip.bytes), 0);
 	assert_int_equal(nla_put(msg, 11, 1, &proto), 0);
-	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &row), 0);
-	assert_true(net_ip_equal(&row.ip, &ip));
-	assert_true(net_ip_equal(&row.subnet, &peer));
-	assert_int_equal(row.link, 7);
-	assert_int_equal(row.prefix, 24);
-	assert_int_equal(row.flags, IFA_F_SECONDARY);
-	assert_int_equal(row.proto, 0x48);
+	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &entry), 0);
+	assert_true(net_ip_equal(&entry.ip, &ip));
+	assert_true(net_ip_equal(&entry.subnet, &peer));
+	assert_int_equal(entry.link, 7);
+	assert_int_equal(entry.prefix, 24);
+	assert_int_equal(entry.flags, IFA_F_SECONDARY);
+	assert_int_equal(entry.proto, 0x48);
 	assert_int_equal(nla_put_u32(msg, IFA_FLAGS, IFA_F_NODAD), 0);
-	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &row), 0);
-	assert_int_equal(row.flags, IFA_F_NODAD);
+	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &entry), 0);
+	assert_int_equal(entry.flags, IFA_F_NODAD);
 
 	((struct ifaddrmsg *)nlmsg_data(nlmsg_hdr(msg)))->ifa_prefixlen = 33;
-	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &row), -EBADMSG);
+	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &entry), -EBADMSG);
 	((struct ifaddrmsg *)nlmsg_data(nlmsg_hdr(msg)))->ifa_family = AF_INET6;
-	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &row), -EBADMSG);
+	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &entry), -EBADMSG);
 	((struct ifaddrmsg *)nlmsg_data(nlmsg_hdr(msg)))->ifa_family = AF_PACKET;
-	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &row), -ENOMSG);
+	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &entry), -ENOMSG);
 	nlmsg_free(msg);
 }
 
@@ -197,7 +197,7 @@ TEST(parse_link)
 				 .ifi_index = 3,
 				 .ifi_type = ARPHRD_ETHER,
 				 .ifi_flags = IFF_UP};
-	struct nl_msg *msg = message(RTM_NEWLINK, &body, sizeof(body));
+	struct nl_msg *msg = new_message(RTM_NEWLINK, &body, sizeof(body));
 	const uint8_t mac[NET_MAC_SIZE] = {2, 1, 2, 3, 4, 5};
 	uint32_t v4[25] = {[19] = 1}, v6[10] = {1};
 	struct nlattr *spec, *family;
@@ -227,7 +227,7 @@ TEST(parse_link)
 	assert_int_equal(netlink_parse_link(nlmsg_hdr(msg), &link), -ENOMSG);
 	nlmsg_free(msg);
 
-	msg = message(RTM_NEWLINK, &body, sizeof(body));
+	msg = new_message(RTM_NEWLINK, &body, sizeof(body));
 	assert_int_equal(nla_put_string(msg, IFLA_IFNAME, "a-name-of-17-char"), 0);
 	assert_int_equal(netlink_parse_link(nlmsg_hdr(msg), &link), -EBADMSG);
 	nlmsg_free(msg);
@@ -236,7 +236,7 @@ TEST(parse_link)
 TEST(parse_forwarding)
 {
 	struct netconfmsg body = {.ncm_family = AF_INET6};
-	struct nl_msg *msg = message(RTM_NEWNETCONF, &body, sizeof(body));
+	struct nl_msg *msg = new_message(RTM_NEWNETCONF, &body, sizeof(body));
 	bool router = false;
 	int link = 0;
 

@@ -12,8 +12,8 @@
 #define TIMEOUT_US (240 * USEC_PER_MSEC) /* a ping each 40 ms */
 
 struct fixture {
-	struct world *net;
-	struct host_world w;
+	struct netns_fixture *net;
+	struct context_fixture w;
 	struct config config;
 	struct arbiters *arbiters;
 };
@@ -23,13 +23,13 @@ static int setup(void **state)
 	struct fixture *f = calloc(1, sizeof *f);
 
 	assert_non_null(f);
-	assert_int_equal(world_setup((void **)&f->net), 0);
-	give_addresses(f->net);
+	assert_int_equal(netns_setup((void **)&f->net), 0);
+	add_host_addresses(f->net);
 	f->config.n_nodes = 2;
 	f->config.nodes[0].votes = f->config.nodes[1].votes = 1;
 	f->config.takeover = TAKEOVER_LEASE;
 	f->config.timing.timeout_us = TIMEOUT_US;
-	world_begin(&f->w, &f->config);
+	context_fixture_init(&f->w, &f->config);
 	*state = f;
 	return 0;
 }
@@ -39,151 +39,151 @@ static int teardown(void **state)
 	struct fixture *f = *state;
 
 	arbiters_free(f->arbiters);
-	world_end(&f->w);
-	world_teardown((void **)&f->net);
+	context_fixture_done(&f->w);
+	netns_teardown((void **)&f->net);
 	free(f);
 	return 0;
 }
 
 #define ARBITER_TEST(what) TEST_WITH(what, struct fixture *f, setup, teardown)
 
-static void start(struct fixture *f, char **addresses)
+static void start_arbiters(struct fixture *f, char **addresses)
 {
 	f->config.arbiters = addresses;
 	assert_int_equal(arbiters_new(&f->w.host, f->net->net, &f->arbiters), 0);
 }
 
-static void pass(struct fixture *f, unsigned int ms)
+static void run_for_ms(struct fixture *f, unsigned int ms)
 {
 	ha_time until = in_ms(ms);
 
-	while (ha_time_before(clock_boot(), until)) {
-		net_dispatch(f->net->net, clock_boot());
-		arbiters_dispatch(f->arbiters, clock_boot());
+	while (ha_time_before(clock_boottime(), until)) {
+		net_dispatch(f->net->net, clock_boottime());
+		arbiters_send_due_pings(f->arbiters, clock_boottime());
 		assert_true(sd_event_run(f->w.host.event, 1000) >= 0);
 	}
-	sniff(f->net);
+	capture_packets(f->net);
 }
 
-static struct arbiter_info info(const struct fixture *f, size_t i)
+static struct arbiter_info get_arbiter_info(const struct fixture *f, size_t i)
 {
 	struct arbiter_info info = {0};
 
-	assert_true(arbiters_info(f->arbiters, i, &info));
+	assert_true(arbiters_get_info(f->arbiters, i, &info));
 	return info;
 }
 
 static void await_state(struct fixture *f, size_t i, enum arbiter_state state)
 {
-	UNTIL (info(f, i).state == state)
-		pass(f, 10);
+	UNTIL (get_arbiter_info(f, i).state == state)
+		run_for_ms(f, 10);
 }
 
 /* How many answers the core would hear of, each to a later question. */
-static unsigned int take_heard(struct fixture *f)
+static unsigned int drain_arbiter_events(struct fixture *f)
 {
 	struct pending_event item;
 	ha_time last = HA_TIME_ZERO;
 	unsigned int n = 0;
 
-	for (; queue_take(&f->w.queue, &item); n++) {
+	for (; event_queue_pop(&f->w.queue, &item); n++) {
 		assert_int_equal(item.event.type, CORE_EVENT_ARBITER);
 		assert_true(ha_time_before(last, item.event.arbiter.asked));
-		assert_true(ha_time_before(item.event.arbiter.asked, clock_boot()));
+		assert_true(ha_time_before(item.event.arbiter.asked, clock_boottime()));
 		last = item.event.arbiter.asked;
 	}
 	return n;
 }
 
-ARBITER_TEST(answers)
+ARBITER_TEST(state_follows_ping_replies)
 {
 	char *both[] = {"10.0.0.2", "fd00::2", NULL}, *one[] = {"fd00::2", NULL};
-	uint64_t asked;
+	uint64_t n_sent;
 
-	start(f, both);
-	await_state(f, 0, ARBITER_ANSWERS);
-	await_state(f, 1, ARBITER_ANSWERS);
-	assert_true(take_heard(f) > 0);
-	asked = info(f, 0).asked;
-	pass(f, 200);
-	assert_in_range(info(f, 0).asked - asked, 0, 7);
-	assert_int_equal(f->w.n_said, 0);
+	start_arbiters(f, both);
+	await_state(f, 0, ARBITER_REACHABLE);
+	await_state(f, 1, ARBITER_REACHABLE);
+	assert_true(drain_arbiter_events(f) > 0);
+	n_sent = get_arbiter_info(f, 0).n_probes;
+	run_for_ms(f, 200);
+	assert_in_range(get_arbiter_info(f, 0).n_probes - n_sent, 0, 7);
+	assert_int_equal(f->w.n_events, 0);
 	/* any one will do */
 	shell_there(f->net, "ip addr del 10.0.0.2/24 dev right");
-	await_state(f, 0, ARBITER_SILENT);
-	assert_int_equal(f->w.said[0].id, EVENT_ARBITER_SILENT);
-	assert_string_equal(f->w.said[0].text, "10.0.0.2");
-	(void)take_heard(f);
-	UNTIL (take_heard(f) > 0)
-		pass(f, 10);
+	await_state(f, 0, ARBITER_UNREACHABLE);
+	assert_int_equal(f->w.events[0].id, EVENT_ARBITER_SILENT);
+	assert_string_equal(f->w.events[0].text, "10.0.0.2");
+	(void)drain_arbiter_events(f);
+	UNTIL (drain_arbiter_events(f) > 0)
+		run_for_ms(f, 10);
 	shell_there(f->net, "ip addr add 10.0.0.2/24 dev right");
-	await_state(f, 0, ARBITER_ANSWERS);
-	assert_int_equal(f->w.said[1].id, EVENT_ARBITER_ANSWERS);
+	await_state(f, 0, ARBITER_REACHABLE);
+	assert_int_equal(f->w.events[1].id, EVENT_ARBITER_ANSWERS);
 	/* another configuration: what stays in it is known */
 	f->config.arbiters = one;
 	arbiters_reload(f->arbiters);
-	assert_int_equal(info(f, 0).state, ARBITER_ANSWERS);
-	assert_false(arbiters_info(f->arbiters, 1, &(struct arbiter_info){.own = false}));
+	assert_int_equal(get_arbiter_info(f, 0).state, ARBITER_REACHABLE);
+	assert_false(arbiters_get_info(f->arbiters, 1, &(struct arbiter_info){.is_local = false}));
 	f->config.n_nodes = 3; /* a majority decides, and the pings only guide placement */
 	arbiters_reload(f->arbiters);
-	assert_int_equal(info(f, 0).state, ARBITER_ANSWERS);
+	assert_int_equal(get_arbiter_info(f, 0).state, ARBITER_REACHABLE);
 	assert_true(config_pings_arbiter(&f->config) && !config_has_arbiter(&f->config));
 	f->config.arbiters = NULL;
 	arbiters_reload(f->arbiters);
 	assert_int_equal(arbiters_deadline(f->arbiters).us, HA_TIME_NEVER.us);
 }
 
-static void pass_unheeded(struct fixture *f)
+static void run_and_discard_events(struct fixture *f)
 {
-	pass(f, 10);
-	(void)take_heard(f);
+	run_for_ms(f, 10);
+	(void)drain_arbiter_events(f);
 }
 
 /* As routers do: of three pings it answers one. That is measured, and what is missing is asked for
  * again soon. */
-ARBITER_TEST(partly)
+ARBITER_TEST(packet_loss_is_measured_and_retried)
 {
 	char *v4[] = {"10.0.0.2", NULL}, *v6[] = {"fd00::2", NULL};
-	uint64_t asked;
+	uint64_t n_sent;
 	ha_time begin;
 
 	shell_there(f->net,
 		    "nft 'table inet busy { chain input { type filter hook input priority 0;"
 		    "icmp type echo-request numgen inc mod 3 != 0 drop;"
 		    "icmpv6 type echo-request numgen inc mod 3 != 0 drop; }; }'");
-	start(f, v4);
+	start_arbiters(f, v4);
 	for (int i = 0; i < 2; i++) {
-		await_state(f, 0, ARBITER_ANSWERS);
-		UNTIL (info(f, 0).percent < 40)
-			pass_unheeded(f);
-		assert_in_range(info(f, 0).percent, 10, 39);
+		await_state(f, 0, ARBITER_REACHABLE);
+		UNTIL (get_arbiter_info(f, 0).percent < 40)
+			run_and_discard_events(f);
+		assert_in_range(get_arbiter_info(f, 0).percent, 10, 39);
 		f->config.arbiters = v6;
 		arbiters_reload(f->arbiters);
 	}
 	f->config.timing.timeout_us = USEC_PER_SEC;
-	asked = info(f, 0).asked;
-	begin = clock_boot();
-	while (info(f, 0).asked < asked + 60) /* regularly it would take 10 s */
-		pass_unheeded(f);
+	n_sent = get_arbiter_info(f, 0).n_probes;
+	begin = clock_boottime();
+	while (get_arbiter_info(f, 0).n_probes < n_sent + 60) /* regularly it would take 10 s */
+		run_and_discard_events(f);
 	assert_in_range(us_since(begin), 0, 9 * USEC_PER_SEC);
 	f->config.timing.timeout_us = TIMEOUT_US;
 	shell_there(f->net, "nft flush ruleset");
-	for (int k = 0; k < 1000 && info(f, 0).percent < 90; k++)
-		pass_unheeded(f);
-	assert_in_range(info(f, 0).percent, 90, 100);
+	for (int k = 0; k < 1000 && get_arbiter_info(f, 0).percent < 90; k++)
+		run_and_discard_events(f);
+	assert_in_range(get_arbiter_info(f, 0).percent, 90, 100);
 }
 
 /* Rule A20. No reply is read, and the clock is virtual. Returns the number of pings in `us`. */
 static unsigned int count_pings(struct fixture *f, uint64_t us)
 {
-	ha_time now = clock_boot(), end = ha_time_add(now, us), last = HA_TIME_ZERO;
+	ha_time now = clock_boottime(), end = ha_time_add(now, us), last = HA_TIME_ZERO;
 	unsigned int n = 0;
 
 	for (; ha_time_before(now, end); now = ha_time_add(now, USEC_PER_MSEC)) {
-		uint64_t asked = info(f, 0).asked;
+		uint64_t n_sent = get_arbiter_info(f, 0).n_probes;
 
-		arbiters_dispatch(f->arbiters, now);
-		if (info(f, 0).asked == asked)
+		arbiters_send_due_pings(f->arbiters, now);
+		if (get_arbiter_info(f, 0).n_probes == n_sent)
 			continue;
 		assert_true(ha_time_since(now, last) >= 40 * USEC_PER_MSEC);
 		last = now;
@@ -201,8 +201,8 @@ ARBITER_TEST(rate_is_bounded_for_every_timeout)
 	for (size_t i = 0; i < sizeof timeouts_ms / sizeof *timeouts_ms; i++) {
 		f->arbiters = arbiters_free(f->arbiters);
 		f->config.timing.timeout_us = TIMEOUT_US;
-		start(f, addresses);
-		await_state(f, 0, ARBITER_ANSWERS);
+		start_arbiters(f, addresses);
+		await_state(f, 0, ARBITER_REACHABLE);
 		f->config.timing.timeout_us = timeouts_ms[i] * USEC_PER_MSEC;
 		pings = count_pings(f, 2 * f->config.timing.timeout_us + USEC_PER_SEC);
 	}
@@ -221,34 +221,34 @@ ARBITER_TEST(next_hop_changes_its_hardware_address)
 			    "ip addr add fd09::1/128 dev lo nodad");
 	for (size_t i = 0; i < sizeof addresses / sizeof *addresses; i++) {
 		char *one[] = {addresses[i], NULL};
-		uint64_t answered;
+		uint64_t n_replies;
 
-		start(f, one);
-		await_state(f, 0, ARBITER_ANSWERS);
+		start_arbiters(f, one);
+		await_state(f, 0, ARBITER_REACHABLE);
 		shell_there(f->net, "ip link set right address 02:00:00:00:01:%02zx", i);
-		answered = info(f, 0).answered;
-		UNTIL (info(f, 0).answered > answered + 5)
-			pass_unheeded(f);
+		n_replies = get_arbiter_info(f, 0).n_replies;
+		UNTIL (get_arbiter_info(f, 0).n_replies > n_replies + 5)
+			run_and_discard_events(f);
 		f->arbiters = arbiters_free(f->arbiters);
 	}
 }
 
-ARBITER_TEST(resolving_leaves_static_entries_alone)
+ARBITER_TEST(resolving_keeps_static_neighbours)
 {
-	struct net_fip_config near = config_of("10.0.0.2"), far = config_of("10.9.0.1");
+	struct net_fip_config on_link = fip_config_for("10.0.0.2"), unroutable = fip_config_for("10.9.0.1");
 
 	shell("ip neigh replace 10.0.0.2 lladdr 02:00:00:00:00:77 nud permanent dev left");
-	UNTIL (net_resolve_next_hop(f->net->net, &near) == 0)
+	UNTIL (net_resolve_next_hop(f->net->net, &on_link) == 0)
 		run_for(f->net, 10);
 	run_for(f->net, 50);
 	shell("ip neigh show 10.0.0.2 | grep -q '00:77 PERMANENT'");
-	assert_int_equal(net_resolve_next_hop(f->net->net, &far), -ENETUNREACH);
+	assert_int_equal(net_resolve_next_hop(f->net->net, &unroutable), -ENETUNREACH);
 }
 
 /* The newest question on the wire that is a request of ours. */
-static struct echo last_question(struct fixture *f)
+static struct echo last_echo_request(struct fixture *f)
 {
-	const struct world *w = f->net;
+	const struct netns_fixture *w = f->net;
 
 	for (size_t i = w->trace_n; i-- > 0;) {
 		const struct seen_packet *p = &w->trace[i];
@@ -267,67 +267,67 @@ static struct echo last_question(struct fixture *f)
 }
 
 /* An answer as a stranger could send it. */
-static void answer_from(struct fixture *f, const char *from, const struct echo *echo)
+static void send_forged_reply(struct fixture *f, const char *from, const struct echo *echo)
 {
 	struct sockaddr_storage source = endpoint(from, 0);
 	uint8_t packet[ECHO_SIZE];
 	int s, sum;
 
-	echo_build(echo, false, packet);
+	echo_build_request(echo, false, packet);
 	packet[0] = 0; /* a reply: 8 less in the first byte, so 8 more in that of the sum */
 	sum = packet[2] + 8;
 	packet[2] = (uint8_t)(sum & 0xff);
 	packet[3] = (uint8_t)(packet[3] + (sum >> 8));
-	enter(f->net->there);
+	enter_netns(f->net->there);
 	s = socket(AF_INET, SOCK_RAW, IPPROTO_ICMP);
-	enter(f->net->here);
+	enter_netns(f->net->here);
 	assert_int_equal(bind(s, (struct sockaddr *)&source, sizeof source), 0);
-	assert_true(sent_to(s, "10.0.0.1", 0, packet, sizeof packet));
+	assert_true(send_datagram_to(s, "10.0.0.1", 0, packet, sizeof packet));
 	close(s);
 }
 
-ARBITER_TEST(strangers)
+ARBITER_TEST(forged_replies_are_ignored)
 {
 	char *addresses[] = {"10.0.0.2", NULL};
 	struct echo echo, guess;
 
 	shell_there(f->net, "echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all &&"
 			    "ip addr add 10.0.0.3/24 dev right");
-	start(f, addresses);
+	start_arbiters(f, addresses);
 	f->config.timing.timeout_us = 5 * USEC_PER_SEC; /* so that the newest question stays it */
-	pass(f, 100);
-	echo = last_question(f);
+	run_for_ms(f, 100);
+	echo = last_echo_request(f);
 	guess = echo;
 	guess.cookie ^= 1;
-	answer_from(f, "10.0.0.2", &guess);
+	send_forged_reply(f, "10.0.0.2", &guess);
 	guess.cookie = 0;
-	answer_from(f, "10.0.0.2", &guess);
-	answer_from(f, "10.0.0.3", &echo);
-	pass(f, 100);
-	assert_int_equal(take_heard(f), 0);
-	answer_from(f, "10.0.0.2", &echo);
-	answer_from(f, "10.0.0.2", &echo);
-	UNTIL (info(f, 0).answered > 0)
-		pass(f, 10);
-	pass(f, 50);
-	assert_int_equal(info(f, 0).answered, 1);
-	assert_int_equal(take_heard(f), 1);
+	send_forged_reply(f, "10.0.0.2", &guess);
+	send_forged_reply(f, "10.0.0.3", &echo);
+	run_for_ms(f, 100);
+	assert_int_equal(drain_arbiter_events(f), 0);
+	send_forged_reply(f, "10.0.0.2", &echo);
+	send_forged_reply(f, "10.0.0.2", &echo);
+	UNTIL (get_arbiter_info(f, 0).n_replies > 0)
+		run_for_ms(f, 10);
+	run_for_ms(f, 50);
+	assert_int_equal(get_arbiter_info(f, 0).n_replies, 1);
+	assert_int_equal(drain_arbiter_events(f), 1);
 }
 
 /* Whatever is cut off, it would answer. */
-ARBITER_TEST(own_address)
+ARBITER_TEST(local_address_is_no_arbiter)
 {
 	char *addresses[] = {"10.0.0.1", NULL};
 
-	start(f, addresses);
-	await_state(f, 0, ARBITER_SILENT);
-	assert_true(info(f, 0).own);
-	assert_int_equal(take_heard(f), 0);
-	assert_string_equal(f->w.said[0].text, "10.0.0.1 is an address of the node itself");
+	start_arbiters(f, addresses);
+	await_state(f, 0, ARBITER_UNREACHABLE);
+	assert_true(get_arbiter_info(f, 0).is_local);
+	assert_int_equal(drain_arbiter_events(f), 0);
+	assert_string_equal(f->w.events[0].text, "10.0.0.1 is an address of the node itself");
 }
 
 /* `config check` asks as well, also where addresses can be bound that are elsewhere. */
-ARBITER_TEST(config_check)
+ARBITER_TEST(config_check_pings_arbiters)
 {
 	static struct config_report report;
 	char *addresses[] = {"10.0.0.1", "10.0.0.2", "10.0.0.3", "fd00::1", "fd00::2", NULL};
@@ -335,16 +335,16 @@ ARBITER_TEST(config_check)
 	shell("echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind &&"
 	      "echo 1 >/proc/sys/net/ipv6/ip_nonlocal_bind");
 	f->config.arbiters = addresses;
-	config_try_arbiters(&f->config, false, &report);
+	config_ping_arbiters(&f->config, false, &report);
 	assert_int_equal(report.n, 3);
 	assert_has(report.problem[0].text, "10.0.0.1\" is an address of this machine");
 	assert_has(report.problem[1].text, "10.0.0.3\" does not answer");
 	assert_has(report.problem[2].text, "fd00::1\" is an address of this machine");
 	/* one is enough to go by them; none is not */
 	report.n = report.errors = 0;
-	config_try_arbiters(&f->config, true, &report);
+	config_ping_arbiters(&f->config, true, &report);
 	assert_int_equal(report.errors, 0);
 	addresses[1] = addresses[4] = "10.0.0.3";
-	config_try_arbiters(&f->config, true, &report);
+	config_ping_arbiters(&f->config, true, &report);
 	assert_int_equal(report.errors, 1);
 }

@@ -13,12 +13,12 @@ BARE_TEST(event_order)
 {
 	struct net_event e = {.fip = 77};
 
-	net_dispatch(w->net, clock_boot());
+	net_dispatch(w->net, clock_boottime());
 	while (net_next_event(w->net, &e) > 0) /* the link came up while it was made */
 		assert_int_equal(e.type, NET_EVENT_ADDRESSES_CHANGED);
 	assert_no_timer(w);
-	give_addresses(w);
-	start(w, 9, FIP(V4));
+	add_host_addresses(w);
+	start_fip(w, 9, FIP(V4));
 	assert_int_equal(net_next_event(w->net, &e), 1);
 	assert_int_equal(e.type, NET_EVENT_STARTED);
 	assert_int_equal(e.fip, 9);
@@ -32,33 +32,33 @@ BARE_TEST(event_order)
 	assert_int_equal(net_next_event(w->net, &e), 0);
 }
 
-static int find_row(const struct nlmsghdr *message, void *arg)
+static int find_address_entry(const struct nlmsghdr *message, void *arg)
 {
-	struct net_address *wanted = arg, row;
+	struct net_address *result = arg, entry;
 
-	if (message && netlink_parse_address(message, &row) >= 0 &&
-	    net_ip_equal(&row.ip, &wanted->ip))
-		*wanted = row;
+	if (message && netlink_parse_address(message, &entry) >= 0 &&
+	    net_ip_equal(&entry.ip, &result->ip))
+		*result = entry;
 	return 0;
 }
 
 /* The mark that net_clean() needs, and what keeps an IPv6 address from becoming a source. */
-FIP_TEST(attributes)
+FIP_TEST(address_attributes)
 {
-	struct net_address v4 = {.ip = ip_of(V4)}, v6 = {.ip = ip_of(V6)};
+	struct net_address v4 = {.ip = parse_test_ip(V4)}, v6 = {.ip = parse_test_ip(V6)};
 	struct netlink netlink;
 
-	start(w, 0, FIP(V4, .prefix = 32));
-	start(w, 1, FIP(V6, .interface = "left"));
+	start_fip(w, 0, FIP(V4, .prefix = 32));
+	start_fip(w, 1, FIP(V6, .interface = "left"));
 	assert_int_equal(netlink_open(&netlink), 0);
-	assert_int_equal(netlink_dump_addresses(&netlink, AF_INET, 0, find_row, &v4), 0);
-	assert_int_equal(netlink_dump_addresses(&netlink, AF_INET6, 0, find_row, &v6), 0);
+	assert_int_equal(netlink_dump_addresses(&netlink, AF_INET, 0, find_address_entry, &v4), 0);
+	assert_int_equal(netlink_dump_addresses(&netlink, AF_INET6, 0, find_address_entry, &v6), 0);
 	netlink_close(&netlink);
 	assert_int_equal(v4.proto, NET_ADDRESS_PROTO);
 	assert_int_equal(v6.proto, NET_ADDRESS_PROTO);
 	assert_int_equal(v4.prefix, 32);
 	assert_int_equal(v6.prefix, 64);
-	assert_true(is_there("left", "10.0.0.99/32") && is_there("left", "10.0.0.1/24"));
+	assert_true(interface_has_address("left", "10.0.0.99/32") && interface_has_address("left", "10.0.0.1/24"));
 	shell("ip -6 addr show dev left | grep fd00::99/64 | grep deprecated | grep -vq tentative");
 	shell("ip -6 route get fd00::2 | grep -q 'src fd00::1 '");
 }
@@ -71,24 +71,24 @@ static int compare_u64(const void *a, const void *b)
 }
 
 /* The failover path: no waiting, whatever check_ms says. */
-static void time_proven(struct world *w, const char *ip)
+static void measure_failover_start(struct netns_fixture *w, const char *ip)
 {
 	enum { ROUNDS = 51, MEDIAN = ROUNDS / 2, MOST = ROUNDS - 1 };
 	uint64_t wire[ROUNDS], start_us[ROUNDS], stop_us[ROUNDS];
 
 	for (unsigned int i = 0; i < ROUNDS; i++) {
-		ha_time begin = clock_boot();
+		ha_time begin = clock_boottime();
 
 		w->log_n = w->trace_n = 0;
-		start(w, 0, FIP(ip, .check_ms = 5000));
+		start_fip(w, 0, FIP(ip, .check_ms = 5000));
 		start_us[i] = us_since(begin);
-		take_events(w); /* no turn of the loop in between */
+		collect_net_events(w); /* no turn of the loop in between */
 		assert_non_null(find_event(w, 0, NET_EVENT_STARTED, 0));
 		assert_non_null(find_event(w, 0, NET_EVENT_ANNOUNCED, 0));
 		wire[i] = ha_time_since(await_announcement(w, ip, false, 0)->at, begin);
 		run_for(w, 1);
-		begin = clock_boot();
-		stop(w, 0);
+		begin = clock_boottime();
+		stop_fip(w, 0);
 		stop_us[i] = us_since(begin);
 		run_for(w, 1);
 	}
@@ -101,71 +101,71 @@ static void time_proven(struct world *w, const char *ip)
 	assert_true(wire[MEDIAN] < 20000); /* a hundredfold of what it takes */
 }
 
-FIP_TEST(proven)
+FIP_TEST(failover_start_does_not_wait)
 {
-	time_proven(w, V4);
-	time_proven(w, V6);
+	measure_failover_start(w, V4);
+	measure_failover_start(w, V6);
 }
 
 /* A router says so in its advertisements, or its neighbours would forget it as one. */
 FIP_TEST(router_flag)
 {
 	uint8_t want[PACKET_ND_SIZE];
-	struct net_ip ip = ip_of(V6);
+	struct net_ip ip = parse_test_ip(V6);
 
 	shell("echo 1 >/proc/sys/net/ipv6/conf/all/forwarding");
-	start(w, 0, FIP(V6));
+	start_fip(w, 0, FIP(V6));
 	packet_build_advertisement(want, &ip, left_mac, true);
 	UNTIL (find_packet(w, want, sizeof(want), 0))
 		run_for(w, 1);
 }
 
-static void guard_that_ends(struct net_guarded *list, size_t n, void *userdata)
+static void guard_with_fixed_result(struct net_guard_request *list, size_t n, void *userdata)
 {
 	for (size_t i = 0; i < n; i++)
 		list[i].result = *(const int *)userdata;
 }
 
 /* What ends it in time loses its place, as a packet filter may: from then on it has a lifetime. */
-FIP_TEST(guard_lost)
+FIP_TEST(lifetime_is_set_when_guard_is_lost)
 {
 	int ends = 1;
 
-	net_set_guard(w->net, guard_that_ends, &ends);
-	start(w, 0, FIP(V4, .lifetime_s = 3));
+	net_set_guard(w->net, guard_with_fixed_result, &ends);
+	start_fip(w, 0, FIP(V4, .lifetime_s = 3));
 	for (; ends >= 0; ends--) {
 		run_for(w, 1100);
-		net_confirm(w->net, clock_boot());
+		net_renew_lifetimes(w->net, clock_boottime());
 		shell("ip addr show dev left to 10.0.0.99 | grep -q 'valid_lft %s'",
 		      ends ? "forever" : "[0-9]");
 	}
-	stop(w, 0);
+	stop_fip(w, 0);
 }
 
 /* The most that there can be, all at once. */
-BARE_TEST(many)
+BARE_TEST(start_and_stop_maximum_number)
 {
 	uint64_t start_us, stop_us;
 	ha_time begin;
 
 	shell("ip addr add 10.0.0.1/16 dev left");
 	shell_there(w, "ip addr add 10.0.0.2/16 dev right");
-	begin = clock_boot();
+	begin = clock_boottime();
 	for (uint16_t i = 0; i < NET_FIPS_MAX; i++)
-		assert_int_equal(try_start(w, i, FIP(one_of_many(i), .check_ms = 100)), 0);
-	add_started(w);
+		assert_int_equal(try_start_fip(w, i, FIP(nth_test_address(i), .check_ms = 100)), 0);
+	add_started_fips(w);
 	start_us = us_since(begin);
 	for (uint16_t i = 0; i < NET_FIPS_MAX; i++) {
-		await(w, i, NET_EVENT_STARTED, 0);
-		await(w, i, NET_EVENT_ANNOUNCED, 0);
+		await_net_event(w, i, NET_EVENT_STARTED, 0);
+		await_net_event(w, i, NET_EVENT_ANNOUNCED, 0);
 	}
 	run_for(w, 300);
 	assert_int_equal(w->log_n, 2 * NET_FIPS_MAX);
-	assert_true(answers(w, "10.0.1.0") && answers(w, "10.0.2.255"));
+	assert_true(accepts_tcp(w, "10.0.1.0") && accepts_tcp(w, "10.0.2.255"));
 	shell("test $(ip -o addr show dev left | grep -c 'inet 10.0.[12].') = %d", NET_FIPS_MAX);
-	begin = clock_boot();
+	begin = clock_boottime();
 	for (uint16_t i = 0; i < NET_FIPS_MAX; i++)
-		stop(w, i);
+		stop_fip(w, i);
 	stop_us = us_since(begin);
 	shell("test $(ip -o addr show dev left | grep -c 'inet 10.0.[12].') = 0");
 	printf("figure: %d floating IPs started in %lu ms, stopped in %lu ms\n", NET_FIPS_MAX,
@@ -173,7 +173,7 @@ BARE_TEST(many)
 }
 
 /* Since the last call; includes those that did not fit into the sniffer's buffer. */
-static unsigned int packets_on_wire(const struct world *w)
+static unsigned int packets_on_wire(const struct netns_fixture *w)
 {
 	struct tpacket_stats stats;
 	socklen_t size = sizeof stats;
@@ -192,17 +192,17 @@ BARE_TEST(announcements_are_rate_limited)
 
 	shell("ip addr add 10.0.0.1/16 dev left");
 	for (uint16_t i = 0; i < addresses; i++)
-		assert_int_equal(try_start(w, i, FIP(one_of_many(i))), 0);
-	add_started(w);
-	now = clock_boot();
+		assert_int_equal(try_start_fip(w, i, FIP(nth_test_address(i))), 0);
+	add_started_fips(w);
+	now = clock_boottime();
 	(void)packets_on_wire(w);
 	for (unsigned int tick = 0; tick < seconds * ticks_per_second; tick++) {
 		now = ha_time_add(now, USEC_PER_SEC / ticks_per_second);
 		if (tick % 5 == 0)
-			(void)net_announce(w->net, now);
+			(void)net_reannounce_all(w->net, now);
 		while (ha_time_reached(net_deadline(w->net), now)) {
 			net_dispatch(w->net, now);
-			take_events(w);
+			collect_net_events(w);
 		}
 		for (size_t i = 0; i < addresses; i++) {
 			unsigned int step = w->net->fips[i].announce_step;
@@ -219,13 +219,13 @@ BARE_TEST(announcements_are_rate_limited)
 }
 
 /* Nobody's clients wait for what only some hosts need: the other form of an announcement. */
-FIP_TEST(told_first)
+FIP_TEST(arp_requests_precede_arp_replies)
 {
 	struct packet_claim claim;
 	char forms[5] = "";
 
-	start(w, 0, FIP("10.0.0.98"));
-	start(w, 1, FIP(V4));
+	start_fip(w, 0, FIP("10.0.0.98"));
+	start_fip(w, 1, FIP(V4));
 	await_announcement(w, V4, false, 1);
 	for (struct seen_packet *p = w->trace; p < w->trace + w->trace_n && !forms[3]; p++)
 		if (packet_parse_arp(p->data, p->size, &claim) >= 0 && !claim.probe)
@@ -233,35 +233,35 @@ FIP_TEST(told_first)
 	assert_string_equal(forms, "qqaa");
 }
 
-static void await_failure(struct world *w, uint16_t fip, int error, const char *text)
+static void await_failure(struct netns_fixture *w, uint16_t fip, int error, const char *text)
 {
-	const struct net_event *e = await(w, fip, NET_EVENT_FAILED, 0);
+	const struct net_event *e = await_net_event(w, fip, NET_EVENT_FAILED, 0);
 
 	assert_int_equal(e->error, error);
 	assert_string_equal(e->text, text);
 }
 
-struct guarded {
+struct guard_calls {
 	const struct net *net;
 	int calls, link;
 };
 
 /* It may not be there before it was asked. */
-static void guard(struct net_guarded *list, size_t n, void *userdata)
+static void record_guard_call(struct net_guard_request *list, size_t n, void *userdata)
 {
-	struct guarded *g = userdata;
+	struct guard_calls *g = userdata;
 
 	for (size_t i = 0; i < n; i++) {
 		struct net_ip ip = net_ip_from(list[i].config->family, &list[i].config->address);
 
-		assert_null(table_address(&g->net->table, list[i].link, &ip));
+		assert_null(table_find_address(&g->net->table, list[i].link, &ip));
 		g->calls++;
 		g->link = list[i].link;
 		list[i].result = 1;
 	}
 }
 
-static void refuse_one(struct net_guarded *list, size_t n, void *userdata)
+static void reject_one_address(struct net_guard_request *list, size_t n, void *userdata)
 {
 	for (size_t i = 0; i < n; i++)
 		if (list[i].config->address.v4.s_addr == *(const in_addr_t *)userdata)
@@ -270,24 +270,24 @@ static void refuse_one(struct net_guarded *list, size_t n, void *userdata)
 
 /* Of many that start together each one has its own end: refused by the kernel or the guard, without
  * a place, on the interface before, stopped before it was added, or fine. */
-BARE_TEST(some_of_many)
+BARE_TEST(batch_start_has_individual_results)
 {
 	enum { BY_KERNEL = 70, NO_PLACE = 80, STOPPED = 90, BY_GUARD = 150, MANY = 200 };
 
 	shell("ip addr add 10.0.0.1/16 dev left && ip addr add 10.0.1.7/16 dev left &&"
 	      "echo 1 >/proc/sys/net/ipv6/conf/left/disable_ipv6");
 	run_for(w, 20);
-	net_set_guard(w->net, refuse_one, &FIP(one_of_many(BY_GUARD))->address);
+	net_set_guard(w->net, reject_one_address, &FIP(nth_test_address(BY_GUARD))->address);
 	for (uint16_t i = 0; i < MANY; i++) {
 		struct net_fip_config *c = i == BY_KERNEL  ? FIP(V6, .interface = "left")
 					   : i == NO_PLACE ? FIP("10.0.3.1", .interface = "nowhere")
-							   : FIP(one_of_many(i));
+							   : FIP(nth_test_address(i));
 
-		assert_int_equal(try_start(w, i, c), 0);
-		assert_int_equal(try_start(w, i, c), -EALREADY);
+		assert_int_equal(try_start_fip(w, i, c), 0);
+		assert_int_equal(try_start_fip(w, i, c), -EALREADY);
 	}
-	stop(w, STOPPED);
-	take_events(w);
+	stop_fip(w, STOPPED);
+	collect_net_events(w);
 	net_set_guard(w->net, NULL, NULL);
 	assert_string_equal(find_event(w, NO_PLACE, NET_EVENT_STARTED, 0)->text,
 			    "10.0.3.1: there is no interface nowhere");
@@ -307,66 +307,66 @@ BARE_TEST(some_of_many)
 }
 
 /* Deleted and made again, under its name or another one: back with the subnet. */
-FIP_TEST(link_removed)
+FIP_TEST(restored_when_link_is_recreated)
 {
 	struct net_fip_config *checked = FIP("10.0.0.98", .interface = "left", .check_ms = 30000);
-	struct guarded g = {.net = w->net};
+	struct guard_calls g = {.net = w->net};
 
-	net_set_guard(w->net, guard, &g);
-	start(w, 0, FIP(V4));
+	net_set_guard(w->net, record_guard_call, &g);
+	start_fip(w, 0, FIP(V4));
 	assert_int_equal(g.calls, 1);
 	net_set_guard(w->net, NULL, NULL);
-	start(w, 1, FIP(V6));
-	start_unproven(w, 2, checked);
+	start_fip(w, 1, FIP(V6));
+	start_fip_with_probe(w, 2, checked);
 	run_for(w, 20);
 	shell("ip link del left");
-	await(w, 2, NET_EVENT_STARTED, 0); /* nobody can be asked any more */
+	await_net_event(w, 2, NET_EVENT_STARTED, 0); /* nobody can be asked any more */
 	run_for(w, 20);
-	check_place(w, FIP(V4), -ENODEV, V4 ": no active interface is in its subnet");
-	check_place(w, checked, -ENODEV, "10.0.0.98: there is no interface left");
-	net_set_guard(w->net, guard, &g);
+	check_fip_interface(w, FIP(V4), -ENODEV, V4 ": no active interface is in its subnet");
+	check_fip_interface(w, checked, -ENODEV, "10.0.0.98: there is no interface left");
+	net_set_guard(w->net, record_guard_call, &g);
 	add_interface("lan0");
 	shell("ip addr add 10.0.0.1/24 dev lan0 && ip addr add fd00::1/64 dev lan0 nodad");
-	await(w, 0, NET_EVENT_REPAIRED, 0);
-	await(w, 1, NET_EVENT_REPAIRED, 0);
+	await_net_event(w, 0, NET_EVENT_REPAIRED, 0);
+	await_net_event(w, 1, NET_EVENT_REPAIRED, 0);
 	assert_int_equal(g.link, (int)if_nametoindex("lan0"));
-	assert_true(both_on("lan0"));
+	assert_true(has_both_fips("lan0"));
 	assert_null(find_event(w, 2, NET_EVENT_REPAIRED, 0));
 	shell("ip link set lan0 down && ip link set lan0 name left && ip link set left up");
-	await(w, 2, NET_EVENT_REPAIRED, 0);
-	await(w, 1, NET_EVENT_REPAIRED, 1);
-	assert_true(both_on("left"));
+	await_net_event(w, 2, NET_EVENT_REPAIRED, 0);
+	await_net_event(w, 1, NET_EVENT_REPAIRED, 1);
+	assert_true(has_both_fips("left"));
 	shell("ip link del left");
 	run_for(w, 20);
 	for (uint16_t i = 0; i < 3; i++)
-		stop(w, i);
+		stop_fip(w, i);
 }
 
-FIP_TEST(refused)
+FIP_TEST(invalid_config_is_rejected)
 {
 	struct net_fip_config *no_ip = FIP(V4), *endless_name = FIP(V4);
 
 	no_ip->family = AF_UNIX;
 	memset(endless_name->interface, 'x', sizeof(endless_name->interface));
-	assert_int_equal(try_start(w, NET_FIPS_MAX, FIP(V4)), -EINVAL);
+	assert_int_equal(try_start_fip(w, NET_FIPS_MAX, FIP(V4)), -EINVAL);
 	assert_int_equal(net_fip_stop(w->net, NET_FIPS_MAX), -EINVAL);
-	assert_int_equal(try_start(w, 0, no_ip), -EAFNOSUPPORT);
-	assert_int_equal(try_start(w, 0, FIP(V4, .prefix = 33)), -EINVAL);
-	assert_int_equal(try_start(w, 0, endless_name), -EINVAL);
-	assert_int_equal(try_start(w, 0, FIP("224.0.0.1")), -EINVAL);
-	assert_int_equal(try_start(w, 0, FIP("::1")), -EINVAL);
+	assert_int_equal(try_start_fip(w, 0, no_ip), -EAFNOSUPPORT);
+	assert_int_equal(try_start_fip(w, 0, FIP(V4, .prefix = 33)), -EINVAL);
+	assert_int_equal(try_start_fip(w, 0, endless_name), -EINVAL);
+	assert_int_equal(try_start_fip(w, 0, FIP("224.0.0.1")), -EINVAL);
+	assert_int_equal(try_start_fip(w, 0, FIP("::1")), -EINVAL);
 	run_for(w, 20);
 	assert_int_equal(w->log_n, 0);
 }
 
 /* However many there are, the network hears few questions a second, and all are asked for. */
-FIP_TEST(few_questions)
+FIP_TEST(conflict_probes_are_rate_limited)
 {
-	unsigned int questions = 0;
-	bool asked[100] = {false};
+	unsigned int probes = 0;
+	bool probed[100] = {false};
 
 	for (uint16_t i = 0; i < 100; i++)
-		assert_int_equal(try_start(w, i, FIP(text_of("10.0.0.%d", 100 + i), .check_ms = 1)),
+		assert_int_equal(try_start_fip(w, i, FIP(format_text("10.0.0.%d", 100 + i), .check_ms = 1)),
 				 0);
 	run_for(w, 1000); /* the probes of starts are over */
 	w->trace_n = 0;
@@ -376,11 +376,11 @@ FIP_TEST(few_questions)
 
 		if (p->protocol != ETH_P_ARP || sender[0] != 0)
 			continue;
-		questions++;
-		asked[target[3] - 100] = true;
+		probes++;
+		probed[target[3] - 100] = true;
 	}
-	assert_in_range(questions, 100, 6 * 25);
-	assert_null(memchr(asked, false, sizeof(asked)));
+	assert_in_range(probes, 100, 6 * 25);
+	assert_null(memchr(probed, false, sizeof(probed)));
 }
 
 static bool is_10_0_0_2(const struct sockaddr_storage *address, void *userdata)
@@ -391,39 +391,39 @@ static bool is_10_0_0_2(const struct sockaddr_storage *address, void *userdata)
 	return address->ss_family == AF_INET && v4->sin_addr.s_addr == htonl(0x0a000002);
 }
 
-FIP_TEST(who)
+FIP_TEST(find_host_by_mac)
 {
-	struct net_rival rival = {.mac = RIGHT_MAC}, stranger = {.mac = "02:00:00:00:00:77"};
+	struct net_remote_dup duplicate = {.mac = RIGHT_MAC}, unknown = {.mac = "02:00:00:00:00:77"};
 	unsigned int n = 0;
 
-	net_find_host(w->net, &rival, is_10_0_0_2, &n);
+	net_identify_remote_dup(w->net, &duplicate, is_10_0_0_2, &n);
 	assert_int_equal(n, 0);
 	shell("ping -c 1 -W 5 10.0.0.2 >/dev/null");
-	net_find_host(w->net, &stranger, is_10_0_0_2, &n);
+	net_identify_remote_dup(w->net, &unknown, is_10_0_0_2, &n);
 	assert_int_equal(n, 0);
-	net_find_host(w->net, &rival, is_10_0_0_2, &n);
+	net_identify_remote_dup(w->net, &duplicate, is_10_0_0_2, &n);
 	assert_int_not_equal(n, 0);
 }
 
 /* Two hosts ask at once. Only who claims it is told of by the other. */
-static void check_two(struct world *w, const char *ip, bool here, bool there)
+static void check_concurrent_probes(struct netns_fixture *w, const char *ip, bool here, bool there)
 {
 	struct net_event e = {.type = NET_EVENT_STARTED};
 	struct net *other;
 
-	enter(w->there);
+	enter_netns(w->there);
 	assert_int_equal(net_new(&other), 0);
-	assert_int_equal(try_ask(other, 5, FIP(ip), there), 0);
-	enter(w->here);
-	assert_int_equal(try_ask(w->net, 5, FIP(ip), here), 0);
-	UNTIL (net_next_event(other, &e) > 0 && e.type == NET_EVENT_ASKED) {
-		turn(w, in_ms(5));
-		net_dispatch(other, clock_boot());
+	assert_int_equal(try_probe_fip(other, 5, FIP(ip), there), 0);
+	enter_netns(w->here);
+	assert_int_equal(try_probe_fip(w->net, 5, FIP(ip), here), 0);
+	UNTIL (net_next_event(other, &e) > 0 && e.type == NET_EVENT_QUERY_DONE) {
+		run_net_loop_once(w, in_ms(5));
+		net_dispatch(other, clock_boottime());
 	}
-	assert_int_equal(e.asked, here ? NET_ASKED_CLAIMED : NET_ASKED_NOBODY);
+	assert_int_equal(e.query_result, here ? NET_QUERY_CLAIMED : NET_QUERY_FREE);
 	assert_string_equal(e.text, here ? LEFT_MAC : "");
-	assert_int_equal(await(w, 5, NET_EVENT_ASKED, 0)->asked,
-			 there ? NET_ASKED_CLAIMED : NET_ASKED_NOBODY);
+	assert_int_equal(await_net_event(w, 5, NET_EVENT_QUERY_DONE, 0)->query_result,
+			 there ? NET_QUERY_CLAIMED : NET_QUERY_FREE);
 	assert_string_equal(w->log[0].text, there ? RIGHT_MAC : "");
 	run_for(w, 10);
 	assert_int_equal(w->log_n, 1);
@@ -432,49 +432,49 @@ static void check_two(struct world *w, const char *ip, bool here, bool there)
 	net_free(other);
 }
 
-FIP_TEST(two)
+FIP_TEST(concurrent_probes_of_two_hosts)
 {
 	run_for(w, 50);
 	for (int i = 0; i < 8; i++)
-		check_two(w, i / 4 ? V6 : V4, i & 1, i & 2);
+		check_concurrent_probes(w, i / 4 ? V6 : V4, i & 1, i & 2);
 }
 
-static struct core_event told;
-static unsigned int n_told;
+static struct core_event last_event;
+static unsigned int n_events;
 
-static void post(const struct core_event *event, void *)
+static void on_core_event(const struct core_event *event, void *)
 {
-	assert_int_equal(event->type, CORE_EVENT_ASKED);
-	n_told++;
-	told = *event;
-	told.asked.text = text_of("%s", event->asked.text);
+	assert_int_equal(event->type, CORE_EVENT_ADDRESS_PROBED);
+	n_events++;
+	last_event = *event;
+	last_event.asked.text = format_text("%s", event->asked.text);
 }
 
-static void changed(bool, void *)
+static void on_network_changed(bool, void *)
 {
 }
 
 /* Returns the one result. */
-static uint8_t ask_group(struct world *w, struct resources *resources, uint32_t operation)
+static uint8_t probe_group(struct netns_fixture *w, struct resources *resources, uint32_t operation)
 {
 	const struct core_action action = {
-		.type = CORE_ACTION_ASK,
-		.ask = {.operation = operation, .group = 0, .wait_us = ASK_US, .all = true}};
+		.type = CORE_ACTION_PROBE_ADDRESS,
+		.address_probe = {.operation = operation, .group = 0, .wait_us = PROBE_WAIT_US, .all = true}};
 
-	n_told = 0;
-	resources_ask(resources, &action);
-	UNTIL (n_told > 0) {
+	n_events = 0;
+	resources_probe_addresses(resources, &action);
+	UNTIL (n_events > 0) {
 		(void)readable(net_fd(w->net), 10);
-		net_dispatch(w->net, clock_boot());
-		resources_dispatch(resources);
+		net_dispatch(w->net, clock_boottime());
+		resources_dispatch_events(resources);
 	}
-	assert_int_equal(n_told, 1);
-	assert_int_equal(told.asked.operation, operation);
-	return told.asked.result;
+	assert_int_equal(n_events, 1);
+	assert_int_equal(last_event.asked.operation, operation);
+	return last_event.asked.result;
 }
 
 /* The worst answer of its addresses is that of the group, and that of other groups is none. */
-FIP_TEST(group)
+FIP_TEST(group_probe_takes_worst_result)
 {
 	static const char text[] =
 		"cluster = { name = \"c\"; arbiter = \"10.0.0.254\"; };\n"
@@ -489,37 +489,37 @@ FIP_TEST(group)
 	struct config *config = NULL;
 	struct resources *resources = NULL;
 	struct mac_list macs = {0};
-	struct resource_host host = {
+	struct resource_context host = {
 		.types = (const struct resource_type *const[]){resource_types[0], NULL},
 		.net = w->net,
-		.post = post,
-		.network_changed = changed};
+		.post = on_core_event,
+		.network_changed = on_network_changed};
 
 	run_for(w, 50);
 	assert_int_equal(config_load_text("test", text, &config, &report), 0);
 	assert_string_equal(resource_types[0]->name, "fip");
 	host.config = config;
 	assert_int_equal(resources_new(&host, "/tmp", &resources), 0);
-	assert_int_equal(ask_group(w, resources, 7), ASKED_NOBODY);
-	give_there(w, V6);
-	assert_int_equal(ask_group(w, resources, 8), ASKED_ANSWERED);
-	assert_string_equal(told.asked.text, RIGHT_MAC);
+	assert_int_equal(probe_group(w, resources, 7), ADDRESS_PROBE_NO_REPLY);
+	add_remote_address(w, V6);
+	assert_int_equal(probe_group(w, resources, 8), ADDRESS_PROBE_REPLIED);
+	assert_string_equal(last_event.asked.text, RIGHT_MAC);
 	shell("ip addr del 10.0.0.1/24 dev left");
-	assert_int_equal(ask_group(w, resources, 9), ASKED_ANSWERED); /* that is certain */
-	take_there(w, V6);
-	assert_int_equal(ask_group(w, resources, 10), ASKED_NOBODY); /* by the one that is left */
-	assert_false(net_fip_can_ask(w->net, config->resources[0].fip));
-	assert_true(net_fip_can_ask(w->net, config->resources[1].fip));
+	assert_int_equal(probe_group(w, resources, 9), ADDRESS_PROBE_REPLIED); /* that is certain */
+	remove_remote_address(w, V6);
+	assert_int_equal(probe_group(w, resources, 10), ADDRESS_PROBE_NO_REPLY); /* by the one that is left */
+	assert_false(net_fip_can_probe(w->net, config->resources[0].fip));
+	assert_true(net_fip_can_probe(w->net, config->resources[1].fip));
 	for (int i = 0; i < 3; i++) /* each interface counts once */
-		assert_true(net_fip_add_mac(w->net, config->resources[1].fip, &macs));
+		assert_true(net_fip_collect_mac(w->net, config->resources[1].fip, &macs));
 	assert_int_equal(macs.n, 1);
 	shell("ip link set left down");
 	run_for(w, 50);
-	assert_int_equal(ask_group(w, resources, 11), ASKED_UNCONFIRMED);
-	config_check_probes(config, &report);
+	assert_int_equal(probe_group(w, resources, 11), ADDRESS_PROBE_UNCONFIRMED);
+	config_check_fips_probeable(config, &report);
 	assert_int_equal(report.errors, 0);
 	strcpy((char *)config->resources[2].fip->interface, "lo");
-	config_check_probes(config, &report);
+	config_check_fips_probeable(config, &report);
 	assert_int_equal(report.errors, 1);
 	resources_free(resources);
 	config_free(config);

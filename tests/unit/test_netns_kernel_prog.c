@@ -23,11 +23,11 @@ struct device {
 	bool l3, header; /* header: struct virtio_net_hdr before each packet */
 };
 
-static void attach(const struct device *d, enum bpf_tc_attach_point where, enum rig_program program)
+static void attach_program(const struct device *d, enum bpf_tc_attach_point where, enum test_program program)
 {
 	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)d->index, .attach_point = where);
 	LIBBPF_OPTS(bpf_tc_opts, opts, .handle = 0x4846, .priority = 1,
-		    .prog_fd = bpf_program__fd(rig.program[program]));
+		    .prog_fd = bpf_program__fd(bpf_fixture.program[program]));
 	int r = bpf_tc_hook_create(&hook);
 
 	assert_true(r == 0 || r == -EEXIST);
@@ -40,7 +40,7 @@ static struct device device_new(const char *name, short flags)
 	struct device d = {.l3 = flags & IFF_TUN, .header = flags & IFF_VNET_HDR};
 	struct ifreq request = {.ifr_flags = (short)(flags | IFF_NO_PI)};
 
-	frame_state(rig.state);
+	init_test_state_map(bpf_fixture.state);
 	d.fd = open("/dev/net/tun", O_RDWR | O_CLOEXEC | O_NONBLOCK);
 	if (d.fd < 0)
 		skip();
@@ -51,8 +51,8 @@ static struct device device_new(const char *name, short flags)
 	d.index = if_nametoindex(name);
 	shell("echo 1 >/proc/sys/net/ipv6/conf/%s/disable_ipv6", name);
 	shell("ip link set %s %s up", name, d.l3 ? "" : "address 02:00:00:00:00:0a");
-	attach(&d, BPF_TC_INGRESS, d.l3 ? RIG_INGRESS_L3 : RIG_INGRESS);
-	attach(&d, BPF_TC_EGRESS, d.l3 ? RIG_EGRESS_L3 : RIG_EGRESS);
+	attach_program(&d, BPF_TC_INGRESS, d.l3 ? PROG_INGRESS_L3 : PROG_INGRESS);
+	attach_program(&d, BPF_TC_EGRESS, d.l3 ? PROG_EGRESS_L3 : PROG_EGRESS);
 	return d;
 }
 
@@ -75,7 +75,7 @@ static void device_read(const struct device *d, struct frame *ret, struct virtio
 				 {ret->bytes, sizeof(ret->bytes)}};
 	ssize_t n;
 
-	if (!readable(d->fd, PATIENCE_MS))
+	if (!readable(d->fd, WAIT_LIMIT_MS))
 		fail_msg("nothing was sent");
 	n = readv(d->fd, d->header ? parts : parts + 1, d->header ? 2 : 1);
 	assert_true(n > 0);
@@ -83,7 +83,7 @@ static void device_read(const struct device *d, struct frame *ret, struct virtio
 }
 
 /* A probe for this device. */
-static struct frame device_probe(const struct device *d, uint8_t link, unsigned int tags)
+static struct frame make_device_probe(const struct device *d, uint8_t link, unsigned int tags)
 {
 	struct frame f = frame_probe(1, link, tags, ++stamp);
 
@@ -99,17 +99,17 @@ static struct frame device_probe(const struct device *d, uint8_t link, unsigned 
 
 static void check_probe(const struct device *d, uint8_t link, unsigned int tags)
 {
-	struct frame probe = device_probe(d, link, tags), got;
+	struct frame probe = make_device_probe(d, link, tags), got;
 
 	device_write(d, &probe, NULL);
 	device_read(d, &got, NULL);
-	assert_int_equal(check_bytes("device", &probe, &got, 1), KERNEL_FLAG_GONE);
+	assert_int_equal(check_reply_bytes("device", &probe, &got, 1), KERNEL_FLAG_GONE);
 }
 
 /* ---- tests ---- */
 
 /* The first tag goes into metadata on its way in, and comes back into the packet. */
-TEST(tags)
+TEST(vlan_tags_are_preserved)
 {
 	struct device d = device_new("hftap", IFF_TAP);
 
@@ -120,35 +120,35 @@ TEST(tags)
 }
 
 /* What is for another MAC address, as on a bridge or a promiscuous device, is left alone. */
-TEST(for_others)
+TEST(frames_for_other_macs_are_not_answered)
 {
 	struct device d = device_new("hftap", IFF_TAP);
-	struct frame f = device_probe(&d, 0, 0);
+	struct frame f = make_device_probe(&d, 0, 0);
 
 	f.bytes[5] = 11;
 	device_write(&d, &f, NULL);
 	f.bytes[0] = 3;
 	device_write(&d, &f, NULL); /* to a group */
 	check_probe(&d, 0, 0);	    /* the first to be answered */
-	assert_int_equal(rig.state->count[KERNEL_COUNT_ANSWERED], 1);
-	assert_int_equal(rig.state->count[KERNEL_COUNT_SENDER], 1);
+	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_ANSWERED], 1);
+	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_SENDER], 1);
 	close(d.fd);
 }
 
-TEST(no_link_layer)
+TEST(probes_without_link_layer)
 {
 	struct device d = device_new("hftun", IFF_TUN);
 	struct frame f;
 
 	check_probe(&d, 0, 0);
 	check_probe(&d, 1, 0);
-	f = device_probe(&d, 0, 0);
+	f = make_device_probe(&d, 0, 0);
 	f.bytes[f.transport + 8 + AT_MAC] ^= 1;
 	device_write(&d, &f, NULL);
 	f.n = 10; /* not even a header */
 	(void)!write(d.fd, f.bytes, f.n);
 	check_probe(&d, 1, 0);
-	assert_int_equal(rig.state->count[KERNEL_COUNT_MAC], 1);
+	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_MAC], 1);
 	close(d.fd);
 }
 
@@ -156,60 +156,60 @@ TEST(no_link_layer)
  * CHECKSUM_PARTIAL: the sum field holds that of the pseudo header, and so it must in the answer,
  * since the device adds the rest.
  */
-static void check_partial(const struct device *d, uint8_t link)
+static void check_partial_checksum(const struct device *d, uint8_t link)
 {
-	struct frame probe = device_probe(d, link, 0), is = probe, got = probe;
+	struct frame probe = make_device_probe(d, link, 0), is = probe, got = probe;
 	struct virtio_net_hdr header = {.flags = VIRTIO_NET_HDR_F_NEEDS_CSUM,
 					.csum_start = (uint16_t)probe.transport,
 					.csum_offset = 6},
-			      back = {};
+			      reply_header = {};
 	uint8_t *sum = probe.bytes + probe.transport + 6;
 	uint16_t pseudo;
 
 	put16(sum, 0);
 	is.n = is.transport; /* nothing but the pseudo header */
-	pseudo = (uint16_t)~frame_transport_sum(&is, 17);
+	pseudo = (uint16_t)~frame_transport_checksum(&is, 17);
 	pseudo = (uint16_t)~sum_fold((uint32_t)pseudo + 8 + KERNEL_PROBE_BYTES);
 	put16(sum, pseudo);
 	device_write(d, &probe, &header);
-	device_read(d, &got, &back);
-	assert_int_equal(back.flags & VIRTIO_NET_HDR_F_NEEDS_CSUM, VIRTIO_NET_HDR_F_NEEDS_CSUM);
-	assert_int_equal(back.csum_start, probe.transport);
+	device_read(d, &got, &reply_header);
+	assert_int_equal(reply_header.flags & VIRTIO_NET_HDR_F_NEEDS_CSUM, VIRTIO_NET_HDR_F_NEEDS_CSUM);
+	assert_int_equal(reply_header.csum_start, probe.transport);
 	assert_int_equal(get_be(got.bytes + probe.transport + 6, 2), pseudo);
-	frame_sums(&got, false); /* as the device does */
-	assert_int_equal(check_bytes("device", &probe, &got, 1), KERNEL_FLAG_GONE);
+	frame_update_checksums(&got, false); /* as the device does */
+	assert_int_equal(check_reply_bytes("device", &probe, &got, 1), KERNEL_FLAG_GONE);
 }
 
-TEST(partial_sums)
+TEST(checksum_offload)
 {
 	struct device d = device_new("hftap", IFF_TAP | IFF_VNET_HDR);
 
-	check_partial(&d, 0);
-	check_partial(&d, 1);
+	check_partial_checksum(&d, 0);
+	check_partial_checksum(&d, 1);
 	check_probe(&d, 0, 0);
 	check_probe(&d, 1, 1);
 	close(d.fd);
 	d = device_new("hftun", IFF_TUN | IFF_VNET_HDR);
-	check_partial(&d, 0);
-	check_partial(&d, 1);
+	check_partial_checksum(&d, 0);
+	check_partial_checksum(&d, 1);
 	close(d.fd);
 }
 
 /* Packets whose bytes lie in pieces, cut at any place. */
-TEST(fragments_of_memory)
+TEST(nonlinear_packets)
 {
 	struct device d = device_new("hftap", IFF_TAP | IFF_NAPI | IFF_NAPI_FRAGS);
 
 	for (uint8_t link = 0; link < 2; link++) {
 		for (size_t cut = 14; cut < 100; cut += 3) {
-			struct frame f = device_probe(&d, link, (unsigned int)cut % 3), got;
+			struct frame f = make_device_probe(&d, link, (unsigned int)cut % 3), got;
 			struct iovec parts[3] = {{f.bytes, cut},
 						 {f.bytes + cut, 20},
 						 {f.bytes + cut + 20, f.n - cut - 20}};
 
 			assert_int_equal(writev(d.fd, parts, 3), f.n);
 			device_read(&d, &got, NULL);
-			assert_int_equal(check_bytes("device", &f, &got, 1), KERNEL_FLAG_GONE);
+			assert_int_equal(check_reply_bytes("device", &f, &got, 1), KERNEL_FLAG_GONE);
 		}
 	}
 	close(d.fd);
@@ -218,11 +218,11 @@ TEST(fragments_of_memory)
 static void send_text(int fd, const char *text)
 {
 	/* what a filter drops is an error, or none */
-	(void)sent_to(fd, "10.9.9.1", 9, text, strlen(text));
+	(void)send_datagram_to(fd, "10.9.9.1", 9, text, strlen(text));
 }
 
 /* What the stack itself sends from a protected address; and from another, which always goes. */
-TEST(sent_without_lease)
+TEST(egress_is_blocked_without_lease)
 {
 	static const uint8_t fip[16] = {[10] = 0xff, [11] = 0xff, [12] = 10, 9, 9, 9};
 	struct device d = device_new("hftun", IFF_TUN);
@@ -232,18 +232,18 @@ TEST(sent_without_lease)
 	shell("ip addr add 10.9.9.9/24 dev hftun && ip addr add 10.9.9.8/24 dev hftun");
 	from_fip = socket_at(SOCK_DGRAM, "10.9.9.9", 0);
 	from_other = socket_at(SOCK_DGRAM, "10.9.9.8", 0);
-	rig_protect(fip, 1);
+	protect_address(fip, 1);
 	send_text(from_fip, "without");
 	send_text(from_other, "other");
 	device_read(&d, &got, NULL);
 	assert_memory_equal(got.bytes + 28, "other", 5);
-	assert_int_equal(rig.state->count[KERNEL_COUNT_DROPPED_OUT], 1);
-	lease_set_word(rig.state, 1, clock_boot().us + 600000000, 1, 1);
+	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_DROPPED_OUT], 1);
+	lease_publish(bpf_fixture.state, 1, clock_boottime().us + 600000000, 1, 1);
 	send_text(from_fip, "leased");
 	device_read(&d, &got, NULL);
 	assert_memory_equal(got.bytes + 28, "leased", 6);
-	assert_int_equal(rig.state->count[KERNEL_COUNT_DROPPED_OUT], 1);
-	assert_int_equal(bpf_map_delete_elem(rig.addresses, fip), 0);
+	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_DROPPED_OUT], 1);
+	assert_int_equal(bpf_map_delete_elem(bpf_fixture.addresses, fip), 0);
 	close(from_fip);
 	close(from_other);
 	close(d.fd);

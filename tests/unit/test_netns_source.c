@@ -3,29 +3,29 @@
 /* A node's own address stays the source of its connections. */
 #include "tests/unit/fip_world.h"
 
-static void start_on_left(struct world *w, uint16_t fip, const char *ip, uint8_t prefix)
+static void start_on_left(struct netns_fixture *w, uint16_t fip, const char *ip, uint8_t prefix)
 {
-	start(w, fip, FIP(ip, .interface = "left", .prefix = prefix));
-	await(w, fip, NET_EVENT_STARTED, 0);
+	start_fip(w, fip, FIP(ip, .interface = "left", .prefix = prefix));
+	await_net_event(w, fip, NET_EVENT_STARTED, 0);
 }
 
-static bool is_source(const char *to, const char *own)
+static bool is_source(const char *to, const char *node_address)
 {
-	return succeeds("ip route get %s | grep -qF ' src %s '", to, own);
+	return succeeds("ip route get %s | grep -qF ' src %s '", to, node_address);
 }
 
 /* Of an address on the link, one behind a gateway, one that the link itself leads to, and one
  * behind a gateway of no subnet. */
-static bool is_source_of_all(const char *own)
+static bool is_source_of_all(const char *node_address)
 {
-	return is_source("10.0.0.2", own) && is_source("8.8.8.8", own) &&
-	       is_source("9.9.9.9", own) && is_source("7.7.7.7", own);
+	return is_source("10.0.0.2", node_address) && is_source("8.8.8.8", node_address) &&
+	       is_source("9.9.9.9", node_address) && is_source("7.7.7.7", node_address);
 }
 
-static void await_source(struct world *w, const char *own)
+static void await_source(struct netns_fixture *w, const char *node_address)
 {
 	run_for(w, 1);
-	UNTIL (is_source_of_all(own))
+	UNTIL (is_source_of_all(node_address))
 		run_for(w, 10);
 }
 
@@ -36,7 +36,7 @@ static void await_source(struct world *w, const char *own)
 
 /* The node has `own`; then `ip addr` is called with `first`, and with `second`. */
 static const struct change {
-	const char *own, *first, *second, *own_then;
+	const char *node_address, *first, *second, *expected_source;
 } changes[] = {
 	{"10.0.0.1/24", "flush", "add 10.0.0.1/24", "10.0.0.1"},
 	{"10.0.0.1/24", "del 10.0.0.1/24", "add 10.0.0.1/24", "10.0.0.1"},
@@ -47,18 +47,18 @@ static const struct change {
 };
 
 /* With `pause` ours are put back before the own address is. */
-static void survive_changes(struct world *w, bool promote, bool pause, uint8_t prefix)
+static void check_source_after_changes(struct netns_fixture *w, bool promote, bool pause, uint8_t prefix)
 {
-	give_there(w, "10.0.0.2");
+	add_remote_address(w, "10.0.0.2");
 	shell("echo %d >/proc/sys/net/ipv4/conf/left/promote_secondaries", promote);
 	EACH (c, changes) {
 		bool new_one_first = strstr(c->first, "add");
 
 		if (new_one_first && !promote)
 			continue; /* the kernel takes the new address away with the old one */
-		if (strstr(c->own, "/32") && prefix != 0 && prefix != 32)
+		if (strstr(c->node_address, "/32") && prefix != 0 && prefix != 32)
 			continue; /* no address of the node in our subnet: see own_elsewhere */
-		shell("ip addr flush dev left && ip addr add %s dev left && " ROUTES, c->own);
+		shell("ip addr flush dev left && ip addr add %s dev left && " ROUTES, c->node_address);
 		w->log_n = 0;
 		start_on_left(w, 0, V4, prefix);
 		start_on_left(w, 1, "10.0.0.98", prefix);
@@ -67,14 +67,14 @@ static void survive_changes(struct world *w, bool promote, bool pause, uint8_t p
 		if (pause && !new_one_first)
 			run_for(w, 30);
 		shell("ip addr %s dev left && " ROUTES, c->second);
-		await_source(w, c->own_then);
+		await_source(w, c->expected_source);
 		run_for(w, 50); /* and it stays so */
-		assert_true(is_source_of_all(c->own_then));
-		assert_true(answers(w, V4) && answers(w, "10.0.0.98"));
+		assert_true(is_source_of_all(c->expected_source));
+		assert_true(accepts_tcp(w, V4) && accepts_tcp(w, "10.0.0.98"));
 		shell("test $(ip -o addr show dev left | grep -c 'inet 10.0.0.9[89]/') = 2");
-		stop(w, 0);
-		stop(w, 1);
-		assert_true(is_source_of_all(c->own_then));
+		stop_fip(w, 0);
+		stop_fip(w, 1);
+		assert_true(is_source_of_all(c->expected_source));
 		shell("test $(ip -o -4 addr show dev left | wc -l) = 1");
 	}
 	shell("grep -q %d /proc/sys/net/ipv4/conf/left/promote_secondaries", promote);
@@ -83,18 +83,18 @@ static void survive_changes(struct world *w, bool promote, bool pause, uint8_t p
 #define CHANGES_TEST(name, promote, pause, prefix)          \
 	BARE_TEST(name)                                     \
 	{                                                   \
-		survive_changes(w, promote, pause, prefix); \
+		check_source_after_changes(w, promote, pause, prefix); \
 	}
 
 CHANGES_TEST(prefix_24, false, false, 24)
-CHANGES_TEST(prefix_24_later, false, true, 24)
+CHANGES_TEST(prefix_24_with_pause, false, true, 24)
 CHANGES_TEST(prefix_24_promoted, true, true, 24)
 CHANGES_TEST(prefix_32, false, true, 32)
-CHANGES_TEST(prefix_open, true, true, 0)
+CHANGES_TEST(prefix_unspecified, true, true, 0)
 CHANGES_TEST(prefix_16, false, true, 16)
 
 /* The kernel removes a route when its source is gone, be it for a moment. */
-BARE_TEST(never_away)
+BARE_TEST(reordering_never_removes_floating_ip)
 {
 	start_on_left(w, 0, V4, 24);
 	start_on_left(w, 1, "10.0.0.98", 32);
@@ -110,7 +110,7 @@ BARE_TEST(never_away)
 
 /* Where the node has no address of its own in the subnet, ours brings the route, and is the only
  * one that can be the source there. */
-BARE_TEST(own_elsewhere)
+BARE_TEST(node_address_in_other_subnet)
 {
 	shell("ip addr add 192.168.0.1/24 dev left");
 	start_on_left(w, 0, V4, 24);
@@ -126,9 +126,9 @@ BARE_TEST(own_elsewhere)
 }
 
 /* Of IPv6 it is deprecated, and stays so when its lifetime is renewed. */
-BARE_TEST(v6)
+BARE_TEST(ipv6_floating_ip_stays_deprecated)
 {
-	start(w, 0, FIP(V6, .interface = "left", .prefix = 64, .lifetime_s = 3));
+	start_fip(w, 0, FIP(V6, .interface = "left", .prefix = 64, .lifetime_s = 3));
 	shell("ip -6 route add default via fd00::2 dev left");
 	assert_true(is_source("fd00::2", V6)); /* there is no other */
 	for (int i = 0; i < 3; i++) {
@@ -136,7 +136,7 @@ BARE_TEST(v6)
 		assert_true(is_source("fd00::2", "fd00::1") && is_source("2001:db8::1", "fd00::1"));
 		shell("ip addr del fd00::1/64 dev left");
 		run_for(w, 1100);
-		net_confirm(w->net, clock_boot());
+		net_renew_lifetimes(w->net, clock_boottime());
 	}
 	assert_null(find_event(w, 0, NET_EVENT_REPAIRED, 0));
 }
@@ -150,31 +150,31 @@ static uint64_t cpu_us(void)
 }
 
 /* The most that there can be: the loop goes on meanwhile. */
-BARE_TEST(many)
+BARE_TEST(reorder_maximum_number)
 {
-	uint64_t longest = 0, all = 0;
-	unsigned int turns;
+	uint64_t longest = 0, total = 0;
+	unsigned int iterations;
 
 	shell("ip addr add 10.0.0.1/16 dev left && " ROUTES);
 	for (uint16_t i = 0; i < NET_FIPS_MAX; i++)
-		assert_int_equal(try_start(w, i, FIP(one_of_many(i))), 0);
+		assert_int_equal(try_start_fip(w, i, FIP(nth_test_address(i))), 0);
 	run_for(w, 50);
 	shell("ip addr del 10.0.0.1/16 dev left");
 	for (uint16_t i = 0; i < NET_FIPS_MAX; i++)
-		await(w, i, NET_EVENT_REPAIRED, 0);
+		await_net_event(w, i, NET_EVENT_REPAIRED, 0);
 	shell("ip addr add 10.0.0.1/16 dev left && " ROUTES);
-	for (turns = 0; !is_source_of_all("10.0.0.1"); turns++) {
+	for (iterations = 0; !is_source_of_all("10.0.0.1"); iterations++) {
 		uint64_t before = cpu_us(), us;
 
-		net_dispatch(w->net, clock_boot());
+		net_dispatch(w->net, clock_boottime());
 		us = cpu_us() - before;
-		all += us;
+		total += us;
 		longest = us > longest ? us : longest;
-		take_events(w);
+		collect_net_events(w);
 	}
 	printf("figure: own address before %d floating IPs after %llu us of work in %u turns, "
 	       "longest %llu us\n",
-	       NET_FIPS_MAX, (unsigned long long)all, turns, (unsigned long long)longest);
+	       NET_FIPS_MAX, (unsigned long long)total, iterations, (unsigned long long)longest);
 }
 
 int main(void)

@@ -10,15 +10,15 @@
 #include <stddef.h>
 #include <string.h>
 
-TEST(path)
+TEST(agent_name_maps_to_path)
 {
 	static const struct {
 		const char *agent, *path; /* NULL: refused */
 	} table[] = {
-		{"heartbeat:IPaddr2", OCF_FOLDER "/heartbeat/IPaddr2"},
-		{"ocf:heartbeat:IPaddr2", OCF_FOLDER "/heartbeat/IPaddr2"},
-		{"linbit:drbd", OCF_FOLDER "/linbit/drbd"},
-		{"heartbeat:oracle-11.2_x", OCF_FOLDER "/heartbeat/oracle-11.2_x"},
+		{"heartbeat:IPaddr2", OCF_AGENT_DIR "/heartbeat/IPaddr2"},
+		{"ocf:heartbeat:IPaddr2", OCF_AGENT_DIR "/heartbeat/IPaddr2"},
+		{"linbit:drbd", OCF_AGENT_DIR "/linbit/drbd"},
+		{"heartbeat:oracle-11.2_x", OCF_AGENT_DIR "/heartbeat/oracle-11.2_x"},
 		{"", NULL},
 		{"heartbeat", NULL},
 		{":IPaddr2", NULL},
@@ -33,7 +33,7 @@ TEST(path)
 
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		char path[OCF_PATH_SIZE] = "untouched";
-		int r = ocf_path(table[i].agent, path);
+		int r = ocf_agent_path(table[i].agent, path);
 
 		assert_int_equal(r, table[i].path ? 0 : -EINVAL);
 		assert_string_equal(path, table[i].path ? table[i].path : "untouched");
@@ -45,11 +45,11 @@ TEST(path_too_long)
 	char agent[512] = "heartbeat:", path[OCF_PATH_SIZE] = "untouched";
 
 	memset(agent + 10, 'x', 300);
-	assert_int_equal(ocf_path(agent, path), -EINVAL);
+	assert_int_equal(ocf_agent_path(agent, path), -EINVAL);
 	assert_string_equal(path, "untouched");
 }
 
-static const char *find(char *const *env, const char *name)
+static const char *find_env_value(char *const *env, const char *name)
 {
 	size_t n = strlen(name);
 
@@ -66,25 +66,25 @@ TEST(environment)
 	char *parameters[] = {ip, mask, NULL};
 	static char secret[] = "pin=/etc/pin";
 	char *files[] = {secret, NULL}, **secrets = NULL;
-	struct ocf_own own = {.agent = agent, .parameters = parameters, .secrets = files};
-	struct resource_config r = {.name = "vip", .own = &own};
+	struct ocf_priv priv = {.agent = agent, .parameters = parameters, .secrets = files};
+	struct resource_config r = {.name = "vip", .priv = &priv};
 	char **env = ocf_env_new(
 		&r, 20000000, NULL,
 		exec_env_new(&(struct exec_context){.group = "web", .resource = "vip"}));
 
 	assert_non_null(env);
-	assert_string_equal(find(env, "CLP_GROUPNAME"), "web");
-	assert_string_equal(find(env, "OCF_ROOT"), "/usr/lib/ocf");
-	assert_string_equal(find(env, "OCF_RESOURCE_INSTANCE"), "vip");
-	assert_string_equal(find(env, "OCF_RESOURCE_TYPE"), "IPaddr2");
-	assert_string_equal(find(env, "OCF_RESOURCE_PROVIDER"), "heartbeat");
-	assert_string_equal(find(env, "OCF_RESKEY_ip"), "10.0.0.9");
-	assert_string_equal(find(env, "OCF_RESKEY_cidr_netmask"), "24");
-	assert_string_equal(find(env, "OCF_RESKEY_CRM_meta_timeout"), "20000");
-	assert_null(find(env, "OCF_RESKEY_pin"));
+	assert_string_equal(find_env_value(env, "CLP_GROUPNAME"), "web");
+	assert_string_equal(find_env_value(env, "OCF_ROOT"), "/usr/lib/ocf");
+	assert_string_equal(find_env_value(env, "OCF_RESOURCE_INSTANCE"), "vip");
+	assert_string_equal(find_env_value(env, "OCF_RESOURCE_TYPE"), "IPaddr2");
+	assert_string_equal(find_env_value(env, "OCF_RESOURCE_PROVIDER"), "heartbeat");
+	assert_string_equal(find_env_value(env, "OCF_RESKEY_ip"), "10.0.0.9");
+	assert_string_equal(find_env_value(env, "OCF_RESKEY_cidr_netmask"), "24");
+	assert_string_equal(find_env_value(env, "OCF_RESKEY_CRM_meta_timeout"), "20000");
+	assert_null(find_env_value(env, "OCF_RESKEY_pin"));
 	secrets = ocf_secrets_new(&r);
 	assert_non_null(secrets);
-	assert_string_equal(find(secrets, "OCF_RESKEY_pin"), "/etc/pin");
+	assert_string_equal(find_env_value(secrets, "OCF_RESKEY_pin"), "/etc/pin");
 	assert_null(exec_env_free(secrets));
 	assert_null(exec_env_free(env));
 }
@@ -92,13 +92,13 @@ TEST(environment)
 TEST(no_parameters)
 {
 	static char agent[] = "heartbeat:Dummy";
-	struct ocf_own own = {.agent = agent};
-	struct resource_config r = {.name = "d", .own = &own};
+	struct ocf_priv priv = {.agent = agent};
+	struct resource_config r = {.name = "d", .priv = &priv};
 	char **env = ocf_env_new(&r, 1000, NULL, NULL);
 
 	assert_non_null(env);
-	assert_string_equal(find(env, "OCF_RESOURCE_TYPE"), "Dummy");
-	assert_string_equal(find(env, "OCF_RESKEY_CRM_meta_timeout"), "1");
+	assert_string_equal(find_env_value(env, "OCF_RESOURCE_TYPE"), "Dummy");
+	assert_string_equal(find_env_value(env, "OCF_RESKEY_CRM_meta_timeout"), "1");
 	assert_null(exec_env_free(env));
 }
 
@@ -119,18 +119,18 @@ TEST(exit_codes)
 	"<resource-agent name=\"x\"><parameters>" parameters "</parameters>" \
 	"<actions>" actions "</actions></resource-agent>"
 
-static int parse(const char *xml, struct ocf_metadata *ret, char why[EVENT_TEXT_SIZE])
+static int parse_metadata(const char *xml, struct ocf_metadata *ret, char errmsg[EVENT_TEXT_SIZE])
 {
-	return ocf_metadata_parse(xml, strlen(xml), ret, why);
+	return ocf_metadata_parse(xml, strlen(xml), ret, errmsg);
 }
 
-TEST(metadata)
+TEST(parse_metadata)
 {
 	static struct ocf_metadata meta;
-	char why[EVENT_TEXT_SIZE] = "";
+	char errmsg[EVENT_TEXT_SIZE] = "";
 
 	assert_int_equal(
-		parse(XML("<parameter name=\"ip\" required=\"1\"><content type=\"string\"/>"
+		parse_metadata(XML("<parameter name=\"ip\" required=\"1\"><content type=\"string\"/>"
 			  "</parameter><parameter name=\"nic\" required=\"1\">"
 			  "<content default=\"eth0\"/></parameter>",
 			  "<action name=\"start\" timeout=\"40s\"/>"
@@ -141,7 +141,7 @@ TEST(metadata)
 			  "<action name=\"monitor\" interval=\"10\" timeout=\"20s\"/>"
 			  "<action name=\"monitor\" role=\"Unpromoted\" interval=\"2s\"/>"
 			  "<action name=\"validate-all\"/>"),
-		      &meta, why),
+		      &meta, errmsg),
 		0);
 	assert_int_equal(meta.n_parameters, 2);
 	assert_true(meta.parameters[0].required && !meta.parameters[1].required);
@@ -149,31 +149,31 @@ TEST(metadata)
 	assert_int_equal(meta.stop_s, 60);
 	assert_true(meta.validates && !meta.by_role);
 	/* without an interval it is no regular one, and a role is for other resources */
-	assert_int_equal(meta.n_looks, 2);
-	assert_int_equal(meta.looks[0].depth, 0);
-	assert_int_equal(meta.looks[0].interval_s, 10);
-	assert_int_equal(meta.looks[1].depth, 10);
-	assert_int_equal(meta.looks[1].interval_s, 120);
-	assert_int_equal(meta.looks[1].timeout_s, 20);
+	assert_int_equal(meta.n_checks, 2);
+	assert_int_equal(meta.checks[0].depth, 0);
+	assert_int_equal(meta.checks[0].interval_s, 10);
+	assert_int_equal(meta.checks[1].depth, 10);
+	assert_int_equal(meta.checks[1].interval_s, 120);
+	assert_int_equal(meta.checks[1].timeout_s, 20);
 }
 
 /* As conntrackd: what is only started is what such agents call unpromoted. */
 TEST(metadata_with_roles_only)
 {
 	static struct ocf_metadata meta;
-	char why[EVENT_TEXT_SIZE] = "";
+	char errmsg[EVENT_TEXT_SIZE] = "";
 
 	assert_int_equal(
-		parse(XML("", "<action name=\"monitor\" role=\"Unpromoted\" interval=\"20s\"/>"
+		parse_metadata(XML("", "<action name=\"monitor\" role=\"Unpromoted\" interval=\"20s\"/>"
 			      "<action name=\"monitor\" role=\"Promoted\" interval=\"10s\"/>"),
-		      &meta, why),
+		      &meta, errmsg),
 		0);
 	assert_true(meta.by_role);
-	assert_int_equal(meta.n_looks, 1);
-	assert_int_equal(meta.looks[0].interval_s, 20);
+	assert_int_equal(meta.n_checks, 1);
+	assert_int_equal(meta.checks[0].interval_s, 20);
 }
 
-TEST(metadata_that_is_none)
+TEST(invalid_metadata_is_rejected)
 {
 	static const char *const bad[] = {"",
 					  "usage: x {start|stop}",
@@ -184,17 +184,17 @@ TEST(metadata_that_is_none)
 	static struct ocf_metadata meta;
 
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-		char why[EVENT_TEXT_SIZE] = "";
+		char errmsg[EVENT_TEXT_SIZE] = "";
 
-		assert_int_equal(parse(bad[i], &meta, why), -EBADMSG);
-		assert_true(why[0]);
+		assert_int_equal(parse_metadata(bad[i], &meta, errmsg), -EBADMSG);
+		assert_true(errmsg[0]);
 	}
 }
 
 /* ---- config check ---- */
 
 /* Against the agents of this machine, where they are installed. */
-TEST(inspect)
+TEST(config_check_uses_agent_metadata)
 {
 	static const char text[] =
 		"cluster = { name = \"c\"; };\n"
@@ -217,12 +217,12 @@ TEST(inspect)
 	struct config *config = NULL;
 	size_t found = 0;
 
-	if (access(OCF_FOLDER "/heartbeat/IPaddr2", X_OK) < 0)
+	if (access(OCF_AGENT_DIR "/heartbeat/IPaddr2", X_OK) < 0)
 		skip();
 	(void)!mkdir("/run/resource-agents", 0755); /* as at boot, which a container has not had */
 	assert_int_equal(config_load_text("test", text, &config, &report), 0);
 	report = (struct config_report){0};
-	resource_inspect(config, &report);
+	resource_check_on_machine(config, &report);
 	for (size_t i = 0; i < report.n; i++) {
 		print_message("  %u: %s\n", report.problem[i].line, report.problem[i].text);
 		assert_true(report.problem[i].warning);
@@ -236,9 +236,9 @@ TEST(inspect)
 }
 
 /* The monitor process asks without a second thought. */
-TEST(types_that_are_asked_have_a_watcher)
+TEST(checked_types_have_health_check)
 {
 	for (size_t i = 0; resource_types[i]; i++)
-		assert_int_equal(resource_watcher(resource_types[i]) != NULL,
-				 resource_types[i]->asked);
+		assert_int_equal(resource_get_monitor_ops(resource_types[i]) != NULL,
+				 resource_types[i]->has_monitor);
 }

@@ -10,7 +10,7 @@
 #include <string.h>
 
 /* Nodes are letters here. All have one vote, and are in their first life. */
-static json_t *names(const char *letters)
+static json_t *make_name_list(const char *letters)
 {
 	json_t *list = json_array();
 
@@ -19,7 +19,7 @@ static json_t *names(const char *letters)
 	return list;
 }
 
-static json_t *status_of(const char *nodes, const char *members, int epoch)
+static json_t *make_status(const char *nodes, const char *members, int epoch)
 {
 	json_t *servers = json_array();
 
@@ -28,27 +28,27 @@ static json_t *status_of(const char *nodes, const char *members, int epoch)
 							       1, "votes", 1, "incarnation", 1,
 							       "mode", "online"));
 	return json_pack("{s:b, s:{s:i, s:o}, s:o, s:[{s:s, s:o}], s:[{s:s, s:s, s:o}]}",
-			 "lease_valid", 1, "view", "epoch", epoch, "members", names(members),
-			 "servers", servers, "groups", "name", "g", "servers", names(nodes),
-			 "resources", "name", "db", "group", "g", "standby", names(members));
+			 "lease_valid", 1, "view", "epoch", epoch, "members", make_name_list(members),
+			 "servers", servers, "groups", "name", "g", "servers", make_name_list(nodes),
+			 "resources", "name", "db", "group", "g", "standby", make_name_list(members));
 }
 
 /* Current in epoch 5. */
-static json_t *known_by(const char *letters, int incarnation)
+static json_t *make_attrs_known_by(const char *letters, int incarnation)
 {
-	json_t *values = values_new(), *lives = json_object();
+	json_t *values = attrs_new(), *incarnations = json_object();
 
 	for (const char *n = letters; *n; n++)
-		(void)json_object_set_new(lives, (char[]){*n, 0}, json_integer(incarnation));
+		(void)json_object_set_new(incarnations, (char[]){*n, 0}, json_integer(incarnation));
 	(void)json_object_set_new(values, "known",
-				  json_pack("{s:i, s:o}", "epoch", 5, "lives", lives));
+				  json_pack("{s:i, s:o}", "epoch", 5, "lives", incarnations));
 	return values;
 }
 
-TEST(current)
+TEST(attributes_are_current)
 {
 	static const struct {
-		const char *what, *nodes, *members, *knowing, *last;
+		const char *name, *nodes, *members, *knowing, *last;
 		int epoch;
 		bool restarted, alone, current;
 	} cases[] = {
@@ -67,119 +67,119 @@ TEST(current)
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		_cleanup_json_ json_t *status =
-			status_of(cases[i].nodes, cases[i].members, cases[i].epoch);
-		_cleanup_json_ json_t *values = known_by(cases[i].last, cases[i].restarted ? 2 : 1);
-		_cleanup_json_ json_t *knowing = names(cases[i].knowing);
+			make_status(cases[i].nodes, cases[i].members, cases[i].epoch);
+		_cleanup_json_ json_t *values = make_attrs_known_by(cases[i].last, cases[i].restarted ? 2 : 1);
+		_cleanup_json_ json_t *knowing = make_name_list(cases[i].knowing);
 
 		(void)json_object_set_new(status, "alone", json_boolean(cases[i].alone));
-		if (judge_current(&(struct scene){"db", status, values}, knowing) !=
+		if (ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing) !=
 		    cases[i].current)
-			fail_msg("%s", cases[i].what);
+			fail_msg("%s", cases[i].name);
 	}
 }
 
-TEST(current_by_disk)
+TEST(attributes_are_current_by_quorum_disk)
 {
-	_cleanup_json_ json_t *status = status_of("ab", "b", 30), *knowing = names("b");
-	_cleanup_json_ json_t *values = known_by("ab", 1), *restarted = known_by("ab", 2);
+	_cleanup_json_ json_t *status = make_status("ab", "b", 30), *knowing = make_name_list("b");
+	_cleanup_json_ json_t *values = make_attrs_known_by("ab", 1), *restarted = make_attrs_known_by("ab", 2);
 
 	(void)json_object_set_new(status, "disk_epoch", json_null());
-	assert_false(judge_current(&(struct scene){"db", status, values}, knowing));
+	assert_false(ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing));
 	(void)json_object_set_new(status, "disk_epoch", json_integer(6));
-	assert_false(judge_current(&(struct scene){"db", status, values}, knowing));
+	assert_false(ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing));
 	(void)json_object_set_new(status, "disk_epoch", json_integer(5));
-	assert_true(judge_current(&(struct scene){"db", status, values}, knowing));
-	assert_false(judge_current(&(struct scene){"db", status, restarted}, knowing));
+	assert_true(ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing));
+	assert_false(ocf_attrs_are_current(&(struct ocf_context){"db", status, restarted}, knowing));
 }
 
-TEST(still_current)
+TEST(attributes_stay_current_in_same_view)
 {
-	_cleanup_json_ json_t *same = status_of("ab", "a", 5), *later = status_of("ab", "a", 6);
-	_cleanup_json_ json_t *other = status_of("ab", "b", 5), *values = known_by("a", 1);
+	_cleanup_json_ json_t *same = make_status("ab", "a", 5), *later = make_status("ab", "a", 6);
+	_cleanup_json_ json_t *other = make_status("ab", "b", 5), *values = make_attrs_known_by("a", 1);
 
-	assert_true(judge_still_current(&(struct scene){"db", same, values}));
-	assert_false(judge_still_current(&(struct scene){"db", later, values}));
-	assert_false(judge_still_current(&(struct scene){"db", other, values}));
-	assert_false(judge_still_current(&(struct scene){"db", NULL, values}));
+	assert_true(ocf_attrs_still_current(&(struct ocf_context){"db", same, values}));
+	assert_false(ocf_attrs_still_current(&(struct ocf_context){"db", later, values}));
+	assert_false(ocf_attrs_still_current(&(struct ocf_context){"db", other, values}));
+	assert_false(ocf_attrs_still_current(&(struct ocf_context){"db", NULL, values}));
 }
 
-TEST(merged)
+TEST(merge_prefers_newer_epoch)
 {
-	_cleanup_json_ json_t *here = values_new(), *away = values_new(), *word = values_new();
+	_cleanup_json_ json_t *here = attrs_new(), *away = attrs_new(), *word = attrs_new();
 
-	values_set(here, REBOOT("b", "score"), "100", 3);
-	values_set(here, FOREVER("b", "data"), "good", 3);
-	values_merge(away, here);
-	values_set(away, REBOOT("b", "score"), "101", 0); /* it writes more often, */
-	values_set(away, REBOOT("b", "score"), "102", 0);
-	values_forget(here, "b", 4); /* but in an older epoch */
-	values_merge(away, here);
-	assert_null(values_get(away, REBOOT("b", "score")));
-	assert_string_equal(values_get(away, FOREVER("b", "data")), "good");
+	attrs_set(here, TRANSIENT_ATTR("b", "score"), "100", 3);
+	attrs_set(here, PERMANENT_ATTR("b", "data"), "good", 3);
+	attrs_merge(away, here);
+	attrs_set(away, TRANSIENT_ATTR("b", "score"), "101", 0); /* it writes more often, */
+	attrs_set(away, TRANSIENT_ATTR("b", "score"), "102", 0);
+	attrs_clear_transient(here, "b", 4); /* but in an older epoch */
+	attrs_merge(away, here);
+	assert_null(attrs_get(away, TRANSIENT_ATTR("b", "score")));
+	assert_string_equal(attrs_get(away, PERMANENT_ATTR("b", "data")), "good");
 	(void)json_object_set_new(word, "era", json_integer(1));
-	values_merge(word, here);
-	values_merge(here, word);
-	assert_null(values_get(word, FOREVER("b", "data")));
-	assert_null(values_get(here, FOREVER("b", "data")));
+	attrs_merge(word, here);
+	attrs_merge(here, word);
+	assert_null(attrs_get(word, PERMANENT_ATTR("b", "data")));
+	assert_null(attrs_get(here, PERMANENT_ATTR("b", "data")));
 }
 
-TEST(fitness)
+TEST(promotion_eligibility)
 {
-	_cleanup_json_ json_t *status = status_of("abc", "ab", 5), *v = values_new();
-	const struct scene *s = &(struct scene){"db", status, v};
+	_cleanup_json_ json_t *status = make_status("abc", "ab", 5), *v = attrs_new();
+	const struct ocf_context *s = &(struct ocf_context){"db", status, v};
 
-	assert_int_equal(judge_fitness(s, "a"), UNFIT_STOPPED);
+	assert_int_equal(ocf_check_promotability(s, "a"), UNPROMOTABLE_STOPPED);
 	for (const char *n = "abc"; *n; n++)
-		values_set(v, FOREVER(((char[]){*n, 0}), VALUE_UP), "1", 5);
-	assert_int_equal(judge_fitness(s, "a"), UNFIT_NO_SCORE);
-	values_set(v, REBOOT("a", "master-db"), "-INFINITY", 5);
-	assert_int_equal(judge_fitness(s, "a"), UNFIT_SCORE);
-	values_set(v, REBOOT("a", "master-db"), "100", 5);
-	values_set(v, REBOOT("b", "master-db"), "100", 5);
-	values_set(v, REBOOT("c", "master-db"), "1000", 5); /* no member */
-	assert_int_equal(judge_fitness(s, "a"), FIT);
-	assert_null(judge_better(s, "a", false, false));
-	assert_string_equal(judge_better(s, "a", true, false), "b");
-	values_set(v, REBOOT("b", "master-db"), "INFINITY", 5);
-	assert_string_equal(judge_better(s, "a", false, false), "b");
-	values_set(v, FOREVER("b", VALUE_BEHIND), "a", 5);
-	assert_int_equal(judge_fitness(s, "b"), UNFIT_BEHIND);
-	assert_null(judge_better(s, "a", false, false));
-	values_set(v, FOREVER("b", VALUE_WORD), "4", 5);
-	assert_int_equal(judge_fitness(s, "b"), UNFIT_BEHIND);
-	values_set(v, FOREVER("b", VALUE_WORD), "5", 5);
-	assert_int_equal(judge_fitness(s, "b"), FIT);
+		attrs_set(v, PERMANENT_ATTR(((char[]){*n, 0}), ATTR_UP), "1", 5);
+	assert_int_equal(ocf_check_promotability(s, "a"), UNPROMOTABLE_NO_SCORE);
+	attrs_set(v, TRANSIENT_ATTR("a", "master-db"), "-INFINITY", 5);
+	assert_int_equal(ocf_check_promotability(s, "a"), UNPROMOTABLE_LOW_SCORE);
+	attrs_set(v, TRANSIENT_ATTR("a", "master-db"), "100", 5);
+	attrs_set(v, TRANSIENT_ATTR("b", "master-db"), "100", 5);
+	attrs_set(v, TRANSIENT_ATTR("c", "master-db"), "1000", 5); /* no member */
+	assert_int_equal(ocf_check_promotability(s, "a"), PROMOTABLE);
+	assert_null(ocf_find_better_candidate(s, "a", false, false));
+	assert_string_equal(ocf_find_better_candidate(s, "a", true, false), "b");
+	attrs_set(v, TRANSIENT_ATTR("b", "master-db"), "INFINITY", 5);
+	assert_string_equal(ocf_find_better_candidate(s, "a", false, false), "b");
+	attrs_set(v, PERMANENT_ATTR("b", ATTR_BEHIND), "a", 5);
+	assert_int_equal(ocf_check_promotability(s, "b"), UNPROMOTABLE_BEHIND);
+	assert_null(ocf_find_better_candidate(s, "a", false, false));
+	attrs_set(v, PERMANENT_ATTR("b", ATTR_OVERRIDE), "4", 5);
+	assert_int_equal(ocf_check_promotability(s, "b"), UNPROMOTABLE_BEHIND);
+	attrs_set(v, PERMANENT_ATTR("b", ATTR_OVERRIDE), "5", 5);
+	assert_int_equal(ocf_check_promotability(s, "b"), PROMOTABLE);
 }
 
 /* As "VERB LIFETIME NODE NAME VALUE"; "-": none is named. */
-static void assert_call(enum call_tool tool, const char *line, const char *meant)
+static void assert_parsed_call(enum attr_tool tool, const char *line, const char *expected)
 {
 	char words[200], got[200] = "refused", *argv[20], *rest = words;
-	struct call c;
+	struct attr_call c;
 	int argc = 0;
 
 	(void)snprintf(words, sizeof words, "tool %s", line);
 	while ((argv[argc] = strsep(&rest, " ")))
 		argc++;
-	if (call_parse(tool, argc, argv, &c) >= 0)
-		(void)snprintf(got, sizeof got, "%c %c %s %s %s", "?=x"[c.verb], "rf"[c.lifetime],
+	if (attr_args_parse(tool, argc, argv, &c) >= 0)
+		(void)snprintf(got, sizeof got, "%c %c %s %s %s", "?=x"[c.action], "rf"[c.lifetime],
 			       c.node ? c.node : "-", c.name ? c.name : "-",
 			       c.value ? c.value : "-");
-	assert_string_equal(got, meant);
+	assert_string_equal(got, expected);
 }
 
-TEST(calls)
+TEST(parse_attribute_tool_arguments)
 {
-	assert_call(CALL_ATTRIBUTE, "-l forever -N a -n s -v LATEST", "= f a s LATEST");
-	assert_call(CALL_ATTRIBUTE, "-N a -n s -G -q", "? f a s -");
-	assert_call(CALL_ATTRIBUTE, "-p -v -INFINITY", "= r - - -INFINITY");
-	assert_call(CALL_ATTRIBUTE, "--type crm_config --name i -s set -v a -q", "= f  i a");
-	assert_call(CALL_ATTRIBUTE, "-p db -v 100 -N a", "= r a - 100"); /* agents of Debian 13 */
-	assert_call(CALL_MASTER, "-N a -l reboot -D", "x r a - -");
-	assert_call(CALL_UPDATER, "-p -n g -U 0-1-2", "= r - g 0-1-2");
-	assert_call(CALL_UPDATER, "-p -N b -n g -Q", "? r b g -");
-	assert_call(CALL_ATTRIBUTE, "-N a -n @behind -D", "refused");
-	assert_call(CALL_ATTRIBUTE, "-N a -z -n cpu -v 2", "refused");
-	assert_call(CALL_ATTRIBUTE, "-l never -n s", "refused");
-	assert_call(CALL_UPDATER, "-Q", "refused");
+	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-l forever -N a -n s -v LATEST", "= f a s LATEST");
+	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-N a -n s -G -q", "? f a s -");
+	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-p -v -INFINITY", "= r - - -INFINITY");
+	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "--type crm_config --name i -s set -v a -q", "= f  i a");
+	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-p db -v 100 -N a", "= r a - 100"); /* agents of Debian 13 */
+	assert_parsed_call(TOOL_CRM_MASTER, "-N a -l reboot -D", "x r a - -");
+	assert_parsed_call(TOOL_ATTRD_UPDATER, "-p -n g -U 0-1-2", "= r - g 0-1-2");
+	assert_parsed_call(TOOL_ATTRD_UPDATER, "-p -N b -n g -Q", "? r b g -");
+	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-N a -n @behind -D", "refused");
+	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-N a -z -n cpu -v 2", "refused");
+	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-l never -n s", "refused");
+	assert_parsed_call(TOOL_ATTRD_UPDATER, "-Q", "refused");
 }

@@ -11,7 +11,7 @@
 #include <string.h>
 
 static const struct config_key keys[] = {
-	RESOURCE_LIMITS(SECONDS(1), SECONDS(9), "3s"),
+	RESOURCE_TIMEOUT_KEYS(SECONDS(1), SECONDS(9), "3s"),
 	{.name = NULL},
 };
 
@@ -22,58 +22,58 @@ struct fixture {
 	sd_event *loop;
 	struct proc_jobs *jobs;
 	uint32_t operation; /* the last look */
-	unsigned int looks, told;
+	unsigned int n_probes, n_reports;
 	uint8_t found, priority;
 	bool anywhere;
 };
 
 static struct fixture *f;
 
-static int run(const struct resource_order *)
+static int fake_run(const struct resource_command *)
 {
 	return RESOURCE_DONE;
 }
 
-static int look(const struct resource_order *order)
+static int fake_probe(const struct resource_command *order)
 {
 	f->operation = order->operation;
-	f->looks++;
+	f->n_probes++;
 	return 0;
 }
 
-static bool anywhere(const struct resource_config *)
+static bool fake_is_cluster_wide(const struct resource_config *)
 {
 	return f->anywhere;
 }
 
-static const struct resource_type thing = {
+static const struct resource_type fake_type = {
 	.name = "thing",
 	.keys = keys,
-	.own_size = sizeof(int),
-	.run = run,
-	.kill = run,
-	.look = look,
-	.unheard = true,
-	.mounts = true,
-	.anywhere = anywhere,
+	.priv_size = sizeof(int),
+	.start_stop = fake_run,
+	.kill = fake_run,
+	.probe = fake_probe,
+	.needs_polling = true,
+	.probe_on_mount_change = true,
+	.can_probe_anywhere = fake_is_cluster_wide,
 };
 
 /* The linker takes it before that of resource/types.c. */
-const struct resource_type *const resource_types[] = {&thing, NULL};
+const struct resource_type *const resource_types[] = {&fake_type, NULL};
 
-static void post(const struct core_event *event, void *)
+static void on_core_event(const struct core_event *event, void *)
 {
-	if (event->type != CORE_EVENT_FOUND)
+	if (event->type != CORE_EVENT_UNMANAGED)
 		return;
-	f->found = event->found.found;
-	f->told++;
+	f->found = event->unmanaged.unmanaged;
+	f->n_reports++;
 }
 
-static void turn(void *)
+static void on_loop_iteration(void *)
 {
 }
 
-static void describe(uint16_t, struct exec_context *context, void *)
+static void describe_group(uint16_t, struct exec_context *context, void *)
 {
 	context->priority = f->priority;
 }
@@ -113,65 +113,65 @@ static int teardown(void **)
 
 static void open_resources(void)
 {
-	const struct resource_host host = {.types = resource_types,
+	const struct resource_context host = {.types = resource_types,
 					   .config = f->config,
 					   .event = f->loop,
 					   .jobs = f->jobs,
-					   .post = post,
-					   .turn = turn,
-					   .describe = describe};
+					   .post = on_core_event,
+					   .process_events = on_loop_iteration,
+					   .describe = describe_group};
 
 	assert_int_equal(resources_new(&host, f->directory, &f->resources), 0);
 }
 
 /* False: the agent was waiting for other things for a second. */
-static bool looked(void)
+static bool wait_for_probe(void)
 {
-	unsigned int before = f->looks;
+	unsigned int before = f->n_probes;
 
-	while (f->looks == before)
+	while (f->n_probes == before)
 		if (sd_event_run(f->loop, USEC_PER_SEC) <= 0)
 			return false;
 	return true;
 }
 
-TEST(without_an_order, setup, teardown)
+TEST(probe_results_are_reported, setup, teardown)
 {
 	static const struct {
 		uint8_t result, found;
-	} rows[] = {{RESOURCE_RESULT_OK, FOUND_RUNNING},
-		    {OTHERS_IN_USE, FOUND_IN_USE},
-		    {RESOURCE_RESULT_FAILED, FOUND_NOTHING}};
+	} cases[] = {{RESOURCE_RESULT_OK, UNMANAGED_RUNNING},
+		    {UNMANAGED_IN_USE, UNMANAGED_DISK_IN_USE},
+		    {RESOURCE_RESULT_FAILED, UNMANAGED_NONE}};
 
 	open_resources();
-	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-		assert_true(looked());
-		assert_int_equal(f->told, i); /* nobody has to wait for the answer */
-		resources_done(f->resources, f->operation, rows[i].result, NULL);
-		assert_int_equal(f->told, i + 1);
-		assert_int_equal(f->found, rows[i].found);
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		assert_true(wait_for_probe());
+		assert_int_equal(f->n_reports, i); /* nobody has to wait for the answer */
+		resources_report_result(f->resources, f->operation, cases[i].result, NULL);
+		assert_int_equal(f->n_reports, i + 1);
+		assert_int_equal(f->found, cases[i].found);
 		resources_reload(f->resources, f->config); /* so that it looks again */
 	}
-	assert_true(looked());
-	resources_done(f->resources, f->operation, RESOURCE_RESULT_UNCONFIRMED, NULL);
-	assert_int_equal(f->told, 3); /* that says nothing new */
+	assert_true(wait_for_probe());
+	resources_report_result(f->resources, f->operation, RESOURCE_RESULT_UNCONFIRMED, NULL);
+	assert_int_equal(f->n_reports, 3); /* that says nothing new */
 }
 
-TEST(not_what_runs_here, setup, teardown)
+TEST(running_resource_is_not_probed, setup, teardown)
 {
-	_cleanup_close_ int held = held_open(f->directory);
+	_cleanup_close_ int marker_dir = run_marker_open_dir(f->directory);
 
-	assert_int_equal(held_mark(held, "t"), 0);
+	assert_int_equal(run_marker_create(marker_dir, "t"), 0);
 	open_resources();
-	assert_false(looked());
+	assert_false(wait_for_probe());
 }
 
-TEST(where_it_never_runs, setup, teardown)
+TEST(probing_on_non_hosting_node, setup, teardown)
 {
 	f->priority = 0;
 	open_resources();
-	assert_false(looked());
+	assert_false(wait_for_probe());
 	f->anywhere = true; /* its name stands for the same thing on all nodes */
 	resources_reload(f->resources, f->config);
-	assert_true(looked());
+	assert_true(wait_for_probe());
 }

@@ -10,9 +10,9 @@ static struct config config;
 static struct pair_config *const pair = &config.pairs[0];
 
 /* The volume 7 is paired with one at the site 3. */
-static int begin(void **)
+static int setup(void **)
 {
-	static struct host host = {.config = &config};
+	static struct daemon_context host = {.config = &config};
 
 	config = (struct config){
 		.n_volumes = 1,
@@ -21,36 +21,36 @@ static int begin(void **)
 		.sites = {{.name = "b", .id = 3, .uuid = uuid}},
 		.n_pairs = 1,
 		.pairs = {{.name = "db", .site = "b", .uuid = uuid, .term = 4, .changes = 2}}};
-	api_begin(&host);
+	init_idle_api(&host);
 	return 0;
 }
 
-TEST(configured, begin)
+TEST(config_lookups, setup)
 {
-	assert_int_equal(site_by_id(&config, 3), 0);
-	assert_int_equal(site_by_id(&config, 7), -ENOENT);
-	assert_ptr_equal(pair_find(&config, 7), pair);
-	assert_null(pair_find(&config, 3));
-	assert_string_equal(pair_mode_word(PAIR_SNAPSHOTS_ONLY), "SnapshotsOnly");
+	assert_int_equal(site_find_by_id(&config, 3), 0);
+	assert_int_equal(site_find_by_id(&config, 7), -ENOENT);
+	assert_ptr_equal(pair_find_by_volume_id(&config, 7), pair);
+	assert_null(pair_find_by_volume_id(&config, 3));
+	assert_string_equal(pair_mode_name(PAIR_SNAPSHOTS_ONLY), "SnapshotsOnly");
 	pair->until_s = 1;
-	assert_false(pair_written(pair).leaving); /* only the source can */
+	assert_false(pair_state_from_config(pair).leaving); /* only the source can */
 	pair->source = true;
-	assert_true(pair_written(pair).leaving);
-	assert_int_equal(pair_written(pair).term.number, 4);
+	assert_true(pair_state_from_config(pair).leaving);
+	assert_int_equal(pair_state_from_config(pair).term.number, 4);
 }
 
-TEST(connected)
+TEST(site_disconnects_after_timeout)
 {
-	static struct site_heard heard;
+	static struct remote_site_state remote_site;
 
-	assert_false(site_is_connected(&heard, (ha_time){1})); /* just after the boot */
-	heard.at.us = 1;
-	assert_true(site_is_connected(&heard, (ha_time){SITE_SILENT_US}));
-	assert_false(site_is_connected(&heard, (ha_time){SITE_SILENT_US + 1}));
+	assert_false(site_is_connected(&remote_site, (ha_time){1})); /* just after the boot */
+	remote_site.at.us = 1;
+	assert_true(site_is_connected(&remote_site, (ha_time){SITE_TIMEOUT_US}));
+	assert_false(site_is_connected(&remote_site, (ha_time){SITE_TIMEOUT_US + 1}));
 }
 
 /* A key tells who has made it, and is good for a while; a site that has used it stays. */
-TEST(key, begin)
+TEST(pairing_key_contents_and_expiry, setup)
 {
 	struct site_config *site = &config.sites[0];
 	_cleanup_free_ char *text = NULL;
@@ -60,94 +60,94 @@ TEST(key, begin)
 	config.site.address = (char[]){"10.0.0.1"};
 	config.site.port = 4711;
 	(void)strcpy(config.cluster_name, "a");
-	site_make_key(&config, site, (uint8_t[SITE_SECRET_BYTES]){1}, &key);
-	text = site_key_print(&key);
+	site_build_pairing_key(&config, site, (uint8_t[SITE_SECRET_BYTES]){1}, &key);
+	text = site_key_format(&key);
 	assert_int_equal(site_key_parse(text, &key), 0);
 	assert_int_equal(key.id, 3);
 	assert_string_equal(key.uuid, uuid);
 	assert_string_equal(key.cluster, other_uuid);
 	assert_string_equal(key.address, "10.0.0.1:4711");
 	site->key_until_s = 5;
-	assert_true(site_is_valid(site, 5 * USEC_PER_SEC));
-	assert_false(site_is_valid(site, 6 * USEC_PER_SEC));
+	assert_true(site_is_paired_or_pending(site, 5 * USEC_PER_SEC));
+	assert_false(site_is_paired_or_pending(site, 6 * USEC_PER_SEC));
 	site->cluster_uuid = other_uuid;
-	assert_true(site_is_valid(site, 6 * USEC_PER_SEC));
+	assert_true(site_is_paired_or_pending(site, 6 * USEC_PER_SEC));
 }
 
 /* Terms begin anew with each pair: an old one would give the volume to the other site. */
-TEST(next_pair, begin)
+TEST(new_pair_resets_term, setup)
 {
-	struct pair_live *live = pair_live(&api, 7);
+	struct pair_runtime *live = pair_get_runtime(&api, 7);
 
-	live->heard = true;
-	live->word.term = (struct pair_term){.number = 5, .source = true};
-	assert_ptr_equal(pair_live(&api, 7), live);
-	assert_true(live->heard);
-	assert_int_equal(pair_newest(&api, pair).number, 5);
+	live->has_remote = true;
+	live->remote.term = (struct pair_term){.number = 5, .source = true};
+	assert_ptr_equal(pair_get_runtime(&api, 7), live);
+	assert_true(live->has_remote);
+	assert_int_equal(pair_newest_remote_term(&api, pair).number, 5);
 
 	config.n_pairs = 0;
-	assert_ptr_equal(pair_live(&api, 7), live);
+	assert_ptr_equal(pair_get_runtime(&api, 7), live);
 	config.n_pairs = 1;
 	pair->uuid = other_uuid;
-	assert_int_equal(pair_newest(&api, pair).number, 0);
-	assert_false(pair_live(&api, 7)->heard);
+	assert_int_equal(pair_newest_remote_term(&api, pair).number, 0);
+	assert_false(pair_get_runtime(&api, 7)->has_remote);
 }
 
 /* Another site tells numbers that nothing can follow, or claims a volume that was offered to a
  * third one: it was told of that, too, but not of the key. */
-TEST(liar, begin)
+TEST(untrusted_remote_claims_are_ignored, setup)
 {
-	struct site_heard *heard = site_heard(&api, 3);
-	struct pair_told *told = &heard->pairs[0];
+	struct remote_site_state *remote_site = site_get_remote_state(&api, 3);
+	struct pair_report *remote = &remote_site->pairs[0];
 
-	heard->n_pairs = 1;
-	memcpy(told->uuid, uuid, sizeof uuid);
-	told->term.number = 5;
-	assert_int_equal(pair_newest(&api, pair).number, 5);
-	told->term.number = INT64_MAX;
-	assert_int_equal(pair_newest(&api, pair).number, 0);
-	assert_true(pair_is_far(pair, told));
+	remote_site->n_pairs = 1;
+	memcpy(remote->uuid, uuid, sizeof uuid);
+	remote->term.number = 5;
+	assert_int_equal(pair_newest_remote_term(&api, pair).number, 5);
+	remote->term.number = INT64_MAX;
+	assert_int_equal(pair_newest_remote_term(&api, pair).number, 0);
+	assert_true(pair_report_is_too_far_ahead(pair, remote));
 
-	pair_offered(uuid, told->uuid);
-	assert_string_not_equal(told->uuid, uuid);
-	assert_true(site_uuid_valid(told->uuid));
-	assert_null(site_pair_told(heard, uuid)); /* as if it had used the key */
-	told->waiting = true;
-	assert_ptr_equal(site_pair_told(heard, uuid), told); /* who has the key sees it */
+	pair_hash_offered_uuid(uuid, remote->uuid);
+	assert_string_not_equal(remote->uuid, uuid);
+	assert_true(site_is_valid_uuid(remote->uuid));
+	assert_null(site_find_pair_report(remote_site, uuid)); /* as if it had used the key */
+	remote->waiting = true;
+	assert_ptr_equal(site_find_pair_report(remote_site, uuid), remote); /* who has the key sees it */
 }
 
 /* Who reads of a split has to stop services at once: that needs evidence. */
-TEST(split)
+TEST(split_brain_seen_by_old_source)
 {
 	/* this site was in use when the other one was made the source */
-	const struct pair_own own = {.term = {.number = 1, .source = true}, .alone = true};
-	struct pair_live live = {.heard = true, .word.term = {.number = 2, .source = true}};
+	const struct pair_local_state local = {.term = {.number = 1, .source = true}, .diverged = true};
+	struct pair_runtime live = {.has_remote = true, .remote.term = {.number = 2, .source = true}};
 	struct volume_pair_report report = {.up = true, .ahead = true};
 
-	assert_int_equal(pair_split(&live, &report, &own), PAIR_SPLIT_POSSIBLE);
+	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_POSSIBLE);
 	report.written = true;
-	assert_int_equal(pair_split(&live, &report, &own), PAIR_SPLIT_CERTAIN);
+	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_CERTAIN);
 	report = (struct volume_pair_report){.up = true, .split = true}; /* DRBD has compared */
-	assert_int_equal(pair_split(&live, &report, &own), PAIR_SPLIT_CERTAIN);
-	live.heard = false;
-	assert_int_equal(pair_split(&live, &report, &own), PAIR_SPLIT_CERTAIN);
+	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_CERTAIN);
+	live.has_remote = false;
+	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_CERTAIN);
 	report.split = false;
-	assert_int_equal(pair_split(&live, &report, &own), PAIR_SPLIT_NONE);
+	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_NONE);
 }
 
 /* The same, seen by the one that was made the source. */
-TEST(split_there)
+TEST(split_brain_seen_by_new_source)
 {
-	const struct pair_own own = {.term = {.number = 2, .source = true}};
+	const struct pair_local_state local = {.term = {.number = 2, .source = true}};
 	const struct volume_pair_report report = {.up = true};
-	struct pair_live live = {.heard = true,
-				 .word = {.term = {.number = 1, .source = true}, .alone = true}};
+	struct pair_runtime live = {.has_remote = true,
+				 .remote = {.term = {.number = 1, .source = true}, .diverged = true}};
 
-	assert_int_equal(pair_split(&live, &report, &own), PAIR_SPLIT_POSSIBLE);
-	live.written = true;
-	assert_int_equal(pair_split(&live, &report, &own), PAIR_SPLIT_CERTAIN);
-	live.written = live.word.alone = false; /* it has stopped, and had written nothing */
-	assert_int_equal(pair_split(&live, &report, &own), PAIR_SPLIT_NONE);
-	live.word.term.number = 2; /* persons have made each of them the source */
-	assert_int_equal(pair_split(&live, &report, &own), PAIR_SPLIT_CERTAIN);
+	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_POSSIBLE);
+	live.remote_written = true;
+	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_CERTAIN);
+	live.remote_written = live.remote.diverged = false; /* it has stopped, and had written nothing */
+	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_NONE);
+	live.remote.term.number = 2; /* persons have made each of them the source */
+	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_CERTAIN);
 }

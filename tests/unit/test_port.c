@@ -14,7 +14,7 @@
 
 #define NOBODY 65534
 
-static struct sockaddr_storage loopback(int family, in_port_t port)
+static struct sockaddr_storage loopback_address(int family, in_port_t port)
 {
 	struct sockaddr_storage address = {.ss_family = (sa_family_t)family};
 	struct sockaddr_in *v4 = (struct sockaddr_in *)&address;
@@ -36,9 +36,9 @@ struct child {
 };
 
 /* A process that holds a port, which the system chooses. */
-static struct child hold(int family, bool tcp, bool all, uid_t uid)
+static struct child spawn_port_holder(int family, bool tcp, bool wildcard, uid_t uid)
 {
-	struct child child = {.address = loopback(family, 0)};
+	struct child child = {.address = loopback_address(family, 0)};
 	socklen_t n = sizeof child.address;
 	char ready;
 	int fds[2], fd;
@@ -52,7 +52,7 @@ static struct child hold(int family, bool tcp, bool all, uid_t uid)
 		if (setresuid(uid, uid, uid) < 0)
 			_exit(1);
 		fd = socket(family, tcp ? SOCK_STREAM : SOCK_DGRAM, 0);
-		if (all)
+		if (wildcard)
 			((struct sockaddr_in *)&child.address)->sin_addr.s_addr = INADDR_ANY;
 		if (bind(fd, (struct sockaddr *)&child.address, n) < 0 ||
 		    (tcp && listen(fd, 1) < 0) ||
@@ -69,21 +69,21 @@ static struct child hold(int family, bool tcp, bool all, uid_t uid)
 	return child;
 }
 
-static void check(int family, bool tcp, bool all, uid_t uid)
+static void check_holder(int family, bool tcp, bool wildcard, uid_t uid)
 {
-	struct child child = hold(family, tcp, all, uid);
+	struct child child = spawn_port_holder(family, tcp, wildcard, uid);
 	struct sockaddr_storage address =
-		loopback(family, ((struct sockaddr_in *)&child.address)->sin_port);
+		loopback_address(family, ((struct sockaddr_in *)&child.address)->sin_port);
 	struct port_holder holder;
-	char text[PORT_TEXT_SIZE], wanted[PORT_TEXT_SIZE];
+	char text[PORT_TEXT_SIZE], expected[PORT_TEXT_SIZE];
 
 	assert_int_equal(port_find_holder(tcp, &address, &holder), 0);
 	assert_int_equal(holder.pid, child.pid);
 	assert_int_equal(holder.uid, uid);
 	assert_string_equal(holder.name, "a?holder");
-	port_describe(&holder, text);
-	(void)snprintf(wanted, sizeof wanted, "process %d (a?holder) of user ", (int)child.pid);
-	assert_memory_equal(text, wanted, strlen(wanted));
+	port_describe_holder(&holder, text);
+	(void)snprintf(expected, sizeof expected, "process %d (a?holder) of user ", (int)child.pid);
+	assert_memory_equal(text, expected, strlen(expected));
 	(void)kill(child.pid, SIGKILL);
 	assert_int_equal(waitpid(child.pid, NULL, 0), child.pid);
 	assert_int_equal(port_find_holder(tcp, &address, &holder), -ENOENT);
@@ -92,34 +92,34 @@ static void check(int family, bool tcp, bool all, uid_t uid)
 static void check_holders(uid_t uid)
 {
 	for (int tcp = 0; tcp < 2; tcp++) {
-		check(AF_INET, tcp, false, uid);
-		check(AF_INET, tcp, true, uid);
-		check(AF_INET6, tcp, false, uid);
+		check_holder(AF_INET, tcp, false, uid);
+		check_holder(AF_INET, tcp, true, uid);
+		check_holder(AF_INET6, tcp, false, uid);
 	}
 }
 
-TEST(holders)
+TEST(finds_process_bound_to_port)
 {
 	check_holders(geteuid());
 }
 
 /* pytest: root */
-TEST(holders_of_another_user)
+TEST(finds_process_of_another_user)
 {
 	check_holders(NOBODY);
 }
 
-TEST(hidden)
+TEST(unknown_process_is_described_by_uid)
 {
 	const struct port_holder holder = {.uid = 4000000000U};
 	char text[PORT_TEXT_SIZE];
 
-	port_describe(&holder, text);
+	port_describe_holder(&holder, text);
 	assert_string_equal(text, "a process of user 4000000000");
 }
 
 /* In a network namespace whose ports from 290 on are for everybody. */
-static int look_at_ports(void)
+static int check_unprivileged_port_start(void)
 {
 	FILE *f;
 
@@ -134,13 +134,13 @@ static int look_at_ports(void)
 }
 
 /* pytest: netns */
-TEST(ports_of_root)
+TEST(privileged_port_range)
 {
 	pid_t pid = fork();
 	int status;
 
 	if (pid == 0)
-		_exit(look_at_ports());
+		_exit(check_unprivileged_port_start());
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	assert_true(WIFEXITED(status));
 	if (WEXITSTATUS(status) == 77)

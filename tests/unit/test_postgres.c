@@ -14,205 +14,205 @@
 
 /* ---- rules U21 and U22: a primary, its standby and the cluster, which act in any order ---- */
 
-struct world {
-	uint64_t chance;
+struct model {
+	uint64_t rng_state;
 	ha_time now;
-	struct primary p;
+	struct primary_state p;
 	/* the server */
-	uint64_t own, acknowledged, theirs;
-	bool streams, told, flag; /* commits are to wait: as sessions know it; the checkpointer */
-	struct primary_facts answer, seen;
+	uint64_t primary_lsn, acknowledged, standby_lsn;
+	bool streams, sessions_wait, checkpointer_waits; /* commits are to wait: as sessions know it; the checkpointer */
+	struct primary_input query_result, seen;
 	bool proving;
 	/* the cluster */
-	bool there, in_row, said_in_sync;
-	uint32_t change, word, clearance;
-	unsigned int joined, went_on;
+	bool standby_present, recorded_in_sync, reported_in_sync;
+	uint32_t change, recorded_seq, directive_seq;
+	unsigned int joined, n_async_switches;
 };
 
-static unsigned int draw(struct world *w, unsigned int n)
+static unsigned int random_below(struct model *w, unsigned int n)
 {
-	w->chance = w->chance * 6364136223846793005ULL + 1442695040888963407ULL;
-	return (unsigned int)(w->chance >> 33) % n;
+	w->rng_state = w->rng_state * 6364136223846793005ULL + 1442695040888963407ULL;
+	return (unsigned int)(w->rng_state >> 33) % n;
 }
 
-static void move_server(struct world *w, bool faults)
+static void step_server(struct model *w, bool faults)
 {
-	switch (draw(w, 8)) {
+	switch (random_below(w, 8)) {
 	case 0:
-		w->own++;
+		w->primary_lsn++;
 		break;
 	case 1:
-		w->theirs = w->streams ? w->own - (draw(w, 2) && w->own > w->theirs) : w->theirs;
+		w->standby_lsn = w->streams ? w->primary_lsn - (random_below(w, 2) && w->primary_lsn > w->standby_lsn) : w->standby_lsn;
 		break;
 	case 2:
-		w->told = w->p.waits;
+		w->sessions_wait = w->p.sync_commit;
 		break;
 	case 3:
-		w->flag = draw(w, 8) ? w->flag : w->told;
+		w->checkpointer_waits = random_below(w, 8) ? w->checkpointer_waits : w->sessions_wait;
 		break;
 	case 4:
-		w->streams = !faults || (draw(w, 30) ? w->streams : !w->streams);
-		w->there = !faults || (draw(w, 60) ? w->there : !w->there);
+		w->streams = !faults || (random_below(w, 30) ? w->streams : !w->streams);
+		w->standby_present = !faults || (random_below(w, 60) ? w->standby_present : !w->standby_present);
 		break;
 	case 5:
-		w->answer = (struct primary_facts){.asked = w->now,
-						   .own = w->own,
-						   .theirs = w->streams ? w->theirs : 0,
-						   .in_force = w->told,
+		w->query_result = (struct primary_input){.probed_at = w->now,
+						   .local_lsn = w->primary_lsn,
+						   .standby_lsn = w->streams ? w->standby_lsn : 0,
+						   .sync_configured = w->sessions_wait,
 						   .timeout_us = USEC_PER_SEC};
 		break;
 	default:
-		w->seen = w->answer;
+		w->seen = w->query_result;
 		break;
 	}
-	if (!w->flag)
-		w->acknowledged = w->own;
-	else if (w->theirs > w->acknowledged)
-		w->acknowledged = w->theirs;
+	if (!w->checkpointer_waits)
+		w->acknowledged = w->primary_lsn;
+	else if (w->standby_lsn > w->acknowledged)
+		w->acknowledged = w->standby_lsn;
 }
 
 /* As postgres/keeper.c drives it. */
-static void move_keeper(struct world *w)
+static void step_supervisor(struct model *w)
 {
-	if (w->clearance == w->change && primary_may_go_on(&w->p)) {
-		w->went_on += !w->p.allowed;
-		primary_go_on(&w->p);
+	if (w->directive_seq == w->change && primary_may_go_async(&w->p)) {
+		w->n_async_switches += !w->p.async_allowed;
+		primary_switch_to_async(&w->p);
 	}
-	w->seen.there = w->there;
-	primary_look(&w->p, &w->seen);
-	w->proving = w->p.waits && w->seen.in_force && (w->proving || primary_needs_proof(&w->p));
-	if (w->proving && w->told && !draw(w, 10)) {
-		w->flag = true;
+	w->seen.peer_is_member = w->standby_present;
+	primary_update_sync_state(&w->p, &w->seen);
+	w->proving = w->p.sync_commit && w->seen.sync_configured && (w->proving || primary_needs_sync_confirmation(&w->p));
+	if (w->proving && w->sessions_wait && !random_below(w, 10)) {
+		w->checkpointer_waits = true;
 		w->proving = false;
-		primary_proven(&w->p, w->now);
+		primary_set_sync_confirmed(&w->p, w->now);
 	}
-	w->change += w->p.in_sync != w->said_in_sync;
-	w->joined += w->p.in_sync && !w->said_in_sync;
-	w->said_in_sync = w->p.in_sync;
+	w->change += w->p.in_sync != w->reported_in_sync;
+	w->joined += w->p.in_sync && !w->reported_in_sync;
+	w->reported_in_sync = w->p.in_sync;
 }
 
 /* The row is of some report, and its clearance may come late. */
-static void move_cluster(struct world *w)
+static void step_cluster(struct model *w)
 {
-	if (!draw(w, 10)) {
-		w->word = w->change;
-		w->in_row = w->said_in_sync && w->there;
+	if (!random_below(w, 10)) {
+		w->recorded_seq = w->change;
+		w->recorded_in_sync = w->reported_in_sync && w->standby_present;
 	}
-	if (!draw(w, 10) && !w->in_row)
-		w->clearance = w->word;
+	if (!random_below(w, 10) && !w->recorded_in_sync)
+		w->directive_seq = w->recorded_seq;
 }
 
-static void play(struct world *w, unsigned int steps, bool faults)
+static void run_model(struct model *w, unsigned int steps, bool faults)
 {
 	while (steps--) {
-		w->now = ha_time_add(w->now, 1 + draw(w, 10000));
-		move_server(w, faults);
-		if (draw(w, 2))
-			move_keeper(w);
-		move_cluster(w);
-		if (w->in_row || w->p.in_sync)
-			assert_true(w->theirs >= w->acknowledged && w->flag);
+		w->now = ha_time_add(w->now, 1 + random_below(w, 10000));
+		step_server(w, faults);
+		if (random_below(w, 2))
+			step_supervisor(w);
+		step_cluster(w);
+		if (w->recorded_in_sync || w->p.in_sync)
+			assert_true(w->standby_lsn >= w->acknowledged && w->checkpointer_waits);
 	}
 }
 
-TEST(never_less_than_acknowledged)
+TEST(in_sync_standby_has_all_acked_commits)
 {
-	unsigned int joined = 0, went_on = 0;
+	unsigned int joined = 0, n_async_switches = 0;
 
 	for (uint64_t seed = 1; seed <= 300; seed++) {
-		struct world w = {.chance = seed,
+		struct model w = {.rng_state = seed,
 				  .now = {1},
-				  .own = 1,
-				  .theirs = 1,
-				  .told = true,
-				  .flag = true,
-				  .there = true,
-				  .in_row = seed % 2,
-				  .said_in_sync = seed % 2,
+				  .primary_lsn = 1,
+				  .standby_lsn = 1,
+				  .sessions_wait = true,
+				  .checkpointer_waits = true,
+				  .standby_present = true,
+				  .recorded_in_sync = seed % 2,
+				  .reported_in_sync = seed % 2,
 				  .change = 1};
 
-		w.seen = w.answer = (struct primary_facts){
-			.asked = w.now, .own = 1, .in_force = true, .timeout_us = USEC_PER_SEC};
-		primary_begin(&w.p, w.in_row, w.now);
-		play(&w, 20000, true);
-		play(&w, 4000, false); /* never none: it is protected again */
-		assert_true(w.p.in_sync && w.p.followed && !primary_is_frozen(&w.p));
+		w.seen = w.query_result = (struct primary_input){
+			.probed_at = w.now, .local_lsn = 1, .sync_configured = true, .timeout_us = USEC_PER_SEC};
+		primary_init(&w.p, w.recorded_in_sync, w.now);
+		run_model(&w, 20000, true);
+		run_model(&w, 4000, false); /* never none: it is protected again */
+		assert_true(w.p.in_sync && w.p.standby_on_timeline && !primary_is_frozen(&w.p));
 		joined += w.joined;
-		went_on += w.went_on;
+		n_async_switches += w.n_async_switches;
 	}
-	assert_true(joined > 1000 && went_on > 1000);
+	assert_true(joined > 1000 && n_async_switches > 1000);
 }
 
-static void look(struct primary *p, uint64_t ms, uint64_t own, uint64_t theirs)
+static void observe_positions(struct primary_state *p, uint64_t ms, uint64_t primary_lsn, uint64_t standby_lsn)
 {
-	primary_look(p, &(struct primary_facts){.asked = {ms * USEC_PER_MSEC},
-						.own = own,
-						.theirs = theirs,
-						.in_force = true,
-						.there = true,
+	primary_update_sync_state(p, &(struct primary_input){.probed_at = {ms * USEC_PER_MSEC},
+						.local_lsn = primary_lsn,
+						.standby_lsn = standby_lsn,
+						.sync_configured = true,
+						.peer_is_member = true,
 						.timeout_us = 3 * USEC_PER_SEC});
 }
 
-TEST(patience)
+TEST(lagging_standby_gets_grace_period)
 {
-	struct primary p;
+	struct primary_state p;
 
-	primary_begin(&p, true, HA_TIME_ZERO);
-	look(&p, 900, 10, 0);
-	assert_true(p.in_sync && !p.followed); /* the former primary is still starting */
-	look(&p, 2000, 10, 10);
-	assert_true(p.in_sync && p.followed);
-	look(&p, 2200, 11, 0);
+	primary_init(&p, true, HA_TIME_ZERO);
+	observe_positions(&p, 900, 10, 0);
+	assert_true(p.in_sync && !p.standby_on_timeline); /* the former primary is still starting */
+	observe_positions(&p, 2000, 10, 10);
+	assert_true(p.in_sync && p.standby_on_timeline);
+	observe_positions(&p, 2200, 11, 0);
 	assert_true(p.in_sync); /* a server that dies says this last */
-	look(&p, 2240, 11, 10);
-	look(&p, 5200, 12, 10);
+	observe_positions(&p, 2240, 11, 10);
+	observe_positions(&p, 5200, 12, 10);
 	assert_true(p.in_sync);
-	look(&p, 5600, 12, 10); /* it hangs */
-	assert_true(primary_is_frozen(&p) && p.waits);
-	primary_go_on(&p);
-	look(&p, 5700, 13, 10);
-	assert_false(primary_is_frozen(&p) || p.waits);
+	observe_positions(&p, 5600, 12, 10); /* it hangs */
+	assert_true(primary_is_frozen(&p) && p.sync_commit);
+	primary_switch_to_async(&p);
+	observe_positions(&p, 5700, 13, 10);
+	assert_false(primary_is_frozen(&p) || p.sync_commit);
 }
 
 /* ---- rule U24 ---- */
 
-TEST(what_a_standby_needs)
+TEST(standby_repair_action)
 {
 	static const struct {
-		enum data_state state;
+		enum pgdata_state state;
 		uint32_t timeline;
 		uint64_t own, fork;
 		bool at_end, chosen;
-		enum job_verdict verdict;
+		enum sync_action verdict;
 	} cases[] = {
-		{DATA_WHOLE, 3, 150, 0, true, false, VERDICT_STREAM},
-		{DATA_WHOLE, 3, 50, 0, false, false, VERDICT_STREAM}, /* it may have more */
-		{DATA_WHOLE, 3, 50, 0, true, false, VERDICT_COPY},
-		{DATA_WHOLE, 2, 150, 150, true, false, VERDICT_STREAM},
-		{DATA_WHOLE, 2, 150, 150, false, false, VERDICT_LATER},
-		{DATA_WHOLE, 2, 151, 150, true, false, VERDICT_REWIND},
-		{DATA_WHOLE, 4, 150, 0, true, false, VERDICT_KEEP},
-		{DATA_WHOLE, 3, 150, 0, true, true, VERDICT_KEEP},
-		{DATA_FORKED, 3, 150, 0, true, false, VERDICT_COPY},
-		{DATA_AHEAD, 2, 150, 150, true, false, VERDICT_KEEP},
-		{DATA_FOREIGN, 3, 150, 0, true, false, VERDICT_KEEP},
-		{DATA_COPYING, 3, 0, 0, false, true, VERDICT_COPY},
-		{DATA_REWOUND, 3, 0, 0, false, false, VERDICT_STREAM},
+		{DATA_CONSISTENT, 3, 150, 0, true, false, SYNC_STREAM},
+		{DATA_CONSISTENT, 3, 50, 0, false, false, SYNC_STREAM}, /* it may have more */
+		{DATA_CONSISTENT, 3, 50, 0, true, false, SYNC_BASEBACKUP},
+		{DATA_CONSISTENT, 2, 150, 150, true, false, SYNC_STREAM},
+		{DATA_CONSISTENT, 2, 150, 150, false, false, SYNC_UNDECIDED},
+		{DATA_CONSISTENT, 2, 151, 150, true, false, SYNC_REWIND},
+		{DATA_CONSISTENT, 4, 150, 0, true, false, SYNC_RENAME_AND_BASEBACKUP},
+		{DATA_CONSISTENT, 3, 150, 0, true, true, SYNC_RENAME_AND_BASEBACKUP},
+		{DATA_FORKED, 3, 150, 0, true, false, SYNC_BASEBACKUP},
+		{DATA_AHEAD, 2, 150, 150, true, false, SYNC_RENAME_AND_BASEBACKUP},
+		{DATA_FOREIGN, 3, 150, 0, true, false, SYNC_RENAME_AND_BASEBACKUP},
+		{DATA_COPYING, 3, 0, 0, false, true, SYNC_BASEBACKUP},
+		{DATA_REWOUND, 3, 0, 0, false, false, SYNC_STREAM},
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
-		assert_int_equal(job_verdict_of(&(struct comparison){
+		assert_int_equal(pg_job_choose_sync_action(&(struct replica_comparison){
 					 .state = cases[i].state,
-					 .chosen_anew = cases[i].chosen,
+					 .newly_chosen = cases[i].chosen,
 					 .timeline = cases[i].timeline,
-					 .their_timeline = 3,
-					 .their_start = 100,
+					 .primary_timeline = 3,
+					 .primary_oldest_lsn = 100,
 					 .fork = cases[i].fork,
-					 .seen = {.at_end = cases[i].at_end, .own = cases[i].own}}),
+					 .probe = {.at_end = cases[i].at_end, .local_lsn = cases[i].own}}),
 				 cases[i].verdict);
-	assert_int_equal(data_history_end("1\t0/60\twhy\n\n2\t1/A0\twhy\n", 2), 0x1000000a0);
-	assert_int_equal(data_history_end("1\t0/60\twhy\n", 2), 0);
-	assert_int_equal(data_history_end("1\t0/60\twhy\n4\t0/90\twhy\n", DATA_PARENT), 0x90);
+	assert_int_equal(pgdata_find_timeline_end("1\t0/60\twhy\n\n2\t1/A0\twhy\n", 2), 0x1000000a0);
+	assert_int_equal(pgdata_find_timeline_end("1\t0/60\twhy\n", 2), 0);
+	assert_int_equal(pgdata_find_timeline_end("1\t0/60\twhy\n4\t0/90\twhy\n", DATA_PARENT), 0x90);
 }
 
 /* ---- rule U20 ---- */
@@ -225,63 +225,63 @@ static void make_file(const char *name)
 	assert_int_equal(rename("next", name), 0);
 }
 
-static enum data_state state_as(uint32_t id, const char *other)
+static enum pgdata_state data_state_for(uint32_t id, const char *other)
 {
-	struct data data = {.path = "./main", .id = id};
+	struct pgdata data = {.path = "./main", .id = id};
 
-	data_look(&data);
-	data_meet(&data, other);
-	return data.note.state;
+	pgdata_load_state(&data);
+	pgdata_set_peer(&data, other);
+	return data.record.state;
 }
 
-TEST(note)
+TEST(data_directory_state_file)
 {
 	static const char label[] = "BACKUP FROM: primary\nLABEL: " DATA_LABEL "\n";
-	char folder[] = "/tmp/holdfast-test-XXXXXX", kept[PATH_MAX];
-	struct data data = {.path = "./main", .id = 7};
+	char dir[] = "/tmp/holdfast-test-XXXXXX", renamed[PATH_MAX];
+	struct pgdata data = {.path = "./main", .id = 7};
 
-	assert_non_null(mkdtemp(folder));
-	assert_true(chdir(folder) == 0 && mkdir("main", 0700) == 0 &&
+	assert_non_null(mkdtemp(dir));
+	assert_true(chdir(dir) == 0 && mkdir("main", 0700) == 0 &&
 		    mkdir("main/global", 0700) == 0);
 	make_file("main/global/pg_control");
-	assert_int_equal(state_as(7, "n2"), DATA_FOREIGN);
-	data_meet(&data, "n2");
-	assert_int_equal(data_mark(&data, DATA_WHOLE), 0);
-	assert_int_equal(state_as(7, "n2"), DATA_FOREIGN); /* it has run by itself */
-	assert_int_equal(data_make_standby(&data), 0);
-	assert_int_equal(state_as(7, "n2"), DATA_WHOLE);
-	assert_int_equal(state_as(8, "n2"), DATA_FOREIGN);
-	assert_int_equal(state_as(7, "n3"), DATA_AHEAD);
+	assert_int_equal(data_state_for(7, "n2"), DATA_FOREIGN);
+	pgdata_set_peer(&data, "n2");
+	assert_int_equal(pgdata_save_state(&data, DATA_CONSISTENT), 0);
+	assert_int_equal(data_state_for(7, "n2"), DATA_FOREIGN); /* it has run by itself */
+	assert_int_equal(pgdata_create_standby_signal(&data), 0);
+	assert_int_equal(data_state_for(7, "n2"), DATA_CONSISTENT);
+	assert_int_equal(data_state_for(8, "n2"), DATA_FOREIGN);
+	assert_int_equal(data_state_for(7, "n3"), DATA_AHEAD);
 	make_file("main/global/pg_control"); /* of a backup */
-	assert_int_equal(state_as(7, "n2"), DATA_FOREIGN);
-	assert_int_equal(data_mark(&data, DATA_WHOLE), 0);
+	assert_int_equal(data_state_for(7, "n2"), DATA_FOREIGN);
+	assert_int_equal(pgdata_save_state(&data, DATA_CONSISTENT), 0);
 	make_file("main/backup_label"); /* of one that was written into the files that are there */
-	assert_int_equal(state_as(7, "n2"), DATA_FOREIGN);
-	assert_int_equal(data_mark(&data, DATA_AHEAD), 0); /* it was chosen */
-	assert_int_equal(state_as(7, "n2"), DATA_AHEAD);
-	assert_int_equal(data_mark(&data, DATA_COPYING), 0);
-	assert_int_equal(state_as(7, "n2"), DATA_COPYING);
+	assert_int_equal(data_state_for(7, "n2"), DATA_FOREIGN);
+	assert_int_equal(pgdata_save_state(&data, DATA_AHEAD), 0); /* it was chosen */
+	assert_int_equal(data_state_for(7, "n2"), DATA_AHEAD);
+	assert_int_equal(pgdata_save_state(&data, DATA_COPYING), 0);
+	assert_int_equal(data_state_for(7, "n2"), DATA_COPYING);
 	make_file("main/global/pg_control"); /* of one in the place of half a copy */
-	assert_int_equal(state_as(7, "n2"), DATA_FOREIGN);
-	assert_int_equal(file_put("main/backup_label", label, strlen(label), NULL), 0);
-	assert_int_equal(state_as(7, "n2"), DATA_COPYING);
-	assert_false(data_is_empty(&data)); /* though it has no PG_VERSION */
-	assert_int_equal(data_remove(&data), 0);
-	assert_true(data_is_empty(&data));
-	assert_int_equal(state_as(7, "n2"), DATA_COPYING);
-	assert_int_equal(data_put_aside(&data, kept), 0);
-	assert_int_equal(rmdir(kept), 0);
-	assert_int_equal(data_remove(&(struct data){.path = folder}), 0);
-	assert_int_equal(rmdir(folder), 0);
+	assert_int_equal(data_state_for(7, "n2"), DATA_FOREIGN);
+	assert_int_equal(file_write_atomic("main/backup_label", label, strlen(label), NULL), 0);
+	assert_int_equal(data_state_for(7, "n2"), DATA_COPYING);
+	assert_false(pgdata_is_empty(&data)); /* though it has no PG_VERSION */
+	assert_int_equal(pgdata_remove_contents(&data), 0);
+	assert_true(pgdata_is_empty(&data));
+	assert_int_equal(data_state_for(7, "n2"), DATA_COPYING);
+	assert_int_equal(pgdata_rename_aside(&data, renamed), 0);
+	assert_int_equal(rmdir(renamed), 0);
+	assert_int_equal(pgdata_remove_contents(&(struct pgdata){.path = dir}), 0);
+	assert_int_equal(rmdir(dir), 0);
 }
 
-TEST(lines_of_people_stay)
+TEST(admin_lines_are_preserved)
 {
-	_cleanup_free_ char *first = server_put_block("local all all peer\n", "host a\n");
+	_cleanup_free_ char *first = pg_server_replace_hba_block("local all all peer\n", "host a\n");
 	_cleanup_free_ char *above = NULL, *second = NULL;
 
 	assert_true(asprintf(&above, "host all all all reject\n%s", first) > 0);
-	second = server_put_block(above, "host b\n");
+	second = pg_server_replace_hba_block(above, "host b\n");
 	assert_string_equal(second, "# Holdfast writes the next lines\nhost b\n"
 				    "# End of the lines of Holdfast\n"
 				    "host all all all reject\nlocal all all peer\n");
@@ -289,40 +289,40 @@ TEST(lines_of_people_stay)
 
 /* ---- between agent and keeper ---- */
 
-TEST(messages)
+TEST(agent_supervisor_messages)
 {
-	const struct postgres_clearance clearance = {.other = "n2",
-						     .theirs = {"10.0.0.2", "fd00::2"},
-						     .ours = {"10.0.0.1"},
+	const struct postgres_directive directive = {.peer = "n2",
+						     .peer_addresses = {"10.0.0.2", "fd00::2"},
+						     .local_addresses = {"10.0.0.1"},
 						     .secret = "00ff",
 						     .chosen = UINT32_MAX,
-						     .go_on = true};
+						     .allow_async = true};
 	struct postgres_report report = {
-		.copy = COPY_OLD, .behind_bytes = -1, .problem = "two\nlines"};
-	char folder[] = "/tmp/holdfast-test-XXXXXX";
-	_cleanup_close_ int listener = -1, agent = -1, keeper = -1;
-	struct postgres_clearance heard;
+		.replica_state = REPLICA_OUTDATED, .behind_bytes = -1, .problem = "two\nlines"};
+	char dir[] = "/tmp/holdfast-test-XXXXXX";
+	_cleanup_close_ int listener = -1, agent = -1, supervisor = -1;
+	struct postgres_directive received;
 	json_t *json = NULL;
 
-	assert_true(mkdtemp(folder) && chdir(folder) == 0 && mkdir(POSTGRES_FOLDER, 0700) == 0);
-	assert_int_equal(postgres_connect(folder, "db"), -ENOENT);
-	listener = postgres_listen(folder, "db");
-	agent = postgres_connect(folder, "db");
-	keeper = accept(listener, NULL, NULL);
-	assert_int_equal(postgres_receive(keeper, &json), -EAGAIN);
-	assert_int_equal(postgres_send(agent, postgres_clearance_to_json(&clearance)), 0);
-	assert_int_equal(postgres_receive(keeper, &json), 0);
+	assert_true(mkdtemp(dir) && chdir(dir) == 0 && mkdir(POSTGRES_DIRECTORY, 0700) == 0);
+	assert_int_equal(postgres_connect_supervisor(dir, "db"), -ENOENT);
+	listener = postgres_listen_for_agent(dir, "db");
+	agent = postgres_connect_supervisor(dir, "db");
+	supervisor = accept(listener, NULL, NULL);
+	assert_int_equal(postgres_receive_message(supervisor, &json), -EAGAIN);
+	assert_int_equal(postgres_send_message(agent, postgres_directive_to_json(&directive)), 0);
+	assert_int_equal(postgres_receive_message(supervisor, &json), 0);
 	assert_int_equal(postgres_report_from_json(json, &report), -EINVAL);
-	assert_int_equal(postgres_clearance_from_json(json, &heard), 0);
-	assert_true(heard.go_on && !heard.old && heard.chosen == UINT32_MAX);
-	assert_string_equal(heard.theirs[1], "fd00::2");
+	assert_int_equal(postgres_directive_from_json(json, &received), 0);
+	assert_true(received.allow_async && !received.stale && received.chosen == UINT32_MAX);
+	assert_string_equal(received.peer_addresses[1], "fd00::2");
 	json_decref(json);
-	assert_int_equal(postgres_send(keeper, postgres_report_to_json(&report)), 0);
-	(void)close(TAKE_FD(keeper));
-	assert_int_equal(postgres_receive(agent, &json), 0);
+	assert_int_equal(postgres_send_message(supervisor, postgres_report_to_json(&report)), 0);
+	(void)close(TAKE_FD(supervisor));
+	assert_int_equal(postgres_receive_message(agent, &json), 0);
 	assert_int_equal(postgres_report_from_json(json, &report), 0);
 	assert_string_equal(report.problem, "two?lines");
 	json_decref(json);
-	assert_int_equal(postgres_receive(agent, &json), -ECONNRESET);
-	assert_true(data_remove(&(struct data){.path = folder}) == 0 && rmdir(folder) == 0);
+	assert_int_equal(postgres_receive_message(agent, &json), -ECONNRESET);
+	assert_true(pgdata_remove_contents(&(struct pgdata){.path = dir}) == 0 && rmdir(dir) == 0);
 }

@@ -16,23 +16,23 @@
 #include <systemd/sd-bus.h>
 #include <unistd.h>
 
-#define PATIENCE_US (30 * USEC_PER_SEC)
+#define TEST_TIMEOUT_US (30 * USEC_PER_SEC)
 
 struct fixture {
-	struct host_world w;
+	struct context_fixture w;
 	struct config config;
 	struct power power;
 	struct core_actions actions;
 	char directory[64], command[96];
 };
 
-static void step(struct fixture *f, enum core_event_type type)
+static void step_core(struct fixture *f, enum core_event_type type)
 {
-	core_step(f->w.host.core, &(struct core_event){.type = type}, clock_boot(), &f->actions);
+	core_step(f->w.host.core, &(struct core_event){.type = type}, clock_boottime(), &f->actions);
 }
 
 /* The program notes each call, and fails until `good` is there. */
-static void write_program(struct fixture *f)
+static void write_power_script(struct fixture *f)
 {
 	FILE *file;
 
@@ -53,16 +53,16 @@ static int setup(void **state)
 	assert_true(c && f);
 	(void)strcpy(f->directory, "/tmp/hf-power-XXXXXX");
 	assert_non_null(mkdtemp(f->directory));
-	write_program(f);
+	write_power_script(f);
 	f->config.power_command = f->command;
-	world_begin(&f->w, &f->config);
-	f->power.host = &f->w.host;
+	context_fixture_init(&f->w, &f->config);
+	f->power.ctx = &f->w.host;
 	c->n_nodes = c->n_links = 1;
 	(void)strcpy(c->nodes[0].name, "a");
 	c->nodes[0].votes = 1;
 	c->interval_us = 100 * USEC_PER_MSEC;
 	c->timeout_us = c->lease_us = USEC_PER_SEC;
-	assert_int_equal(core_new(c, NULL, NULL, clock_boot(), &f->w.host.core), 0);
+	assert_int_equal(core_new(c, NULL, NULL, clock_boottime(), &f->w.host.core), 0);
 	free(c);
 	*state = f;
 	return 0;
@@ -73,7 +73,7 @@ static int teardown(void **state)
 	struct fixture *f = *state;
 	char command[128];
 
-	world_end(&f->w);
+	context_fixture_done(&f->w);
 	(void)snprintf(command, sizeof command, "rm -rf %s", f->directory);
 	assert_int_equal(system(command), 0);
 	free(f);
@@ -86,62 +86,62 @@ static void reboot_node(struct fixture *f)
 		.type = CORE_ACTION_POWER,
 		.power = {.action = FINAL_REBOOT, .resource = UINT16_MAX, .monitor = UINT16_MAX}};
 
-	power_action(&f->power, &action);
+	power_execute_action(&f->power, &action);
 }
 
-static void until_it_has_ended(struct fixture *f)
+static void wait_for_jobs(struct fixture *f)
 {
-	ha_time until = ha_time_add(clock_boot(), PATIENCE_US);
+	ha_time until = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 
-	while (proc_jobs_running(f->w.host.jobs) > 0) {
-		assert_true(ha_time_before(clock_boot(), until));
+	while (proc_jobs_count_running(f->w.host.jobs) > 0) {
+		assert_true(ha_time_before(clock_boottime(), until));
 		assert_true(sd_event_run(f->w.host.event, 10000) >= 0);
 	}
 }
 
-static const struct event *last_said(const struct fixture *f)
+static const struct event *last_logged_event(const struct fixture *f)
 {
-	return &f->w.said[f->w.n_said - 1];
+	return &f->w.events[f->w.n_events - 1];
 }
 
-static bool is_due(const struct fixture *f)
+static bool is_retry_scheduled(const struct fixture *f)
 {
 	return power_deadline(&f->power).us != HA_TIME_NEVER.us;
 }
 
-TEST(tried_again, setup, teardown)
+TEST(failed_reboot_is_retried_with_backoff, setup, teardown)
 {
 	struct fixture *f = *state;
 	char good[96];
 	ha_time at;
 
-	step(f, CORE_EVENT_LEAVE);
+	step_core(f, CORE_EVENT_LEAVE);
 	reboot_node(f);
-	until_it_has_ended(f);
-	assert_int_equal(last_said(f)->id, EVENT_POWER_FAILED);
-	assert_string_equal(last_said(f)->text, "exit status 1");
-	assert_int_equal(last_said(f)->arg[2], 10 * USEC_PER_SEC);
+	wait_for_jobs(f);
+	assert_int_equal(last_logged_event(f)->id, EVENT_POWER_FAILED);
+	assert_string_equal(last_logged_event(f)->text, "exit status 1");
+	assert_int_equal(last_logged_event(f)->arg[2], 10 * USEC_PER_SEC);
 	at = power_deadline(&f->power);
-	power_dispatch(&f->power, at);
-	until_it_has_ended(f);
-	assert_int_equal(last_said(f)->arg[2], 20 * USEC_PER_SEC);
+	power_retry_if_due(&f->power, at);
+	wait_for_jobs(f);
+	assert_int_equal(last_logged_event(f)->arg[2], 20 * USEC_PER_SEC);
 	(void)snprintf(good, sizeof good, "%s/good", f->directory);
 	assert_int_equal(mkdir(good, 0700), 0);
-	power_dispatch(&f->power, power_deadline(&f->power));
-	until_it_has_ended(f);
-	assert_false(is_due(f));
-	assert_int_equal(f->w.n_said, 3); /* the order, and two failures */
+	power_retry_if_due(&f->power, power_deadline(&f->power));
+	wait_for_jobs(f);
+	assert_false(is_retry_scheduled(f));
+	assert_int_equal(f->w.n_events, 3); /* the order, and two failures */
 }
 
 /* It may have been started again: nobody wants it to go off any more. */
-TEST(not_of_a_node_that_takes_part, setup, teardown)
+TEST(no_retry_while_node_is_member, setup, teardown)
 {
 	struct fixture *f = *state;
 
 	reboot_node(f);
-	until_it_has_ended(f);
-	assert_int_equal(last_said(f)->id, EVENT_FINAL_IMPOSSIBLE);
-	assert_false(is_due(f));
+	wait_for_jobs(f);
+	assert_int_equal(last_logged_event(f)->id, EVENT_FINAL_IMPOSSIBLE);
+	assert_false(is_retry_scheduled(f));
 }
 
 /* ---- holdfastd --power, on a machine without logind where writes to a volume wait ---- */
@@ -156,7 +156,7 @@ int sd_bus_open_system(sd_bus **)
 
 void sync(void)
 {
-	(void)sleep(2 * PATIENCE_US / USEC_PER_SEC);
+	(void)sleep(2 * TEST_TIMEOUT_US / USEC_PER_SEC);
 }
 
 int reboot(int)
@@ -164,14 +164,14 @@ int reboot(int)
 	_exit(REBOOTED);
 }
 
-TEST(sync_hangs)
+TEST(reboot_proceeds_if_sync_hangs)
 {
 	char *argv[] = {(char[]){"--power"}, (char[]){"reboot"}, NULL};
 	pid_t pid = fork();
 	int status;
 
 	if (pid == 0) {
-		(void)alarm(PATIENCE_US / USEC_PER_SEC);
+		(void)alarm(TEST_TIMEOUT_US / USEC_PER_SEC);
 		/* whatever goes wrong here, it has no right to reboot this machine */
 		/* EINVAL: root of a user namespace, which has no such right either. */
 		if (getuid() == 0 && setuid(NOBODY) < 0 && errno != EINVAL)

@@ -8,7 +8,7 @@
 #define PEER 5
 
 static const struct hb_probe_route ROUTE = {.cluster_id = 77, .from = SELF, .to = PEER, .link = 3};
-static const struct probe PROBE = {.incarnation = 7,
+static const struct bpf_probe_request PROBE = {.incarnation = 7,
 				   .stamp = {1000001},
 				   .lease_epoch = 12,
 				   .installed = 13,
@@ -16,8 +16,8 @@ static const struct probe PROBE = {.incarnation = 7,
 				   .token = 5ULL << 52 | 999,
 				   .lease_us = 400000,
 				   .grant = true,
-				   .outside = true};
-static const struct probe_answer ANSWER = {.incarnation = 7,
+				   .excluded = true};
+static const struct bpf_probe_reply REPLY = {.incarnation = 7,
 					   .stamp = {1000001},
 					   .from_incarnation = 1000,
 					   .token = 6ULL << 52 | 555,
@@ -27,15 +27,15 @@ static const struct probe_answer ANSWER = {.incarnation = 7,
 					   .age_us = 16,
 					   .from = PEER,
 					   .grant = true,
-					   .gone = true,
-					   .leased = true};
+					   .daemon_gone = true,
+					   .lease_valid = true};
 
 /* Python's hmac and struct, and `openssl mac`, made these of the values above. */
 static const char PROBE_HEX[] =
 	"48466b7001010205000000000000004d02d449a303030000000000000000000700000000000f4241"
 	"000000000000000c000000000000000d00000000000003e800500000000003e70000000000061a80"
 	"000000000000000000000000000000000000000000000000add82dbd03b4987eb6fe4710a6b7cfbf";
-static const char ANSWER_HEX[] =
+static const char REPLY_HEX[] =
 	"48466b7001020502000000000000004d02d449a3030d0000000000000000000700000000000f4241"
 	"000000000000000c000000000000000d00000000000003e8006000000000022b0000000000061a81"
 	"000000000000000e000000000000000f000000000000001086f4a57ffb43203a998254462c9f0d3b";
@@ -58,7 +58,7 @@ static struct hb_keys make_keys(char first, char second)
 	return keys;
 }
 
-static struct hb_probe_keys derive(char first, char second)
+static struct hb_probe_keys derive_probe_keys(char first, char second)
 {
 	struct hb_keys keys = make_keys(first, second);
 	struct hb_probe_keys ret;
@@ -67,21 +67,21 @@ static struct hb_probe_keys derive(char first, char second)
 	return ret;
 }
 
-static enum hb_refusal decode(const uint8_t *data, size_t n, const struct hb_probe_keys *keys)
+static enum hb_drop_reason decode_reply(const uint8_t *data, size_t n, const struct hb_probe_keys *keys)
 {
-	struct probe_answer answer;
+	struct bpf_probe_reply answer;
 
-	return hb_probe_decode(&(struct hb_datagram){data, n}, &ROUTE, keys, &answer);
+	return hb_probe_decode_reply(&(struct hb_datagram){data, n}, &ROUTE, keys, &answer);
 }
 
-static void make_answer(uint8_t data[HB_PROBE_BYTES], const struct hb_probe_keys *keys)
+static void make_reply(uint8_t data[HB_PROBE_BYTES], const struct hb_probe_keys *keys)
 {
 	hb_probe_encode(&ROUTE, &PROBE, keys, data);
-	probe_make_answer(data, &ANSWER, keys);
+	probe_make_answer(data, &REPLY, keys);
 }
 
 /* From the authors' reference code, and `openssl mac ... SIPHASH`. */
-TEST(siphash)
+TEST(siphash_test_vectors)
 {
 	static const struct {
 		uint32_t words;
@@ -106,81 +106,81 @@ TEST(siphash)
 	}
 }
 
-TEST(vectors)
+TEST(encoding_matches_test_vectors)
 {
-	struct hb_probe_keys keys = derive('1', 0);
+	struct hb_probe_keys keys = derive_probe_keys('1', 0);
 	uint8_t want[HB_PROBE_BYTES], data[HB_PROBE_BYTES];
-	struct probe_answer answer;
+	struct bpf_probe_reply answer;
 
 	unhex(PROBE_HEX, want);
 	hb_probe_encode(&ROUTE, &PROBE, &keys, data);
 	assert_memory_equal(data, want, sizeof want);
-	assert_true(hb_probe_is(data, sizeof data));
-	assert_false(hb_probe_is(data, 3));
-	unhex(ANSWER_HEX, want);
+	assert_true(hb_is_probe_datagram(data, sizeof data));
+	assert_false(hb_is_probe_datagram(data, 3));
+	unhex(REPLY_HEX, want);
 	assert_int_equal(
-		hb_probe_decode(&(struct hb_datagram){want, sizeof want}, &ROUTE, &keys, &answer),
+		hb_probe_decode_reply(&(struct hb_datagram){want, sizeof want}, &ROUTE, &keys, &answer),
 		HB_OK);
-	assert_memory_equal(&answer, &ANSWER, offsetof(struct probe_answer, leased) + 1);
-	probe_make_answer(data, &ANSWER, &keys);
+	assert_memory_equal(&answer, &REPLY, offsetof(struct bpf_probe_reply, lease_valid) + 1);
+	probe_make_answer(data, &REPLY, &keys);
 	assert_memory_equal(data, want, sizeof want);
 }
 
 /* What is not granted is not told of either. */
-TEST(no_grant)
+TEST(grant_fields_are_zero_without_grant)
 {
-	struct hb_probe_keys keys = derive('1', 0);
-	struct probe probe = PROBE;
+	struct hb_probe_keys keys = derive_probe_keys('1', 0);
+	struct bpf_probe_request probe = PROBE;
 	uint8_t data[HB_PROBE_BYTES];
 
-	probe.grant = probe.outside = false;
+	probe.grant = probe.excluded = false;
 	hb_probe_encode(&ROUTE, &probe, &keys, data);
 	assert_int_equal(data[PROBE_AT_FLAGS], 0);
 	assert_int_equal(probe_get(data, PROBE_AT_TOKEN), 0);
 	assert_int_equal(probe_get(data, PROBE_AT_LEASE), 0);
 }
 
-TEST(each_bit_counts)
+TEST(every_bit_is_verified)
 {
-	struct hb_probe_keys keys = derive('1', 0);
+	struct hb_probe_keys keys = derive_probe_keys('1', 0);
 	uint8_t data[HB_PROBE_BYTES];
 
-	make_answer(data, &keys);
-	assert_int_equal(decode(data, sizeof data, &keys), HB_OK);
+	make_reply(data, &keys);
+	assert_int_equal(decode_reply(data, sizeof data, &keys), HB_OK);
 	for (size_t bit = 0; bit < 8 * sizeof data; bit++) {
 		data[bit / 8] ^= (uint8_t)(1U << bit % 8);
-		assert_int_not_equal(decode(data, sizeof data, &keys), HB_OK);
+		assert_int_not_equal(decode_reply(data, sizeof data, &keys), HB_OK);
 		data[bit / 8] ^= (uint8_t)(1U << bit % 8);
 	}
 	for (size_t n = 0; n < sizeof data; n++)
-		assert_int_equal(decode(data, n, &keys),
-				 n < 4 ? HB_REFUSED_MAGIC : HB_REFUSED_SIZE);
+		assert_int_equal(decode_reply(data, n, &keys),
+				 n < 4 ? HB_DROP_MAGIC : HB_DROP_SIZE);
 }
 
 /* `v` into byte `at`, as somebody who has the key would. */
-static enum hb_refusal with_byte(enum probe_at at, uint8_t v)
+static enum hb_drop_reason decode_with_byte(enum probe_at at, uint8_t v)
 {
-	struct hb_probe_keys keys = derive('1', 0);
+	struct hb_probe_keys keys = derive_probe_keys('1', 0);
 	uint8_t data[HB_PROBE_BYTES];
 
-	make_answer(data, &keys);
+	make_reply(data, &keys);
 	data[at] = v;
 	probe_sign(data, &keys);
-	return decode(data, sizeof data, &keys);
+	return decode_reply(data, sizeof data, &keys);
 }
 
-static enum hb_refusal with_number(enum probe_at at, uint64_t v)
+static enum hb_drop_reason decode_with_number(enum probe_at at, uint64_t v)
 {
-	struct hb_probe_keys keys = derive('1', 0);
+	struct hb_probe_keys keys = derive_probe_keys('1', 0);
 	uint8_t data[HB_PROBE_BYTES];
 
-	make_answer(data, &keys);
+	make_reply(data, &keys);
 	probe_put(data, at, v);
 	probe_sign(data, &keys);
-	return decode(data, sizeof data, &keys);
+	return decode_reply(data, sizeof data, &keys);
 }
 
-TEST(refused)
+TEST(invalid_replies_are_rejected)
 {
 	static const enum probe_at numbers[] = {
 		PROBE_AT_INCARNATION,	 PROBE_AT_STAMP,	  PROBE_AT_LEASE_EPOCH,
@@ -188,62 +188,62 @@ TEST(refused)
 		PROBE_AT_TO_LEASE_EPOCH, PROBE_AT_PROGRESS,	  PROBE_AT_AGE,
 	};
 
-	assert_int_equal(with_byte(0, 'h'), HB_REFUSED_MAGIC);
-	assert_int_equal(with_byte(PROBE_AT_VERSION, 2), HB_REFUSED_VERSION);
-	assert_int_equal(with_number(PROBE_AT_CLUSTER, 78), HB_REFUSED_CLUSTER);
-	assert_int_equal(with_byte(PROBE_AT_KEY, 0xff), HB_REFUSED_KEY);
-	assert_int_equal(with_byte(PROBE_AT_TYPE, 1), HB_REFUSED_PROBE);
-	assert_int_equal(with_byte(PROBE_AT_TYPE, 0), HB_REFUSED_FORMAT);
-	assert_int_equal(with_byte(PROBE_AT_TYPE, 3), HB_REFUSED_FORMAT);
-	assert_int_equal(with_byte(PROBE_AT_FROM, SELF), HB_REFUSED_SENDER);
-	assert_int_equal(with_byte(PROBE_AT_FROM, PEER + 1), HB_REFUSED_SENDER);
-	assert_int_equal(with_byte(PROBE_AT_TO, PEER), HB_REFUSED_SENDER);
-	assert_int_equal(with_byte(PROBE_AT_LINK, 2), HB_REFUSED_SENDER);
-	assert_int_equal(with_byte(PROBE_AT_FLAGS, 0x02), HB_REFUSED_FORMAT); /* of probes only */
-	assert_int_equal(with_byte(PROBE_AT_FLAGS, 0x10), HB_REFUSED_FORMAT);
-	assert_int_equal(with_byte(PROBE_AT_FLAGS, 0x08), HB_REFUSED_FORMAT); /* a lease_us */
-	assert_int_equal(with_byte(PROBE_AT_PAD, 1), HB_REFUSED_FORMAT);
-	assert_int_equal(with_number(PROBE_AT_INCARNATION, 0), HB_REFUSED_FORMAT);
-	assert_int_equal(with_number(PROBE_AT_TO_INCARNATION, 0), HB_REFUSED_FORMAT);
+	assert_int_equal(decode_with_byte(0, 'h'), HB_DROP_MAGIC);
+	assert_int_equal(decode_with_byte(PROBE_AT_VERSION, 2), HB_DROP_VERSION);
+	assert_int_equal(decode_with_number(PROBE_AT_CLUSTER, 78), HB_DROP_CLUSTER);
+	assert_int_equal(decode_with_byte(PROBE_AT_KEY, 0xff), HB_DROP_KEY);
+	assert_int_equal(decode_with_byte(PROBE_AT_TYPE, 1), HB_DROP_PROBE);
+	assert_int_equal(decode_with_byte(PROBE_AT_TYPE, 0), HB_DROP_FORMAT);
+	assert_int_equal(decode_with_byte(PROBE_AT_TYPE, 3), HB_DROP_FORMAT);
+	assert_int_equal(decode_with_byte(PROBE_AT_FROM, SELF), HB_DROP_SENDER);
+	assert_int_equal(decode_with_byte(PROBE_AT_FROM, PEER + 1), HB_DROP_SENDER);
+	assert_int_equal(decode_with_byte(PROBE_AT_TO, PEER), HB_DROP_SENDER);
+	assert_int_equal(decode_with_byte(PROBE_AT_LINK, 2), HB_DROP_SENDER);
+	assert_int_equal(decode_with_byte(PROBE_AT_FLAGS, 0x02), HB_DROP_FORMAT); /* of probes only */
+	assert_int_equal(decode_with_byte(PROBE_AT_FLAGS, 0x10), HB_DROP_FORMAT);
+	assert_int_equal(decode_with_byte(PROBE_AT_FLAGS, 0x08), HB_DROP_FORMAT); /* a lease_us */
+	assert_int_equal(decode_with_byte(PROBE_AT_PAD, 1), HB_DROP_FORMAT);
+	assert_int_equal(decode_with_number(PROBE_AT_INCARNATION, 0), HB_DROP_FORMAT);
+	assert_int_equal(decode_with_number(PROBE_AT_TO_INCARNATION, 0), HB_DROP_FORMAT);
 	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
-		assert_int_equal(with_number(numbers[i], EPOCH_MAX), HB_REFUSED_FORMAT);
-		assert_int_equal(with_number(numbers[i], EPOCH_MAX - 1), HB_OK);
+		assert_int_equal(decode_with_number(numbers[i], EPOCH_MAX), HB_DROP_FORMAT);
+		assert_int_equal(decode_with_number(numbers[i], EPOCH_MAX - 1), HB_OK);
 	}
-	assert_int_equal(with_number(PROBE_AT_TOKEN, UINT64_MAX), HB_OK); /* nobody reads it */
+	assert_int_equal(decode_with_number(PROBE_AT_TOKEN, UINT64_MAX), HB_OK); /* nobody reads it */
 }
 
 /* Our own probe, sent back to us, is not somebody's probe. */
-TEST(reflected)
+TEST(reflected_probe_is_rejected)
 {
-	struct hb_probe_keys keys = derive('1', 0);
+	struct hb_probe_keys keys = derive_probe_keys('1', 0);
 	uint8_t data[HB_PROBE_BYTES];
 
 	hb_probe_encode(&ROUTE, &PROBE, &keys, data);
-	assert_int_equal(decode(data, sizeof data, &keys), HB_REFUSED_SENDER);
+	assert_int_equal(decode_reply(data, sizeof data, &keys), HB_DROP_SENDER);
 }
 
-TEST(rotation)
+TEST(key_rotation)
 {
-	struct hb_probe_keys old = derive('1', 0), both = derive('2', '1'), new = derive('2', 0);
+	struct hb_probe_keys old = derive_probe_keys('1', 0), both = derive_probe_keys('2', '1'), new = derive_probe_keys('2', 0);
 	uint8_t data[HB_PROBE_BYTES];
 
 	assert_int_equal(both.n, 2);
 	assert_int_equal(both.sign, 0);
-	make_answer(data, &old);
-	assert_int_equal(decode(data, sizeof data, &both), HB_OK);
-	assert_int_equal(decode(data, sizeof data, &new), HB_REFUSED_KEY);
-	make_answer(data, &both);
-	assert_int_equal(decode(data, sizeof data, &new), HB_OK);
-	assert_int_equal(decode(data, sizeof data, &old), HB_REFUSED_KEY);
+	make_reply(data, &old);
+	assert_int_equal(decode_reply(data, sizeof data, &both), HB_OK);
+	assert_int_equal(decode_reply(data, sizeof data, &new), HB_DROP_KEY);
+	make_reply(data, &both);
+	assert_int_equal(decode_reply(data, sizeof data, &new), HB_OK);
+	assert_int_equal(decode_reply(data, sizeof data, &old), HB_DROP_KEY);
 	both.sign = 1;
 	hb_probe_encode(&ROUTE, &PROBE, &both, data);
-	probe_make_answer(data, &ANSWER, &both);
-	assert_int_equal(decode(data, sizeof data, &old), HB_OK);
+	probe_make_answer(data, &REPLY, &both);
+	assert_int_equal(decode_reply(data, sizeof data, &old), HB_OK);
 	new.id[0] = old.id[0]; /* the id of one key with the MAC of another */
-	make_answer(data, &new);
-	assert_int_equal(decode(data, sizeof data, &old), HB_REFUSED_HMAC);
+	make_reply(data, &new);
+	assert_int_equal(decode_reply(data, sizeof data, &old), HB_DROP_HMAC);
 	new.n = 0; /* nothing to sign with */
 	hb_probe_encode(&ROUTE, &PROBE, &new, data);
 	assert_int_equal(probe_get(data, PROBE_AT_MAC), 0);
-	assert_int_equal(decode(data, sizeof data, &new), HB_REFUSED_KEY);
+	assert_int_equal(decode_reply(data, sizeof data, &new), HB_DROP_KEY);
 }

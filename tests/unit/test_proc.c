@@ -6,11 +6,11 @@
 #include <errno.h>
 #include <fcntl.h>
 
-TEST(results, setup, teardown)
+TEST(exit_statuses, proc_fixture_setup, proc_fixture_teardown)
 {
 	static const struct {
 		const char *script;
-		enum proc_how how;
+		enum proc_outcome how;
 		int code;
 		const char *text;
 	} cases[] = {
@@ -22,20 +22,20 @@ TEST(results, setup, teardown)
 	struct fixture *f = *state;
 
 	for (uint32_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-		int job = run(f, cases[i].script);
+		int job = run_script(f, cases[i].script);
 
 		assert_true(job > 0);
-		wait_answers(f, i + 1);
+		wait_for_completions(f, i + 1);
 		assert_int_equal(f->job, job);
-		assert_int_equal(f->end.how, cases[i].how);
+		assert_int_equal(f->end.outcome, cases[i].how);
 		assert_int_equal(f->end.code, cases[i].code);
-		assert_false(f->end.cut);
+		assert_false(f->end.aborted);
 		assert_string_equal(f->end.text, cases[i].text);
 	}
-	assert_int_equal(proc_jobs_running(f->jobs), 0);
+	assert_int_equal(proc_jobs_count_running(f->jobs), 0);
 }
 
-TEST(cannot_execute, setup, teardown)
+TEST(cannot_execute, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	char *env[] = {NULL}, path[128];
@@ -44,48 +44,48 @@ TEST(cannot_execute, setup, teardown)
 	FILE *file;
 
 	(void)snprintf(path, sizeof path, "%s/none", f->dir);
-	assert_true(start(f, &program) > 0);
-	wait_answers(f, 1);
-	assert_false(proc_is_good(&f->end) || f->end.cut);
+	assert_true(start_job(f, &program) > 0);
+	wait_for_completions(f, 1);
+	assert_false(proc_succeeded(&f->end) || f->end.aborted);
 	assert_string_equal(f->end.text, "cannot execute the program: No such file or directory");
 	(void)snprintf(path, sizeof path, "%s/plain", f->dir);
 	file = fopen(path, "we");
 	assert_non_null(file);
 	(void)fclose(file);
-	assert_true(start(f, &program) > 0);
-	wait_answers(f, 2);
+	assert_true(start_job(f, &program) > 0);
+	wait_for_completions(f, 2);
 	assert_string_equal(f->end.text, "cannot execute the program: Permission denied");
 	program.user = "no-such-user-hf";
-	assert_true(start(f, &program) > 0);
-	wait_answers(f, 3);
-	assert_false(proc_is_good(&f->end) || f->end.cut);
+	assert_true(start_job(f, &program) > 0);
+	wait_for_completions(f, 3);
+	assert_false(proc_succeeded(&f->end) || f->end.aborted);
 	assert_memory_equal(f->end.text, "cannot find its user: ", 22);
 }
 
 /* A start program that leaves a daemon behind has succeeded, and the daemon lives. */
-TEST(daemon_survives, setup, teardown)
+TEST(daemon_survives, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	pid_t daemon;
 
-	assert_true(run(f, "sleep 1000 & echo $! >$D/pid") > 0);
-	wait_answers(f, 1);
-	assert_true(proc_is_good(&f->end));
-	daemon = atoi(content(f, "pid"));
-	assert_true(alive(daemon));
+	assert_true(run_script(f, "sleep 1000 & echo $! >$D/pid") > 0);
+	wait_for_completions(f, 1);
+	assert_true(proc_succeeded(&f->end));
+	daemon = atoi(read_first_line(f, "pid"));
+	assert_true(is_process_alive(daemon));
 	assert_int_equal(kill(daemon, SIGKILL), 0);
 }
 
 /* Output never passes through the agent, so a flood of it cannot fill or stop anything. */
-TEST(output_flood, setup, teardown)
+TEST(output_flood, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	int saved = dup(STDERR_FILENO), null = open("/dev/null", O_WRONLY);
 
 	assert_true(saved >= 0 && null >= 0);
 	assert_true(dup2(null, STDERR_FILENO) >= 0);
-	assert_true(run(f, "head -c 50000000 /dev/zero | tr '\\0' x; exit 5") > 0);
-	wait_answers(f, 1);
+	assert_true(run_script(f, "head -c 50000000 /dev/zero | tr '\\0' x; exit 5") > 0);
+	wait_for_completions(f, 1);
 	assert_true(dup2(saved, STDERR_FILENO) >= 0);
 	(void)close(saved);
 	(void)close(null);
@@ -94,7 +94,7 @@ TEST(output_flood, setup, teardown)
 
 /* Own session, no descriptors but 0 to 2, default signals, root directory, umask, normal
  * scheduling, no pending signal mask. */
-TEST(inherits_nothing, setup, teardown)
+TEST(inherits_nothing, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	int leak = open("/dev/null", O_RDONLY); /* without O_CLOEXEC on purpose */
@@ -103,43 +103,43 @@ TEST(inherits_nothing, setup, teardown)
 	assert_true(leak >= 0);
 	(void)umask(077);
 	(void)signal(SIGPIPE, SIG_IGN);
-	assert_true(run(f, "ls /proc/self/fd | tr '\\n' ' ' >$D/fds; pwd >$D/cwd; umask >$D/umask;"
+	assert_true(run_script(f, "ls /proc/self/fd | tr '\\n' ' ' >$D/fds; pwd >$D/cwd; umask >$D/umask;"
 			   "sed -n 's/^SigBlk:\\t//p' /proc/self/status >$D/blocked;"
 			   "sed -n 's/^SigIgn:\\t//p' /proc/self/status >$D/ignored;"
 			   "ps -o sid= -p $$ | tr -d ' ' >$D/sid; echo $$ >$D/pid;"
 			   "read x; echo $? >$D/stdin; exit 0") > 0);
-	wait_answers(f, 1);
+	wait_for_completions(f, 1);
 	(void)close(leak);
 	(void)umask(022);
-	assert_string_equal(content(f, "cwd"), "/");
-	assert_string_equal(content(f, "umask"), "0022");
-	assert_string_equal(content(f, "fds"), "0 1 2 3 "); /* 3 is the directory that ls reads */
-	assert_string_equal(content(f, "blocked"), "0000000000000000");
+	assert_string_equal(read_first_line(f, "cwd"), "/");
+	assert_string_equal(read_first_line(f, "umask"), "0022");
+	assert_string_equal(read_first_line(f, "fds"), "0 1 2 3 "); /* 3 is the directory that ls reads */
+	assert_string_equal(read_first_line(f, "blocked"), "0000000000000000");
 	/* but for 32 and 33, which glibc keeps to itself and which make hands on as ignored */
-	assert_int_equal(strtoull(content(f, "ignored"), NULL, 16) & ~0x180000000ULL, 0);
-	assert_string_equal(content(f, "stdin"), "1");
-	sid = atoi(content(f, "sid")); /* 0: ps is not on every machine */
-	assert_true(sid == 0 || sid == atoi(content(f, "pid")));
+	assert_int_equal(strtoull(read_first_line(f, "ignored"), NULL, 16) & ~0x180000000ULL, 0);
+	assert_string_equal(read_first_line(f, "stdin"), "1");
+	sid = atoi(read_first_line(f, "sid")); /* 0: ps is not on every machine */
+	assert_true(sid == 0 || sid == atoi(read_first_line(f, "pid")));
 }
 
 /* pytest: root */
-TEST(user, setup, teardown)
+TEST(runs_as_given_user, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 
 	if (geteuid() != 0)
 		skip();
-	assert_true(run_with(f, "id -un >$D/user; id -G >$D/groups",
+	assert_true(run_script_with(f, "id -un >$D/user; id -G >$D/groups",
 			     (struct proc_program){.user = "nobody"}) > 0);
-	wait_answers(f, 1);
-	assert_true(proc_is_good(&f->end));
-	assert_string_equal(content(f, "user"), "nobody");
-	assert_string_not_equal(content(f, "groups"), "0");
-	assert_null(strstr(content(f, "groups"), " 0"));
+	wait_for_completions(f, 1);
+	assert_true(proc_succeeded(&f->end));
+	assert_string_equal(read_first_line(f, "user"), "nobody");
+	assert_string_not_equal(read_first_line(f, "groups"), "0");
+	assert_null(strstr(read_first_line(f, "groups"), " 0"));
 }
 
 /* Their files are read by the new process, and only if nobody else can. */
-TEST(secrets, setup, teardown)
+TEST(secrets_need_private_file, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	char file[128], secret[160], *secrets[] = {secret, NULL};
@@ -154,68 +154,68 @@ TEST(secrets, setup, teardown)
 	assert_int_equal(fclose(out), 0);
 	assert_int_equal(chmod(f->dir, 0755), 0); /* nobody else may put another file there */
 	assert_int_equal(chmod(file, 0644), 0);
-	assert_true(run_with(f, "echo \"$PW\" >$D/told", program) > 0);
-	wait_answers(f, 1);
-	assert_false(proc_is_good(&f->end) || f->end.cut);
+	assert_true(run_script_with(f, "echo \"$PW\" >$D/told", program) > 0);
+	wait_for_completions(f, 1);
+	assert_false(proc_succeeded(&f->end) || f->end.aborted);
 	assert_non_null(strstr(f->end.text, "cannot read its secrets"));
-	assert_false(exists(f, "told"));
+	assert_false(output_exists(f, "told"));
 	assert_int_equal(chmod(file, 0600), 0);
-	assert_true(run_with(f, "echo \"$PW\" >$D/told", program) > 0);
-	wait_answers(f, 2);
-	assert_true(proc_is_good(&f->end));
-	assert_string_equal(content(f, "told"), "two words");
+	assert_true(run_script_with(f, "echo \"$PW\" >$D/told", program) > 0);
+	wait_for_completions(f, 2);
+	assert_true(proc_succeeded(&f->end));
+	assert_string_equal(read_first_line(f, "told"), "two words");
 }
 
 /* Its own reason is told, and a daemon that it leaves can go on writing. */
-TEST(reason, setup, teardown)
+TEST(failure_reason_is_read_from_stderr, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
-	const struct proc_program program = {.mark = "reason:"};
+	const struct proc_program program = {.reason_prefix = "reason:"};
 
 	assert_true(
-		run_with(f,
+		run_script_with(f,
 			 "echo noise >&2; echo reason:first >&2;"
 			 "echo 'reason:no such table' >&2; (i=0; while [ $i -lt 5000 ]; do "
 			 "echo a line that is as long as many are that daemons write, and so on "
 			 ">&2; i=$((i+1)); done 2>&1; touch $D/alive) </dev/null >/dev/null & "
 			 "exit 6",
 			 program) > 0);
-	wait_answers(f, 1);
+	wait_for_completions(f, 1);
 	assert_int_equal(f->end.code, 6);
-	assert_true(f->end.told);
+	assert_true(f->end.has_reason);
 	assert_string_equal(f->end.text, "no such table");
-	wait_file(f, "alive");
-	proc_find_reason("a\nreason:b\nreason:c", 19, "reason:", f->end.text);
+	wait_for_file(f, "alive");
+	proc_find_failure_reason("a\nreason:b\nreason:c", 19, "reason:", f->end.text);
 	assert_string_equal(f->end.text, "c");
 	/* who ends well gives no reason */
-	assert_true(run_with(f, "echo reason:none >&2", program) > 0);
-	wait_answers(f, 2);
-	assert_true(proc_is_good(&f->end) && !f->end.told);
+	assert_true(run_script_with(f, "echo reason:none >&2", program) > 0);
+	wait_for_completions(f, 2);
+	assert_true(proc_succeeded(&f->end) && !f->end.has_reason);
 	assert_string_equal(f->end.text, "");
 	/* who appends, as all do after gawk, is heard; who never ends is stopped from writing */
-	assert_true(run_with(f,
+	assert_true(run_script_with(f,
 			     "echo reason:appended >>/dev/stderr; "
 			     "while printf '%9999s\\n' . >&2; do :; done; exit 1",
 			     program) > 0);
-	wait_answers(f, 3);
+	wait_for_completions(f, 3);
 	assert_string_equal(f->end.text, "appended");
 }
 
-TEST(many_at_once, setup, teardown)
+TEST(many_at_once, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 
 	for (uint32_t i = 1; i <= 60; i++)
-		assert_true(run(f, i % 2 ? "exit 0" : "sleep 1000") > 0);
-	wait_answers(f, 30);
-	assert_int_equal(proc_jobs_running(f->jobs), 30);
+		assert_true(run_script(f, i % 2 ? "exit 0" : "sleep 1000") > 0);
+	wait_for_completions(f, 30);
+	assert_int_equal(proc_jobs_count_running(f->jobs), 30);
 	for (uint32_t i = 2; i <= 60; i += 2)
-		proc_job_end(f->jobs, i);
-	wait_answers(f, 60);
-	assert_int_equal(proc_jobs_running(f->jobs), 0);
+		proc_job_abort(f->jobs, i);
+	wait_for_completions(f, 60);
+	assert_int_equal(proc_jobs_count_running(f->jobs), 0);
 }
 
-TEST(too_long, setup, teardown)
+TEST(oversized_arguments_are_rejected, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	char *big = malloc(200000);
@@ -223,15 +223,15 @@ TEST(too_long, setup, teardown)
 	assert_non_null(big);
 	memset(big, 'x', 199999);
 	big[199999] = '\0';
-	assert_int_equal(run(f, big), -E2BIG);
+	assert_int_equal(run_script(f, big), -E2BIG);
 	free(big);
-	assert_true(run(f, "exit 0") > 0);
-	wait_answers(f, 1);
-	assert_true(proc_is_good(&f->end));
+	assert_true(run_script(f, "exit 0") > 0);
+	wait_for_completions(f, 1);
+	assert_true(proc_succeeded(&f->end));
 }
 
 /* A descriptor that is handed over is the program's standard input, and stays ours too. */
-TEST(input, setup, teardown)
+TEST(stdin_from_descriptor, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	int fds[2];
@@ -239,21 +239,21 @@ TEST(input, setup, teardown)
 	assert_int_equal(pipe2(fds, O_CLOEXEC), 0);
 	assert_int_equal(write(fds[1], "hello\n", 6), 6);
 	assert_int_equal(close(fds[1]), 0);
-	assert_true(run_with(f, "read a && test \"$a\" = hello && ! read b",
+	assert_true(run_script_with(f, "read a && test \"$a\" = hello && ! read b",
 			     (struct proc_program){.input = fds[0]}) > 0);
 	assert_true(fcntl(fds[0], F_GETFD) >= 0);
-	wait_answers(f, 1);
+	wait_for_completions(f, 1);
 	assert_string_equal(f->end.text, "");
-	assert_true(proc_is_good(&f->end));
+	assert_true(proc_succeeded(&f->end));
 	assert_int_equal(close(fds[0]), 0);
 	/* the next one has none */
-	assert_true(run(f, "! read a") > 0);
-	wait_answers(f, 2);
-	assert_true(proc_is_good(&f->end));
+	assert_true(run_script(f, "! read a") > 0);
+	wait_for_completions(f, 2);
+	assert_true(proc_succeeded(&f->end));
 }
 
 /* Its standard output, alone or beside an input; its other messages do not go there. */
-TEST(output, setup, teardown)
+TEST(stdout_to_descriptor, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	static const char *const expected[] = {"done\n", "hello\ndone\n"};
@@ -266,12 +266,12 @@ TEST(output, setup, teardown)
 		assert_int_equal(pipe2(out, O_CLOEXEC), 0);
 		assert_int_equal(write(in[1], "hello\n", 6), 6);
 		assert_int_equal(close(in[1]), 0);
-		assert_true(run_with(f, "cat; echo done; echo no >&2",
+		assert_true(run_script_with(f, "cat; echo done; echo no >&2",
 				     (struct proc_program){.input = i ? in[0] : 0,
 							   .output = out[1]}) > 0);
 		assert_int_equal(close(out[1]), 0);
-		wait_answers(f, (unsigned int)i + 1);
-		assert_true(proc_is_good(&f->end));
+		wait_for_completions(f, (unsigned int)i + 1);
+		assert_true(proc_succeeded(&f->end));
 		assert_int_equal(read(out[0], got, sizeof got - 1), strlen(expected[i]));
 		assert_string_equal(got, expected[i]);
 		assert_int_equal(read(out[0], got, sizeof got - 1), 0); /* nobody has it any more */
@@ -281,39 +281,39 @@ TEST(output, setup, teardown)
 }
 
 /* In the place of a program: as free of all that is ours, and ended likewise. */
-static int in_place(int argc, char **argv)
+static int fake_worker_main(int argc, char **argv)
 {
 	char line[64] = "";
 	ssize_t n = read(STDIN_FILENO, line, sizeof line - 1);
-	bool ours = getenv("HF_TEST_OURS") || fcntl(STDERR_FILENO + 1, F_GETFD) >= 0 ||
+	bool has_inherited = getenv("HF_TEST_OURS") || fcntl(STDERR_FILENO + 1, F_GETFD) >= 0 ||
 		    getsid(0) != getpid() || !getenv("PATH");
 
 	if (argc == 2 && strcmp(argv[1], "hang") == 0)
 		(void)pause();
-	return n == 4 && strcmp(line, "text") == 0 && argc == 3 && !argv[3] && !ours ? 7 : 1;
+	return n == 4 && strcmp(line, "text") == 0 && argc == 3 && !argv[3] && !has_inherited ? 7 : 1;
 }
 
-static void use_resident(struct fixture *f, const struct proc_resident *resident)
+static void use_fork_server(struct fixture *f, const struct proc_fork_server *server)
 {
 	(void)proc_jobs_free(f->jobs);
-	assert_int_equal(proc_jobs_new_resident(f->event, 0, resident, &f->jobs), 0);
+	assert_int_equal(proc_jobs_new_fork_server(f->event, 0, server, &f->jobs), 0);
 }
 
-TEST(resident_that_is_missing, setup, teardown)
+TEST(missing_fork_server_fails_jobs, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	const struct proc_program job = {.name = "x", .argv = (char *[]){"x", NULL}};
 
-	use_resident(f, &(struct proc_resident){.argv = {"no-such"}});
+	use_fork_server(f, &(struct proc_fork_server){.argv = {"no-such"}});
 	for (unsigned int i = 1; i <= 2; i++) {
-		assert_true(start(f, &job) > 0);
-		wait_answers(f, i);
-		assert_int_equal(f->end.how, PROC_NOT_RUN);
+		assert_true(start_job(f, &job) > 0);
+		wait_for_completions(f, i);
+		assert_int_equal(f->end.outcome, PROC_NOT_RUN);
 		assert_string_equal(f->end.text, "cannot run no-such: No such file or directory");
 	}
 }
 
-TEST(resident, setup, teardown)
+TEST(fork_server_runs_jobs, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	char *argv[] = {(char[]){"x"}, (char[]){"one"}, (char[]){"two"}, NULL};
@@ -321,22 +321,22 @@ TEST(resident, setup, teardown)
 	int in[2];
 
 	assert_int_equal(setenv("HF_TEST_OURS", "1", 1), 0);
-	use_resident(f, &(struct proc_resident){.argv = {"x"}, .work = in_place});
+	use_fork_server(f, &(struct proc_fork_server){.argv = {"x"}, .job_main = fake_worker_main});
 	assert_int_equal(pipe2(in, O_CLOEXEC), 0);
 	assert_int_equal(write(in[1], "text", 4), 4);
 	program.input = in[0];
-	assert_true(start(f, &program) > 0);
-	wait_answers(f, 1);
-	assert_int_equal(f->end.how, PROC_EXITED);
+	assert_true(start_job(f, &program) > 0);
+	wait_for_completions(f, 1);
+	assert_int_equal(f->end.outcome, PROC_EXITED);
 	assert_int_equal(f->end.code, 7);
 	assert_string_equal(f->end.text, "exit status 7");
 	argv[1] = (char[]){"hang"};
 	argv[2] = NULL;
 	program.input = 0;
-	program.limit_us = 10000;
-	assert_true(start(f, &program) > 0);
-	wait_answers(f, 2);
-	assert_true(f->end.cut);
-	assert_int_equal(f->end.how, PROC_SIGNALLED);
+	program.timeout_us = 10000;
+	assert_true(start_job(f, &program) > 0);
+	wait_for_completions(f, 2);
+	assert_true(f->end.aborted);
+	assert_int_equal(f->end.outcome, PROC_SIGNALLED);
 	assert_int_equal(close(in[0]) | close(in[1]), 0);
 }

@@ -14,23 +14,23 @@
 #include <sys/wait.h>
 
 #define DAEMON "setsid sh -c 'echo $$ >$D/p; mv $D/p $D/pid; exec sleep 1000' & "
-#define LEFT   DAEMON "while ! [ -e $D/pid ]; do sleep 0.01; done; "
+#define DAEMON_AND_WAIT   DAEMON "while ! [ -e $D/pid ]; do sleep 0.01; done; "
 
-static int run_in(struct fixture *f, const char *script, bool whole)
+static int run_in_cgroup(struct fixture *f, const char *script, bool kill_remaining)
 {
-	return run_with(f, script, (struct proc_program){.cgroup = "db", .whole = whole});
+	return run_script_with(f, script, (struct proc_program){.cgroup = "db", .kill_remaining = kill_remaining});
 }
 
 static bool has_cgroups(const struct fixture *f)
 {
-	if (proc_jobs_cgroups(f->jobs) == 0)
+	if (proc_jobs_check_cgroups(f->jobs) == 0)
 		return true;
-	print_message("no cgroups here: %s\n", strerror(-proc_jobs_cgroups(f->jobs)));
+	print_message("no cgroups here: %s\n", strerror(-proc_jobs_check_cgroups(f->jobs)));
 	return false;
 }
 
 /* A filter that refuses clone3(2), as containers have: programs must start all the same. */
-TEST(cgroup_refused, setup, teardown)
+TEST(blocked_clone3_is_detected, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	struct sock_filter code[] = {
@@ -50,143 +50,143 @@ TEST(cgroup_refused, setup, teardown)
 		if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ||
 		    prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) < 0)
 			_exit(2);
-		_exit(cgroup_home(f->dir) == -ENOSYS ? 0 : 1);
+		_exit(cgroup_open_base_dir(f->dir) == -ENOSYS ? 0 : 1);
 	}
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	assert_int_equal(status, 0);
 }
 
 /* Its daemon has left its session, and is found all the same. */
-TEST(cgroup_watched, setup, teardown)
+TEST(watch_tracks_detached_daemon, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	int watch;
 
 	if (!has_cgroups(f))
 		skip();
-	assert_true(run_in(f, "exit 0", false) > 0);
-	wait_answers(f, 1);
-	assert_true(proc_is_good(&f->end) && !f->end.left);
-	assert_true(run_in(f, LEFT "exit 0", false) > 0);
-	wait_answers(f, 2);
-	assert_true(proc_is_good(&f->end) && f->end.left);
-	watch = proc_job_watch(f->jobs, "db", done, f);
+	assert_true(run_in_cgroup(f, "exit 0", false) > 0);
+	wait_for_completions(f, 1);
+	assert_true(proc_succeeded(&f->end) && !f->end.left_processes);
+	assert_true(run_in_cgroup(f, DAEMON_AND_WAIT "exit 0", false) > 0);
+	wait_for_completions(f, 2);
+	assert_true(proc_succeeded(&f->end) && f->end.left_processes);
+	watch = proc_job_watch_cgroup(f->jobs, "db", on_job_done, f);
 	assert_true(watch > 0);
-	assert_true(run(f, "exit 0") > 0); /* something else that ends */
-	wait_answers(f, 3);
+	assert_true(run_script(f, "exit 0") > 0); /* something else that ends */
+	wait_for_completions(f, 3);
 	assert_int_not_equal(f->job, watch);
 	/* as a killed agent, and its successor */
 	f->jobs = proc_jobs_free(f->jobs);
 	assert_int_equal(proc_jobs_new(f->event, 0, f->dir, &f->jobs), 0);
-	assert_true(alive(atoi(content(f, "pid"))));
-	watch = proc_job_watch(f->jobs, "db", done, f);
-	assert_int_equal(kill(atoi(content(f, "pid")), SIGKILL), 0);
-	wait_answers(f, 4);
+	assert_true(is_process_alive(atoi(read_first_line(f, "pid"))));
+	watch = proc_job_watch_cgroup(f->jobs, "db", on_job_done, f);
+	assert_int_equal(kill(atoi(read_first_line(f, "pid")), SIGKILL), 0);
+	wait_for_completions(f, 4);
 	assert_int_equal(f->job, watch);
-	assert_true(proc_is_good(&f->end));
-	assert_true(proc_job_watch(f->jobs, "db", done, f) > 0); /* nothing is there */
-	wait_answers(f, 5);
-	assert_int_equal(proc_jobs_running(f->jobs), 0);
+	assert_true(proc_succeeded(&f->end));
+	assert_true(proc_job_watch_cgroup(f->jobs, "db", on_job_done, f) > 0); /* nothing is there */
+	wait_for_completions(f, 5);
+	assert_int_equal(proc_jobs_count_running(f->jobs), 0);
 }
 
 /* As su(1) does by its PAM modules: that is no end. */
-TEST(cgroup_moved, setup, teardown)
+TEST(process_moved_out_is_not_an_exit, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
-	_cleanup_close_ int home = -1, own = -1;
+	_cleanup_close_ int home = -1, parent_fd = -1;
 
 	if (!has_cgroups(f))
 		skip();
-	home = cgroup_home(f->dir);
-	own = openat(home, "../cgroup.procs", O_WRONLY | O_CLOEXEC);
-	assert_true(own >= 0);
-	assert_true(run_in(f, LEFT "exit 0", false) > 0);
-	wait_answers(f, 1);
-	assert_true(proc_job_watch(f->jobs, "db", done, f) > 0);
-	assert_true(run(f, "exit 0") > 0); /* the watch has begun before this */
-	wait_answers(f, 2);
-	assert_true(dprintf(own, "%s", content(f, "pid")) > 0);
-	wait_answers(f, 3);
-	assert_true(proc_is_good(&f->end) && f->end.left);
-	assert_int_equal(kill(atoi(content(f, "pid")), SIGKILL), 0);
+	home = cgroup_open_base_dir(f->dir);
+	parent_fd = openat(home, "../cgroup.procs", O_WRONLY | O_CLOEXEC);
+	assert_true(parent_fd >= 0);
+	assert_true(run_in_cgroup(f, DAEMON_AND_WAIT "exit 0", false) > 0);
+	wait_for_completions(f, 1);
+	assert_true(proc_job_watch_cgroup(f->jobs, "db", on_job_done, f) > 0);
+	assert_true(run_script(f, "exit 0") > 0); /* the watch has begun before this */
+	wait_for_completions(f, 2);
+	assert_true(dprintf(parent_fd, "%s", read_first_line(f, "pid")) > 0);
+	wait_for_completions(f, 3);
+	assert_true(proc_succeeded(&f->end) && f->end.left_processes);
+	assert_int_equal(kill(atoi(read_first_line(f, "pid")), SIGKILL), 0);
 }
 
 /* As an agent that systemd has started, and a next one by hand; and the reverse. */
-TEST(cgroup_elsewhere, setup, teardown)
+TEST(agent_in_other_cgroup_finds_processes, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
-	_cleanup_close_ int home = -1, own = -1;
+	_cleanup_close_ int home = -1, parent_fd = -1;
 	char elsewhere[32], inside[64];
 	const char *const cgroups[] = {inside, "cgroup.procs"};
 
 	if (!has_cgroups(f))
 		skip();
-	home = cgroup_home(f->dir);
-	own = openat(home, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	assert_true(run_in(f, LEFT "exit 0", false) > 0);
-	wait_answers(f, 1);
+	home = cgroup_open_base_dir(f->dir);
+	parent_fd = openat(home, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	assert_true(run_in_cgroup(f, DAEMON_AND_WAIT "exit 0", false) > 0);
+	wait_for_completions(f, 1);
 	(void)snprintf(elsewhere, sizeof elsewhere, "elsewhere-%d", (int)getpid());
 	(void)snprintf(inside, sizeof inside, "%s/cgroup.procs", elsewhere);
-	assert_int_equal(mkdirat(own, elsewhere, 0755), 0);
+	assert_int_equal(mkdirat(parent_fd, elsewhere, 0755), 0);
 	for (unsigned int i = 0; i < 2; i++) {
-		_cleanup_close_ int cgroup = openat(own, cgroups[i], O_WRONLY | O_CLOEXEC);
+		_cleanup_close_ int cgroup = openat(parent_fd, cgroups[i], O_WRONLY | O_CLOEXEC);
 
 		f->jobs = proc_jobs_free(f->jobs);
 		assert_int_equal(write(cgroup, "0", 1), 1);
 		assert_int_equal(proc_jobs_new(f->event, 0, f->dir, &f->jobs), 0);
-		assert_true(proc_job_watch(f->jobs, "db", done, f) > 0);
-		assert_true(run(f, "exit 7") > 0);
-		wait_answers(f, i + 2);
+		assert_true(proc_job_watch_cgroup(f->jobs, "db", on_job_done, f) > 0);
+		assert_true(run_script(f, "exit 7") > 0);
+		wait_for_completions(f, i + 2);
 		assert_int_equal(f->end.code, 7); /* the other one is found, and goes on */
 	}
-	assert_int_equal(kill(atoi(content(f, "pid")), SIGKILL), 0);
-	wait_answers(f, 4);
-	assert_true(proc_is_good(&f->end) && !f->end.left);
-	while (unlinkat(own, elsewhere, AT_REMOVEDIR) < 0) /* who forked there is about to end */
+	assert_int_equal(kill(atoi(read_first_line(f, "pid")), SIGKILL), 0);
+	wait_for_completions(f, 4);
+	assert_true(proc_succeeded(&f->end) && !f->end.left_processes);
+	while (unlinkat(parent_fd, elsewhere, AT_REMOVEDIR) < 0) /* who forked there is about to end */
 		assert_int_equal(errno, EBUSY);
 }
 
-TEST(cgroup_cut, setup, teardown)
+TEST(termination_kills_whole_cgroup, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	int job;
 
 	if (!has_cgroups(f))
 		skip();
-	job = run_in(f, "trap '' TERM; " DAEMON "sleep 1000", false);
-	wait_file(f, "pid");
-	proc_job_end(f->jobs, (uint32_t)job);
-	wait_answers(f, 1);
-	assert_true(f->end.cut);
-	assert_false(alive(atoi(content(f, "pid"))));
+	job = run_in_cgroup(f, "trap '' TERM; " DAEMON "sleep 1000", false);
+	wait_for_file(f, "pid");
+	proc_job_abort(f->jobs, (uint32_t)job);
+	wait_for_completions(f, 1);
+	assert_true(f->end.aborted);
+	assert_false(is_process_alive(atoi(read_first_line(f, "pid"))));
 }
 
 /* What a good stop leaves is ended before it counts; a bad one has stopped nothing. */
-TEST(cgroup_whole, setup, teardown)
+TEST(successful_stop_kills_remaining, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 
 	if (!has_cgroups(f))
 		skip();
-	assert_true(run_in(f, LEFT "exit 0", false) > 0);
-	wait_answers(f, 1);
-	assert_true(run_in(f, "exit 1", true) > 0);
-	wait_answers(f, 2);
+	assert_true(run_in_cgroup(f, DAEMON_AND_WAIT "exit 0", false) > 0);
+	wait_for_completions(f, 1);
+	assert_true(run_in_cgroup(f, "exit 1", true) > 0);
+	wait_for_completions(f, 2);
 	assert_string_equal(f->end.text, "exit status 1");
-	assert_true(alive(atoi(content(f, "pid"))));
-	assert_true(run_in(f, "exit 0", true) > 0);
-	wait_answers(f, 3);
-	assert_true(proc_is_good(&f->end) && f->end.left);
-	assert_false(alive(atoi(content(f, "pid"))));
-	assert_true(run_in(f, "exit 0", true) > 0);
-	wait_answers(f, 4);
-	assert_true(proc_is_good(&f->end) && !f->end.left);
+	assert_true(is_process_alive(atoi(read_first_line(f, "pid"))));
+	assert_true(run_in_cgroup(f, "exit 0", true) > 0);
+	wait_for_completions(f, 3);
+	assert_true(proc_succeeded(&f->end) && f->end.left_processes);
+	assert_false(is_process_alive(atoi(read_first_line(f, "pid"))));
+	assert_true(run_in_cgroup(f, "exit 0", true) > 0);
+	wait_for_completions(f, 4);
+	assert_true(proc_succeeded(&f->end) && !f->end.left_processes);
 }
 
 /* ---- tracked programs ---- */
 
 /* A shell command that moves the shell out of the resource's cgroup, as pam_systemd does. */
-static const char *escape(const struct fixture *f)
+static const char *cgroup_escape_command(const struct fixture *f)
 {
 	static char command[PATH_MAX];
 
@@ -203,28 +203,28 @@ static pid_t start_escaped(struct fixture *f, const char *cgroup, const char *pr
 		       "rm -f $D/pid; (setsid sh -c '%s; trap \"\" TERM; echo $$ >$D/p; "
 		       "mv $D/p $D/pid; exec env -i %s 1000' &); "
 		       "while ! [ -e $D/pid ]; do sleep 0.01; done",
-		       escape(f), program);
-	assert_true(run_with(f, script, (struct proc_program){.cgroup = cgroup, .tracked = true}) >
+		       cgroup_escape_command(f), program);
+	assert_true(run_script_with(f, script, (struct proc_program){.cgroup = cgroup, .tracked = true}) >
 		    0);
-	wait_answers(f, f->answers + 1);
-	assert_true(proc_is_good(&f->end) && f->end.left);
-	return atoi(content(f, "pid"));
+	wait_for_completions(f, f->completions + 1);
+	assert_true(proc_succeeded(&f->end) && f->end.left_processes);
+	return atoi(read_first_line(f, "pid"));
 }
 
 /* Runs a stop that does nothing. */
 static void stop_tracked(struct fixture *f, const char *cgroup)
 {
-	unsigned int answers = f->answers + 1;
-	int job = run_with(f, "exit 0",
-			   (struct proc_program){.cgroup = cgroup, .whole = true, .tracked = true});
+	unsigned int answers = f->completions + 1;
+	int job = run_script_with(f, "exit 0",
+			   (struct proc_program){.cgroup = cgroup, .kill_remaining = true, .tracked = true});
 
 	assert_true(job > 0);
-	wait_answers(f, answers);
-	assert_true(proc_is_good(&f->end));
+	wait_for_completions(f, answers);
+	assert_true(proc_succeeded(&f->end));
 }
 
 /* Case ocf-1. The stop also works after a restart of the daemon, and spares other resources. */
-TEST(cgroup_escaped, setup, teardown)
+TEST(stop_kills_escaped_processes, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	pid_t server, neighbour;
@@ -236,19 +236,19 @@ TEST(cgroup_escaped, setup, teardown)
 	neighbour = start_escaped(f, "web", "sleep");
 	f->jobs = proc_jobs_free(f->jobs);
 	assert_int_equal(proc_jobs_new(f->event, 0, f->dir, &f->jobs), 0);
-	watch = proc_job_watch(f->jobs, "web", done, f);
+	watch = proc_job_watch_cgroup(f->jobs, "web", on_job_done, f);
 	stop_tracked(f, "db");
 	assert_int_not_equal(f->job, watch);
-	assert_true(f->end.left);
-	assert_false(alive(server));
-	assert_true(alive(neighbour));
+	assert_true(f->end.left_processes);
+	assert_false(is_process_alive(server));
+	assert_true(is_process_alive(neighbour));
 	assert_int_equal(kill(neighbour, SIGKILL), 0);
-	wait_answers(f, f->answers + 1);
+	wait_for_completions(f, f->completions + 1);
 	assert_int_equal(f->job, watch);
-	assert_false(f->end.left);
+	assert_false(f->end.left_processes);
 }
 
-TEST(cgroup_shared_helper, setup, teardown)
+TEST(stop_spares_shared_helper, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	char command[128], path[64], name[32] = "";
@@ -260,62 +260,62 @@ TEST(cgroup_shared_helper, setup, teardown)
 	assert_int_equal(system(command), 0);
 	helper = start_escaped(f, "db", "$D/aardvark-dns");
 	(void)snprintf(path, sizeof path, "/proc/%d/comm", (int)helper);
-	while (file_line(path, name, sizeof name) && strcmp(name, "aardvark-dns") != 0)
+	while (file_read_line(path, name, sizeof name) && strcmp(name, "aardvark-dns") != 0)
 		(void)usleep(1000);
 	stop_tracked(f, "db");
-	assert_false(f->end.left);
-	assert_true(alive(helper));
+	assert_false(f->end.left_processes);
+	assert_true(is_process_alive(helper));
 	assert_int_equal(kill(helper, SIGKILL), 0);
 }
 
 /* The proxy and the reaper do not change how a program ends. */
-TEST(cgroup_tracked_ends, setup, teardown)
+TEST(tracking_preserves_exit_status, proc_fixture_setup, proc_fixture_teardown)
 {
-	const struct proc_program tracked = {.cgroup = "db", .tracked = true, .ends_with_us = true};
+	const struct proc_program tracked = {.cgroup = "db", .tracked = true, .dies_with_parent = true};
 	struct proc_program missing = tracked;
 	struct fixture *f = *state;
-	ha_time until = ha_time_add(clock_boot(), PATIENCE_US);
+	ha_time until = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 
 	if (!has_cgroups(f))
 		skip();
-	assert_true(run_with(f, "kill -0 -$$ && exit 7", tracked) > 0);
-	wait_answers(f, 1);
-	assert_true(f->end.how == PROC_EXITED && f->end.code == 7 && !f->end.left);
-	assert_true(run_with(f, "kill -HUP $$", tracked) > 0);
-	wait_answers(f, 2);
-	assert_true(f->end.how == PROC_SIGNALLED && f->end.code == SIGHUP);
+	assert_true(run_script_with(f, "kill -0 -$$ && exit 7", tracked) > 0);
+	wait_for_completions(f, 1);
+	assert_true(f->end.outcome == PROC_EXITED && f->end.code == 7 && !f->end.left_processes);
+	assert_true(run_script_with(f, "kill -HUP $$", tracked) > 0);
+	wait_for_completions(f, 2);
+	assert_true(f->end.outcome == PROC_SIGNALLED && f->end.code == SIGHUP);
 	missing.name = "missing";
 	missing.argv = (char *[]){"/nonexistent", NULL};
-	assert_true(start(f, &missing) > 0);
-	wait_answers(f, 3);
-	assert_int_equal(f->end.how, PROC_NOT_RUN);
-	assert_true(run_with(f, "sleep 1000 & echo $! >$D/p; mv $D/p $D/pid; wait", tracked) > 0);
-	wait_file(f, "pid");
+	assert_true(start_job(f, &missing) > 0);
+	wait_for_completions(f, 3);
+	assert_int_equal(f->end.outcome, PROC_NOT_RUN);
+	assert_true(run_script_with(f, "sleep 1000 & echo $! >$D/p; mv $D/p $D/pid; wait", tracked) > 0);
+	wait_for_file(f, "pid");
 	f->jobs = proc_jobs_free(f->jobs);
-	while (alive(atoi(content(f, "pid"))))
-		assert_true(usleep(1000) == 0 && ha_time_before(clock_boot(), until));
+	while (is_process_alive(atoi(read_first_line(f, "pid"))))
+		assert_true(usleep(1000) == 0 && ha_time_before(clock_boottime(), until));
 	assert_int_equal(proc_jobs_new(f->event, 0, f->dir, &f->jobs), 0);
 	stop_tracked(f, "db");
 }
 
 /* What a systemd unit leaves in its cgroup. The cgroup of the caller is never a unit's. */
-TEST(cgroup_of_unit, setup, teardown)
+TEST(processes_left_in_unit_cgroup, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	char path[PATH_MAX], process[PROC_NAME_SIZE];
 
 	if (!has_cgroups(f))
 		skip();
-	assert_true(run_in(f, "trap '' TERM; " LEFT "exit 0", false) > 0);
-	wait_answers(f, 1);
-	assert_true(cgroup_path_of(getpid(), path));
+	assert_true(run_in_cgroup(f, "trap '' TERM; " DAEMON_AND_WAIT "exit 0", false) > 0);
+	wait_for_completions(f, 1);
+	assert_true(cgroup_get_process_path(getpid(), path));
 	assert_false(proc_cgroup_is_populated(path, process));
-	assert_true(cgroup_path_of(atoi(content(f, "pid")), path));
+	assert_true(cgroup_get_process_path(atoi(read_first_line(f, "pid")), path));
 	assert_true(proc_cgroup_is_populated(path, process));
 	assert_non_null(strstr(process, "(PID "));
 	assert_true(proc_cgroup_has_untracked(path));
 	proc_cgroup_terminate(path, 1000);
-	assert_true(run_in(f, "exit 0", true) > 0); /* removes the cgroup */
-	wait_answers(f, 2);
-	assert_false(f->end.left);
+	assert_true(run_in_cgroup(f, "exit 0", true) > 0); /* removes the cgroup */
+	wait_for_completions(f, 2);
+	assert_false(f->end.left_processes);
 }

@@ -6,86 +6,86 @@
 
 static void wait_dead(pid_t pid)
 {
-	ha_time end = ha_time_add(clock_boot(), PATIENCE_US);
+	ha_time end = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 
-	while (alive(pid)) {
-		assert_true(ha_time_before(clock_boot(), end));
+	while (is_process_alive(pid)) {
+		assert_true(ha_time_before(clock_boottime(), end));
 		(void)usleep(1000);
 	}
 }
 
 /* The child, its child in the background, and a third one that ignores SIGTERM. */
-TEST(timeout_kills_group, setup, teardown)
+TEST(timeout_kills_group, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
-	pid_t grandchild, stubborn;
-	int job = run(f, "(trap '' TERM; sh -c 'echo $PPID >$D/s; mv $D/s $D/stubborn'; "
+	pid_t grandchild, ignores_term;
+	int job = run_script(f, "(trap '' TERM; sh -c 'echo $PPID >$D/s; mv $D/s $D/stubborn'; "
 			 "while :; do sleep 1; done) & "
 			 "sleep 1000 & echo $! >$D/g; mv $D/g $D/grandchild; wait");
 
 	assert_true(job > 0);
-	wait_file(f, "grandchild");
-	wait_file(f, "stubborn");
-	grandchild = atoi(content(f, "grandchild"));
-	stubborn = atoi(content(f, "stubborn"));
-	assert_true(alive(grandchild) && alive(stubborn));
-	proc_job_end(f->jobs, (uint32_t)job);
-	proc_job_end(f->jobs, (uint32_t)job); /* once is enough */
-	wait_answers(f, 1);
+	wait_for_file(f, "grandchild");
+	wait_for_file(f, "stubborn");
+	grandchild = atoi(read_first_line(f, "grandchild"));
+	ignores_term = atoi(read_first_line(f, "stubborn"));
+	assert_true(is_process_alive(grandchild) && is_process_alive(ignores_term));
+	proc_job_abort(f->jobs, (uint32_t)job);
+	proc_job_abort(f->jobs, (uint32_t)job); /* once is enough */
+	wait_for_completions(f, 1);
 	assert_int_equal(f->job, job);
-	assert_true(f->end.cut);
+	assert_true(f->end.aborted);
 	wait_dead(grandchild);
-	wait_dead(stubborn);
-	assert_int_equal(proc_jobs_running(f->jobs), 0);
+	wait_dead(ignores_term);
+	assert_int_equal(proc_jobs_count_running(f->jobs), 0);
 }
 
 /* SIGTERM comes first: a program may clean up within the grace. */
-TEST(term_first, setup, teardown)
+TEST(sigterm_precedes_sigkill, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
-	int job = run(f, "trap 'echo x >$D/term; exit 0' TERM; echo >$D/ready; "
+	int job = run_script(f, "trap 'echo x >$D/term; exit 0' TERM; echo >$D/ready; "
 			 "while :; do sleep 0.01; done");
 
-	wait_file(f, "ready");
-	proc_job_end(f->jobs, (uint32_t)job);
-	wait_answers(f, 1);
-	assert_true(f->end.cut);
-	assert_true(exists(f, "term"));
+	wait_for_file(f, "ready");
+	proc_job_abort(f->jobs, (uint32_t)job);
+	wait_for_completions(f, 1);
+	assert_true(f->end.aborted);
+	assert_true(output_exists(f, "term"));
 }
 
 /* The leader ignores SIGTERM: SIGKILL follows after the grace. */
-TEST(kill_after_grace, setup, teardown)
+TEST(kill_after_grace, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
-	int job = run(f, "trap '' TERM; echo >$D/ready; while :; do sleep 0.01; done");
-	ha_time asked;
+	int job = run_script(f, "trap '' TERM; echo >$D/ready; while :; do sleep 0.01; done");
+	ha_time requested_at;
 
-	wait_file(f, "ready");
-	asked = clock_boot();
-	proc_job_end(f->jobs, (uint32_t)job);
-	wait_answers(f, 1);
-	assert_true(ha_time_since(clock_boot(), asked) >= PROC_TERM_GRACE_US);
+	wait_for_file(f, "ready");
+	requested_at = clock_boottime();
+	proc_job_abort(f->jobs, (uint32_t)job);
+	wait_for_completions(f, 1);
+	assert_true(ha_time_since(clock_boottime(), requested_at) >= PROC_TERM_GRACE_US);
 	assert_string_equal(f->end.text, "killed by signal 9");
 }
 
 /* Its time is over: nobody has to end it. */
-TEST(limit, setup, teardown)
+TEST(time_limit_terminates_program, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	char *argv[] = {(char[]){"/bin/sleep"}, (char[]){"1000"}, NULL};
 	const struct proc_program program = {
-		.name = "slow", .argv = argv, .limit_us = 50 * USEC_PER_MSEC};
+		.name = "slow", .argv = argv, .timeout_us = 50 * USEC_PER_MSEC};
 
-	assert_true(start(f, &program) > 0);
-	wait_answers(f, 1);
-	assert_true(f->end.cut);
-	assert_true(f->end.took_us >= program.limit_us);
+	assert_true(start_job(f, &program) > 0);
+	wait_for_completions(f, 1);
+	assert_true(f->end.aborted);
+	assert_true(f->end.elapsed_us >= program.timeout_us);
 	/* 15, or 9 on a busy machine */
 	assert_memory_equal(f->end.text, "killed by signal ", 17);
 }
 
 /* The child of this process that forks; 0: it has not got its name yet. */
-static pid_t look_for_helper(void)
+static pid_t find_exec_helper(void)
 {
 	char path[64], name[32];
 	FILE *children, *comm;
@@ -98,7 +98,7 @@ static pid_t look_for_helper(void)
 		(void)snprintf(path, sizeof path, "/proc/%d/comm", pid);
 		comm = fopen(path, "re");
 		if (comm && fgets(name, sizeof name, comm) &&
-		    strcmp(name, "holdfast-exec\n") == 0 && alive(pid))
+		    strcmp(name, "holdfast-exec\n") == 0 && is_process_alive(pid))
 			found = pid;
 		if (comm)
 			(void)fclose(comm);
@@ -107,80 +107,80 @@ static pid_t look_for_helper(void)
 	return found;
 }
 
-static pid_t find_helper(void)
+static pid_t wait_for_exec_helper(void)
 {
-	ha_time end = ha_time_add(clock_boot(), PATIENCE_US);
+	ha_time end = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 	pid_t helper;
 
-	while (!(helper = look_for_helper())) {
-		assert_true(ha_time_before(clock_boot(), end));
+	while (!(helper = find_exec_helper())) {
+		assert_true(ha_time_before(clock_boottime(), end));
 		(void)usleep(1000);
 	}
 	return helper;
 }
 
 /* Its programs count as failed, for they may be running; the next one gets a new helper. */
-TEST(helper_dies, setup, teardown)
+TEST(helper_death_fails_running_jobs, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
-	pid_t helper = find_helper(), program;
+	pid_t helper = wait_for_exec_helper(), program;
 
-	assert_true(run(f, SLEEPER) > 0);
-	assert_true(run(f, "exec sleep 5") > 0); /* nobody can end this one */
-	wait_file(f, "pid");
-	program = atoi(content(f, "pid"));
+	assert_true(run_script(f, SLEEPER) > 0);
+	assert_true(run_script(f, "exec sleep 5") > 0); /* nobody can end this one */
+	wait_for_file(f, "pid");
+	program = atoi(read_first_line(f, "pid"));
 	assert_int_equal(kill(helper, SIGKILL), 0);
 	wait_dead(helper); /* its socket closes earlier, and find_helper() would still see it */
-	wait_answers(f, 2);
-	assert_false(proc_is_good(&f->end) || f->end.cut);
+	wait_for_completions(f, 2);
+	assert_false(proc_succeeded(&f->end) || f->end.aborted);
 	assert_string_equal(f->end.text, "the process that starts programs has ended");
-	assert_true(alive(program));
+	assert_true(is_process_alive(program));
 	assert_int_equal(kill(program, SIGKILL), 0);
-	assert_true(run(f, "exit 0") > 0);
-	wait_answers(f, 3);
-	assert_true(proc_is_good(&f->end));
-	assert_int_not_equal(find_helper(), helper);
+	assert_true(run_script(f, "exit 0") > 0);
+	wait_for_completions(f, 3);
+	assert_true(proc_succeeded(&f->end));
+	assert_int_not_equal(wait_for_exec_helper(), helper);
 }
 
 /* With the agent its helper ends, and what it was still running. */
-TEST(agent_ends, setup, teardown)
+TEST(programs_exit_with_agent, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
-	pid_t helper = find_helper(), program;
+	pid_t helper = wait_for_exec_helper(), program;
 
-	assert_true(run(f, SLEEPER) > 0);
-	wait_file(f, "pid");
-	program = atoi(content(f, "pid"));
+	assert_true(run_script(f, SLEEPER) > 0);
+	wait_for_file(f, "pid");
+	program = atoi(read_first_line(f, "pid"));
 	f->jobs = proc_jobs_free(f->jobs);
 	wait_dead(program);
 	wait_dead(helper);
-	assert_int_equal(f->answers, 0);
+	assert_int_equal(f->completions, 0);
 }
 
-TEST(outlives_agent, setup, teardown)
+TEST(program_can_outlive_agent, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
-	pid_t helper = find_helper(), program;
+	pid_t helper = wait_for_exec_helper(), program;
 
-	assert_true(run_with(f, SLEEPER, (struct proc_program){.outlives_us = true}) > 0);
-	wait_file(f, "pid");
-	program = atoi(content(f, "pid"));
+	assert_true(run_script_with(f, SLEEPER, (struct proc_program){.survives_shutdown = true}) > 0);
+	wait_for_file(f, "pid");
+	program = atoi(read_first_line(f, "pid"));
 	f->jobs = proc_jobs_free(f->jobs);
 	wait_dead(helper);
-	assert_true(alive(program));
+	assert_true(is_process_alive(program));
 	assert_int_equal(kill(program, SIGKILL), 0);
 }
 
 /* What has left its group for a session of its own is found by its parents. */
-TEST(kill_tree, setup, teardown)
+TEST(kill_tree_finds_other_sessions, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
-	pid_t away;
+	pid_t detached;
 
-	assert_true(run(f, "setsid sh -c 'echo $$ >$D/p; mv $D/p $D/away; sleep 1000' & wait") > 0);
-	wait_file(f, "away");
-	away = atoi(content(f, "away"));
-	assert_true(alive(away));
-	proc_kill_tree(find_helper());
-	wait_dead(away);
+	assert_true(run_script(f, "setsid sh -c 'echo $$ >$D/p; mv $D/p $D/away; sleep 1000' & wait") > 0);
+	wait_for_file(f, "away");
+	detached = atoi(read_first_line(f, "away"));
+	assert_true(is_process_alive(detached));
+	proc_kill_tree(wait_for_exec_helper());
+	wait_dead(detached);
 }

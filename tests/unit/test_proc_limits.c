@@ -25,14 +25,14 @@ int setrlimit(__rlimit_resource_t resource, const struct rlimit *limit)
 	return 0;
 }
 
-static void run_with(rlim_t memlock, bool in_our_group)
+static void run_with_limits(rlim_t memlock, bool in_our_group)
 {
 	char *argv[] = {(char[]){"/bin/true"}, NULL};
-	const struct proc_program program = {.argv = argv, .in_our_group = in_our_group};
+	const struct proc_program program = {.argv = argv, .shares_process_group = in_our_group};
 
 	limits[RLIMIT_RTPRIO] = (struct rlimit){20, 20};
 	limits[RLIMIT_MEMLOCK] = (struct rlimit){memlock, memlock};
-	assert_int_equal(proc_complete(&program, NULL).code, 0);
+	assert_int_equal(proc_run_and_wait(&program, NULL).code, 0);
 	assert_true(limits[RLIMIT_RTPRIO].rlim_cur == 0 && limits[RLIMIT_RTPRIO].rlim_max == 0);
 	assert_int_equal(limits[RLIMIT_MEMLOCK].rlim_cur, limits[RLIMIT_MEMLOCK].rlim_max);
 }
@@ -43,9 +43,9 @@ TEST(daemon_limits_are_not_inherited)
 		      MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	assert_true(limits != MAP_FAILED);
 	for (int in_our_group = 0; in_our_group < 2; in_our_group++) {
-		run_with(RLIM_INFINITY, in_our_group);
+		run_with_limits(RLIM_INFINITY, in_our_group);
 		assert_int_equal(limits[RLIMIT_MEMLOCK].rlim_max, 8 << 20);
-		run_with(65536, in_our_group); /* a lower limit is not raised */
+		run_with_limits(65536, in_our_group); /* a lower limit is not raised */
 		assert_int_equal(limits[RLIMIT_MEMLOCK].rlim_max, 65536);
 	}
 }

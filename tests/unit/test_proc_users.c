@@ -35,7 +35,7 @@ static pid_t spawn_sleeper(pid_t pid)
 }
 
 /* Returns the signal that ended the process: SIGTERM unless it had been sent SIGKILL. */
-static int terminate(pid_t pid)
+static int terminate_and_get_signal(pid_t pid)
 {
 	int status;
 
@@ -55,7 +55,7 @@ int statx(int, const char *path, int, unsigned int, struct statx *ret)
 	}
 	*ret = (struct statx){.stx_dev_major = MAJOR};
 	if (reuse_pid) {
-		(void)terminate(user);
+		(void)terminate_and_get_signal(user);
 		bystander = spawn_sleeper(user);
 		user = 0;
 	}
@@ -65,18 +65,18 @@ int statx(int, const char *path, int, unsigned int, struct statx *ret)
 static void kill_users(void)
 {
 	struct proc_users users = {
-		.device = makedev(MAJOR, 0), .of = PROC_USERS_OF_FILES, .urgent = true};
+		.device = makedev(MAJOR, 0), .kind = PROC_USERS_OF_FILES, .urgent = true};
 
 	user = spawn_sleeper(0);
 	assert_true(user > 0);
-	assert_true(proc_users_press(&users));
+	assert_true(proc_evict_device_users(&users));
 	assert_int_equal(users.n, 1);
 }
 
 TEST(user_is_killed)
 {
 	kill_users();
-	assert_int_equal(terminate(user), SIGKILL);
+	assert_int_equal(terminate_and_get_signal(user), SIGKILL);
 }
 
 /* pytest: root */
@@ -86,5 +86,5 @@ TEST(process_with_reused_pid_is_spared)
 	kill_users();
 	if (bystander < 0) /* choosing a PID needs CAP_SYS_ADMIN and clone3() */
 		skip();
-	assert_int_equal(terminate(bystander), SIGTERM);
+	assert_int_equal(terminate_and_get_signal(bystander), SIGTERM);
 }

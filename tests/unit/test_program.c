@@ -13,46 +13,46 @@
 #include <unistd.h>
 
 /* As the gateway does: started by root, and a stranger from then on. */
-static int be_a_stranger(void)
+static int find_program_as_nobody(void)
 {
 	char path[PATH_MAX], reason[PROGRAM_REASON_SIZE];
-	int r = setuid(65534) < 0 ? -errno : program_find("true", path);
+	int r = setuid(65534) < 0 ? -errno : program_find_executable("true", path);
 
-	(void)printf("%d %s\n", r, program_reason(r, reason));
+	(void)printf("%d %s\n", r, program_strerror(r, reason));
 	return 0;
 }
 
 /* pytest: root */
-TEST(closed_folder)
+TEST(inaccessible_directory_is_named)
 {
-	char folder[] = "/tmp/hf-program-XXXXXX", command[PATH_MAX], said[PATH_MAX] = "",
-	     wanted[200];
+	char dir[] = "/tmp/hf-program-XXXXXX", command[PATH_MAX], actual[PATH_MAX] = "",
+	     expected[200];
 	FILE *f;
 
 	if (getuid() != 0)
 		skip();
-	assert_non_null(mkdtemp(folder)); /* mode 0700, as root's home */
+	assert_non_null(mkdtemp(dir)); /* mode 0700, as root's home */
 	(void)snprintf(command, sizeof command,
 		       "cd %s && mkdir bin && cp /proc/%d/exe bin/test && cp /bin/true bin && "
 		       "bin/test stranger",
-		       folder, (int)getpid());
+		       dir, (int)getpid());
 	f = popen(command, "r");
 	assert_non_null(f);
-	assert_non_null(fgets(said, sizeof said, f));
+	assert_non_null(fgets(actual, sizeof actual, f));
 	(void)pclose(f);
-	(void)snprintf(command, sizeof command, "rm -r %s", folder);
+	(void)snprintf(command, sizeof command, "rm -r %s", dir);
 	assert_int_equal(system(command), 0);
-	(void)snprintf(wanted, sizeof wanted, "%d this user may not enter the folder %s\n", -EACCES,
-		       folder);
-	assert_string_equal(said, wanted);
+	(void)snprintf(expected, sizeof expected, "%d this user may not enter the folder %s\n", -EACCES,
+		       dir);
+	assert_string_equal(actual, expected);
 }
 
-TEST(missing)
+TEST(missing_program)
 {
 	char path[PATH_MAX], reason[PROGRAM_REASON_SIZE];
 
-	assert_int_equal(program_find("no-such-program", path), -ENOENT);
-	assert_string_equal(program_reason(-ENOENT, reason), "No such file or directory");
+	assert_int_equal(program_find_executable("no-such-program", path), -ENOENT);
+	assert_string_equal(program_strerror(-ENOENT, reason), "No such file or directory");
 }
 
 TEST(lost_exit_status_is_no_success)
@@ -60,9 +60,9 @@ TEST(lost_exit_status_is_no_success)
 	char *argv[] = {(char[]){"test_program"}, (char[]){"fail"}, (char[]){"now"}, NULL};
 	int r;
 
-	assert_int_equal(program_complete(argv, STDIN_FILENO, STDOUT_FILENO, -1), 3);
+	assert_int_equal(program_run_and_wait(argv, STDIN_FILENO, STDOUT_FILENO, -1), 3);
 	(void)signal(SIGCHLD, SIG_IGN);
-	r = program_complete(argv, STDIN_FILENO, STDOUT_FILENO, -1);
+	r = program_run_and_wait(argv, STDIN_FILENO, STDOUT_FILENO, -1);
 	(void)signal(SIGCHLD, SIG_DFL);
 	assert_int_equal(r, -ECHILD);
 }
@@ -71,5 +71,5 @@ int main(int argc, char **argv)
 {
 	if (argc > 1 && strcmp(argv[1], "fail") == 0)
 		return 3;
-	return argc > 1 ? be_a_stranger() : tests_run(NULL, NULL);
+	return argc > 1 ? find_program_as_nobody() : tests_run(NULL, NULL);
 }

@@ -19,11 +19,11 @@ static struct {
 	bool disabled[MAPS];   /* multipathd was told not to queue */
 	bool multipathd_down, dmsetup_missing, removed;
 	unsigned int calls;
-	char directory[64], note[80], journal[96], text[RESERVE_WHY_SIZE];
+	char directory[64], state_file[80], journal[96], text[DISK_ERRMSG_SIZE];
 } sys;
 
 /* The file system is on the first two maps; the third belongs to another group. */
-static const struct reserve_disks disks = {.n = 3, .name = {"dm-0", "dm-1", "sdb"}};
+static const struct disk_list disks = {.n = 3, .name = {"dm-0", "dm-1", "sdb"}};
 
 int dm_map_read(const char *name, struct dm_map *ret)
 {
@@ -45,14 +45,14 @@ static off_t journal_size(void)
 	return stat(sys.journal, &st) < 0 ? -1 : st.st_size;
 }
 
-int proc_run(const struct proc_program *program, struct proc_output *)
+int proc_run_command(const struct proc_program *spec, struct proc_output *)
 {
-	char *const *argv = program->argv;
+	char *const *argv = spec->argv;
 	bool kernel = strcmp(argv[0], "dmsetup") == 0;
 	int i = argv[kernel ? 2 : 3][strlen("lun")] - '0';
 
 	sys.calls++;
-	assert_true(program->limit_us > 0);
+	assert_true(spec->timeout_us > 0);
 	assert_true(journal_size() > 0); /* a kill at this point must not lose the map */
 	if (kernel ? sys.dmsetup_missing : sys.multipathd_down)
 		return 1;
@@ -66,7 +66,7 @@ int proc_run(const struct proc_program *program, struct proc_output *)
 }
 
 /* multipathd sets the kernel's flag again at each path check. */
-static void check_paths(void)
+static void simulate_path_check(void)
 {
 	for (int i = 0; i < MAPS; i++)
 		sys.map[i].queueing = sys.configured[i] && !sys.disabled[i];
@@ -77,14 +77,14 @@ static int setup(void **)
 	memset(&sys, 0, sizeof sys);
 	strcpy(sys.directory, "/tmp/hf-queueing-XXXXXX");
 	assert_non_null(mkdtemp(sys.directory));
-	snprintf(sys.note, sizeof sys.note, "%s/note", sys.directory);
-	snprintf(sys.journal, sizeof sys.journal, "%s" DISK_QUEUEING_SUFFIX, sys.note);
+	snprintf(sys.state_file, sizeof sys.state_file, "%s/note", sys.directory);
+	snprintf(sys.journal, sizeof sys.journal, "%s" DISK_QUEUEING_SUFFIX, sys.state_file);
 	for (int i = 0; i < MAPS; i++) {
 		sys.map[i] = (struct dm_map){.working_paths = 2, .queueing = true};
 		snprintf(sys.map[i].alias, sizeof sys.map[i].alias, "lun%d", i);
 		sys.configured[i] = true;
 	}
-	return queueing_begin(sys.note);
+	return queueing_create_journal(sys.state_file);
 }
 
 static int teardown(void **)
@@ -93,26 +93,26 @@ static int teardown(void **)
 	return rmdir(sys.directory);
 }
 
-#define disable()    queueing_disable(sys.note, &disks, sys.text)
-#define restore(end) queueing_restore(sys.note, end, sys.text)
+#define disable()    queueing_disable(sys.state_file, &disks, sys.text)
+#define restore(end) queueing_restore(sys.state_file, end, sys.text)
 
-TEST(only_own_maps_without_paths, setup, teardown)
+TEST(disables_only_own_maps_without_paths, setup, teardown)
 {
 	sys.map[0].working_paths = 1;
 	assert_int_equal(disable(), 0);
 	assert_int_equal(sys.calls, 0);
-	assert_false(queueing_is_in_the_way(&disks));
+	assert_false(queueing_would_block_lvm(&disks));
 
 	sys.map[1].working_paths = sys.map[2].working_paths = 0;
 	assert_int_equal(disable(), 1);
 	assert_string_equal(sys.text, "map lun1");
-	check_paths();
+	simulate_path_check();
 	assert_true(sys.map[0].queueing && !sys.map[1].queueing && sys.map[2].queueing);
 	assert_int_equal(disable(), 0);
 	assert_string_equal(sys.text, "");
 
 	assert_int_equal(restore(true), 1);
-	check_paths();
+	simulate_path_check();
 	assert_true(sys.map[1].queueing);
 	/* a round that began before the stop ended must not turn it off again */
 	assert_int_equal(disable(), 0);
@@ -120,32 +120,32 @@ TEST(only_own_maps_without_paths, setup, teardown)
 	assert_int_equal(journal_size(), -1);
 }
 
-TEST(no_path_retry_fail_stays, setup, teardown)
+TEST(map_without_queueing_is_untouched, setup, teardown)
 {
 	sys.configured[0] = false;
 	sys.map[0].working_paths = 0;
-	check_paths();
+	simulate_path_check();
 	assert_int_equal(disable(), 0);
 	assert_int_equal(restore(true), 0);
 	assert_int_equal(sys.calls, 0);
-	assert_true(queueing_is_in_the_way(&disks));
+	assert_true(queueing_would_block_lvm(&disks));
 }
 
-TEST(map_of_another_group, setup, teardown)
+TEST(queueing_map_of_other_group_blocks, setup, teardown)
 {
 	sys.map[2].working_paths = 0;
-	assert_true(queueing_is_in_the_way(&disks));
+	assert_true(queueing_would_block_lvm(&disks));
 	sys.map[2].queueing = false;
-	assert_false(queueing_is_in_the_way(&disks));
+	assert_false(queueing_would_block_lvm(&disks));
 }
 
-TEST(multipathd_does_not_answer, setup, teardown)
+TEST(falls_back_to_dmsetup, setup, teardown)
 {
 	sys.multipathd_down = true;
 	sys.map[0].working_paths = 0;
 	assert_int_equal(disable(), 1);
 	assert_false(sys.map[0].queueing);
-	check_paths(); /* it was only busy */
+	simulate_path_check(); /* it was only busy */
 	assert_int_equal(disable(), 0);
 	assert_false(sys.map[0].queueing);
 
@@ -157,7 +157,7 @@ TEST(multipathd_does_not_answer, setup, teardown)
 	assert_int_equal(journal_size(), 0);
 }
 
-TEST(no_tool_works, setup, teardown)
+TEST(fails_if_no_tool_works, setup, teardown)
 {
 	sys.multipathd_down = sys.dmsetup_missing = true;
 	sys.map[0].working_paths = 0;

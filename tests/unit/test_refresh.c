@@ -43,10 +43,10 @@ static struct lun {
 } luns[4]; /* sda, sdb, sdc; every other device */
 static struct lun *const sda = &luns[0], *const sdb = &luns[1];
 
-static char directory[32], note[64], mount_point[64], why[MOUNT_WHY_SIZE];
-static struct mount wanted;
+static char directory[32], state_file[64], mount_point[64], errmsg[MOUNT_ERRMSG_SIZE];
+static struct mount_spec mount_config;
 
-static struct lun *lun_of(int fd)
+static struct lun *lun_for_fd(int fd)
 {
 	char link[32], path[32] = "";
 
@@ -58,24 +58,24 @@ static struct lun *lun_of(int fd)
 int sg_ll_persistent_reserve_out(int fd, int action, int scope, unsigned int type, void *param,
 				 int size, bool noisy, int verbose)
 {
-	struct lun *lun = lun_of(fd);
-	int answer;
+	struct lun *lun = lun_for_fd(fd);
+	int result;
 
 	target = lun->target;
-	answer = one_target_out(fd, action, scope, type, param, size, noisy, verbose);
+	result = one_target_out(fd, action, scope, type, param, size, noisy, verbose);
 	lun->target = target;
 	if (lun->writes == DEAD_SESSION && action == 5 && memcmp(param, (char *)param + 8, 8) == 0)
 		lun->writes = ACCEPTS;
-	return answer;
+	return result;
 }
 
 int do_scsi_pt(struct sg_pt_base *command, int fd, int timeout_s, int verbose)
 {
-	target = lun_of(fd)->target;
+	target = lun_for_fd(fd)->target;
 	return one_target_do(command, fd, timeout_s, verbose);
 }
 
-static void check_condition(struct sg_io_hdr *io, uint8_t key, uint8_t code)
+static void set_check_condition(struct sg_io_hdr *io, uint8_t key, uint8_t code)
 {
 	const uint8_t sense[18] = {0x70, [2] = key, [7] = 10, [12] = code};
 
@@ -85,7 +85,7 @@ static void check_condition(struct sg_io_hdr *io, uint8_t key, uint8_t code)
 }
 
 /* Any command but READ CAPACITY(16) must be an empty WRITE(10) without data. */
-static void answer_command(struct lun *lun, struct sg_io_hdr *io)
+static void emulate_scsi_command(struct lun *lun, struct sg_io_hdr *io)
 {
 	static const uint8_t empty_write[10] = {0x2a};
 
@@ -99,11 +99,11 @@ static void answer_command(struct lun *lun, struct sg_io_hdr *io)
 	assert_int_equal(io->dxfer_direction, SG_DXFER_NONE);
 	assert_int_equal(io->dxfer_len, 0);
 	if (lun->write_checks++ == 0)
-		check_condition(io, SPC_SK_UNIT_ATTENTION, 0x2a);
+		set_check_condition(io, SPC_SK_UNIT_ATTENTION, 0x2a);
 	else if (lun->writes == PROTECTED)
-		check_condition(io, SPC_SK_DATA_PROTECT, 0x27);
+		set_check_condition(io, SPC_SK_DATA_PROTECT, 0x27);
 	else if (lun->writes == STANDBY)
-		check_condition(io, SPC_SK_NOT_READY, 0x04);
+		set_check_condition(io, SPC_SK_NOT_READY, 0x04);
 	else if (lun->writes != ACCEPTS)
 		io->status = 0x18;
 }
@@ -118,7 +118,7 @@ int ioctl(int fd, unsigned long request, ...)
 	va_end(arguments);
 	if (request != SG_IO)
 		return (int)syscall(SYS_ioctl, fd, request, argument);
-	answer_command(lun_of(fd), argument);
+	emulate_scsi_command(lun_for_fd(fd), argument);
 	return 0;
 }
 
@@ -128,22 +128,22 @@ int nanosleep(const struct timespec *time, struct timespec *left)
 	return 0;
 }
 
-static int shell(const char *script)
+static int run_storage_script(const char *script)
 {
-	char whole[1024];
+	char command[1024];
 
-	snprintf(whole, sizeof whole, "set -e; cd %s; . ./fake_storage.sh; %s", directory, script);
-	return system(whole);
+	snprintf(command, sizeof command, "set -e; cd %s; . ./fake_storage.sh; %s", directory, script);
+	return system(command);
 }
 
-#define run(script)    assert_int_equal(shell(script), 0)
-#define start()	       mount_start(&wanted, why)
-#define stop()	       mount_stop(&wanted, why)
-#define look()	       mount_look(&wanted, false, why)
-#define assert_why(is) assert_string_equal(why, is)
+#define run(script)    assert_int_equal(run_storage_script(script), 0)
+#define start()	       mount_start(&mount_config, errmsg)
+#define stop()	       mount_stop(&mount_config, errmsg)
+#define check_mount()	       mount_check_health(&mount_config, false, errmsg)
+#define assert_errmsg(is) assert_string_equal(errmsg, is)
 
-static char *former_path;
-static int former_mounts;
+static char *saved_path;
+static int saved_mount_ns;
 
 static int setup(void **state)
 {
@@ -152,8 +152,8 @@ static int setup(void **state)
 	(void)state;
 	if (geteuid() != 0)
 		skip();
-	former_mounts = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
-	former_path = strdup(getenv("PATH"));
+	saved_mount_ns = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
+	saved_path = strdup(getenv("PATH"));
 	assert_int_equal(unshare(CLONE_NEWNS), 0);
 	assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
 	strcpy(directory, "/var/tmp/hf-refresh-XXXXXX");
@@ -161,15 +161,15 @@ static int setup(void **state)
 	snprintf(text, sizeof text, "cp tests/unit/fake_storage.sh %s", directory);
 	assert_int_equal(system(text), 0);
 	run("set_up");
-	snprintf(text, sizeof text, "%s/bin:%s", directory, former_path);
+	snprintf(text, sizeof text, "%s/bin:%s", directory, saved_path);
 	assert_int_equal(setenv("PATH", text, 1), 0);
-	snprintf(note, sizeof note, "%s/note", directory);
+	snprintf(state_file, sizeof state_file, "%s/note", directory);
 	snprintf(mount_point, sizeof mount_point, "%s/mnt", directory);
-	wanted = (struct mount){.device = "/dev/vg/data",
+	mount_config = (struct mount_spec){.device = "/dev/vg/data",
 				.mount_point = mount_point,
 				.filesystem = "ext4",
 				.options = "",
-				.note = note,
+				.record_path = state_file,
 				.quorum = "",
 				.node = {"c", "n1", 7, "n1,n2", ""},
 				.lvm = true};
@@ -184,27 +184,27 @@ static int teardown(void **state)
 	char here[PATH_MAX];
 
 	(void)state;
-	if (!former_path)
+	if (!saved_path)
 		return 0;
-	assert_int_equal(setenv("PATH", former_path, 1), 0);
+	assert_int_equal(setenv("PATH", saved_path, 1), 0);
 	assert_non_null(getcwd(here, sizeof here));
 	(void)umount2(mount_point, 0);
-	assert_int_equal(setns(former_mounts, CLONE_NEWNS), 0);
+	assert_int_equal(setns(saved_mount_ns, CLONE_NEWNS), 0);
 	assert_int_equal(chdir(here), 0);
 	run("losetup -d $(cat loop); rm -rf $PWD");
-	close(former_mounts);
-	free(former_path);
-	former_path = NULL;
+	close(saved_mount_ns);
+	free(saved_path);
+	saved_path = NULL;
 	return 0;
 }
 
 static bool is_reserved(const struct lun *lun)
 {
-	return lun->target.holder == 0 && lun->target.key[0] == reserve_key("c", "n1", 7);
+	return lun->target.holder == 0 && lun->target.key[0] == scsi_pr_make_key("c", "n1", 7);
 }
 
 /* The volume was activated at boot, and another node has moved it to sdb since. */
-TEST(stale_table, setup, teardown)
+TEST(stale_lvm_mapping_is_refreshed, setup, teardown)
 {
 	run("lvchange -ay; echo sdb >extents; echo sda sdb >pvs");
 	assert_int_equal(start(), MOUNT_DONE);
@@ -215,20 +215,20 @@ TEST(stale_table, setup, teardown)
 
 	run("lvchange -ay; echo sda >extents; touch dmsetup.fails");
 	assert_int_equal(start(), MOUNT_FAILED);
-	assert_why("cannot remove the old LVM mapping vg-data: is it open in a program?");
+	assert_errmsg("cannot remove the old LVM mapping vg-data: is it open in a program?");
 
 	/* the same for a volume that Holdfast does not activate */
-	wanted.lvm = false;
+	mount_config.lvm = false;
 	run("touch lvchange.fails");
 	assert_int_equal(start(), MOUNT_FAILED);
-	assert_non_null(strstr(why, "cannot refresh the logical volume"));
+	assert_non_null(strstr(errmsg, "cannot refresh the logical volume"));
 	run("rm lvchange.fails");
 	assert_int_equal(start(), MOUNT_DONE);
 	run("test $(ls $B/data/slaves) = sda");
 }
 
 /* A thin pool keeps its metadata in the kernel even while our volume is inactive. */
-TEST(shared_layers, setup, teardown)
+TEST(shared_lvm_layers_are_removed, setup, teardown)
 {
 	run("thin_pool pool; thin_pool spare; echo pool >pool_lv;"
 	    "mapping move vg-pvmove0 LVM-m sda; mapping idle vg-idle LVM-i move;"
@@ -240,49 +240,49 @@ TEST(shared_layers, setup, teardown)
 	run("test \"$(mappings)\" = 'foreign spare-data spare-meta spare-thin spare-tpool'");
 }
 
-TEST(unseen_lun, setup, teardown)
+TEST(missing_lun_is_rescanned, setup, teardown)
 {
 	run("echo sdd >extents; echo sda sdd >pvs");
 	assert_int_equal(start(), MOUNT_FAILED);
-	assert_why("a disk of volume group vg is missing; check LUN mapping and multipath -ll");
+	assert_errmsg("a disk of volume group vg is missing; check LUN mapping and multipath -ll");
 	run("echo sdd >unscanned");
 	assert_int_equal(start(), MOUNT_DONE);
 	assert_true(is_reserved(sda) && is_reserved(&luns[3]));
 }
 
-TEST(grown_lun, setup, teardown)
+TEST(resized_lun_is_rescanned, setup, teardown)
 {
-	const struct reserve_disks map = {.n = 1, .name = {"map"}};
+	const struct disk_list map = {.n = 1, .name = {"map"}};
 
 	run("mapping map lun mpath-1 sda sdb sdc; mapping part lun-part12 part12-mpath-1 map;"
 	    "echo blocked >$B/sdc/device/state");
-	assert_int_equal(refresh_disks(&map, why), 0);
+	assert_int_equal(refresh_sizes_and_partitions(&map, errmsg), 0);
 	run("! grep -q . $B/sd?/device/rescan &&"
 	    "grep -qx 'kpartx -u -s /dev/mapper/lun -p -part' log");
 
 	luns[3].sectors = 2 * SECTORS;
-	assert_int_equal(refresh_disks(&map, why), -ESTALE);
-	assert_why("lun has changed its size, and rescanning its path sda failed");
+	assert_int_equal(refresh_sizes_and_partitions(&map, errmsg), -ESTALE);
+	assert_errmsg("lun has changed its size, and rescanning its path sda failed");
 	run("grep -q 1 $B/sda/device/rescan; grep -q 1 $B/sdb/device/rescan;"
 	    "test ! -s $B/sdc/device/rescan;"
 	    "echo 2000 >$B/sda/size; echo 2000 >$B/sdb/size; touch multipathd.fails");
-	assert_int_equal(refresh_disks(&map, why), -ESTALE);
-	assert_why("the LUN's size has changed, and \"multipathd resize map lun\" failed");
+	assert_int_equal(refresh_sizes_and_partitions(&map, errmsg), -ESTALE);
+	assert_errmsg("the LUN's size has changed, and \"multipathd resize map lun\" failed");
 	run("rm multipathd.fails");
-	assert_int_equal(refresh_disks(&map, why), 0);
+	assert_int_equal(refresh_sizes_and_partitions(&map, errmsg), 0);
 	run("grep -qx 2000 $B/map/size; touch kpartx.fails");
-	assert_int_equal(refresh_disks(&map, why), -ESTALE);
+	assert_int_equal(refresh_sizes_and_partitions(&map, errmsg), -ESTALE);
 
 	/* nothing is mounted from a disk whose size is wrong, with or without a reservation */
 	sda->sectors = 3 * SECTORS;
 	assert_int_equal(start(), MOUNT_FAILED);
-	assert_non_null(strstr(why, "sda has changed its size"));
-	wanted.node.cluster = "";
+	assert_non_null(strstr(errmsg, "sda has changed its size"));
+	mount_config.node.cluster = "";
 	assert_int_equal(start(), MOUNT_FAILED);
-	assert_non_null(strstr(why, "sda has changed its size"));
+	assert_non_null(strstr(errmsg, "sda has changed its size"));
 }
 
-TEST(write_check, setup, teardown)
+TEST(start_checks_that_disk_is_writable, setup, teardown)
 {
 	sda->writes = DEAD_SESSION;
 	assert_int_equal(start(), MOUNT_DONE);
@@ -291,60 +291,60 @@ TEST(write_check, setup, teardown)
 
 	sda->writes = CONFLICTS;
 	assert_int_equal(start(), MOUNT_FAILED);
-	assert_why("sda refuses writes on path sda: reservation conflict");
-	wanted.node.cluster = "";
+	assert_errmsg("sda refuses writes on path sda: reservation conflict");
+	mount_config.node.cluster = "";
 	assert_int_equal(start(), MOUNT_FAILED);
-	assert_why("sda refuses writes on path sda: reservation conflict");
+	assert_errmsg("sda refuses writes on path sda: reservation conflict");
 	sda->writes = PROTECTED;
 	assert_int_equal(start(), MOUNT_FAILED);
-	assert_why("sda refuses writes on path sda: write-protected");
-	wanted.options = "ro";
+	assert_errmsg("sda refuses writes on path sda: write-protected");
+	mount_config.options = "ro";
 	assert_int_equal(start(), MOUNT_DONE);
 	assert_int_equal(stop(), MOUNT_DONE);
-	wanted.options = "";
+	mount_config.options = "";
 	sda->writes = STANDBY;
 	assert_int_equal(start(), MOUNT_DONE);
 }
 
 /* vgextend, pvmove and vgreduce while the volume is mounted. */
-TEST(disk_joins_and_leaves, setup, teardown)
+TEST(reservations_follow_volume_group, setup, teardown)
 {
 	assert_int_equal(start(), MOUNT_DONE);
 	run(": >log");
-	assert_int_equal(look(), MOUNT_DONE);
+	assert_int_equal(check_mount(), MOUNT_DONE);
 	run("test ! -s log; set_pvs sda sdb"); /* an ordinary check runs no LVM command */
-	assert_int_equal(look(), MOUNT_DONE);
+	assert_int_equal(check_mount(), MOUNT_DONE);
 	assert_true(is_reserved(sda) && is_reserved(sdb));
 	run("echo sdb >extents; lvchange --refresh; set_pvs sdb");
-	assert_int_equal(look(), MOUNT_DONE);
+	assert_int_equal(check_mount(), MOUNT_DONE);
 	assert_true(sda->target.key[0] == 0 && is_reserved(sdb));
 
 	/* without LVM's backup file, a new disk is reserved when the volume begins to use it */
 	run("echo sda >extents; lvchange --refresh");
-	assert_int_equal(look(), MOUNT_DONE);
+	assert_int_equal(check_mount(), MOUNT_DONE);
 	assert_true(is_reserved(sda));
 
 	/* a disk that has lost its reservation is not mistaken for a new one (rule E7) */
 	sda->target = (struct target){.holder = -1};
-	assert_int_equal(look(), MOUNT_GONE);
+	assert_int_equal(check_mount(), MOUNT_GONE);
 	assert_int_equal(sda->target.key[0], 0);
 }
 
-TEST(new_disk_is_refused, setup, teardown)
+TEST(new_disk_of_other_node_is_not_reserved, setup, teardown)
 {
-	const uint64_t other = reserve_key("c", "n2", 1);
+	const uint64_t other = scsi_pr_make_key("c", "n2", 1);
 
 	assert_int_equal(start(), MOUNT_DONE);
 	sdb->target = (struct target){.key[1] = other, .holder = 1, .type = 5};
 	run("set_pvs sda sdb");
-	assert_int_equal(look(), MOUNT_DONE);
+	assert_int_equal(check_mount(), MOUNT_DONE);
 	run("echo sdb >extents; lvchange --refresh");
-	assert_int_equal(look(), MOUNT_GONE);
-	assert_why("n2 has taken the disk");
+	assert_int_equal(check_mount(), MOUNT_GONE);
+	assert_errmsg("n2 has taken the disk");
 	assert_true(sdb->target.key[1] == other && sdb->target.key[0] == 0);
 
 	/* another node may have had the volume group if the old disk has lost its reservation */
 	sda->target = sdb->target = (struct target){.holder = -1};
-	assert_int_equal(look(), MOUNT_GONE);
+	assert_int_equal(check_mount(), MOUNT_GONE);
 	assert_int_equal(sdb->target.key[0], 0);
 }

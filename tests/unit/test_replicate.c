@@ -16,8 +16,8 @@
 #define STEP_US	    10000
 
 struct node {
-	struct replicate *re;
-	struct world *world;
+	struct event_sync *re;
+	struct cluster_sim *sim;
 	uint8_t id;
 	bool down;
 	bool old;		     /* of a version that knows plain blobs only */
@@ -28,26 +28,26 @@ struct node {
 struct packet {
 	uint8_t from, to;
 	size_t n;
-	uint8_t data[HB_BLOB_MAX];
+	uint8_t data[HB_EVENT_MSG_MAX];
 };
 
-struct world {
+struct cluster_sim {
 	ha_time now;
 	uint64_t random;
 	unsigned int loss_percent;
-	uint64_t sent_bytes, sent_blobs;
-	size_t n_flight;
-	struct packet *flight;
+	uint64_t sent_bytes, sent_messages;
+	size_t n_in_flight;
+	struct packet *in_flight;
 	struct node nodes[N];
 };
 
-static unsigned int roll(struct world *w, unsigned int below)
+static unsigned int random_below(struct cluster_sim *w, unsigned int below)
 {
 	w->random = w->random * 6364136223846793005ULL + 1442695040888963407ULL;
 	return (unsigned int)(w->random >> 33) % below;
 }
 
-static uint64_t newest(void *userdata, uint8_t origin)
+static uint64_t journal_newest(void *userdata, uint8_t origin)
 {
 	const struct node *node = userdata;
 	uint64_t best = 0;
@@ -59,7 +59,7 @@ static uint64_t newest(void *userdata, uint8_t origin)
 	return best;
 }
 
-static const struct event_record *next(void *userdata, uint8_t origin, uint64_t after)
+static const struct event_record *journal_next(void *userdata, uint8_t origin, uint64_t after)
 {
 	const struct node *node = userdata;
 	const struct event_record *best = NULL;
@@ -74,93 +74,93 @@ static const struct event_record *next(void *userdata, uint8_t origin, uint64_t 
 	return best;
 }
 
-static void leave(void *userdata, struct event_record *copy)
+static void journal_prepare_send(void *userdata, struct event_record *copy)
 {
 	const struct node *node = userdata;
 
-	copy->here_us = (int64_t)node->world->now.us - copy->here_us;
+	copy->local_us = (int64_t)node->sim->now.us - copy->local_us;
 }
 
-static void append(void *userdata, const struct event_record *record)
+static void journal_append(void *userdata, const struct event_record *record)
 {
 	struct node *node = userdata;
 
 	assert_true(node->n < RECORDS_MAX);
-	assert_true(record->origin_number > newest(node, record->event.origin));
+	assert_true(record->origin_number > journal_newest(node, record->event.origin));
 	node->records[node->n] = *record;
-	node->records[node->n].here_us = (int64_t)node->world->now.us - record->here_us;
+	node->records[node->n].local_us = (int64_t)node->sim->now.us - record->local_us;
 	node->records[node->n].number = node->n + 1;
 	node->n++;
 	if (node->n - node->dropped > node->capacity)
 		node->dropped++;
 }
 
-static void transmit(void *userdata, uint8_t peer, const void *data, size_t n)
+static void send_lossy(void *userdata, uint8_t peer, const void *data, size_t n)
 {
 	struct node *node = userdata;
-	struct world *w = node->world;
+	struct cluster_sim *w = node->sim;
 	struct packet *p;
 
-	assert_true(n <= HB_BLOB_MAX);
+	assert_true(n <= HB_EVENT_MSG_MAX);
 	w->sent_bytes += n;
-	w->sent_blobs++;
-	if (node->down || roll(w, 100) < w->loss_percent)
+	w->sent_messages++;
+	if (node->down || random_below(w, 100) < w->loss_percent)
 		return;
 	if ((node->old || w->nodes[peer].old) && *(const uint8_t *)data != 1)
 		return;
-	assert_true(w->n_flight < FLIGHT_MAX);
-	p = &w->flight[w->n_flight++];
+	assert_true(w->n_in_flight < FLIGHT_MAX);
+	p = &w->in_flight[w->n_in_flight++];
 	*p = (struct packet){.from = node->id, .to = peer, .n = n};
 	memcpy(p->data, data, n);
 }
 
-static void boot(struct world *w, uint8_t id, size_t capacity)
+static void start_node(struct cluster_sim *w, uint8_t id, size_t capacity)
 {
 	struct node *node = &w->nodes[id];
-	const struct replicate_config config = {
+	const struct event_sync_config config = {
 		.self = id,
 		.n_nodes = N,
-		.blob_max = HB_BLOB_MAX,
-		.journal = {.newest = newest, .next = next, .leave = leave, .append = append},
-		.send = transmit,
+		.message_max = HB_EVENT_MSG_MAX,
+		.storage = {.newest = journal_newest, .next = journal_next, .prepare_copy = journal_prepare_send, .append = journal_append},
+		.send = send_lossy,
 		.userdata = node,
 	};
 
 	node->id = id;
-	node->world = w;
+	node->sim = w;
 	node->capacity = capacity;
-	node->re = replicate_free(node->re);
-	assert_int_equal(replicate_new(&config, w->now, &node->re), 0);
+	node->re = event_sync_free(node->re);
+	assert_int_equal(event_sync_new(&config, w->now, &node->re), 0);
 }
 
-static struct world *world_new(unsigned int loss_percent, size_t capacity)
+static struct cluster_sim *sim_new(unsigned int loss_percent, size_t capacity)
 {
-	struct world *w = calloc(1, sizeof *w);
+	struct cluster_sim *w = calloc(1, sizeof *w);
 
 	assert_non_null(w);
 	w->now = (ha_time){1000000};
 	w->random = 42 + loss_percent;
 	w->loss_percent = loss_percent;
-	w->flight = calloc(FLIGHT_MAX, sizeof *w->flight);
-	assert_non_null(w->flight);
+	w->in_flight = calloc(FLIGHT_MAX, sizeof *w->in_flight);
+	assert_non_null(w->in_flight);
 	for (uint8_t i = 0; i < N; i++)
-		boot(w, i, capacity);
+		start_node(w, i, capacity);
 	for (uint8_t i = 0; i < N; i++)
 		for (uint8_t p = 0; p < N; p++)
 			if (p != i)
-				replicate_peer(w->nodes[i].re, p, true);
+				event_sync_set_peer_reachable(w->nodes[i].re, p, true);
 	return w;
 }
 
-static void world_free(struct world *w)
+static void sim_free(struct cluster_sim *w)
 {
 	for (uint8_t i = 0; i < N; i++)
-		replicate_free(w->nodes[i].re);
-	free(w->flight);
+		event_sync_free(w->nodes[i].re);
+	free(w->in_flight);
 	free(w);
 }
 
-static void happen(struct world *w, uint8_t id, unsigned int what)
+static void emit_event(struct cluster_sim *w, uint8_t id, unsigned int arg)
 {
 	struct node *node = &w->nodes[id];
 	struct event_record r = {
@@ -170,29 +170,29 @@ static void happen(struct world *w, uint8_t id, unsigned int what)
 			  .resource = UINT16_MAX,
 			  .origin = id,
 			  .node = NODE_NONE,
-			  .arg = {what}},
+			  .arg = {arg}},
 		.number = node->n + 1,
 		/* numbers of a real store have gaps */
-		.origin_number = newest(node, id) + 1 + (what % 7 == 0 ? 1000 : 0),
+		.origin_number = journal_newest(node, id) + 1 + (arg % 7 == 0 ? 1000 : 0),
 		.origin_incarnation = 1,
 		.wall_us = 1700000000000000 + w->now.us,
 	};
 
-	append(node, &r);
-	replicate_appended(node->re, w->now);
+	journal_append(node, &r);
+	event_sync_on_local_event(node->re, w->now);
 }
 
-static void deliver(struct world *w)
+static void deliver_packets(struct cluster_sim *w)
 {
 	static struct packet now[FLIGHT_MAX];
-	size_t n = w->n_flight;
+	size_t n = w->n_in_flight;
 
-	memcpy(now, w->flight, n * sizeof *now);
-	w->n_flight = 0;
+	memcpy(now, w->in_flight, n * sizeof *now);
+	w->n_in_flight = 0;
 	for (size_t i = 0; i < n; i++) { /* reordered: a packet may change places */
-		if (roll(w, 20) != 0)
+		if (random_below(w, 20) != 0)
 			continue;
-		size_t k = roll(w, (unsigned int)n);
+		size_t k = random_below(w, (unsigned int)n);
 		struct packet p = now[i];
 
 		now[i] = now[k];
@@ -200,34 +200,34 @@ static void deliver(struct world *w)
 	}
 	for (size_t i = 0; i < n; i++) {
 		struct node *to = &w->nodes[now[i].to];
-		unsigned int times = w->loss_percent && roll(w, 10) == 0 ? 2 : 1;
+		unsigned int times = w->loss_percent && random_below(w, 10) == 0 ? 2 : 1;
 
 		for (unsigned int t = 0; t < times && !to->down; t++)
-			assert_int_equal(replicate_receive(to->re, now[i].from, now[i].data,
+			assert_int_equal(event_sync_receive(to->re, now[i].from, now[i].data,
 							   now[i].n, w->now),
 					 0);
 	}
 }
 
-static void run(struct world *w, uint64_t us)
+static void run_sim_for(struct cluster_sim *w, uint64_t us)
 {
 	ha_time end = ha_time_add(w->now, us);
 
 	while (ha_time_before(w->now, end)) {
 		w->now = ha_time_add(w->now, STEP_US);
-		deliver(w);
+		deliver_packets(w);
 		for (uint8_t i = 0; i < N; i++)
 			if (!w->nodes[i].down &&
-			    ha_time_reached(replicate_deadline(w->nodes[i].re), w->now))
-				replicate_dispatch(w->nodes[i].re, w->now);
+			    ha_time_reached(event_sync_deadline(w->nodes[i].re), w->now))
+				event_sync_run_timers(w->nodes[i].re, w->now);
 	}
 }
 
-static bool same(const struct world *w, uint8_t a, uint8_t b)
+static bool journals_match(const struct cluster_sim *w, uint8_t a, uint8_t b)
 {
 	for (uint8_t origin = 0; origin < N; origin++)
-		if (newest((void *)(uintptr_t)&w->nodes[a], origin) !=
-		    newest((void *)(uintptr_t)&w->nodes[b], origin))
+		if (journal_newest((void *)(uintptr_t)&w->nodes[a], origin) !=
+		    journal_newest((void *)(uintptr_t)&w->nodes[b], origin))
 			return false;
 	return true;
 }
@@ -243,25 +243,25 @@ static void check_journal(const struct node *node)
 
 		assert_true(r->origin_number > last[r->event.origin]);
 		last[r->event.origin] = r->origin_number;
-		assert_in_range(r->here_us, r->event.at.us, r->event.at.us + (N - 1) * STEP_US);
+		assert_in_range(r->local_us, r->event.at.us, r->event.at.us + (N - 1) * STEP_US);
 	}
 }
 
-TEST(converge)
+TEST(journals_converge_despite_loss)
 {
 	static const unsigned int losses[] = {0, 10, 30, 60};
 
 	for (size_t l = 0; l < sizeof losses / sizeof losses[0]; l++) {
-		struct world *w = world_new(losses[l], RECORDS_MAX);
+		struct cluster_sim *w = sim_new(losses[l], RECORDS_MAX);
 		unsigned int seconds = 0;
 
 		for (unsigned int i = 0; i < 200; i++) {
-			happen(w, (uint8_t)roll(w, N), i);
-			run(w, 20000);
+			emit_event(w, (uint8_t)random_below(w, N), i);
+			run_sim_for(w, 20000);
 		}
 		for (; seconds < 300; seconds++) {
-			run(w, USEC_PER_SEC);
-			if (same(w, 0, 1) && same(w, 0, 2) && same(w, 0, 3))
+			run_sim_for(w, USEC_PER_SEC);
+			if (journals_match(w, 0, 1) && journals_match(w, 0, 2) && journals_match(w, 0, 3))
 				break;
 		}
 		assert_true(seconds < 300);
@@ -269,271 +269,271 @@ TEST(converge)
 			check_journal(&w->nodes[i]);
 			assert_int_equal(w->nodes[i].n, 200);
 		}
-		world_free(w);
+		sim_free(w);
 	}
 }
 
 /* While a cluster is being upgraded all the same comes to all. */
-TEST(old_version)
+TEST(mixed_versions_converge)
 {
-	struct world *w = world_new(10, RECORDS_MAX);
+	struct cluster_sim *w = sim_new(10, RECORDS_MAX);
 
 	w->nodes[1].old = true;
 	for (unsigned int i = 0; i < 100; i++) {
-		happen(w, (uint8_t)(i % N), i);
-		run(w, 20000);
+		emit_event(w, (uint8_t)(i % N), i);
+		run_sim_for(w, 20000);
 	}
-	run(w, 10 * USEC_PER_SEC);
+	run_sim_for(w, 10 * USEC_PER_SEC);
 	w->nodes[1].old = false;
 	w->nodes[2].old = true;
 	for (unsigned int i = 0; i < 100; i++) {
-		happen(w, (uint8_t)(i % N), i);
-		run(w, 20000);
+		emit_event(w, (uint8_t)(i % N), i);
+		run_sim_for(w, 20000);
 	}
-	run(w, 10 * USEC_PER_SEC);
+	run_sim_for(w, 10 * USEC_PER_SEC);
 	for (uint8_t i = 0; i < N; i++) {
 		check_journal(&w->nodes[i]);
 		assert_int_equal(w->nodes[i].n, 200);
 	}
-	world_free(w);
+	sim_free(w);
 }
 
 /* Most of a record is zeros: many go in one datagram. */
-TEST(few_datagrams)
+TEST(records_are_packed_into_few_datagrams)
 {
-	struct world *w = world_new(0, RECORDS_MAX);
+	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
 
-	run(w, 3 * USEC_PER_SEC);
-	w->sent_blobs = 0;
+	run_sim_for(w, 3 * USEC_PER_SEC);
+	w->sent_messages = 0;
 	for (unsigned int i = 0; i < 100; i++)
-		happen(w, 0, i);
-	run(w, 500000);
+		emit_event(w, 0, i);
+	run_sim_for(w, 500000);
 	for (uint8_t i = 0; i < N; i++)
 		assert_int_equal(w->nodes[i].n, 100);
-	assert_in_range(w->sent_blobs, 3 * 7, 3 * 15 + N * N);
-	world_free(w);
+	assert_in_range(w->sent_messages, 3 * 7, 3 * 15 + N * N);
+	sim_free(w);
 }
 
 /* Without loss the peers have an event within milliseconds, not at the next gossip. */
-TEST(prompt)
+TEST(new_event_is_sent_immediately)
 {
-	struct world *w = world_new(0, RECORDS_MAX);
+	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
 
-	run(w, 3 * USEC_PER_SEC);
-	happen(w, 2, 1);
-	run(w, 50000);
+	run_sim_for(w, 3 * USEC_PER_SEC);
+	emit_event(w, 2, 1);
+	run_sim_for(w, 50000);
 	for (uint8_t i = 0; i < N; i++)
 		assert_int_equal(w->nodes[i].n, 1);
-	world_free(w);
+	sim_free(w);
 }
 
-static void set_down(struct world *w, uint8_t id, bool down)
+static void set_down(struct cluster_sim *w, uint8_t id, bool down)
 {
 	w->nodes[id].down = down;
 	for (uint8_t i = 0; i < N; i++)
 		if (i != id) {
-			replicate_peer(w->nodes[i].re, id, !down);
-			replicate_peer(w->nodes[id].re, i, !down);
+			event_sync_set_peer_reachable(w->nodes[i].re, id, !down);
+			event_sync_set_peer_reachable(w->nodes[id].re, i, !down);
 		}
 }
 
 /* Node 0 told node 1 only, then died: node 1 tells the others. */
-TEST(dead_origin)
+TEST(events_of_dead_node_are_relayed)
 {
-	struct world *w = world_new(0, RECORDS_MAX);
+	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
 
 	set_down(w, 2, true);
 	set_down(w, 3, true);
-	run(w, 2 * USEC_PER_SEC);
+	run_sim_for(w, 2 * USEC_PER_SEC);
 	for (unsigned int i = 1; i <= 30; i++)
-		happen(w, 0, i);
-	run(w, 4 * USEC_PER_SEC); /* what was reordered is sent again after the next gossip */
+		emit_event(w, 0, i);
+	run_sim_for(w, 4 * USEC_PER_SEC); /* what was reordered is sent again after the next gossip */
 	assert_int_equal(w->nodes[1].n, 30);
 	set_down(w, 0, true);
 	w->nodes[2].down = w->nodes[3].down = false;
 	for (uint8_t i = 1; i < N; i++)
 		for (uint8_t p = 1; p < N; p++)
 			if (p != i)
-				replicate_peer(w->nodes[i].re, p, true);
-	run(w, 3 * USEC_PER_SEC);
+				event_sync_set_peer_reachable(w->nodes[i].re, p, true);
+	run_sim_for(w, 3 * USEC_PER_SEC);
 	assert_int_equal(w->nodes[2].n, 30);
 	assert_int_equal(w->nodes[3].n, 30);
-	world_free(w);
+	sim_free(w);
 }
 
 /* A link between two nodes is dead while everybody hears everybody else: a third one helps. */
-TEST(detour)
+TEST(third_node_relays_around_dead_link)
 {
-	struct world *w = world_new(0, RECORDS_MAX);
+	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
 
-	replicate_peer(w->nodes[0].re, 1, false);
-	replicate_peer(w->nodes[1].re, 0, false);
-	run(w, 2 * USEC_PER_SEC);
-	happen(w, 0, 1);
-	run(w, 8 * USEC_PER_SEC);
+	event_sync_set_peer_reachable(w->nodes[0].re, 1, false);
+	event_sync_set_peer_reachable(w->nodes[1].re, 0, false);
+	run_sim_for(w, 2 * USEC_PER_SEC);
+	emit_event(w, 0, 1);
+	run_sim_for(w, 8 * USEC_PER_SEC);
 	assert_int_equal(w->nodes[1].n, 1);
-	world_free(w);
+	sim_free(w);
 }
 
 /* After a long absence only what is still in the ring comes. */
-TEST(ring_overtaken)
+TEST(late_node_gets_only_retained_events)
 {
-	struct world *w = world_new(0, 100);
+	struct cluster_sim *w = sim_new(0, 100);
 
-	happen(w, 0, 1);
-	run(w, 2 * USEC_PER_SEC);
+	emit_event(w, 0, 1);
+	run_sim_for(w, 2 * USEC_PER_SEC);
 	set_down(w, 3, true);
 	for (unsigned int i = 2; i < 502; i++)
-		happen(w, 0, i);
-	run(w, 2 * USEC_PER_SEC);
+		emit_event(w, 0, i);
+	run_sim_for(w, 2 * USEC_PER_SEC);
 	set_down(w, 3, false);
-	run(w, 5 * USEC_PER_SEC);
-	assert_true(same(w, 0, 3));
+	run_sim_for(w, 5 * USEC_PER_SEC);
+	assert_true(journals_match(w, 0, 3));
 	check_journal(&w->nodes[3]);
 	assert_int_equal(w->nodes[3].n, 101);
-	world_free(w);
+	sim_free(w);
 }
 
 /* A long history comes in bounded portions and does not flood. */
-TEST(pace)
+TEST(backlog_is_sent_in_bounded_bursts)
 {
-	struct world *w = world_new(0, RECORDS_MAX);
+	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
 	size_t before;
 
 	set_down(w, 3, true);
-	run(w, USEC_PER_SEC);
+	run_sim_for(w, USEC_PER_SEC);
 	for (unsigned int i = 1; i <= 1000; i++)
-		happen(w, 0, i);
-	run(w, 20 * USEC_PER_SEC);
+		emit_event(w, 0, i);
+	run_sim_for(w, 20 * USEC_PER_SEC);
 	set_down(w, 3, false);
-	run(w, 100000); /* the first gossip */
+	run_sim_for(w, 100000); /* the first gossip */
 	before = w->nodes[3].n;
-	w->sent_blobs = 0;
-	run(w, 100000);
-	assert_true(w->nodes[3].n - before <= 6 * REPLICATE_BURST * 16);
+	w->sent_messages = 0;
+	run_sim_for(w, 100000);
+	assert_true(w->nodes[3].n - before <= 6 * EVENT_SYNC_BURST * 16);
 	assert_true(w->nodes[3].n > before);
-	run(w, 20 * USEC_PER_SEC);
+	run_sim_for(w, 20 * USEC_PER_SEC);
 	assert_int_equal(w->nodes[3].n, 1000);
 	/* Nothing is sent over and over: 250 blobs of records, each once, and the gossip. */
-	assert_true(w->sent_blobs < 250 + 100 + 21 * N * N * 4);
-	world_free(w);
+	assert_true(w->sent_messages < 250 + 100 + 21 * N * N * 4);
+	sim_free(w);
 }
 
 /* Nothing is known of a peer before its first gossip: nothing is sent blindly. */
-TEST(idle_is_quiet)
+TEST(idle_cluster_sends_only_gossip)
 {
-	struct world *w = world_new(0, RECORDS_MAX);
+	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
 
-	happen(w, 0, 1);
-	run(w, 5 * USEC_PER_SEC);
-	w->sent_blobs = 0;
-	run(w, 10 * USEC_PER_SEC);
-	assert_in_range(w->sent_blobs, 9 * N * (N - 1), 11 * N * (N - 1));
+	emit_event(w, 0, 1);
+	run_sim_for(w, 5 * USEC_PER_SEC);
+	w->sent_messages = 0;
+	run_sim_for(w, 10 * USEC_PER_SEC);
+	assert_in_range(w->sent_messages, 9 * N * (N - 1), 11 * N * (N - 1));
 	set_down(w, 3, true);
-	w->sent_blobs = 0;
-	run(w, 16 * USEC_PER_SEC);
+	w->sent_messages = 0;
+	run_sim_for(w, 16 * USEC_PER_SEC);
 	/* three nodes among themselves, and now and then to the silent one */
-	assert_in_range(w->sent_blobs, 15 * 6, 17 * 6 + 3 * 3 + 3);
-	world_free(w);
+	assert_in_range(w->sent_messages, 15 * 6, 17 * 6 + 3 * 3 + 3);
+	sim_free(w);
 }
 
 /* ---- many nodes ---- */
 
-#define CROWD 32
+#define LARGE_CLUSTER 32
 
-static void count(void *userdata, uint8_t peer, const void *, size_t)
+static void count_message(void *userdata, uint8_t peer, const void *, size_t)
 {
 	struct node *node = userdata;
 
 	(void)peer;
-	node->world->sent_blobs++;
+	node->sim->sent_messages++;
 }
 
 /* Each node of many that start together has hundreds of events in a second: they go out together,
  * and who gets a few answers none of them to everybody. */
-TEST(crowd)
+TEST(large_cluster_batches_events)
 {
-	struct world *w = world_new(0, RECORDS_MAX);
+	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
 	struct node *node = &w->nodes[0];
-	const struct replicate_config config = {
-		.n_nodes = CROWD,
-		.blob_max = HB_BLOB_MAX,
-		.journal = {.newest = newest, .next = next, .leave = leave, .append = append},
-		.send = count,
+	const struct event_sync_config config = {
+		.n_nodes = LARGE_CLUSTER,
+		.message_max = HB_EVENT_MSG_MAX,
+		.storage = {.newest = journal_newest, .next = journal_next, .prepare_copy = journal_prepare_send, .append = journal_append},
+		.send = count_message,
 		.userdata = node,
 	};
-	uint8_t gossip[3 + 8 * CROWD] = {1, 1, CROWD};
+	uint8_t gossip[3 + 8 * LARGE_CLUSTER] = {1, 1, LARGE_CLUSTER};
 
-	replicate_free(node->re);
-	assert_int_equal(replicate_new(&config, w->now, &node->re), 0);
+	event_sync_free(node->re);
+	assert_int_equal(event_sync_new(&config, w->now, &node->re), 0);
 	for (unsigned int i = 0; i < 200; i++) {
-		if (i % 6 == 0 && i / 6 + 1 < CROWD)
-			replicate_peer(node->re, (uint8_t)(i / 6 + 1), true);
-		for (uint8_t p = 1; i % 100 == 50 && p < CROWD; p++) { /* it has all */
-			uint64_t has = htobe64(newest(node, 0));
+		if (i % 6 == 0 && i / 6 + 1 < LARGE_CLUSTER)
+			event_sync_set_peer_reachable(node->re, (uint8_t)(i / 6 + 1), true);
+		for (uint8_t p = 1; i % 100 == 50 && p < LARGE_CLUSTER; p++) { /* it has all */
+			uint64_t has = htobe64(journal_newest(node, 0));
 
 			memcpy(gossip + 3, &has, sizeof has);
 			assert_int_equal(
-				replicate_receive(node->re, p, gossip, sizeof gossip, w->now), 0);
+				event_sync_receive(node->re, p, gossip, sizeof gossip, w->now), 0);
 		}
-		happen(w, 0, i);
+		emit_event(w, 0, i);
 		w->now = ha_time_add(w->now, STEP_US);
-		if (ha_time_reached(replicate_deadline(node->re), w->now))
-			replicate_dispatch(node->re, w->now);
+		if (ha_time_reached(event_sync_deadline(node->re), w->now))
+			event_sync_run_timers(node->re, w->now);
 	}
 	/* few more than it takes to hold them */
-	assert_in_range(w->sent_blobs, CROWD, 22 * CROWD);
-	world_free(w);
+	assert_in_range(w->sent_messages, LARGE_CLUSTER, 22 * LARGE_CLUSTER);
+	sim_free(w);
 }
 
-TEST(lost_own_events)
+TEST(lost_own_events_are_not_fetched_back)
 {
-	struct world *w = world_new(0, RECORDS_MAX);
+	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
 
 	for (unsigned int i = 1; i <= 10; i++)
-		happen(w, 0, i);
-	run(w, 2 * USEC_PER_SEC);
+		emit_event(w, 0, i);
+	run_sim_for(w, 2 * USEC_PER_SEC);
 	w->nodes[0].n = 0; /* its event file is lost, and its agent starts again */
-	boot(w, 0, RECORDS_MAX);
+	start_node(w, 0, RECORDS_MAX);
 	for (uint8_t p = 1; p < N; p++)
-		replicate_peer(w->nodes[0].re, p, true);
-	run(w, 2 * USEC_PER_SEC);
+		event_sync_set_peer_reachable(w->nodes[0].re, p, true);
+	run_sim_for(w, 2 * USEC_PER_SEC);
 	assert_int_equal(w->nodes[0].n, 0); /* it does not take its own story back */
-	assert_true(replicate_own_floor(w->nodes[0].re) == newest(&w->nodes[1], 0));
-	world_free(w);
+	assert_true(event_sync_highest_at_peers(w->nodes[0].re) == journal_newest(&w->nodes[1], 0));
+	sim_free(w);
 }
 
-TEST(malformed)
+TEST(malformed_messages_are_rejected)
 {
-	struct world *w = world_new(0, RECORDS_MAX);
-	struct replicate *re = w->nodes[1].re;
-	uint8_t blob[HB_BLOB_MAX];
+	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
+	struct event_sync *re = w->nodes[1].re;
+	uint8_t message[HB_EVENT_MSG_MAX];
 	struct packet good = {0};
 
-	run(w, 2 * USEC_PER_SEC);
-	happen(w, 0, 1);
-	happen(w, 0, 2);
+	run_sim_for(w, 2 * USEC_PER_SEC);
+	emit_event(w, 0, 1);
+	emit_event(w, 0, 2);
 	w->now = ha_time_add(w->now, STEP_US);
-	replicate_dispatch(w->nodes[0].re, w->now);
-	for (size_t i = 0; i < w->n_flight; i++)
-		if (w->flight[i].to == 1 && w->flight[i].data[1] == 2)
-			good = w->flight[i];
+	event_sync_run_timers(w->nodes[0].re, w->now);
+	for (size_t i = 0; i < w->n_in_flight; i++)
+		if (w->in_flight[i].to == 1 && w->in_flight[i].data[1] == 2)
+			good = w->in_flight[i];
 	assert_in_range(good.n, 50, 2 * EVENT_RECORD_BYTES / 2); /* both records */
 	for (size_t n = 0; n < good.n; n++)			 /* every truncation */
-		assert_int_equal(replicate_receive(re, 0, good.data, n, w->now), -EBADMSG);
+		assert_int_equal(event_sync_receive(re, 0, good.data, n, w->now), -EBADMSG);
 	for (size_t i = 0; i < good.n; i++) { /* every flipped byte: refused, or harmless */
-		memcpy(blob, good.data, good.n);
-		blob[i] ^= 0xff;
-		if (replicate_receive(re, 0, blob, good.n, w->now) < 0)
+		memcpy(message, good.data, good.n);
+		message[i] ^= 0xff;
+		if (event_sync_receive(re, 0, message, good.n, w->now) < 0)
 			continue;
 		assert_true(w->nodes[1].n <= 2);
 		w->nodes[1].n = 0;
 	}
-	assert_int_equal(replicate_receive(re, 1, good.data, good.n, w->now), -EBADMSG);
-	assert_int_equal(replicate_receive(re, N, good.data, good.n, w->now), -EBADMSG);
-	assert_int_equal(replicate_receive(re, 0, good.data, good.n, w->now), 0);
+	assert_int_equal(event_sync_receive(re, 1, good.data, good.n, w->now), -EBADMSG);
+	assert_int_equal(event_sync_receive(re, N, good.data, good.n, w->now), -EBADMSG);
+	assert_int_equal(event_sync_receive(re, 0, good.data, good.n, w->now), 0);
 	assert_int_equal(w->nodes[1].n, 2);
-	world_free(w);
+	sim_free(w);
 }
 
 /* ---- how much of the ring a turn looks at ---- */
@@ -548,7 +548,7 @@ static const struct event_record *ring_next(void *userdata, uint8_t origin, uint
 	return event_memory_origin_next(userdata, origin, after);
 }
 
-static void ring_leave(void *userdata, struct event_record *copy)
+static void ring_prepare_send(void *userdata, struct event_record *copy)
 {
 	(void)userdata, (void)copy;
 }
@@ -558,18 +558,18 @@ static void ring_append(void *userdata, const struct event_record *record)
 	event_memory_append(userdata, record);
 }
 
-static void ignore(void *userdata, uint8_t peer, const void *data, size_t n)
+static void discard_message(void *userdata, uint8_t peer, const void *data, size_t n)
 {
 	(void)userdata, (void)peer, (void)data, (void)n;
 }
 
 /* Of a node that was restarted now and then, the ring has a few records, with gaps between. The
  * peer has numbers that are in none of them. */
-static uint64_t most_looked_at(uint32_t capacity)
+static uint64_t max_records_scanned(uint32_t capacity)
 {
 	const uint8_t gossip[] = {1, 1, 2, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 7};
 	struct event_memory *memory;
-	struct replicate *re;
+	struct event_sync *re;
 	ha_time now = {1000000};
 	uint64_t most = 0;
 
@@ -580,35 +580,35 @@ static uint64_t most_looked_at(uint32_t capacity)
 
 		event_memory_append(memory, &record);
 	}
-	const struct replicate_config config = {.n_nodes = 2,
-						.blob_max = HB_BLOB_MAX,
-						.journal = {.newest = ring_newest,
+	const struct event_sync_config config = {.n_nodes = 2,
+						.message_max = HB_EVENT_MSG_MAX,
+						.storage = {.newest = ring_newest,
 							    .next = ring_next,
-							    .leave = ring_leave,
+							    .prepare_copy = ring_prepare_send,
 							    .append = ring_append},
-						.send = ignore,
+						.send = discard_message,
 						.userdata = memory};
 
-	assert_int_equal(replicate_new(&config, now, &re), 0);
-	replicate_peer(re, 1, true);
-	assert_int_equal(replicate_receive(re, 1, gossip, sizeof gossip, now), 0);
-	for (unsigned int turn = 0; turn < 1000; turn++) {
-		uint64_t before = memory->looked;
+	assert_int_equal(event_sync_new(&config, now, &re), 0);
+	event_sync_set_peer_reachable(re, 1, true);
+	assert_int_equal(event_sync_receive(re, 1, gossip, sizeof gossip, now), 0);
+	for (unsigned int iteration = 0; iteration < 1000; iteration++) {
+		uint64_t before = memory->search_steps;
 
-		now = ha_time_add(now, REPLICATE_PACE_US);
-		replicate_dispatch(re, now);
-		before = memory->looked - before;
+		now = ha_time_add(now, EVENT_SYNC_PACE_US);
+		event_sync_run_timers(re, now);
+		before = memory->search_steps - before;
 		most = before > most ? before : most;
 	}
 	assert_true(most > 0);
-	replicate_free(re);
+	event_sync_free(re);
 	event_memory_free(memory);
 	return most;
 }
 
-TEST(turn_is_bounded)
+TEST(work_per_iteration_is_bounded)
 {
 	/* each record that is sent costs the halving of the ring and one or two blocks of it */
-	assert_in_range(most_looked_at(8192), 1, 2000);
-	assert_in_range(most_looked_at(1 << 18), 1, 2000);
+	assert_in_range(max_records_scanned(8192), 1, 2000);
+	assert_in_range(max_records_scanned(1 << 18), 1, 2000);
 }

@@ -16,22 +16,22 @@
 
 /* ---- the toy ---- */
 
-struct toy_own {
+struct toy_config {
 	char *colour;
 	char **friends;
 	uint32_t size;
 };
 
-static int parse_colour(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_colour(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
 	if (strcmp(text, "red") != 0 && strcmp(text, "blue") != 0)
-		return config_why_set(why, "toys are red or blue");
+		return config_set_errmsg(errmsg, "toys are red or blue");
 	return config_set_text(slot, text);
 }
 
-static int parse_friend(const struct config_slot *slot, const char *text, struct config_why *why)
+static int parse_friend(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
 {
-	return *text ? config_add_word(slot, text) : config_why_set(why, "who?");
+	return *text ? config_append_string(slot, text) : config_set_errmsg(errmsg, "who?");
 }
 
 static const struct config_type colour = {.expect = "a colour in quotes",
@@ -42,124 +42,124 @@ static const struct config_type colour = {.expect = "a colour in quotes",
 static const struct config_type friends = {.expect = "a list of friends",
 					   .kinds = KIND_LIST | KIND_STRING,
 					   .parse = parse_friend,
-					   .print = config_print_words,
-					   .free = config_free_words};
+					   .print = config_print_string_list,
+					   .free = config_free_string_list};
 
 static const struct config_key keys[] = {
-	{.name = "colour", .type = &colour, OWN(toy_own, colour), .required = true, .help = "its"},
-	{.name = "friends", .type = &friends, OWN(toy_own, friends), .max = 3, .help = "of it"},
-	{KEY("size", number32), OWN(toy_own, size), .min = 1, .max = 9, .fallback = "5",
+	{.name = "colour", .type = &colour, PRIV_AT(toy_config, colour), .required = true, .help = "its"},
+	{.name = "friends", .type = &friends, PRIV_AT(toy_config, friends), .max = 3, .help = "of it"},
+	{KEY("size", number32), PRIV_AT(toy_config, size), .min = 1, .max = 9, .default_value = "5",
 	 .help = ""},
-	RESOURCE_LIMITS(SECONDS(1), SECONDS(9), "3s"),
+	RESOURCE_TIMEOUT_KEYS(SECONDS(1), SECONDS(9), "3s"),
 	{.name = NULL},
 };
 
-static void check(const struct config *config, uint16_t index, struct config_report *report)
+static void toy_check_config(const struct config *config, uint16_t index, struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[index];
-	const struct toy_own *own = r->own;
+	const struct toy_config *own = r->priv;
 
 	if (own->size == 9 && strcmp(own->colour, "red") == 0)
 		config_report_error(report, r->line, "resource \"%s\": no toy is so big and red",
 				    r->name);
 }
 
-static bool need(const struct resource_config *r, unsigned int i,
-		 char ret[static RESOURCE_NEED_SIZE])
+static bool toy_prerequisite(const struct resource_config *r, unsigned int i,
+		 char ret[static RESOURCE_PREREQ_SIZE])
 {
-	(void)snprintf(ret, RESOURCE_NEED_SIZE, "program /toys/%s",
-		       ((const struct toy_own *)r->own)->colour);
+	(void)snprintf(ret, RESOURCE_PREREQ_SIZE, "program /toys/%s",
+		       ((const struct toy_config *)r->priv)->colour);
 	return i == 0;
 }
 
 /* What it was told last. */
 static struct {
-	struct resource_order order;
-	char done[16];
-	int answer;
+	struct resource_command order;
+	char last_call[16];
+	int result;
 	int states;
 	char *const *program; /* that it starts, stops and looks by; NULL: none */
-	bool lets_go;
-} told;
+	bool may_abandon;
+} toy_state;
 
-static int begin(struct resources *resources, void **ret_state)
+static int toy_init(struct resources *resources, void **ret_state)
 {
 	(void)resources;
-	told.states++;
-	*ret_state = &told;
+	toy_state.states++;
+	*ret_state = &toy_state;
 	return 0;
 }
 
-static void end(void *state)
+static void toy_cleanup(void *state)
 {
-	assert_ptr_equal(state, &told);
-	told.states--;
+	assert_ptr_equal(state, &toy_state);
+	toy_state.states--;
 }
 
-static int tell(const struct resource_order *order, const char *what)
+static int record_call(const struct resource_command *request, const char *name)
 {
-	told.order = *order;
-	(void)snprintf(told.done, sizeof told.done, "%s", what);
-	return told.answer;
+	toy_state.order = *request;
+	(void)snprintf(toy_state.last_call, sizeof toy_state.last_call, "%s", name);
+	return toy_state.result;
 }
 
-static int run(const struct resource_order *order)
+static int toy_run(const struct resource_command *request)
 {
 	struct proc_program program = {
-		.argv = told.program, .env = (char *[]){NULL}, .mark = "reason: ", .says = true};
+		.argv = toy_state.program, .env = (char *[]){NULL}, .reason_prefix = "reason: ", .reason_on_success = true};
 
-	return told.program ? resources_run_program(order, &program)
-			    : tell(order, order->stop ? "stop" : "start");
+	return toy_state.program ? resources_run_program(request, &program)
+			    : record_call(request, request->stop ? "stop" : "start");
 }
 
-static int end_order(const struct resource_order *order)
+static int toy_kill(const struct resource_command *request)
 {
-	(void)tell(order, "kill");
+	(void)record_call(request, "kill");
 	return RESOURCE_DONE;
 }
 
-static int look(const struct resource_order *order)
+static int toy_probe(const struct resource_command *request)
 {
-	struct proc_program program = {.argv = told.program, .env = (char *[]){NULL}};
+	struct proc_program program = {.argv = toy_state.program, .env = (char *[]){NULL}};
 
-	return told.program ? resources_run_program(order, &program) : tell(order, "look");
+	return toy_state.program ? resources_run_program(request, &program) : record_call(request, "look");
 }
 
-static enum resource_found judge(const struct proc_end *end)
+static enum resource_probe_result toy_evaluate_probe(const struct proc_result *end)
 {
 	if (end->code == 3)
-		return RESOURCE_UNSURE;
-	return end->code == 0 || end->code == 8 ? RESOURCE_RUNS : RESOURCE_GONE;
+		return RESOURCE_PROBE_UNKNOWN;
+	return end->code == 0 || end->code == 8 ? RESOURCE_PROBE_RUNNING : RESOURCE_PROBE_STOPPED;
 }
 
-static void dispatch(struct resources *resources)
+static void toy_dispatch(struct resources *resources)
 {
 	assert_non_null(resources);
-	(void)snprintf(told.done, sizeof told.done, "dispatch");
+	(void)snprintf(toy_state.last_call, sizeof toy_state.last_call, "dispatch");
 }
 
-static bool lets_go(const struct resource_config *resource)
+static bool toy_may_abandon(const struct resource_config *resource)
 {
 	(void)resource;
-	return told.lets_go;
+	return toy_state.may_abandon;
 }
 
 static struct resource_type toy = {
 	.name = "toy",
 	.keys = keys,
-	.own_size = sizeof(struct toy_own),
-	.check = check,
-	.need = need,
-	.begin = begin,
-	.end = end,
-	.run = run,
-	.cannot = {"cannot wind it up", "cannot hold it"},
-	.kill = end_order,
-	.too_late = "it plays for ever",
-	.look = look,
-	.judge = judge,
-	.lets_go = lets_go,
-	.dispatch = dispatch,
+	.priv_size = sizeof(struct toy_config),
+	.check = toy_check_config,
+	.get_prerequisite = toy_prerequisite,
+	.init = toy_init,
+	.destroy = toy_cleanup,
+	.start_stop = toy_run,
+	.error_prefix = {"cannot wind it up", "cannot hold it"},
+	.kill = toy_kill,
+	.timeout_text = "it plays for ever",
+	.probe = toy_probe,
+	.evaluate_probe = toy_evaluate_probe,
+	.is_self_fencing = toy_may_abandon,
+	.dispatch = toy_dispatch,
 };
 
 /* The linker takes it before that of resource/types.c. */
@@ -172,7 +172,7 @@ const struct resource_type *const resource_types[] = {&toy, NULL};
 #define TOY(name, more) "{ type = \"toy\"; name = \"" name "\"; " more " }"
 #define ONE(more)	HEAD "resources = (\n" TOY("t", more) " ); } );\n"
 
-static struct config *load(const char *text)
+static struct config *load_config(const char *text)
 {
 	static struct config_report report;
 	struct config *config = NULL;
@@ -183,11 +183,11 @@ static struct config *load(const char *text)
 	return config;
 }
 
-TEST(refused)
+TEST(invalid_config_is_rejected)
 {
 	static const struct {
-		const char *keys, *why;
-	} rows[] = {
+		const char *keys, *errmsg;
+	} cases[] = {
 		{"colour = \"green\";", "resource \"t\": colour = \"green\": toys are red or blue"},
 		{"colour = 5;", "resource \"t\": colour = 5: must be a colour in quotes"},
 		{"", "resource \"t\": key \"colour\" is missing (its)"},
@@ -199,35 +199,35 @@ TEST(refused)
 		{"colour = \"red\"; size = 9;", "resource \"t\": no toy is so big and red"},
 	};
 
-	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		static struct config_report report;
 		struct config *config = NULL;
 		char text[512];
 
 		(void)snprintf(text, sizeof text,
-			       HEAD "resources = (\n" TOY("t", "%s") " ); } );\n", rows[i].keys);
+			       HEAD "resources = (\n" TOY("t", "%s") " ); } );\n", cases[i].keys);
 		assert_int_equal(config_load_text("toys", text, &config, &report), -EINVAL);
 		assert_int_equal(report.errors, 1);
 		assert_int_equal(report.problem[0].line, 4);
-		assert_string_equal(report.problem[0].text, rows[i].why);
+		assert_string_equal(report.problem[0].text, cases[i].errmsg);
 	}
 }
 
-TEST(printed_back)
+TEST(config_print_round_trip)
 {
-	struct config *config = load(ONE("colour = \"red\"; friends = [ \"a\", \"b\" ];")), *again;
-	char *text = config_print(config), *more, ret[RESOURCE_NEED_SIZE];
+	struct config *config = load_config(ONE("colour = \"red\"; friends = [ \"a\", \"b\" ];")), *again;
+	char *text = config_print(config), *more, ret[RESOURCE_PREREQ_SIZE];
 
 	assert_non_null(strstr(text, "\t\t\t\ttype = \"toy\";\n"));
 	assert_non_null(strstr(text, "\t\t\t\tcolour = \"red\";\n"
 				     "\t\t\t\tfriends = [ \"a\", \"b\" ];\n"
 				     "\t\t\t\tsize = 5;\n"
 				     "\t\t\t\tstart_timeout = \"3s\";\n"));
-	again = load(text);
+	again = load_config(text);
 	more = config_print(again);
 	assert_string_equal(text, more);
 	assert_int_equal(config->hash, again->hash);
-	assert_true(config->resources[0].type->need(&config->resources[0], 0, ret));
+	assert_true(config->resources[0].type->get_prerequisite(&config->resources[0], 0, ret));
 	assert_string_equal(ret, "program /toys/red");
 	free(text);
 	free(more);
@@ -235,21 +235,21 @@ TEST(printed_back)
 	(void)config_free(again);
 }
 
-TEST(compared)
+TEST(config_differences)
 {
-	struct config *from = load(ONE("colour = \"red\"; size = 2;"));
-	struct config *to = load(ONE("colour = \"blue\"; friends = \"a\"; size = 2;"));
-	struct config *slower = load(ONE("colour = \"red\"; size = 2; start_timeout = \"9s\";"));
-	char *text = config_differences(from, to);
+	struct config *from = load_config(ONE("colour = \"red\"; size = 2;"));
+	struct config *to = load_config(ONE("colour = \"blue\"; friends = \"a\"; size = 2;"));
+	struct config *slower = load_config(ONE("colour = \"red\"; size = 2; start_timeout = \"9s\";"));
+	char *text = config_format_differences(from, to);
 	uint8_t affected[GROUPS_MAX / 8];
 
 	assert_string_equal(text, "resource t of group g: colour: \"red\" -> \"blue\"\n"
 				  "resource t of group g: friends: [ \"a\" ] added\n");
-	config_affected(from, to, affected);
+	config_find_affected_groups(from, to, affected);
 	assert_int_equal(affected[0], 1);
-	assert_int_equal(config_fate(from, to, 0), CONFIG_REMOVES); /* it is another toy */
-	assert_int_equal(config_fate(from, slower, 0), CONFIG_KEEPS);
-	config_affected(from, slower, affected); /* how it is looked after, not what it is */
+	assert_int_equal(config_classify_change(from, to, 0), CONFIG_RESOURCE_REMOVED); /* it is another toy */
+	assert_int_equal(config_classify_change(from, slower, 0), CONFIG_RESOURCE_UNCHANGED);
+	config_find_affected_groups(from, slower, affected); /* how it is looked after, not what it is */
 	assert_int_equal(affected[0], 0);
 	free(text);
 	(void)config_free(from);
@@ -265,22 +265,22 @@ struct fixture {
 	char directory[32];
 	struct core_event event; /* the last one, and how many there were */
 	char text[EVENT_TEXT_SIZE];
-	int n, turns;
+	int n, iterations;
 	uint8_t found; /* enum found_state: told last, and not counted */
-	enum event_id said;
-	struct instance_facts facts;
+	enum event_id last_logged;
+	struct clone_input clone_input;
 	sd_event *loop;
 	struct proc_jobs *jobs;
 };
 
-static void post(const struct core_event *event, void *userdata)
+static void on_core_event(const struct core_event *event, void *userdata)
 {
 	struct fixture *f = userdata;
 	const char *text = event->type == CORE_EVENT_RESOURCE_LOST ? event->resource_lost.text
 								   : event->resource_done.text;
 
-	if (event->type == CORE_EVENT_FOUND) {
-		f->found = event->found.found;
+	if (event->type == CORE_EVENT_UNMANAGED) {
+		f->found = event->unmanaged.unmanaged;
 		return;
 	}
 	f->event = *event;
@@ -288,38 +288,38 @@ static void post(const struct core_event *event, void *userdata)
 	f->n++;
 }
 
-static void turn(void *userdata)
+static void on_loop_iteration(void *userdata)
 {
-	((struct fixture *)userdata)->turns++;
+	((struct fixture *)userdata)->iterations++;
 }
 
-static void say(enum event_id id, uint16_t resource, const char *text, void *userdata)
+static void on_log_event(enum event_id id, uint16_t resource, const char *text, void *userdata)
 {
 	(void)resource;
 	(void)text;
-	((struct fixture *)userdata)->said = id;
+	((struct fixture *)userdata)->last_logged = id;
 }
 
-static void describe(uint16_t resource, struct exec_context *context, void *userdata)
+static void describe_group(uint16_t resource, struct exec_context *context, void *userdata)
 {
 	(void)resource;
 	(void)userdata;
 	context->priority = 7;
 }
 
-static void instance(uint16_t resource, struct instance_facts *ret, void *userdata);
+static void get_clone_input(uint16_t resource, struct clone_input *ret, void *userdata);
 
 static void open_resources(struct fixture *f)
 {
-	const struct resource_host host = {.types = resource_types,
+	const struct resource_context host = {.types = resource_types,
 					   .config = f->config,
 					   .jobs = f->jobs,
 					   .userdata = f,
-					   .post = post,
-					   .turn = turn,
-					   .say = say,
-					   .describe = describe,
-					   .instance = instance};
+					   .post = on_core_event,
+					   .process_events = on_loop_iteration,
+					   .log_event = on_log_event,
+					   .describe = describe_group,
+					   .instance = get_clone_input};
 
 	assert_int_equal(resources_new(&host, f->directory, &f->resources), 0);
 }
@@ -328,11 +328,11 @@ static int setup(void **state)
 {
 	struct fixture *f = calloc(1, sizeof *f);
 
-	memset(&told, 0, sizeof told);
-	toy.untrusted_look = false;
+	memset(&toy_state, 0, sizeof toy_state);
+	toy.untrusted_probe = false;
 	(void)snprintf(f->directory, sizeof f->directory, "/tmp/test_toy.XXXXXX");
 	assert_non_null(mkdtemp(f->directory));
-	f->config = load(HEAD "resources = ( " TOY("a", "colour = \"red\";") ", " TOY(
+	f->config = load_config(HEAD "resources = ( " TOY("a", "colour = \"red\";") ", " TOY(
 		"b", "colour = \"blue\";") " ); } );\n");
 	assert_true(sd_event_new(&f->loop) >= 0);
 	assert_int_equal(proc_jobs_new(f->loop, 0, f->directory, &f->jobs), 0);
@@ -347,7 +347,7 @@ static int teardown(void **state)
 	char command[64];
 
 	f->resources = resources_free(f->resources);
-	assert_int_equal(told.states, 0);
+	assert_int_equal(toy_state.states, 0);
 	f->jobs = proc_jobs_free(f->jobs);
 	f->loop = sd_event_unref(f->loop);
 	(void)config_free(f->config);
@@ -357,15 +357,15 @@ static int teardown(void **state)
 	return 0;
 }
 
-static void order(struct fixture *f, enum core_action_type type, uint32_t operation)
+static void send_action(struct fixture *f, enum core_action_type type, uint32_t operation)
 {
 	f->n = 0;
-	resources_action(f->resources, &(struct core_action){.type = type,
+	resources_execute_action(f->resources, &(struct core_action){.type = type,
 							     .resource = {.operation = operation,
 									  .resource = 1}});
 }
 
-static void assert_answer(struct fixture *f, uint32_t operation, uint8_t result, const char *text)
+static void assert_done_event(struct fixture *f, uint32_t operation, uint8_t result, const char *text)
 {
 	assert_int_equal(f->n, 1);
 	assert_int_equal(f->event.type, CORE_EVENT_RESOURCE_DONE);
@@ -375,7 +375,7 @@ static void assert_answer(struct fixture *f, uint32_t operation, uint8_t result,
 }
 
 /* Rule K12: a floating IP counts as served until the other resources of its group have stopped. */
-TEST(may_serve, setup, teardown)
+TEST(fip_is_served_until_group_has_stopped, setup, teardown)
 {
 	const struct net_fip_config fip = {.family = AF_INET, .address.v4.s_addr = 7};
 	const struct in_addr other = {8};
@@ -384,366 +384,366 @@ TEST(may_serve, setup, teardown)
 	f->config->resources[0].fip = &fip;
 	free(f->config->run_directory);
 	f->config->run_directory = strdup(f->directory);
-	told.answer = RESOURCE_DONE;
-	assert_false(resources_may_serve(f->resources, AF_INET, &fip.address));
-	order(f, CORE_ACTION_RESOURCE_START, 11);
-	told.answer = -EIO;
-	order(f, CORE_ACTION_RESOURCE_STOP, 12);
-	assert_true(resources_may_serve(f->resources, AF_INET, &fip.address));
-	assert_false(resources_may_serve(f->resources, AF_INET, &other));
-	assert_true(resources_left_serving(f->config));
-	told.answer = RESOURCE_DONE;
-	order(f, CORE_ACTION_RESOURCE_STOP, 13);
-	assert_false(resources_may_serve(f->resources, AF_INET, &fip.address));
-	assert_false(resources_left_serving(f->config));
+	toy_state.result = RESOURCE_DONE;
+	assert_false(resources_fip_may_be_served(f->resources, AF_INET, &fip.address));
+	send_action(f, CORE_ACTION_RESOURCE_START, 11);
+	toy_state.result = -EIO;
+	send_action(f, CORE_ACTION_RESOURCE_STOP, 12);
+	assert_true(resources_fip_may_be_served(f->resources, AF_INET, &fip.address));
+	assert_false(resources_fip_may_be_served(f->resources, AF_INET, &other));
+	assert_true(resources_orphans_may_serve(f->config));
+	toy_state.result = RESOURCE_DONE;
+	send_action(f, CORE_ACTION_RESOURCE_STOP, 13);
+	assert_false(resources_fip_may_be_served(f->resources, AF_INET, &fip.address));
+	assert_false(resources_orphans_may_serve(f->config));
 }
 
 TEST(start_and_stop, setup, teardown)
 {
 	struct fixture *f = *state;
 
-	order(f, CORE_ACTION_RESOURCE_START, 11);
-	assert_string_equal(told.done, "start");
-	assert_string_equal(((struct toy_own *)told.order.own)->colour, "blue");
-	assert_ptr_equal(told.order.state, &told);
-	assert_string_equal(told.order.context.group, "g");
-	assert_int_equal(told.order.context.priority, 7);
+	send_action(f, CORE_ACTION_RESOURCE_START, 11);
+	assert_string_equal(toy_state.last_call, "start");
+	assert_string_equal(((struct toy_config *)toy_state.order.priv)->colour, "blue");
+	assert_ptr_equal(toy_state.order.state, &toy_state);
+	assert_string_equal(toy_state.order.context.group, "g");
+	assert_int_equal(toy_state.order.context.priority, 7);
 	assert_int_equal(f->n, 0);
-	resources_done(f->resources, 11, RESOURCE_RESULT_OK, NULL);
-	assert_answer(f, 11, RESOURCE_RESULT_OK, "");
+	resources_report_result(f->resources, 11, RESOURCE_RESULT_OK, NULL);
+	assert_done_event(f, 11, RESOURCE_RESULT_OK, "");
 
 	/* a successor knows that it must be stopped */
 	f->resources = resources_free(f->resources);
 	open_resources(f);
-	resources_find_marked(f->resources);
-	assert_false(resources_leftovers(f->resources)[0]);
-	assert_true(resources_leftovers(f->resources)[1]);
-	told.answer = RESOURCE_DONE;
-	order(f, CORE_ACTION_RESOURCE_STOP, 12);
-	assert_string_equal(told.done, "stop");
-	assert_true(told.order.leftover);
-	assert_answer(f, 12, RESOURCE_RESULT_OK, "");
-	assert_int_equal(f->said, EVENT_CLEANED_LEFTOVER);
-	resources_find_marked(f->resources);
-	assert_false(resources_leftovers(f->resources)[1]);
+	resources_find_orphans(f->resources);
+	assert_false(resources_get_orphans(f->resources)[0]);
+	assert_true(resources_get_orphans(f->resources)[1]);
+	toy_state.result = RESOURCE_DONE;
+	send_action(f, CORE_ACTION_RESOURCE_STOP, 12);
+	assert_string_equal(toy_state.last_call, "stop");
+	assert_true(toy_state.order.orphan);
+	assert_done_event(f, 12, RESOURCE_RESULT_OK, "");
+	assert_int_equal(f->last_logged, EVENT_CLEANED_LEFTOVER);
+	resources_find_orphans(f->resources);
+	assert_false(resources_get_orphans(f->resources)[1]);
 }
 
-TEST(failures, setup, teardown)
+TEST(failed_and_timed_out_operations, setup, teardown)
 {
 	struct fixture *f = *state;
 
-	told.answer = -ENOENT;
-	order(f, CORE_ACTION_RESOURCE_START, 1);
-	assert_answer(f, 1, RESOURCE_RESULT_FAILED, "cannot wind it up: No such file or directory");
-	told.answer = 0;
-	order(f, CORE_ACTION_RESOURCE_START, 2);
-	resources_done(f->resources, 2, RESOURCE_RESULT_FAILED, "ouch");
-	assert_answer(f, 2, RESOURCE_RESULT_FAILED, "ouch");
-	order(f, CORE_ACTION_RESOURCE_STOP, 3);
-	order(f, CORE_ACTION_RESOURCE_KILL, 3);
-	assert_string_equal(told.done, "kill");
-	assert_true(told.order.running);
-	assert_answer(f, 3, RESOURCE_RESULT_TIMEOUT, "it plays for ever");
-	resources_find_marked(f->resources);
-	assert_true(resources_leftovers(f->resources)[1]); /* it may run */
+	toy_state.result = -ENOENT;
+	send_action(f, CORE_ACTION_RESOURCE_START, 1);
+	assert_done_event(f, 1, RESOURCE_RESULT_FAILED, "cannot wind it up: No such file or directory");
+	toy_state.result = 0;
+	send_action(f, CORE_ACTION_RESOURCE_START, 2);
+	resources_report_result(f->resources, 2, RESOURCE_RESULT_FAILED, "ouch");
+	assert_done_event(f, 2, RESOURCE_RESULT_FAILED, "ouch");
+	send_action(f, CORE_ACTION_RESOURCE_STOP, 3);
+	send_action(f, CORE_ACTION_RESOURCE_KILL, 3);
+	assert_string_equal(toy_state.last_call, "kill");
+	assert_true(toy_state.order.pending);
+	assert_done_event(f, 3, RESOURCE_RESULT_TIMEOUT, "it plays for ever");
+	resources_find_orphans(f->resources);
+	assert_true(resources_get_orphans(f->resources)[1]); /* it may run */
 	/* its configuration changes: only a stop is ended */
-	order(f, CORE_ACTION_RESOURCE_STOP, 4);
-	resources_end_stop(f->resources, 0);
+	send_action(f, CORE_ACTION_RESOURCE_STOP, 4);
+	resources_abort_stop(f->resources, 0);
 	assert_int_equal(f->n, 0);
-	resources_end_stop(f->resources, 1);
-	assert_answer(f, 4, RESOURCE_RESULT_TIMEOUT, "it plays for ever");
+	resources_abort_stop(f->resources, 1);
+	assert_done_event(f, 4, RESOURCE_RESULT_TIMEOUT, "it plays for ever");
 }
 
 /* What its next owner cuts off may go on here. */
-TEST(lets_go, setup, teardown)
+TEST(failed_stop_is_tolerated_if_safe, setup, teardown)
 {
 	struct fixture *f = *state;
 
-	told.lets_go = true;
-	order(f, CORE_ACTION_RESOURCE_START, 1);
-	resources_done(f->resources, 1, RESOURCE_RESULT_FAILED, "ouch");
-	assert_answer(f, 1, RESOURCE_RESULT_FAILED, "ouch");
-	order(f, CORE_ACTION_RESOURCE_STOP, 2);
-	resources_done(f->resources, 2, RESOURCE_RESULT_FAILED, "ouch");
-	assert_answer(f, 2, RESOURCE_RESULT_OK, "not completely, which harms no other node: ouch");
-	order(f, CORE_ACTION_RESOURCE_STOP, 3);
-	order(f, CORE_ACTION_RESOURCE_KILL, 3);
-	assert_answer(f, 3, RESOURCE_RESULT_OK,
+	toy_state.may_abandon = true;
+	send_action(f, CORE_ACTION_RESOURCE_START, 1);
+	resources_report_result(f->resources, 1, RESOURCE_RESULT_FAILED, "ouch");
+	assert_done_event(f, 1, RESOURCE_RESULT_FAILED, "ouch");
+	send_action(f, CORE_ACTION_RESOURCE_STOP, 2);
+	resources_report_result(f->resources, 2, RESOURCE_RESULT_FAILED, "ouch");
+	assert_done_event(f, 2, RESOURCE_RESULT_OK, "not completely, which harms no other node: ouch");
+	send_action(f, CORE_ACTION_RESOURCE_STOP, 3);
+	send_action(f, CORE_ACTION_RESOURCE_KILL, 3);
+	assert_done_event(f, 3, RESOURCE_RESULT_OK,
 		      "not completely, which harms no other node: it plays for ever");
 }
 
-TEST(ends)
+TEST(process_exit_maps_to_result)
 {
 	static const struct {
-		struct proc_end end;
+		struct proc_result end;
 		uint8_t result;
-	} rows[] = {
-		{{.how = PROC_EXITED}, RESOURCE_RESULT_OK},
-		{{.how = PROC_EXITED, .code = 1}, RESOURCE_RESULT_FAILED},
-		{{.how = PROC_NOT_RUN}, RESOURCE_RESULT_FAILED},
-		{{.how = PROC_EXITED, .cut = true}, RESOURCE_RESULT_TIMEOUT},
-		{{.how = PROC_STUCK, .cut = true}, RESOURCE_RESULT_TIMEOUT},
+	} cases[] = {
+		{{.outcome = PROC_EXITED}, RESOURCE_RESULT_OK},
+		{{.outcome = PROC_EXITED, .code = 1}, RESOURCE_RESULT_FAILED},
+		{{.outcome = PROC_NOT_RUN}, RESOURCE_RESULT_FAILED},
+		{{.outcome = PROC_EXITED, .aborted = true}, RESOURCE_RESULT_TIMEOUT},
+		{{.outcome = PROC_STUCK, .aborted = true}, RESOURCE_RESULT_TIMEOUT},
 	};
 
-	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-		assert_int_equal(resource_result_of(&rows[i].end), rows[i].result);
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+		assert_int_equal(resource_result_from_exit(&cases[i].end), cases[i].result);
 }
 
-TEST(lost, setup, teardown)
+TEST(failed_probe_reports_lost_resource, setup, teardown)
 {
 	struct fixture *f = *state;
 
-	resources_look(f->resources, 1);
-	assert_string_equal(told.done, "look");
-	assert_int_equal(f->found, FOUND_LOOKING);
-	resources_done(f->resources, told.order.operation, RESOURCE_RESULT_OK, NULL);
-	assert_int_equal(f->found, FOUND_RUNNING);
+	resources_probe(f->resources, 1);
+	assert_string_equal(toy_state.last_call, "look");
+	assert_int_equal(f->found, UNMANAGED_PROBING);
+	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
+	assert_int_equal(f->found, UNMANAGED_RUNNING);
 	assert_int_equal(f->n, 0);
-	resources_look(f->resources, 1);
-	resources_done(f->resources, told.order.operation, RESOURCE_RESULT_FAILED, "gone");
+	resources_probe(f->resources, 1);
+	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_FAILED, "gone");
 	assert_int_equal(f->n, 1);
 	assert_int_equal(f->event.type, CORE_EVENT_RESOURCE_LOST);
 	assert_int_equal(f->event.resource_lost.resource, 1);
 	assert_string_equal(f->text, "gone");
-	resources_dispatch(f->resources);
-	assert_string_equal(told.done, "dispatch");
-	resources_stop_addresses(f->resources); /* it has none */
-	assert_string_equal(told.done, "dispatch");
+	resources_dispatch_events(f->resources);
+	assert_string_equal(toy_state.last_call, "dispatch");
+	resources_stop_all_fips(f->resources); /* it has none */
+	assert_string_equal(toy_state.last_call, "dispatch");
 }
 
 /* Finds the resource running and stops it. Returns the operation of the look that follows. */
 static uint32_t find_and_stop(struct fixture *f)
 {
-	resources_look(f->resources, 1);
-	resources_done(f->resources, told.order.operation, RESOURCE_RESULT_OK, NULL);
-	order(f, CORE_ACTION_RESOURCE_STOP, 1);
-	resources_done(f->resources, 1, RESOURCE_RESULT_OK, NULL);
-	assert_string_equal(told.done, "look");
-	f->found = FOUND_NOTHING;
-	return told.order.operation;
+	resources_probe(f->resources, 1);
+	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
+	send_action(f, CORE_ACTION_RESOURCE_STOP, 1);
+	resources_report_result(f->resources, 1, RESOURCE_RESULT_OK, NULL);
+	assert_string_equal(toy_state.last_call, "look");
+	f->found = UNMANAGED_NONE;
+	return toy_state.order.operation;
 }
 
 /* Rule G22a. The core hears nothing of the second look, or it would stop the resource forever. */
-TEST(blind_monitor, setup, teardown)
+TEST(always_running_probe_is_detected, setup, teardown)
 {
 	struct fixture *f = *state;
 	uint32_t operation;
 
-	toy.untrusted_look = true;
-	resources_done(f->resources, find_and_stop(f), RESOURCE_RESULT_FAILED, NULL);
+	toy.untrusted_probe = true;
+	resources_report_result(f->resources, find_and_stop(f), RESOURCE_RESULT_FAILED, NULL);
 	assert_false(resources_monitor_is_blind(f->resources, 1));
 
 	/* A start overtakes the look, whose answer then means nothing. */
 	operation = find_and_stop(f);
-	order(f, CORE_ACTION_RESOURCE_START, 2);
-	resources_done(f->resources, operation, RESOURCE_RESULT_OK, NULL);
+	send_action(f, CORE_ACTION_RESOURCE_START, 2);
+	resources_report_result(f->resources, operation, RESOURCE_RESULT_OK, NULL);
 	assert_false(resources_monitor_is_blind(f->resources, 1));
-	order(f, CORE_ACTION_RESOURCE_STOP, 3);
-	resources_done(f->resources, 3, RESOURCE_RESULT_OK, NULL);
-	assert_string_equal(told.done, "stop");
+	send_action(f, CORE_ACTION_RESOURCE_STOP, 3);
+	resources_report_result(f->resources, 3, RESOURCE_RESULT_OK, NULL);
+	assert_string_equal(toy_state.last_call, "stop");
 
-	resources_done(f->resources, find_and_stop(f), RESOURCE_RESULT_OK, NULL);
+	resources_report_result(f->resources, find_and_stop(f), RESOURCE_RESULT_OK, NULL);
 	assert_true(resources_monitor_is_blind(f->resources, 1));
-	assert_int_equal(f->said, EVENT_MONITOR_BLIND);
-	assert_int_equal(f->found, FOUND_NOTHING);
+	assert_int_equal(f->last_logged, EVENT_MONITOR_BLIND);
+	assert_int_equal(f->found, UNMANAGED_NONE);
 
-	resources_look(f->resources, 1);
-	resources_done(f->resources, told.order.operation, RESOURCE_RESULT_FAILED, NULL);
+	resources_probe(f->resources, 1);
+	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_FAILED, NULL);
 	assert_false(resources_monitor_is_blind(f->resources, 1));
 }
 
 /* What its program has mended, for one. */
-TEST(success_says, setup, teardown)
+TEST(successful_program_can_report_text, setup, teardown)
 {
 	struct fixture *f = *state;
 	char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"},
 			(char[]){"echo reason: it was mended >&2"}, NULL};
 
-	told.program = argv;
+	toy_state.program = argv;
 	for (uint32_t i = 1; i <= 2; i++) {
-		f->turns = 0;
-		order(f, i == 1 ? CORE_ACTION_RESOURCE_START : CORE_ACTION_RESOURCE_STOP, i);
-		while (f->turns == 0)
+		f->iterations = 0;
+		send_action(f, i == 1 ? CORE_ACTION_RESOURCE_START : CORE_ACTION_RESOURCE_STOP, i);
+		while (f->iterations == 0)
 			assert_true(sd_event_run(f->loop, UINT64_MAX) >= 0);
-		assert_answer(f, i, RESOURCE_RESULT_OK, "it was mended");
+		assert_done_event(f, i, RESOURCE_RESULT_OK, "it was mended");
 	}
-	told.program = NULL;
+	toy_state.program = NULL;
 }
 
 /* Only what a program answers says that it is gone. */
-TEST(look_in_doubt, setup, teardown)
+TEST(inconclusive_probe_is_no_loss, setup, teardown)
 {
 	static const struct {
 		const char *path, *script;
 		int lost;
-		enum found_state found;
-	} rows[] = {
-		{"/bin/sh", "exit 0", 0, FOUND_RUNNING},
-		{"/bin/sh", "exit 7", 1, FOUND_NOTHING},
-		{"/bin/sh", "exit 8", 0, FOUND_RUNNING}, /* as the type says */
-		{"/bin/sh", "exit 3", 0, FOUND_NOTHING},
-		{"/bin/sh", "kill -9 $$", 0, FOUND_NOTHING},
-		{"/no/such/program", "", 0, FOUND_NOTHING},
+		enum unmanaged_state found;
+	} cases[] = {
+		{"/bin/sh", "exit 0", 0, UNMANAGED_RUNNING},
+		{"/bin/sh", "exit 7", 1, UNMANAGED_NONE},
+		{"/bin/sh", "exit 8", 0, UNMANAGED_RUNNING}, /* as the type says */
+		{"/bin/sh", "exit 3", 0, UNMANAGED_NONE},
+		{"/bin/sh", "kill -9 $$", 0, UNMANAGED_NONE},
+		{"/no/such/program", "", 0, UNMANAGED_NONE},
 	};
 	struct fixture *f = *state;
 
-	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-		char *argv[] = {(char *)(uintptr_t)rows[i].path, (char[]){"-c"},
-				(char *)(uintptr_t)rows[i].script, NULL};
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		char *argv[] = {(char *)(uintptr_t)cases[i].path, (char[]){"-c"},
+				(char *)(uintptr_t)cases[i].script, NULL};
 
-		told.program = argv;
-		f->n = f->turns = 0;
-		resources_look(f->resources, 1);
-		while (f->turns == 0)
+		toy_state.program = argv;
+		f->n = f->iterations = 0;
+		resources_probe(f->resources, 1);
+		while (f->iterations == 0)
 			assert_true(sd_event_run(f->loop, UINT64_MAX) >= 0);
-		assert_int_equal(f->n, rows[i].lost);
-		assert_int_equal(f->found, rows[i].found);
+		assert_int_equal(f->n, cases[i].lost);
+		assert_int_equal(f->found, cases[i].found);
 	}
 }
 
 /* However often it is looked at: each watch takes descriptors for as long as the resource runs. */
 /* pytest: root */
-TEST(watched_once, setup, teardown)
+TEST(processes_are_watched_only_once, setup, teardown)
 {
 	struct fixture *f = *state;
-	_cleanup_close_ int held = held_open(f->directory);
+	_cleanup_close_ int marker_dir = run_marker_open_dir(f->directory);
 
-	if (proc_jobs_cgroups(f->jobs) < 0)
+	if (proc_jobs_check_cgroups(f->jobs) < 0)
 		skip();
-	assert_int_equal(held_mark(held, "b"), 0);
-	assert_int_equal(held_mark_processes(held, "b"), 0);
+	assert_int_equal(run_marker_create(marker_dir, "b"), 0);
+	assert_int_equal(run_marker_set_processes(marker_dir, "b"), 0);
 	for (int i = 0; i < 3; i++) {
-		resources_look(f->resources, 1);
-		resources_done(f->resources, told.order.operation, RESOURCE_RESULT_OK, NULL);
+		resources_probe(f->resources, 1);
+		resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
 	}
-	assert_int_equal(proc_jobs_running(f->jobs), 1);
+	assert_int_equal(proc_jobs_count_running(f->jobs), 1);
 }
 
 /* What a resource had stays with it when its index becomes another one. */
-TEST(reload, setup, teardown)
+TEST(reload_keeps_resource_identity, setup, teardown)
 {
 	struct fixture *f = *state;
-	struct config *config = load(HEAD "resources = ( " TOY("b", "colour = \"blue\";") ", " TOY(
+	struct config *config = load_config(HEAD "resources = ( " TOY("b", "colour = \"blue\";") ", " TOY(
 		"c", "colour = \"red\";") " ); } );\n");
 	uint16_t number;
 
-	order(f, CORE_ACTION_RESOURCE_START, 5);
-	number = told.order.number;
+	send_action(f, CORE_ACTION_RESOURCE_START, 5);
+	number = toy_state.order.number;
 	resources_reload(f->resources, config);
 	(void)config_free(f->config);
 	f->config = config;
-	resources_look(f->resources, 0);
-	assert_int_equal(told.order.number, number);
-	resources_look(f->resources, 1);
-	assert_int_not_equal(told.order.number, number);
+	resources_probe(f->resources, 0);
+	assert_int_equal(toy_state.order.number, number);
+	resources_probe(f->resources, 1);
+	assert_int_not_equal(toy_state.order.number, number);
 }
 
-static void instance(uint16_t resource, struct instance_facts *ret, void *userdata)
+static void get_clone_input(uint16_t resource, struct clone_input *ret, void *userdata)
 {
 	assert_int_equal(resource, 1);
-	*ret = ((struct fixture *)userdata)->facts;
+	*ret = ((struct fixture *)userdata)->clone_input;
 }
 
 /* It runs without an order, which only promotes it, and the next agent goes on with it. */
-TEST(everywhere, setup, teardown)
+TEST(clone_life_cycle, setup, teardown)
 {
 	struct fixture *f = *state;
 
 	f->config->resources[1].everywhere = true;
-	f->facts = (struct instance_facts){.settled = true, .wanted = true, .leased = true};
-	resources_settle(f->resources);
-	assert_string_equal(told.done, "start");
-	resources_done(f->resources, told.order.operation, RESOURCE_RESULT_OK, NULL);
-	assert_int_equal(f->found, FOUND_STANDBY);
-	assert_int_equal(f->said, EVENT_INSTANCE_STARTED);
-	assert_true(resources_have_instances(f->resources));
-	told.done[0] = '\0';
-	order(f, CORE_ACTION_RESOURCE_START, 21); /* toys are the same on all nodes */
-	assert_answer(f, 21, RESOURCE_RESULT_OK, "");
+	f->clone_input = (struct clone_input){.may_act = true, .should_run = true, .lease_valid = true};
+	resources_advance_clones(f->resources);
+	assert_string_equal(toy_state.last_call, "start");
+	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
+	assert_int_equal(f->found, UNMANAGED_STANDBY);
+	assert_int_equal(f->last_logged, EVENT_INSTANCE_STARTED);
+	assert_true(resources_have_active_clones(f->resources));
+	toy_state.last_call[0] = '\0';
+	send_action(f, CORE_ACTION_RESOURCE_START, 21); /* toys are the same on all nodes */
+	assert_done_event(f, 21, RESOURCE_RESULT_OK, "");
 	f->resources = resources_free(f->resources);
 	open_resources(f);
-	resources_find_marked(f->resources);
-	assert_true(resources_leftovers(f->resources)[1]);
-	order(f, CORE_ACTION_RESOURCE_STOP, 22);
-	assert_answer(f, 22, RESOURCE_RESULT_OK, "");
-	assert_string_equal(told.done, "");
+	resources_find_orphans(f->resources);
+	assert_true(resources_get_orphans(f->resources)[1]);
+	send_action(f, CORE_ACTION_RESOURCE_STOP, 22);
+	assert_done_event(f, 22, RESOURCE_RESULT_OK, "");
+	assert_string_equal(toy_state.last_call, "");
 
-	resources_lost(f->resources, 1, "gone"); /* a standby: nobody else need know */
+	resources_report_lost(f->resources, 1, "gone"); /* a standby: nobody else need know */
 	assert_int_equal(f->n, 1);
-	assert_int_equal(f->said, EVENT_INSTANCE_FAILED);
-	assert_int_equal(f->found, FOUND_NOTHING);
-	assert_string_equal(told.done, "stop");
-	resources_done(f->resources, told.order.operation, RESOURCE_RESULT_OK, NULL);
-	assert_string_equal(told.done, "start");
-	assert_null(resources_instance_problem(f->resources, 1));
-	resources_done(f->resources, told.order.operation, RESOURCE_RESULT_FAILED, "no spring");
-	assert_string_equal(resources_instance_problem(f->resources, 1), "no spring");
-	assert_string_equal(told.done, "stop");
-	resources_done(f->resources, told.order.operation, RESOURCE_RESULT_OK, NULL);
-	assert_string_equal(resources_instance_problem(f->resources, 1), "no spring");
-	assert_false(resources_have_instances(f->resources));
+	assert_int_equal(f->last_logged, EVENT_INSTANCE_FAILED);
+	assert_int_equal(f->found, UNMANAGED_NONE);
+	assert_string_equal(toy_state.last_call, "stop");
+	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
+	assert_string_equal(toy_state.last_call, "start");
+	assert_null(resources_clone_failure_reason(f->resources, 1));
+	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_FAILED, "no spring");
+	assert_string_equal(resources_clone_failure_reason(f->resources, 1), "no spring");
+	assert_string_equal(toy_state.last_call, "stop");
+	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
+	assert_string_equal(resources_clone_failure_reason(f->resources, 1), "no spring");
+	assert_false(resources_have_active_clones(f->resources));
 }
 
-static const char *tending; /* a line of sh */
+static const char *reconcile_script; /* a line of sh */
 
-static int tend(const struct resource_order *order, bool)
+static int toy_reconcile(const struct resource_command *request, bool)
 {
-	char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, (char *)(uintptr_t)tending, NULL};
+	char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, (char *)(uintptr_t)reconcile_script, NULL};
 
 	return resources_run_program(
-		order,
-		&(struct proc_program){.argv = argv, .env = (char *[]){NULL}, .mark = "reason: "});
+		request,
+		&(struct proc_program){.argv = argv, .env = (char *[]){NULL}, .reason_prefix = "reason: "});
 }
 
-static bool promotes(const struct resource_config *)
+static bool toy_is_promotable(const struct resource_config *)
 {
 	return true;
 }
 
 /* Until the one that is under way has ended, or the next one. */
-static void await_tending(struct fixture *f)
+static void await_reconcile(struct fixture *f)
 {
-	for (f->turns = 0; f->turns == 0; resources_settle(f->resources))
+	for (f->iterations = 0; f->iterations == 0; resources_advance_clones(f->resources))
 		assert_true(sd_event_run(f->loop, 10000) >= 0);
 }
 
 /* Rule G48. */
-TEST(tended, setup, teardown)
+TEST(clone_reconcile_results, setup, teardown)
 {
-	static struct resource_type tended;
+	static struct resource_type promotable;
 	struct fixture *f = *state;
 
-	tended = toy;
-	tended.tend = tend;
-	tended.promotes = promotes;
-	tended.kill = resources_end_program;
-	f->config->resources[1].type = &tended;
+	promotable = toy;
+	promotable.reconcile = toy_reconcile;
+	promotable.is_promotable = toy_is_promotable;
+	promotable.kill = resources_kill_program;
+	f->config->resources[1].type = &promotable;
 	f->config->resources[1].everywhere = true;
-	f->facts = (struct instance_facts){.settled = true, .wanted = true, .leased = true};
-	assert_non_null(resources_instance_waits(f->resources, 1));
-	tending = "echo reason: too early >&2; exit 101";
-	await_tending(f);
-	assert_string_equal(resources_instance_waits(f->resources, 1), "too early");
-	assert_string_equal(told.done, "");
-	tending = "exit 100";
-	while (!told.done[0])
-		await_tending(f);
-	assert_string_equal(told.done, "start");
-	tending = "exit 0";
-	resources_done(f->resources, told.order.operation, RESOURCE_RESULT_OK, NULL);
-	assert_non_null(resources_instance_waits(f->resources, 1));
-	while (resources_instance_waits(f->resources, 1))
-		await_tending(f);
-	tending = "echo reason: broken >&2; exit 7";
-	while (f->said != EVENT_INSTANCE_FAILED)
-		await_tending(f);
-	assert_string_equal(told.done, "stop");
-	tending = "exec sleep 1000"; /* an order does not wait for it */
+	f->clone_input = (struct clone_input){.may_act = true, .should_run = true, .lease_valid = true};
+	assert_non_null(resources_clone_wait_reason(f->resources, 1));
+	reconcile_script = "echo reason: too early >&2; exit 101";
+	await_reconcile(f);
+	assert_string_equal(resources_clone_wait_reason(f->resources, 1), "too early");
+	assert_string_equal(toy_state.last_call, "");
+	reconcile_script = "exit 100";
+	while (!toy_state.last_call[0])
+		await_reconcile(f);
+	assert_string_equal(toy_state.last_call, "start");
+	reconcile_script = "exit 0";
+	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
+	assert_non_null(resources_clone_wait_reason(f->resources, 1));
+	while (resources_clone_wait_reason(f->resources, 1))
+		await_reconcile(f);
+	reconcile_script = "echo reason: broken >&2; exit 7";
+	while (f->last_logged != EVENT_INSTANCE_FAILED)
+		await_reconcile(f);
+	assert_string_equal(toy_state.last_call, "stop");
+	reconcile_script = "exec sleep 1000"; /* an order does not wait for it */
 	f->config->resources[1].start_timeout_us = HOURS(1);
-	resources_done(f->resources, told.order.operation, RESOURCE_RESULT_OK, NULL);
-	order(f, CORE_ACTION_RESOURCE_STOP, 5);
+	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
+	send_action(f, CORE_ACTION_RESOURCE_STOP, 5);
 	while (f->n == 0)
 		assert_true(sd_event_run(f->loop, UINT64_MAX) >= 0);
-	assert_answer(f, 5, RESOURCE_RESULT_OK, "");
+	assert_done_event(f, 5, RESOURCE_RESULT_OK, "");
 	f->config->resources[1].type = &toy;
 }

@@ -12,16 +12,16 @@
 #define BASE	"/ConfigurationManager/v1/objects/"
 #define MANAGER "%s " BASE "%s HTTP/1.1\r\nHost: x\r\n" LOGIN LENGTH
 
-static void expect(const char *request, const char *part)
+static void expect_reply(const char *request, const char *part)
 {
-	const char *reply = exchange(request);
+	const char *reply = http_exchange(request);
 
 	if (!strstr(reply, part))
 		fail_msg("%s\nhas no %s:\n%s", request, part, reply);
-	expect_nothing_left();
+	expect_no_leftovers();
 }
 
-TEST(element)
+TEST(element_json_rpc_api)
 {
 	static const char *const cases[][2] = {
 		{"{\"method\":\"ListVolumes\",\"id\":\"a\"}", "\"id\":\"a\""},
@@ -40,11 +40,11 @@ TEST(element)
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		(void)snprintf(request, sizeof request, ELEMENT, strlen(cases[i][0]), cases[i][0]);
-		expect(request, cases[i][1]);
+		expect_reply(request, cases[i][1]);
 	}
 }
 
-TEST(manager)
+TEST(configuration_manager_api)
 {
 	static const char *const cases[][4] = {
 		{"GET", "ldevs?count=1", "", "\"label\":\"UUID-1\""},
@@ -63,12 +63,12 @@ TEST(manager)
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		(void)snprintf(request, sizeof request, MANAGER, cases[i][0], cases[i][1],
 			       strlen(cases[i][2]), cases[i][2]);
-		expect(request, cases[i][3]);
+		expect_reply(request, cases[i][3]);
 	}
 }
 
 int main(void)
 {
-	start_gateway();
+	start_api_server();
 	return tests_run(NULL, NULL);
 }

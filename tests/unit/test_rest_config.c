@@ -14,7 +14,7 @@
 #define TEN_NAMES "\"a\",\"b\",\"c\",\"d\",\"e\",\"f\",\"g\",\"h\",\"i\",\"j\""
 
 /* What people see of `report`. */
-static char *written(const struct config_report *report, const char *name)
+static char *format_report(const struct config_report *report, const char *name)
 {
 	char *text = NULL;
 	size_t n;
@@ -23,33 +23,33 @@ static char *written(const struct config_report *report, const char *name)
 	assert_non_null(out);
 	config_report_write(report, name, out);
 	fclose(out);
-	return lasting(text);
+	return keep_until_exit(text);
 }
 
 /* Of a text about which nothing is to be said. */
-static struct rest_config *parse(const char *text)
+static struct rest_config *parse_valid_config(const char *text)
 {
 	struct config_report report = {0};
 	struct rest_config *config = NULL;
 
 	if (rest_config_parse(text, "t", &report, &config) != 0 || report.n > 0)
-		fail_msg("%s: %s", text, written(&report, "t"));
+		fail_msg("%s: %s", text, format_report(&report, "t"));
 	return config;
 }
 
-static char *printed(const char *text)
+static char *parse_and_print(const char *text)
 {
-	struct rest_config *config = parse(text);
-	char *shown = lasting(rest_config_print(config));
+	struct rest_config *config = parse_valid_config(text);
+	char *shown = keep_until_exit(rest_config_format(config));
 
 	rest_config_free(config);
 	return shown;
 }
 
-TEST(good)
+TEST(valid_config_round_trip)
 {
 	static const struct {
-		const char *text, *shown;
+		const char *text, *expected;
 	} cases[] = {
 		{"", "address = \"::\";\nport = 29009;\nsecond_port = 0;\nscheme = "
 		     "\"https\";\ncertificate = \"\";\n"
@@ -79,14 +79,14 @@ TEST(good)
 	};
 
 	EACH (c, cases) {
-		assert_has(printed(c->text), c->shown);
-		assert_string_equal(printed(printed(c->text)), printed(c->text)); /* it is a file */
+		assert_has(parse_and_print(c->text), c->expected);
+		assert_string_equal(parse_and_print(parse_and_print(c->text)), parse_and_print(c->text)); /* it is a file */
 	}
 }
 
-TEST(fields)
+TEST(parsed_field_values)
 {
-	struct rest_config *c = parse("scheme = \"http\"; api_version = \"1.2\";"
+	struct rest_config *c = parse_valid_config("scheme = \"http\"; api_version = \"1.2\";"
 				      "lockout_time = \"2s\"; operate_groups = [ \"a\", \"b\" ];");
 
 	assert_false(c->https);
@@ -99,10 +99,10 @@ TEST(fields)
 	rest_config_free(c);
 }
 
-TEST(bad)
+TEST(invalid_config_messages)
 {
 	static const struct {
-		const char *text, *said;
+		const char *text, *errmsg;
 	} cases[] = {
 		{"port = 0;", "t:1: error: gateway: port = 0: must be a number from 1 to 65535\n"},
 		{"\nport = 65536;", "t:2: error: gateway: port = 65536: must be a number from 1 "},
@@ -152,7 +152,7 @@ TEST(bad)
 		struct rest_config *config = NULL;
 		int r = rest_config_parse(c->text, "t", &report, &config);
 
-		assert_has(written(&report, "t"), c->said);
+		assert_has(format_report(&report, "t"), c->errmsg);
 		assert_true(r == -EINVAL && !config);
 	}
 }
@@ -165,12 +165,12 @@ static void expect_file(const char *name, int result, const char *part)
 	struct rest_config *config = NULL;
 	int r = rest_config_read(name, &report, &config);
 
-	if (r != result || !strstr(written(&report, name), part) || (!*part && report.n > 0))
-		fail_msg("%s: %d, said: %s", name, r, written(&report, name));
+	if (r != result || !strstr(format_report(&report, name), part) || (!*part && report.n > 0))
+		fail_msg("%s: %d, said: %s", name, r, format_report(&report, name));
 	rest_config_free(config);
 }
 
-TEST(files, scratch_new, scratch_remove)
+TEST(config_file_checks, scratch_new, scratch_remove)
 {
 	const char *path = in_scratch("conf");
 
@@ -184,16 +184,16 @@ TEST(files, scratch_new, scratch_remove)
 	expect_file(path, -EINVAL, ":1: error: gateway: port = 0");
 	scratch_write_bytes("conf", "port = 80;\0x", 12, 0644);
 	expect_file(path, -EINVAL, "NUL");
-	scratch_write("conf", text_of("%*s", CONFIG_FILE_MAX + 1, ""), 0644);
+	scratch_write("conf", format_text("%*s", CONFIG_FILE_MAX + 1, ""), 0644);
 	expect_file(path, -EINVAL, "is larger than 1048576 bytes");
 }
 
 /* ---- the manual and the example ---- */
 
 /* The file, with the escapes of manual pages replaced by what they show. */
-static char *load(const char *name)
+static char *load_man_page(const char *name)
 {
-	char *text = content_of(name), *out = text;
+	char *text = read_text_file(name), *out = text;
 
 	for (const char *p = text; *p;) {
 		bool quote = strncmp(p, "\\(dq", 4) == 0, hyphen = strncmp(p, "\\-", 2) == 0;
@@ -206,12 +206,12 @@ static char *load(const char *name)
 }
 
 /* What follows the first `begin` in `text`, up to `end`. */
-static char *between(const char *text, const char *begin, const char *end)
+static char *text_between(const char *text, const char *begin, const char *end)
 {
 	assert_has(text, begin);
 	text = strstr(text, begin) + strlen(begin);
 	assert_has(text, end);
-	return text_of("%.*s", (int)(strstr(text, end) - text), text);
+	return format_text("%.*s", (int)(strstr(text, end) - text), text);
 }
 
 static void expect_range(const char *entry, const struct config_key *key)
@@ -219,50 +219,50 @@ static void expect_range(const char *entry, const struct config_key *key)
 	char min[DURATION_STRLEN], max[DURATION_STRLEN];
 
 	if (key->type == &config_type_duration)
-		assert_has(entry, text_of("\"%s\" to \"%s\"", format_duration(min, key->min),
+		assert_has(entry, format_text("\"%s\" to \"%s\"", format_duration(min, key->min),
 					  format_duration(max, key->max)));
 	else if (key->type == &config_type_number32)
-		assert_has(entry, text_of("%" PRIu64 " to %" PRIu64, key->min, key->max));
+		assert_has(entry, format_text("%" PRIu64 " to %" PRIu64, key->min, key->max));
 	else if (key->type->kinds & KIND_LIST)
-		assert_has(entry, text_of("at most %" PRIu64 " ", key->max));
+		assert_has(entry, format_text("at most %" PRIu64 " ", key->max));
 }
 
 /* The value of a key that is not in the file, as it would stand there; "": none. */
-static const char *default_of(const struct config_key *key)
+static const char *default_value(const struct config_key *key)
 {
-	char *value = between(text_of("\n%s", printed("")), text_of("\n%s = ", key->name), ";");
+	char *value = text_between(format_text("\n%s", parse_and_print("")), format_text("\n%s = ", key->name), ";");
 
 	return strcmp(value, "\"\"") == 0 ? "" : value;
 }
 
-TEST(manual)
+TEST(manual_matches_key_table)
 {
-	char *page = load(MANUAL);
+	char *page = load_man_page(MANUAL);
 	size_t n = 0;
 
 	for (const struct config_key *key = rest_config_keys.keys; key->name; key++, n++) {
-		char *entry = between(page, text_of("\n.TP\n.B %s\n", key->name), "\n.");
+		char *entry = text_between(page, format_text("\n.TP\n.B %s\n", key->name), "\n.");
 
 		for (char *p = entry; *p; p++)
 			*p = *p == '\n' ? ' ' : *p;
 		expect_range(entry, key);
-		if (*default_of(key))
-			assert_has(entry, text_of("default %s", default_of(key)));
+		if (*default_value(key))
+			assert_has(entry, format_text("default %s", default_value(key)));
 	}
-	for (char *p = between(page, "\n.SH KEYS", "\n.SH EXAMPLE"); (p = strstr(p, "\n.TP\n.B "));
+	for (char *p = text_between(page, "\n.SH KEYS", "\n.SH EXAMPLE"); (p = strstr(p, "\n.TP\n.B "));
 	     p++)
 		n--;
 	assert_int_equal(n, 0); /* no other key is described */
-	rest_config_free(parse(between(page, "\n.EX\n", "\n.EE")));
+	rest_config_free(parse_valid_config(text_between(page, "\n.EX\n", "\n.EE")));
 }
 
 /* Each key stands in the example with its default, in a comment. */
-TEST(example)
+TEST(example_lists_all_defaults)
 {
 	expect_file(EXAMPLE, 0, "");
 	for (const struct config_key *key = rest_config_keys.keys; key->name; key++) {
-		const char *line = text_of("\n#%s = %s;", key->name, default_of(key));
+		const char *line = format_text("\n#%s = %s;", key->name, default_value(key));
 
-		assert_has(content_of(EXAMPLE), *default_of(key) ? line : key->name);
+		assert_has(read_text_file(EXAMPLE), *default_value(key) ? line : key->name);
 	}
 }

@@ -12,10 +12,10 @@
 #include <time.h>
 
 #define LOGIN		   "Authorization: Basic dXNlcjpwYXNzd29yZA==\r\n"
-#define ROOM		   (256 * 1024)
+#define BUFFER_SIZE		   (256 * 1024)
 #define HEAD(method, path) method " " path " HTTP/1.1\r\nHost: x\r\n" LOGIN
 
-static char received[ROOM];
+static char received[BUFFER_SIZE];
 
 /* What is there once nothing happens any more: no time passes that could help. */
 static const char *receive_all(int fd)
@@ -24,15 +24,15 @@ static const char *receive_all(int fd)
 	ssize_t got;
 
 	do {
-		run_calm();
-		got = recv(fd, received + n, ROOM - 1 - n, MSG_DONTWAIT);
+		run_until_idle();
+		got = recv(fd, received + n, BUFFER_SIZE - 1 - n, MSG_DONTWAIT);
 		n += got > 0 ? (size_t)got : 0;
 	} while (got > 0);
 	received[n] = '\0';
 	return received;
 }
 
-static int ask(const char *request)
+static int send_request(const char *request)
 {
 	int fd = connect_client();
 
@@ -43,34 +43,34 @@ static int ask(const char *request)
 static void hang_up(int fd)
 {
 	(void)close(fd);
-	expect_nothing_left();
+	expect_no_leftovers();
 }
 
 /* It rests twice, for its login and for the status, and goes on each time without a tick. */
-TEST(goes_on_at_once)
+TEST(suspended_request_resumes_immediately)
 {
-	int fd = ask("GET /api/v1/cluster HTTP/1.1\r\nHost: x\r\n" LOGIN "\r\n");
+	int fd = send_request("GET /api/v1/cluster HTTP/1.1\r\nHost: x\r\n" LOGIN "\r\n");
 
 	assert_non_null(strstr(receive_all(fd), "HTTP/1.1 200 OK"));
 	hang_up(fd);
-	fd = ask("POST /api/v1/groups/failover1/move HTTP/1.1\r\nHost: x\r\n" LOGIN
+	fd = send_request("POST /api/v1/groups/failover1/move HTTP/1.1\r\nHost: x\r\n" LOGIN
 		 "Content-Length: 0\r\n\r\n");
 	assert_non_null(strstr(receive_all(fd), "HTTP/1.1 200 OK"));
 	hang_up(fd);
 }
 
 /* As if the agent had been asked just now, or never. */
-static void set_fresh(bool fresh)
+static void set_status_cache_valid(bool valid)
 {
-	gateway_enter();
-	gateway.status.here.asked_at =
-		fresh ? ha_time_add(clock_boot(), GENEROUS_US) : HA_TIME_ZERO;
-	gateway_leave();
+	gateway_lock();
+	gateway.status.local.requested_at =
+		valid ? ha_time_add(clock_boottime(), TEST_TIMEOUT_US) : HA_TIME_ZERO;
+	gateway_unlock();
 }
 
-static const char *groups_reply(void)
+static const char *get_groups_body(void)
 {
-	int fd = ask(HEAD("GET", "/api/v1/groups") "\r\n");
+	int fd = send_request(HEAD("GET", "/api/v1/groups") "\r\n");
 	const char *body = strstr(receive_all(fd), "\r\n\r\n{");
 
 	hang_up(fd);
@@ -79,36 +79,36 @@ static const char *groups_reply(void)
 }
 
 /* The agent is asked once for many, and nothing is shown when there is something newer. */
-TEST(shown_to_many)
+TEST(status_is_cached_until_stale)
 {
-	json_t *kept = json_deep_copy(json_object_get(status, "groups"));
+	json_t *saved = json_deep_copy(json_object_get(status, "groups"));
 
-	(void)groups_reply();
-	set_fresh(true);
+	(void)get_groups_body();
+	set_status_cache_valid(true);
 	(void)json_object_set_new(status, "groups", json_array());
-	assert_non_null(strstr(groups_reply(), "failover1"));
+	assert_non_null(strstr(get_groups_body(), "failover1"));
 
-	set_fresh(false);
-	assert_null(strstr(groups_reply(), "failover1"));
-	(void)json_object_set_new(status, "groups", kept);
-	set_fresh(false);
+	set_status_cache_valid(false);
+	assert_null(strstr(get_groups_body(), "failover1"));
+	(void)json_object_set_new(status, "groups", saved);
+	set_status_cache_valid(false);
 }
 
 /* Who has sent his last may still read, also what others had to be asked for. */
-TEST(half_closed)
+TEST(half_closed_client_gets_reply)
 {
-	int other = ask(HEAD("GET", "/api/v1/groups") "\r\n"), fd;
+	int other = send_request(HEAD("GET", "/api/v1/groups") "\r\n"), fd;
 
 	assert_non_null(strstr(receive_all(other), "HTTP/1.1 200 OK"));
-	set_fresh(false);
-	fd = ask(HEAD("GET", "/api/v1/groups") "\r\n");
+	set_status_cache_valid(false);
+	fd = send_request(HEAD("GET", "/api/v1/groups") "\r\n");
 	assert_int_equal(shutdown(fd, SHUT_WR), 0);
 	assert_non_null(strstr(receive_all(fd), "HTTP/1.1 200 OK"));
 	(void)close(other);
 	hang_up(fd);
 }
 
-static gnutls_session_t shake_hands(int fd, gnutls_certificate_credentials_t credentials)
+static gnutls_session_t tls_handshake(int fd, gnutls_certificate_credentials_t credentials)
 {
 	gnutls_session_t session;
 	int r;
@@ -119,7 +119,7 @@ static gnutls_session_t shake_hands(int fd, gnutls_certificate_credentials_t cre
 	gnutls_transport_set_int(session, fd);
 	do {
 		r = gnutls_handshake(session);
-		run_calm();
+		run_until_idle();
 	} while (r < 0 && !gnutls_error_is_fatal(r));
 	assert_int_equal(r, 0);
 	return session;
@@ -133,15 +133,15 @@ static void receive_reply(gnutls_session_t session, const char *end)
 	do {
 		ssize_t n;
 
-		run_calm();
-		n = gnutls_record_recv(session, received + at, ROOM - 1 - at);
+		run_until_idle();
+		n = gnutls_record_recv(session, received + at, BUFFER_SIZE - 1 - at);
 		assert_true(n > 0 || n == GNUTLS_E_AGAIN);
 		at += n > 0 ? (size_t)n : 0;
 		received[at] = '\0';
 	} while (at < strlen(end) || strcmp(received + at - strlen(end), end) != 0);
 }
 
-TEST(tls)
+TEST(requests_over_tls)
 {
 	static const char *const requests[] = {
 		HEAD("GET", "/api/v1/groups") "\r\n",
@@ -156,7 +156,7 @@ TEST(tls)
 	config->https = true;
 	assert_int_equal(fcntl(fd, F_SETFL, O_NONBLOCK), 0);
 	assert_int_equal(gnutls_certificate_allocate_credentials(&credentials), 0);
-	session = shake_hands(fd, credentials);
+	session = tls_handshake(fd, credentials);
 	for (size_t i = 0; i < sizeof requests / sizeof *requests; i++) {
 		assert_int_equal(gnutls_record_send(session, requests[i], strlen(requests[i])),
 				 strlen(requests[i]));
@@ -164,7 +164,7 @@ TEST(tls)
 		assert_non_null(strstr(received, "HTTP/1.1 200 OK"));
 		assert_int_equal(strstr(received, "failover1") != NULL, *requests[i] == 'G');
 	}
-	assert_int_equal(gnutls_record_recv(session, received, ROOM - 1), 0);
+	assert_int_equal(gnutls_record_recv(session, received, BUFFER_SIZE - 1), 0);
 	gnutls_deinit(session);
 	gnutls_certificate_free_credentials(credentials);
 	config->https = false;
@@ -184,7 +184,7 @@ static bool has_result(const char *reply, bool closes)
 
 /* What HTTP wants of a server, in this order on one connection: the next request shows where the
  * one before has ended. */
-TEST(protocol)
+TEST(http_conformance)
 {
 	static const struct {
 		const char *request, *status;
@@ -230,7 +230,7 @@ TEST(protocol)
 
 /* More events at once than are kept for a client: the last ones are in no socket any more when
  * there is room for them. */
-TEST(backlog_of_events)
+TEST(event_backlog_is_delivered)
 {
 	static char text[1000];
 	int fd;
@@ -238,7 +238,7 @@ TEST(backlog_of_events)
 	memset(text, 'x', sizeof text - 1);
 	event_text = text;
 	n_events = 70;
-	fd = ask("GET /api/v1/events HTTP/1.1\r\nHost: x\r\nAccept: text/event-stream\r\n" LOGIN
+	fd = send_request("GET /api/v1/events HTTP/1.1\r\nHost: x\r\nAccept: text/event-stream\r\n" LOGIN
 		 "\r\n");
 	(void)receive_all(fd);
 	assert_non_null(strstr(received, "id: 1\n"));
@@ -248,33 +248,33 @@ TEST(backlog_of_events)
 
 /* A browser that has had no event yet can say where it was, and an agent that starts again is none
  * of its business. */
-TEST(agent_ends)
+TEST(event_stream_survives_agent_restart)
 {
-	ha_time end = ha_time_add(clock_boot(), GENEROUS_US);
+	ha_time end = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 	int fd;
 
 	event_text = "";
 	n_events = 1;
 	events_end = true;
-	fd = ask("GET /api/v1/events HTTP/1.1\r\nHost: x\r\nAccept: text/event-stream\r\n" LOGIN
+	fd = send_request("GET /api/v1/events HTTP/1.1\r\nHost: x\r\nAccept: text/event-stream\r\n" LOGIN
 		 "\r\n");
 	assert_non_null(strstr(receive_all(fd), "id: 1\n"));
 	assert_null(strstr(received, "data:"));
 	assert_non_null(strstr(received, "Connection: close\r\n"));
 	while (!strstr(receive_all(fd), "id: "))
-		assert_true(ha_time_before(clock_boot(), end));
+		assert_true(ha_time_before(clock_boottime(), end));
 	assert_non_null(strstr(received, "id: 2\ndata: {"));
 	assert_null(strstr(received, "id: 1\n"));
 	hang_up(fd);
 }
 
 /* Nobody may be busy with waiting for the rest of it. */
-TEST(half_a_handshake)
+TEST(partial_handshake_uses_no_cpu)
 {
-	int fd = ask("\x16-");
+	int fd = send_request("\x16-");
 	clock_t before;
 
-	run_calm();
+	run_until_idle();
 	before = clock();
 	(void)poll(NULL, 0, 200);
 	assert_in_range(clock() - before, 0, CLOCKS_PER_SEC / 20);
@@ -282,40 +282,40 @@ TEST(half_a_handshake)
 }
 
 /* The agent has so many places for this user: who may only read leaves those of operations. */
-TEST(questions)
+TEST(concurrent_queries_are_limited)
 {
 	int fd[8];
 
 	explain_later = true;
 	for (size_t i = 0; i < sizeof fd / sizeof *fd; i++)
-		fd[i] = ask("GET /api/v1/explain HTTP/1.1\r\nHost: x\r\n" LOGIN "\r\n");
-	for (size_t left = sizeof fd / sizeof *fd; left > 0; left -= QUESTIONS_MAX) {
-		run_calm();
-		assert_int_equal(n_waiting, QUESTIONS_MAX);
+		fd[i] = send_request("GET /api/v1/explain HTTP/1.1\r\nHost: x\r\n" LOGIN "\r\n");
+	for (size_t left = sizeof fd / sizeof *fd; left > 0; left -= QUERIES_MAX) {
+		run_until_idle();
+		assert_int_equal(n_waiting, QUERIES_MAX);
 		while (n_waiting > 0)
-			ctl_reply(waiting[--n_waiting], NULL);
+			varlink_reply(waiting[--n_waiting], NULL);
 	}
 	explain_later = false;
 	for (size_t i = 0; i < sizeof fd / sizeof *fd; i++) {
 		assert_non_null(strstr(receive_all(fd[i]), "HTTP/1.1 200 OK"));
 		(void)close(fd[i]);
 	}
-	expect_nothing_left();
+	expect_no_leftovers();
 }
 
 /* Who was cut off while his request was on its way does not wait for his login: he would keep his
  * place until then. */
-TEST(too_late)
+TEST(evicted_client_does_not_wait_for_login)
 {
-	int fd = ask(HEAD("GET", "/api/v1/cluster") "\r\n");
+	int fd = send_request(HEAD("GET", "/api/v1/cluster") "\r\n");
 	const char *more = "GET /api/v1/cluster HTTP/1.1\r\nHost: x\r\nAuthorization: Basic "
 			   "bGF0ZTpwYXNzd29yZA==\r\n\r\n";
 
 	assert_non_null(strstr(receive_all(fd), "HTTP/1.1 200 OK"));
 	logins_wait = true;
-	gateway_enter();
-	gateway.connections->leaving = true;
-	gateway_leave();
+	gateway_lock();
+	gateway.connections->closing = true;
+	gateway_unlock();
 	assert_int_equal(send(fd, more, strlen(more), MSG_NOSIGNAL), strlen(more));
 	assert_non_null(strstr(receive_all(fd), "HTTP/1.1 503 "));
 	logins_wait = false;
@@ -324,26 +324,26 @@ TEST(too_late)
 
 /* One source has all places, and waits in each for its login: the next one is sent away at once,
  * for who lets connections in also hears the answers to logins. */
-TEST(crowd)
+TEST(excess_connections_are_rejected_at_once)
 {
 	int fd[8 + CONNECTIONS_MORE + 20];
-	ha_time before = clock_boot();
+	ha_time before = clock_boottime();
 
 	logins_wait = true;
 	for (size_t i = 0; i < sizeof fd / sizeof *fd; i++) {
-		fd[i] = ask("GET /api/v1/cluster HTTP/1.1\r\nHost: x\r\nAuthorization: Basic "
+		fd[i] = send_request("GET /api/v1/cluster HTTP/1.1\r\nHost: x\r\nAuthorization: Basic "
 			    "b3RoZXI6cGFzc3dvcmQ=\r\n\r\n");
-		run_calm();
+		run_until_idle();
 	}
-	assert_in_range(ha_time_since(clock_boot(), before), 0, 10 * USEC_PER_SEC);
+	assert_in_range(ha_time_since(clock_boottime(), before), 0, 10 * USEC_PER_SEC);
 	logins_wait = false;
 	for (size_t i = 0; i < sizeof fd / sizeof *fd; i++)
 		(void)close(fd[i]);
-	expect_nothing_left();
+	expect_no_leftovers();
 }
 
 int main(void)
 {
-	start_gateway();
+	start_api_server();
 	return tests_run(NULL, NULL);
 }

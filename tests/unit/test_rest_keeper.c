@@ -15,48 +15,48 @@
 #define PORT 29009
 
 /* Numbers of `connections` that the gateway below takes for orders. */
-#define FAILS	 1001 /* before it is ready */
-#define STUBBORN 1002 /* does not end when it is told to */
+#define FAIL_AT_STARTUP	 1001 /* before it is ready */
+#define IGNORE_SIGTERM 1002 /* does not end when it is told to */
 
 /* ---- the gateway ---- */
 
-static uint32_t ask_keeper(const struct gateway_start *s, const char *user, const char *password)
+static uint32_t request_login(const struct gateway_params *s, const char *user, const char *password)
 {
-	struct login_question q = {.id = 7, .source = "::1"};
-	struct login_answer a = {0};
+	struct login_request q = {.id = 7, .source = "::1"};
+	struct login_reply a = {0};
 
 	snprintf(q.user, sizeof q.user, "%s", user);
 	snprintf(q.password, sizeof q.password, "%s", password);
-	if (send(s->keeper_fd, &q, sizeof q, 0) != sizeof q)
+	if (send(s->parent_fd, &q, sizeof q, 0) != sizeof q)
 		return 1000;
-	while (recv(s->keeper_fd, &a, sizeof a, 0) < 0)
-		(void)readable(s->keeper_fd, -1);
+	while (recv(s->parent_fd, &a, sizeof a, 0) < 0)
+		(void)readable(s->parent_fd, -1);
 	return a.id == q.id ? a.bits : 1001;
 }
 
 /* What a gateway must not ask. */
-static void send_noise(const struct gateway_start *s)
+static void send_invalid_requests(const struct gateway_params *s)
 {
-	struct login_question good = {
+	struct login_request good = {
 		.id = 1, .user = "first", .password = PASSWORD, .source = "::1"};
-	struct login_question bad[5] = {good, good, good, good, good};
-	const struct login_answer late = {0};
+	struct login_request bad[5] = {good, good, good, good, good};
+	const struct login_reply late = {0};
 
 	bad[0].id = 0;
 	bad[1].user[0] = '\0';
 	memset(bad[2].user, 'a', sizeof bad[2].user);
 	memset(bad[3].password, 'a', sizeof bad[3].password);
 	strcpy(bad[4].source, "::1 x");
-	EACH (question, bad)
-		send(s->keeper_fd, question, sizeof *question, 0);
-	send(s->keeper_fd, &good, sizeof good - 1, 0);
-	send(s->keeper_fd, &late, sizeof late, 0);
+	EACH (request, bad)
+		send(s->parent_fd, request, sizeof *request, 0);
+	send(s->parent_fd, &good, sizeof good - 1, 0);
+	send(s->parent_fd, &late, sizeof late, 0);
 }
 
 /* "none", or what this process may that it should not. */
-static const char *find_rights(const struct gateway_start *s)
+static const char *find_excess_privileges(const struct gateway_params *s)
 {
-	const char *status = content_of("/proc/self/status");
+	const char *status = read_text_file("/proc/self/status");
 	struct rlimit limit;
 	int files = 0;
 
@@ -66,7 +66,7 @@ static const char *find_rights(const struct gateway_start *s)
 		return "has other descriptors";
 	if (getuid() != GATEWAY_UID || setuid(0) >= 0 || setgid(0) >= 0)
 		return "root";
-	if (open(in_folder("shadow"), O_RDONLY) >= 0 || open("/etc/shadow", O_RDONLY) >= 0)
+	if (open(users_path("shadow"), O_RDONLY) >= 0 || open("/etc/shadow", O_RDONLY) >= 0)
 		return "reads what is root's";
 	if (open("/etc/rest-test", O_WRONLY | O_CREAT, 0600) >= 0)
 		return "writes to /etc";
@@ -83,7 +83,7 @@ static const char *find_rights(const struct gateway_start *s)
 	return "none";
 }
 
-static void serve(const struct gateway_start *s, int client)
+static void serve_client(const struct gateway_params *s, int client)
 {
 	char line[256] = "", reply[8300] = "", user[64], password[64];
 
@@ -92,42 +92,42 @@ static void serve(const struct gateway_start *s, int client)
 	if (strcmp(line, "who") == 0)
 		snprintf(reply, sizeof reply, "%d %u", getpid(), s->config->connections);
 	else if (sscanf(line, "login %63s %63[^\n]", user, password) == 2)
-		snprintf(reply, sizeof reply, "%u", ask_keeper(s, user, password));
+		snprintf(reply, sizeof reply, "%u", request_login(s, user, password));
 	else if (strcmp(line, "rights") == 0)
-		snprintf(reply, sizeof reply, "%s", find_rights(s));
+		snprintf(reply, sizeof reply, "%s", find_excess_privileges(s));
 	else if (strcmp(line, "key") == 0)
 		snprintf(reply, sizeof reply, "%.27s %.27s", s->certificate, s->key);
 	else if (strcmp(line, "noise") == 0)
-		send_noise(s);
+		send_invalid_requests(s);
 	else if (strcmp(line, "die") == 0)
 		abort();
 	(void)!write(client, reply, strlen(reply));
 }
 
-static volatile sig_atomic_t told_to_end;
+static volatile sig_atomic_t got_sigterm;
 
 static void on_term(int)
 {
-	told_to_end = 1;
+	got_sigterm = 1;
 }
 
 /* Ends between two clients, never within one. */
-static int gateway(const struct gateway_start *s)
+static int fake_server_main(const struct gateway_params *s)
 {
-	const struct login_answer ready = {0};
+	const struct login_reply ready = {0};
 	struct pollfd p = {.fd = s->listen_fd[0], .events = POLLIN};
 	sigset_t none, term;
 
-	if (s->config->connections == FAILS)
+	if (s->config->connections == FAIL_AT_STARTUP)
 		return 3;
 	sigemptyset(&none);
 	sigemptyset(&term);
 	sigaddset(&term, SIGTERM);
 	sigprocmask(SIG_BLOCK, &term, NULL);
-	signal(SIGTERM, s->config->connections == STUBBORN ? SIG_IGN : on_term);
-	if (send(s->keeper_fd, &ready, sizeof ready, 0) < 0)
+	signal(SIGTERM, s->config->connections == IGNORE_SIGTERM ? SIG_IGN : on_term);
+	if (send(s->parent_fd, &ready, sizeof ready, 0) < 0)
 		return 4;
-	while (!told_to_end) {
+	while (!got_sigterm) {
 		int client;
 
 		if (ppoll(&p, 1, NULL, &none) <= 0)
@@ -135,7 +135,7 @@ static int gateway(const struct gateway_start *s)
 		client = accept(s->listen_fd[0], NULL, NULL);
 		if (client < 0)
 			continue; /* another gateway was quicker */
-		serve(s, client);
+		serve_client(s, client);
 		close(client);
 	}
 	return 0;
@@ -143,7 +143,7 @@ static int gateway(const struct gateway_start *s)
 
 /* ---- its client ---- */
 
-static bool refuses(const char *address)
+static bool is_connection_refused(const char *address)
 {
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), r = connect_to(fd, address, PORT);
 
@@ -151,7 +151,7 @@ static bool refuses(const char *address)
 	return r == -ECONNREFUSED;
 }
 
-static const char *say_to(const char *address, uint16_t port, const char *line)
+static const char *send_command_to(const char *address, uint16_t port, const char *line)
 {
 	static char reply[8300];
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -159,7 +159,7 @@ static const char *say_to(const char *address, uint16_t port, const char *line)
 
 	assert_int_equal(connect_to(fd, address, port), 0);
 	assert_int_equal(send(fd, line, strlen(line), 0), strlen(line));
-	assert_true(readable(fd, PATIENCE_MS));
+	assert_true(readable(fd, WAIT_LIMIT_MS));
 	n = recv(fd, reply, sizeof reply - 1, MSG_WAITALL);
 	if (n < 0)
 		fail_msg("no answer to \"%s\": %s", line, strerror(errno));
@@ -168,32 +168,32 @@ static const char *say_to(const char *address, uint16_t port, const char *line)
 	return reply;
 }
 
-static const char *say(const char *line)
+static const char *send_command(const char *line)
 {
-	return say_to("127.0.0.1", PORT, line);
+	return send_command_to("127.0.0.1", PORT, line);
 }
 
 /* Which process serves; *ret: its `connections`. */
-static pid_t who(int *ret)
+static pid_t query_server_pid(int *ret)
 {
 	int pid = 0;
 
-	assert_int_equal(sscanf(say("who"), "%d %d", &pid, ret), 2);
+	assert_int_equal(sscanf(send_command("who"), "%d %d", &pid, ret), 2);
 	return pid;
 }
 
 /* ---- the keeper ---- */
 
 static int notifications = -1;
-static struct keeper_options options;
-static pid_t keeper; /* 0: none */
+static struct privsep_options options;
+static pid_t parent_pid; /* 0: none */
 
 static int open_notifications(void)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
-	snprintf(address.sun_path, sizeof address.sun_path, "%s", in_folder("notify"));
+	snprintf(address.sun_path, sizeof address.sun_path, "%s", users_path("notify"));
 	unlink(address.sun_path);
 	assert_true(fd >= 0);
 	assert_int_equal(bind(fd, (struct sockaddr *)&address, sizeof address), 0);
@@ -206,202 +206,202 @@ static void await_notification(const char *part)
 	char text[512] = "";
 
 	while (!strstr(text, part)) {
-		if (!readable(notifications, PATIENCE_MS))
+		if (!readable(notifications, WAIT_LIMIT_MS))
 			fail_msg("the service manager was not told %s", part);
 		memset(text, 0, sizeof text);
 		assert_true(recv(notifications, text, sizeof text - 1, 0) >= 0);
 	}
 }
 
-static int be_patient(void **)
+static int setup_long_timeouts(void **)
 {
-	options = (struct keeper_options){.config_path = text_of("%s", in_folder("conf")),
-					  .gateway = gateway,
-					  .ready_us = PATIENCE_MS * USEC_PER_MSEC,
-					  .drain_us = PATIENCE_MS * USEC_PER_MSEC,
-					  .pause_first_us = USEC_PER_MSEC,
-					  .pause_max_us = 4 * USEC_PER_MSEC,
-					  .login_us = PATIENCE_MS * USEC_PER_MSEC};
+	options = (struct privsep_options){.config_path = format_text("%s", users_path("conf")),
+					  .gateway = fake_server_main,
+					  .ready_us = WAIT_LIMIT_MS * USEC_PER_MSEC,
+					  .drain_us = WAIT_LIMIT_MS * USEC_PER_MSEC,
+					  .backoff_min_us = USEC_PER_MSEC,
+					  .backoff_max_us = 4 * USEC_PER_MSEC,
+					  .login_us = WAIT_LIMIT_MS * USEC_PER_MSEC};
 	return 0;
 }
 
-static void configure(const char *settings)
+static void write_config(const char *settings)
 {
-	put("conf", text_of("state_directory = \"%s\";\n%s\n", in_folder("state"), settings));
+	write_users_file("conf", format_text("state_directory = \"%s\";\n%s\n", users_path("state"), settings));
 }
 
 /* Its log goes to the file `log`. */
-static void start(const char *settings)
+static void start_parent(const char *settings)
 {
-	assert_int_equal(keeper, 0);
-	configure(settings);
+	assert_int_equal(parent_pid, 0);
+	write_config(settings);
 	close(notifications);
 	notifications = open_notifications();
-	put("log", "");
+	write_users_file("log", "");
 	fflush(NULL);
-	keeper = forked();
-	if (keeper == 0) {
-		dup2(open(in_folder("log"), O_WRONLY | O_APPEND), STDERR_FILENO);
-		exit(keeper_run_with(&options)); /* and tell what has leaked */
+	parent_pid = must_fork();
+	if (parent_pid == 0) {
+		dup2(open(users_path("log"), O_WRONLY | O_APPEND), STDERR_FILENO);
+		exit(privsep_run_with_options(&options)); /* and tell what has leaked */
 	}
 }
 
-static void start_ready(const char *settings)
+static void start_parent_and_wait(const char *settings)
 {
-	start(settings);
+	start_parent(settings);
 	await_notification("READY=1");
 }
 
-static void reload(const char *settings)
+static void reload_parent(const char *settings)
 {
-	configure(settings);
-	kill(keeper, SIGHUP);
+	write_config(settings);
+	kill(parent_pid, SIGHUP);
 	await_notification("RELOADING=1");
 	await_notification("READY=1");
 }
 
-static int ended(void)
+static int wait_for_parent_exit(void)
 {
-	int code = exit_of(keeper);
+	int code = wait_exit_code(parent_pid);
 
-	keeper = 0;
+	parent_pid = 0;
 	return code;
 }
 
-static void stop(void)
+static void stop_parent(void)
 {
-	assert_int_equal(kill(keeper, SIGTERM), 0);
-	assert_int_equal(ended(), 0);
-	assert_true(refuses("127.0.0.1"));
+	assert_int_equal(kill(parent_pid, SIGTERM), 0);
+	assert_int_equal(wait_for_parent_exit(), 0);
+	assert_true(is_connection_refused("127.0.0.1"));
 }
 
-static const char *logged(void)
+static const char *read_log(void)
 {
-	return content_of(in_folder("log"));
+	return read_text_file(users_path("log"));
 }
 
 /* After a test that has failed; its gateways go with it. */
-static int kill_keeper(void **)
+static int kill_parent(void **)
 {
-	if (keeper)
-		kill_child(keeper);
-	keeper = 0;
+	if (parent_pid)
+		kill_child(parent_pid);
+	parent_pid = 0;
 	return 0;
 }
 
 /* ---- tests ---- */
 
-TEST(serve, be_patient, kill_keeper)
+TEST(server_is_unprivileged_and_checks_logins, setup_long_timeouts, kill_parent)
 {
-	start_ready("");
-	assert_string_equal(say("rights"), "none");
-	assert_string_equal(say("key"), "-----BEGIN CERTIFICATE----- -----BEGIN EC PRIVATE KEY--");
-	assert_string_equal(say("login first " PASSWORD), "7");
-	assert_string_equal(say("login viewer " PASSWORD), "3");
-	assert_string_equal(say("login guest " PASSWORD), "1");
-	assert_string_equal(say("login first wrong"), "0");
-	assert_string_equal(say("noise"), "");
-	assert_string_equal(say("login first " PASSWORD), "7"); /* none of the noise is answered */
-	assert_has(logged(), "sent an invalid request, which is ignored");
-	assert_lacks(logged(), PASSWORD);
-	stop();
+	start_parent_and_wait("");
+	assert_string_equal(send_command("rights"), "none");
+	assert_string_equal(send_command("key"), "-----BEGIN CERTIFICATE----- -----BEGIN EC PRIVATE KEY--");
+	assert_string_equal(send_command("login first " PASSWORD), "7");
+	assert_string_equal(send_command("login viewer " PASSWORD), "3");
+	assert_string_equal(send_command("login guest " PASSWORD), "1");
+	assert_string_equal(send_command("login first wrong"), "0");
+	assert_string_equal(send_command("noise"), "");
+	assert_string_equal(send_command("login first " PASSWORD), "7"); /* none of the noise is answered */
+	assert_has(read_log(), "sent an invalid request, which is ignored");
+	assert_lacks(read_log(), PASSWORD);
+	stop_parent();
 	await_notification("STOPPING=1");
 }
 
-TEST(reload, be_patient, kill_keeper)
+TEST(reload_replaces_server_without_gap, setup_long_timeouts, kill_parent)
 {
 	pid_t first, now;
 	int connections = 0;
 
-	start_ready("connections = 10; operate_groups = [];");
-	first = who(&connections);
+	start_parent_and_wait("connections = 10; operate_groups = [];");
+	first = query_server_pid(&connections);
 	assert_int_equal(connections, 10);
-	assert_string_equal(say("login first " PASSWORD), "3");
+	assert_string_equal(send_command("login first " PASSWORD), "3");
 
-	reload("connections = 0;"); /* an error */
-	assert_has(logged(), "conf:2: gateway: connections = 0: must be a number from 1 to 4096");
-	assert_has(logged(), "the old settings stay in use");
-	assert_int_equal(who(&connections), first);
+	reload_parent("connections = 0;"); /* an error */
+	assert_has(read_log(), "conf:2: gateway: connections = 0: must be a number from 1 to 4096");
+	assert_has(read_log(), "the old settings stay in use");
+	assert_int_equal(query_server_pid(&connections), first);
 
-	reload("connections = 1001;"); /* a gateway that does not come to life */
-	assert_has(logged(), "has ended with status 3 before it was ready");
-	assert_int_equal(who(&connections), first);
+	reload_parent("connections = 1001;"); /* a gateway that does not come to life */
+	assert_has(read_log(), "has ended with status 3 before it was ready");
+	assert_int_equal(query_server_pid(&connections), first);
 
-	configure("connections = 11;");
-	kill(keeper, SIGHUP);
+	write_config("connections = 11;");
+	kill(parent_pid, SIGHUP);
 	do /* no client is refused or without an answer at any time */
-		now = who(&connections);
+		now = query_server_pid(&connections);
 	while (now == first);
 	assert_int_equal(connections, 11);
 	/* till then the former one serves, too, by its own settings */
 	await_notification("READY=1");
-	assert_string_equal(say("login first " PASSWORD), "7");
-	stop();
+	assert_string_equal(send_command("login first " PASSWORD), "7");
+	stop_parent();
 }
 
-TEST(reload_address, be_patient, kill_keeper)
+TEST(reload_changes_listen_address, setup_long_timeouts, kill_parent)
 {
-	start_ready("address = \"127.0.0.1\";");
-	assert_string_equal(say("login first " PASSWORD), "7");
-	assert_true(refuses("127.0.0.2"));
+	start_parent_and_wait("address = \"127.0.0.1\";");
+	assert_string_equal(send_command("login first " PASSWORD), "7");
+	assert_true(is_connection_refused("127.0.0.2"));
 
-	reload("");
-	assert_string_equal(say_to("127.0.0.2", PORT, "login first " PASSWORD), "7");
+	reload_parent("");
+	assert_string_equal(send_command_to("127.0.0.2", PORT, "login first " PASSWORD), "7");
 
-	reload("port = 29010;");
-	assert_string_equal(say_to("127.0.0.1", PORT + 1, "login first " PASSWORD), "7");
-	stop();
+	reload_parent("port = 29010;");
+	assert_string_equal(send_command_to("127.0.0.1", PORT + 1, "login first " PASSWORD), "7");
+	stop_parent();
 }
 
-TEST(crash, be_patient, kill_keeper)
+TEST(crashed_server_is_restarted, setup_long_timeouts, kill_parent)
 {
 	pid_t last, now;
 	int connections;
 
-	start_ready("");
-	last = who(&connections);
+	start_parent_and_wait("");
+	last = query_server_pid(&connections);
 	for (int i = 0; i < 5; i++) {
-		assert_string_equal(say("die"), "");
-		now = who(&connections); /* it waits, and is served by the next one */
+		assert_string_equal(send_command("die"), "");
+		now = query_server_pid(&connections); /* it waits, and is served by the next one */
 		assert_int_not_equal(now, last);
 		last = now;
 	}
-	assert_has(logged(), "was ended by signal 6 (Aborted)");
-	stop();
+	assert_has(read_log(), "was ended by signal 6 (Aborted)");
+	stop_parent();
 }
 
-TEST(stubborn, be_patient, kill_keeper)
+TEST(server_ignoring_sigterm_is_killed, setup_long_timeouts, kill_parent)
 {
 	options.drain_us = 50 * USEC_PER_MSEC;
-	start_ready("connections = 1002;");
-	stop();
-	assert_has(logged(), "did not end in time: it is killed");
+	start_parent_and_wait("connections = 1002;");
+	stop_parent();
+	assert_has(read_log(), "did not end in time: it is killed");
 
-	options.drain_us = PATIENCE_MS * USEC_PER_MSEC;
-	start_ready("connections = 1002;");
-	kill(keeper, SIGTERM);
+	options.drain_us = WAIT_LIMIT_MS * USEC_PER_MSEC;
+	start_parent_and_wait("connections = 1002;");
+	kill(parent_pid, SIGTERM);
 	await_notification("STOPPING=1");
-	kill(keeper, SIGTERM); /* twice: at once */
-	assert_int_equal(ended(), 0);
-	assert_lacks(logged(), "did not end in time");
+	kill(parent_pid, SIGTERM); /* twice: at once */
+	assert_int_equal(wait_for_parent_exit(), 0);
+	assert_lacks(read_log(), "did not end in time");
 }
 
 /* Without its keeper a gateway is of no use, and has the port. */
-TEST(keeper_killed, be_patient, kill_keeper)
+TEST(server_exits_with_parent, setup_long_timeouts, kill_parent)
 {
 	int r;
 
-	start_ready("connections = 1002;");
-	assert_true(who(&r) > 0);
-	kill(keeper, SIGKILL);
-	assert_int_equal(ended(), -SIGKILL);
-	WAIT_FOR(refuses("127.0.0.1"));
+	start_parent_and_wait("connections = 1002;");
+	assert_true(query_server_pid(&r) > 0);
+	kill(parent_pid, SIGKILL);
+	assert_int_equal(wait_for_parent_exit(), -SIGKILL);
+	WAIT_FOR(is_connection_refused("127.0.0.1"));
 }
 
-TEST(exit_codes, be_patient, kill_keeper)
+TEST(exit_codes, setup_long_timeouts, kill_parent)
 {
 	static const struct {
-		const char *settings, *said;
+		const char *settings, *expected_log;
 		int code;
 	} cases[] = {
 		{"port = 0;", "conf:2: gateway: port = 0: must be", EX_CONFIG},
@@ -415,54 +415,54 @@ TEST(exit_codes, be_patient, kill_keeper)
 	int taken = listener_at("0.0.0.0", 29011);
 
 	EACH (c, cases) {
-		start(c->settings);
-		assert_int_equal(ended(), c->code);
-		assert_has(logged(), c->said);
+		start_parent(c->settings);
+		assert_int_equal(wait_for_parent_exit(), c->code);
+		assert_has(read_log(), c->expected_log);
 	}
 	close(taken);
-	options.config_path = in_folder("no-file");
-	start("");
-	assert_int_equal(ended(), EX_NOINPUT);
+	options.config_path = users_path("no-file");
+	start_parent("");
+	assert_int_equal(wait_for_parent_exit(), EX_NOINPUT);
 	assert_int_equal(seteuid(GATEWAY_UID), 0);
-	assert_int_equal(keeper_run_with(&options), EX_NOPERM);
+	assert_int_equal(privsep_run_with_options(&options), EX_NOPERM);
 	assert_int_equal(seteuid(0), 0);
 }
 
 /* ---- modules that hang ---- */
 
-static bool listens(const struct gateway_process *g)
+static bool accepts_login_requests(const struct gateway_process *g)
 {
 	int enabled = -1;
 
-	assert_int_equal(sd_event_source_get_enabled(g->questions, &enabled) >= 0, 1);
+	assert_int_equal(sd_event_source_get_enabled(g->requests, &enabled) >= 0, 1);
 	return enabled != SD_EVENT_OFF;
 }
 
 /* The script of `service` writes its number to the file `started`, then waits for ever. */
 static void make_hanging_service(void)
 {
-	put_mode("hang",
-		 text_of("#!/bin/sh\necho $$ >>%s\nexec sleep infinity\n", in_folder("started")),
+	write_users_file_mode("hang",
+		 format_text("#!/bin/sh\necho $$ >>%s\nexec sleep infinity\n", users_path("started")),
 		 0755);
-	put("started", "");
-	put("pam.d/hang", text_of("auth required pam_exec.so quiet %s\n", in_folder("hang")));
+	write_users_file("started", "");
+	write_users_file("pam.d/hang", format_text("auth required pam_exec.so quiet %s\n", users_path("hang")));
 }
 
 /* Its time is over; waits for its end. */
-static void make_late(struct keeper *k, size_t i)
+static void expire_login(struct privsep *k, size_t i)
 {
 	assert_true(sd_event_source_set_time(k->logins[i].deadline, 0) >= 0);
 	UNTIL (!k->logins[i].pid)
 		assert_true(sd_event_run(k->event, 10000) >= 0);
 }
 
-TEST(hanging, be_patient, kill_keeper)
+TEST(hanging_pam_module_times_out, setup_long_timeouts, kill_parent)
 {
 	struct rest_config config = {.pam_service = (char *)(uintptr_t) "hang"};
 	struct settings settings = {.config = &config};
-	struct keeper k = {.options = &options, .settings = &settings};
-	struct gateway_process g = {.keeper = &k, .state = GATEWAY_SERVING};
-	struct login_answer a;
+	struct privsep k = {.options = &options, .settings = &settings};
+	struct gateway_process g = {.parent = &k, .state = GATEWAY_SERVING};
+	struct login_reply a;
 	int fds[2];
 
 	make_hanging_service();
@@ -470,32 +470,32 @@ TEST(hanging, be_patient, kill_keeper)
 	assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds), 0);
 	assert_true(sd_event_new(&k.event) >= 0);
 	g.fd = fds[0];
-	assert_true(sd_event_add_io(k.event, &g.questions, g.fd, POLLIN, NULL, NULL) >= 0);
-	for (uint32_t id = 1; id <= KEEPER_LOGINS_MAX; id++) {
-		struct login_question q = {
+	assert_true(sd_event_add_io(k.event, &g.requests, g.fd, POLLIN, NULL, NULL) >= 0);
+	for (uint32_t id = 1; id <= PRIVSEP_LOGINS_MAX; id++) {
+		struct login_request q = {
 			.id = id, .user = "first", .password = "x", .source = "::1"};
 
-		assert_true(listens(&g));
-		login_ask(&g, &q);
+		assert_true(accepts_login_requests(&g));
+		privsep_start_login_check(&g, &q);
 	}
-	assert_false(listens(&g)); /* more wait in the socket */
-	WAIT_FOR(succeeds("test $(wc -l <%s) = %d", in_folder("started"), KEEPER_LOGINS_MAX));
+	assert_false(accepts_login_requests(&g)); /* more wait in the socket */
+	WAIT_FOR(succeeds("test $(wc -l <%s) = %d", users_path("started"), PRIVSEP_LOGINS_MAX));
 
-	make_late(&k, KEEPER_LOGINS_MAX - 1);
-	assert_true(listens(&g));
+	expire_login(&k, PRIVSEP_LOGINS_MAX - 1);
+	assert_true(accepts_login_requests(&g));
 	assert_int_equal(recv(fds[1], &a, sizeof a, MSG_DONTWAIT), sizeof a);
-	assert_int_equal(a.id, KEEPER_LOGINS_MAX);
+	assert_int_equal(a.id, PRIVSEP_LOGINS_MAX);
 	assert_int_equal(a.bits, LOGIN_UNKNOWN);
 
-	logins_forget(&k, &g);
-	for (size_t i = 0; i < KEEPER_LOGINS_MAX - 1; i++)
-		make_late(&k, i);
+	privsep_detach_logins(&k, &g);
+	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX - 1; i++)
+		expire_login(&k, i);
 	assert_false(readable(fds[1], 0)); /* nobody is there to tell */
 					   /* the scripts have gone, too */
-	for (char *pid = strtok(content_of(in_folder("started")), "\n"); pid;
+	for (char *pid = strtok(read_text_file(users_path("started")), "\n"); pid;
 	     pid = strtok(NULL, "\n"))
 		WAIT_FOR(waitpid(atoi(pid), NULL, WNOHANG) != 0);
-	sd_event_source_disable_unref(g.questions);
+	sd_event_source_disable_unref(g.requests);
 	sd_event_unref(k.event);
 	close(fds[0]);
 	close(fds[1]);

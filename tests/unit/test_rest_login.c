@@ -8,15 +8,15 @@
 
 #include <time.h>
 
-#define READ	(LOGIN_RIGHT | LOGIN_MAY_READ)
+#define READ	(LOGIN_PASSWORD_OK | LOGIN_MAY_READ)
 #define OPERATE (READ | LOGIN_MAY_OPERATE)
 
-static uint32_t check(const char *service, const char *user, const char *password)
+static uint32_t try_login(const char *service, const char *user, const char *password)
 {
 	static char *readers[] = {"no-such-group", "holdfast-view", NULL};
 	static char *operators[] = {"holdfast", NULL};
 	struct rest_config config = {.read_groups = readers, .operate_groups = operators};
-	struct login_question q = {.id = 1, .source = "192.0.2.1"};
+	struct login_request q = {.id = 1, .source = "192.0.2.1"};
 	char copy[64];
 	uint32_t bits;
 
@@ -24,13 +24,13 @@ static uint32_t check(const char *service, const char *user, const char *passwor
 	config.pam_service = copy;
 	snprintf(q.user, sizeof q.user, "%s", user);
 	snprintf(q.password, sizeof q.password, "%s", password);
-	bits = login_check(&config, &q);
+	bits = login_check_password(&config, &q);
 	for (size_t i = 0; i < sizeof q.password; i++)
 		assert_int_equal(q.password[i], 0);
 	return bits;
 }
 
-TEST(accounts)
+TEST(account_states_and_groups)
 {
 	static const struct {
 		const char *user, *password;
@@ -43,11 +43,11 @@ TEST(accounts)
 		{"first", "", 0},
 		{"second", PASSWORD, OPERATE},
 		{"viewer", PASSWORD, READ},
-		{"guest", PASSWORD, LOGIN_RIGHT},
+		{"guest", PASSWORD, LOGIN_PASSWORD_OK},
 		{"locked", PASSWORD, 0},
-		{"expired", PASSWORD, LOGIN_RIGHT},
+		{"expired", PASSWORD, LOGIN_PASSWORD_OK},
 		{"expired", "wrong", 0},
-		{"renew", PASSWORD, LOGIN_RIGHT},
+		{"renew", PASSWORD, LOGIN_PASSWORD_OK},
 		{"open", "", 0}, /* though the service says nullok */
 		{"open", PASSWORD, 0},
 		{"stranger", PASSWORD, LOGIN_NO_USER},
@@ -58,7 +58,7 @@ TEST(accounts)
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		uint32_t bits = check("holdfast-rest", cases[i].user, cases[i].password);
+		uint32_t bits = try_login("holdfast-rest", cases[i].user, cases[i].password);
 
 		if (bits != cases[i].bits)
 			fail_msg("%s, %s: %u", cases[i].user, cases[i].password, bits);
@@ -66,7 +66,7 @@ TEST(accounts)
 }
 
 /* Every answer of a module. */
-TEST(codes)
+TEST(pam_return_codes)
 {
 	static const struct {
 		const char *auth, *account;
@@ -82,10 +82,10 @@ TEST(codes)
 		{"abort", "success", LOGIN_UNKNOWN},
 		{"system_err", "success", LOGIN_UNKNOWN},
 		{"service_err", "success", LOGIN_UNKNOWN},
-		{"success", "acct_expired", LOGIN_RIGHT},
-		{"success", "new_authtok_reqd", LOGIN_RIGHT},
-		{"success", "authtok_expired", LOGIN_RIGHT},
-		{"success", "perm_denied", LOGIN_RIGHT},
+		{"success", "acct_expired", LOGIN_PASSWORD_OK},
+		{"success", "new_authtok_reqd", LOGIN_PASSWORD_OK},
+		{"success", "authtok_expired", LOGIN_PASSWORD_OK},
+		{"success", "perm_denied", LOGIN_PASSWORD_OK},
 		{"success", "authinfo_unavail", LOGIN_UNKNOWN},
 		{"success", "system_err", LOGIN_UNKNOWN},
 	};
@@ -98,49 +98,49 @@ TEST(codes)
 			 "auth required pam_debug.so auth=%s\n"
 			 "account required pam_debug.so acct=%s\n",
 			 cases[i].auth, cases[i].account);
-		put("pam.d/debug", text);
-		bits = check("debug", "first", PASSWORD);
+		write_users_file("pam.d/debug", text);
+		bits = try_login("debug", "first", PASSWORD);
 		if (bits != cases[i].bits)
 			fail_msg("%s, %s: %u", cases[i].auth, cases[i].account, bits);
 	}
 }
 
-TEST(services)
+TEST(pam_service_configurations)
 {
 	char text[300];
 
-	assert_int_equal(check("missing", "first", PASSWORD), 0); /* by the rules of "other" */
-	put("pam.d/broken", "auth required pam_no_such_module.so\naccount required pam_unix.so\n");
-	assert_int_equal(check("broken", "first", PASSWORD), LOGIN_UNKNOWN);
+	assert_int_equal(try_login("missing", "first", PASSWORD), 0); /* by the rules of "other" */
+	write_users_file("pam.d/broken", "auth required pam_no_such_module.so\naccount required pam_unix.so\n");
+	assert_int_equal(try_login("broken", "first", PASSWORD), LOGIN_UNKNOWN);
 
 	/* modules learn where the client is, and get the password */
-	put_mode("look",
+	write_users_file_mode("look",
 		 "#!/bin/sh\nread password\n"
 		 "[ \"$PAM_RHOST $PAM_USER $password\" = '192.0.2.1 first right horse' ]\n",
 		 0755);
 	snprintf(text, sizeof text,
 		 "auth required pam_exec.so quiet expose_authtok %s\n"
 		 "account required pam_permit.so\n",
-		 in_folder("look"));
-	put("pam.d/look", text);
-	assert_int_equal(check("look", "first", PASSWORD), OPERATE);
-	assert_int_equal(check("look", "second", PASSWORD), LOGIN_UNKNOWN); /* its way of a no */
+		 users_path("look"));
+	write_users_file("pam.d/look", text);
+	assert_int_equal(try_login("look", "first", PASSWORD), OPERATE);
+	assert_int_equal(try_login("look", "second", PASSWORD), LOGIN_UNKNOWN); /* its way of a no */
 }
 
-TEST(status)
+TEST(result_survives_exit_status_encoding)
 {
-	static const uint32_t answers[] = {0,	    LOGIN_RIGHT,   READ,
+	static const uint32_t results[] = {0,	    LOGIN_PASSWORD_OK,   READ,
 					   OPERATE, LOGIN_NO_USER, LOGIN_UNKNOWN};
 	unsigned int good = 0;
 
-	for (size_t i = 0; i < sizeof answers / sizeof *answers; i++)
-		assert_int_equal(login_from_status(login_to_status(answers[i])), answers[i]);
+	for (size_t i = 0; i < sizeof results / sizeof *results; i++)
+		assert_int_equal(login_from_exit_status(login_to_exit_status(results[i])), results[i]);
 	for (int status = 0; status < 256; status++)
-		good += login_from_status(status) != LOGIN_UNKNOWN;
+		good += login_from_exit_status(status) != LOGIN_UNKNOWN;
 	assert_int_equal(good, 5);
 	/* what shells, programs and sanitizers end with */
 	for (int status = 0; status < 80; status++)
-		assert_int_equal(login_from_status(status), LOGIN_UNKNOWN);
+		assert_int_equal(login_from_exit_status(status), LOGIN_UNKNOWN);
 }
 
 int main(void)

@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FOLDER "tests/golden/rest/"
+#define GOLDEN_DIR "tests/golden/rest/"
 
 static const struct metrics_gateway gateway = {
 	.requests = {0, 0, 1000, 0, 7, 1},
@@ -25,7 +25,7 @@ static const struct metrics_gateway gateway = {
 
 static json_t *load_status(void)
 {
-	json_t *status = json_load_file(FOLDER "status.json", 0, NULL);
+	json_t *status = json_load_file(GOLDEN_DIR "status.json", 0, NULL);
 
 	assert_non_null(status);
 	return status;
@@ -36,14 +36,14 @@ static char *write_metrics(const json_t *status)
 	char *text = NULL;
 	size_t n = 0;
 
-	assert_int_equal(metrics_write(status, &gateway, &text, &n), 0);
+	assert_int_equal(metrics_format_prometheus(status, &gateway, &text, &n), 0);
 	assert_int_equal(strlen(text), n);
 	return text;
 }
 
 static char *read_golden(void)
 {
-	FILE *f = fopen(FOLDER "status.metrics", "r");
+	FILE *f = fopen(GOLDEN_DIR "status.metrics", "r");
 	char *text = calloc(1, 1 << 18);
 
 	assert_non_null(text);
@@ -54,13 +54,13 @@ static char *read_golden(void)
 	return text;
 }
 
-TEST(golden)
+TEST(metrics_match_golden_file)
 {
 	json_t *status = load_status();
 	char *text = write_metrics(status), *want = read_golden();
 
 	if (getenv("UPDATE_GOLDEN")) {
-		FILE *f = fopen(FOLDER "status.metrics", "w");
+		FILE *f = fopen(GOLDEN_DIR "status.metrics", "w");
 
 		assert_non_null(f);
 		assert_true(fputs(text, f) >= 0);
@@ -103,7 +103,7 @@ static bool is_number(const char *s)
 	return !*end;
 }
 
-struct text {
+struct exposition {
 	char *line[16384];
 	size_t n;
 	char family[64]; /* whose samples follow */
@@ -111,7 +111,7 @@ struct text {
 };
 
 /* Whether a line from `first` on, before the newest, begins with these `n` bytes. */
-static bool seen(const struct text *t, size_t first, const char *start, size_t n)
+static bool has_earlier_line(const struct exposition *t, size_t first, const char *start, size_t n)
 {
 	for (size_t i = first; i + 1 < t->n; i++)
 		if (strncmp(t->line[i], start, n) == 0)
@@ -120,7 +120,7 @@ static bool seen(const struct text *t, size_t first, const char *start, size_t n
 }
 
 /* A family has its head once, and a counter is known by its name. */
-static void check_head(struct text *t, const char *line)
+static void check_family_header(struct exposition *t, const char *line)
 {
 	char want[128], kind[16], name[64];
 	size_t n;
@@ -129,7 +129,7 @@ static void check_head(struct text *t, const char *line)
 	snprintf(want, sizeof want, "# HELP %s ", name);
 	assert_true(t->n >= 2);
 	assert_int_equal(strncmp(t->line[t->n - 2], want, strlen(want)), 0);
-	assert_false(seen(t, 0, line, strlen("# TYPE ") + strlen(name) + 1));
+	assert_false(has_earlier_line(t, 0, line, strlen("# TYPE ") + strlen(name) + 1));
 	n = strlen(name);
 	assert_true(n > 6 && strspn(name, NAME_LETTERS) == n);
 	assert_string_equal(kind, strcmp(name + n - 6, "_total") == 0 ? "counter" : "gauge");
@@ -137,7 +137,7 @@ static void check_head(struct text *t, const char *line)
 	t->first = t->n;
 }
 
-static void check_sample(const struct text *t, const char *line)
+static void check_sample(const struct exposition *t, const char *line)
 {
 	size_t n = strspn(line, NAME_LETTERS);
 	const char *value = line + n;
@@ -148,13 +148,13 @@ static void check_sample(const struct text *t, const char *line)
 		value = skip_labels(value);
 	if (!value || *value != ' ' || !is_number(value + 1))
 		fail_msg("no sample: %s", line);
-	if (seen(t, t->first, line, (size_t)(value + 1 - line)))
+	if (has_earlier_line(t, t->first, line, (size_t)(value + 1 - line)))
 		fail_msg("twice: %s", line);
 }
 
 static void check_format(char *text)
 {
-	struct text *t = calloc(1, sizeof *t);
+	struct exposition *t = calloc(1, sizeof *t);
 	char *rest = text, *line;
 
 	assert_non_null(t);
@@ -164,17 +164,17 @@ static void check_format(char *text)
 		assert_true(t->n < sizeof t->line / sizeof *t->line);
 		t->line[t->n++] = line;
 		if (strncmp(line, "# TYPE ", 7) == 0)
-			check_head(t, line);
+			check_family_header(t, line);
 		else if (strncmp(line, "# HELP ", 7) != 0)
 			check_sample(t, line);
 	}
 	free(t);
 }
 
-TEST(format)
+TEST(output_follows_exposition_format)
 {
 	static const char *const files[] = {
-		FOLDER "status.json",
+		GOLDEN_DIR "status.json",
 		"tests/golden/cli/kernel.json",
 		"tests/golden/cli/fencing.json",
 		"tests/golden/cli/monitors.json",
@@ -194,7 +194,7 @@ TEST(format)
 	}
 }
 
-TEST(escapes)
+TEST(label_values_are_escaped)
 {
 	json_t *status = json_pack("{s:s}", "cluster", "a\"b\\c\nd\xc3\xa4");
 	char *text = write_metrics(status);
@@ -205,7 +205,7 @@ TEST(escapes)
 	json_decref(status);
 }
 
-TEST(no_agent)
+TEST(metrics_without_agent)
 {
 	char *text = write_metrics(NULL);
 

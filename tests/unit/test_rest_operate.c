@@ -15,7 +15,7 @@
 #define TEXT_SIZE 1024
 
 /* Three servers, of which n1 is ours; one group online, one offline, one online elsewhere. */
-static const char healthy[] =
+static const char healthy_status[] =
 	"{'self': 'n1', 'quorate': true, 'mode': 'running', 'servers': ["
 	"{'name': 'n1', 'status': 'Online', 'mode': 'online', 'links': []},"
 	"{'name': 'n2', 'status': 'Online', 'mode': 'online', 'links': ["
@@ -36,7 +36,7 @@ static const char healthy[] =
 	"{'name': 'app', 'group': 'web', 'status': 'Online', 'stopped': false}],"
 	"'monitors': [{'name': 'ipw1', 'status': 'Normal'}]}";
 
-static json_t *parse(const char *text)
+static json_t *parse_json(const char *text)
 {
 	char copy[4096];
 	json_t *json;
@@ -51,14 +51,14 @@ static json_t *parse(const char *text)
 }
 
 /* "400 there is no ...", "409 busy group web: ..." */
-static void show_failure(const struct failure *f, char ret[TEXT_SIZE])
+static void format_failure(const struct failure *f, char ret[TEXT_SIZE])
 {
 	(void)snprintf(ret, TEXT_SIZE, "%u%s%s %s", failure_http_status(f), *f->reason ? " " : "",
 		       f->reason, f->detail);
 }
 
 /* "GroupStart {'group':'db'}", joined by "; "; with "@n2" behind who is asked. */
-static void show_plan(const struct operate_plan *plan, char ret[TEXT_SIZE])
+static void format_plan(const struct operate_plan *plan, char ret[TEXT_SIZE])
 {
 	size_t n = 0;
 
@@ -78,33 +78,33 @@ static void show_plan(const struct operate_plan *plan, char ret[TEXT_SIZE])
 			*s = '\'';
 }
 
-static void plan_text(const struct route *route, const json_t *body, const json_t *status,
+static void plan_and_format(const struct route *route, const json_t *body, const json_t *status,
 		      char ret[TEXT_SIZE])
 {
 	struct operate_plan plan = {0};
 	struct failure f = {0};
-	int r = operate_plan(route, body, status, &plan, &f);
+	int r = operate_build_plan(route, body, status, &plan, &f);
 
 	if (r == 0) {
 		assert_int_equal(f.kind, FAILURE_NONE);
-		show_plan(&plan, ret);
+		format_plan(&plan, ret);
 	} else {
 		assert_int_equal(r, -EINVAL);
 		assert_null(plan.calls);
-		show_failure(&f, ret);
+		format_failure(&f, ret);
 	}
-	operate_plan_done(&plan);
+	operate_plan_cleanup(&plan);
 }
 
 static void check_plan(enum endpoint endpoint, const char *name, const char *body,
 		       const json_t *status, const char *expected)
 {
-	struct route route = {.endpoint = endpoint, .right = RIGHT_OPERATE};
-	json_t *json = parse(body);
+	struct route route = {.endpoint = endpoint, .right = PERMISSION_OPERATE};
+	json_t *json = parse_json(body);
 	char text[TEXT_SIZE];
 
 	(void)snprintf(route.name, sizeof route.name, "%s", name);
-	plan_text(&route, json, status, text);
+	plan_and_format(&route, json, status, text);
 	json_decref(json);
 	if (strcmp(text, expected) != 0)
 		fail_msg("endpoint %d, \"%s\", %s\n  expected: %s\n  is:       %s", (int)endpoint,
@@ -120,7 +120,7 @@ struct plan_case {
 
 static void check_plans(const struct plan_case *table, size_t n)
 {
-	json_t *status = parse(healthy);
+	json_t *status = parse_json(healthy_status);
 
 	for (size_t i = 0; i < n; i++)
 		check_plan(table[i].endpoint, table[i].name, table[i].body, status,
@@ -130,7 +130,7 @@ static void check_plans(const struct plan_case *table, size_t n)
 
 #define CHECK_PLANS(table) check_plans(table, sizeof(table) / sizeof *(table))
 
-TEST(cluster_and_servers)
+TEST(cluster_and_node_commands)
 {
 	static const struct plan_case table[] = {
 		{ENDPOINT_CLUSTER_START, "", "{}", "ClusterStart {'idle':true}"},
@@ -165,7 +165,7 @@ TEST(cluster_and_servers)
 	"400 \"time\" must be a whole number with m, h or d (2m, 3h, 4d), at least 1m and at " \
 	"most 30d"
 
-TEST(ratio)
+TEST(timeout_ratio_parameters)
 {
 	static const struct plan_case table[] = {
 		{ENDPOINT_RATIO_SET, "", "{'ratio': 2, 'time': '3d'}",
@@ -215,7 +215,7 @@ TEST(ratio)
 	CHECK_PLANS(table);
 }
 
-TEST(objects)
+TEST(group_resource_and_monitor_commands)
 {
 	static const struct plan_case table[] = {
 		{ENDPOINT_GROUP_START, "db", "{'target': 'n1'}",
@@ -258,7 +258,7 @@ TEST(objects)
 #define NO_RUNNER   "400 no node has the name or address "
 #define SCRIPT(...) "{'script': 's', " __VA_ARGS__ "}"
 
-TEST(script)
+TEST(script_parameters)
 {
 	static const struct plan_case table[] = {
 		{ENDPOINT_SCRIPT_RUN, "", SCRIPT("'target': '10.0.0.2'"),
@@ -306,7 +306,7 @@ TEST(script)
 /* It shows no address of its own: who is asked by one is found by the channel. */
 TEST(script_on_single_node)
 {
-	json_t *status = parse("{'self': 'n1', 'quorate': true, 'mode': 'running', 'servers': ["
+	json_t *status = parse_json("{'self': 'n1', 'quorate': true, 'mode': 'running', 'servers': ["
 			       "{'name': 'n1', 'links': []}], 'groups': [], 'resources': [],"
 			       "'monitors': []}");
 
@@ -318,7 +318,7 @@ TEST(script_on_single_node)
 	json_decref(status);
 }
 
-TEST(times)
+TEST(call_timeouts)
 {
 	static const struct {
 		struct route route;
@@ -331,18 +331,18 @@ TEST(times)
 		 SCRIPT("'target': 'n1', 'timeout': 1"),
 		 31 * USEC_PER_SEC},
 	};
-	json_t *status = parse(healthy);
+	json_t *status = parse_json(healthy_status);
 
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
-		json_t *body = parse(table[i].body);
+		json_t *body = parse_json(table[i].body);
 		struct operate_plan plan;
 		struct failure f;
 
-		assert_int_equal(operate_plan(&table[i].route, body, status, &plan, &f), 0);
+		assert_int_equal(operate_build_plan(&table[i].route, body, status, &plan, &f), 0);
 		assert_int_equal(plan.n, 1);
 		assert_false(plan.any);
 		assert_int_equal(plan.calls->timeout_us, table[i].timeout_us);
-		operate_plan_done(&plan);
+		operate_plan_cleanup(&plan);
 		json_decref(body);
 	}
 	json_decref(status);
@@ -351,26 +351,26 @@ TEST(times)
 /* ---- all groups of a server ---- */
 
 /* The healthy status, with `patch` in row `i` of `list`. */
-static json_t *patched(const char *list, size_t i, const char *patch)
+static json_t *make_patched_status(const char *list, size_t i, const char *patch)
 {
-	json_t *status = parse(healthy), *json = parse(patch);
-	json_t *row = list ? json_array_get(json_object_get(status, list), i) : status;
+	json_t *status = parse_json(healthy_status), *json = parse_json(patch);
+	json_t *entry = list ? json_array_get(json_object_get(status, list), i) : status;
 
-	assert_int_equal(json_object_update(row, json), 0);
+	assert_int_equal(json_object_update(entry, json), 0);
 	json_decref(json);
 	return status;
 }
 
 struct status_case {
 	const char *list;
-	size_t row;
+	size_t index;
 	const char *patch;
 	struct plan_case plan;
 };
 
 static void check_patched(const struct status_case *c)
 {
-	json_t *status = patched(c->list, c->row, c->patch);
+	json_t *status = make_patched_status(c->list, c->index, c->patch);
 
 	check_plan(c->plan.endpoint, c->plan.name, c->plan.body, status, c->plan.expected);
 	json_decref(status);
@@ -390,7 +390,7 @@ static void check_all_patched(const struct status_case *table, size_t n)
 #define GROUP_START(group, on) "GroupStart {'group':'" group "','idle':true,'server':'" on "'}"
 #define GROUP_STOP(group, on)  "GroupStop {'group':'" group "','idle':true,'server':'" on "'}"
 
-TEST(all_groups)
+TEST(start_and_stop_all_groups)
 {
 	static const struct status_case table[] = {
 		{"groups", 1, "{}", {START("n1"), GROUP_START("db", "n1")}},
@@ -422,28 +422,28 @@ TEST(all_groups)
 		 "{'groups': {}}",
 		 {STOP("n1"), "500 the status of holdfastd has no groups"}},
 	};
-	json_t *status = parse(healthy), *body = parse("{'target': 'n1'}");
+	json_t *status = parse_json(healthy_status), *body = parse_json("{'target': 'n1'}");
 	const struct route route = {.endpoint = ENDPOINT_GROUPS_STOP};
 	struct operate_plan plan;
 	struct failure f;
 
 	CHECK_PATCHED(table);
-	assert_int_equal(operate_plan(&route, body, status, &plan, &f), 0);
+	assert_int_equal(operate_build_plan(&route, body, status, &plan, &f), 0);
 	assert_true(plan.any);
-	assert_false(plan.calls[0].wanted); /* it is to run: if it is busy, that is no success */
-	operate_plan_done(&plan);
+	assert_false(plan.calls[0].already_requested); /* it is to run: if it is busy, that is no success */
+	operate_plan_cleanup(&plan);
 	assert_int_equal(json_object_set_new(json_array_get(json_object_get(status, "groups"), 0),
 					     "wanted", json_string("offline")),
 			 0);
-	assert_int_equal(operate_plan(&route, body, status, &plan, &f), 0);
-	assert_true(plan.calls[0].wanted);
-	operate_plan_done(&plan);
+	assert_int_equal(operate_build_plan(&route, body, status, &plan, &f), 0);
+	assert_true(plan.calls[0].already_requested);
+	operate_plan_cleanup(&plan);
 	json_decref(body);
 	json_decref(status);
 }
 
 /* Most operations need no status: the agent knows what there is, and what is under way. */
-TEST(needs)
+TEST(status_lists_needed_by_endpoint)
 {
 	static const struct {
 		enum endpoint endpoint;
@@ -457,8 +457,8 @@ TEST(needs)
 
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		const struct route route = {.endpoint = table[i].endpoint};
-		json_t *needs = operate_needs(&route);
-		json_t *want = table[i].lists ? parse(table[i].lists) : NULL;
+		json_t *needs = operate_required_status(&route);
+		json_t *want = table[i].lists ? parse_json(table[i].lists) : NULL;
 
 		if (want)
 			assert_true(json_equal(needs, want));
@@ -477,12 +477,12 @@ static void check_body(const char *body, size_t n, const char *expected)
 	char *text = NULL, failed[TEXT_SIZE];
 	json_t *json = NULL;
 	struct failure f = {0};
-	int r = operate_read_body(body, n, &json, &f);
+	int r = operate_parse_body(body, n, &json, &f);
 
 	if (r == 0)
 		text = json_dumps(json, JSON_COMPACT | JSON_SORT_KEYS);
 	else
-		show_failure(&f, failed);
+		format_failure(&f, failed);
 	if (r == 0 ? strcmp(text, expected) != 0 : strncmp(failed, expected, strlen(expected)) != 0)
 		fail_msg("%s\n  expected: %s\n  is:       %s", body, expected,
 			 r == 0 ? text : failed);
@@ -492,7 +492,7 @@ static void check_body(const char *body, size_t n, const char *expected)
 
 #define NO_JSON "400 the request body is no JSON: line "
 
-TEST(bodies)
+TEST(request_body_parsing)
 {
 	static const struct {
 		const char *body, *expected;
@@ -515,7 +515,7 @@ TEST(bodies)
 	check_body("{}\0", 3, NO_JSON "1, column ");
 }
 
-TEST(backslashes)
+TEST(unescaped_backslashes_are_accepted)
 {
 	static const struct {
 		const char *body, *expected;
@@ -545,12 +545,12 @@ TEST(example_of_guide)
 		"{ \"script\" : \"script.bat\", \"target\" : \"10.0.0.2\", \"timeout\" : 60, "
 		"\"logdir\" : \"C:\\tmp\\script.log\" }";
 	const struct route route = {.endpoint = ENDPOINT_SCRIPT_RUN};
-	json_t *status = parse(healthy), *body = NULL;
+	json_t *status = parse_json(healthy_status), *body = NULL;
 	char plan[TEXT_SIZE];
 	struct failure f;
 
-	assert_int_equal(operate_read_body(text, strlen(text), &body, &f), 0);
-	plan_text(&route, body, status, plan);
+	assert_int_equal(operate_parse_body(text, strlen(text), &body, &f), 0);
+	plan_and_format(&route, body, status, plan);
 	assert_string_equal(
 		plan,
 		"ScriptRun@n2 {'log':'/tmp/script.log','script':'script.bat','timeout_s':60}");
@@ -558,21 +558,21 @@ TEST(example_of_guide)
 	json_decref(status);
 }
 
-TEST(deep_body)
+TEST(deeply_nested_body_is_rejected)
 {
 	static char text[OPERATE_BODY_MAX];
 	json_t *body = NULL;
 	struct failure f;
 
 	memset(text, '[', sizeof text);
-	assert_int_equal(operate_read_body(text, sizeof text, &body, &f), -EINVAL);
+	assert_int_equal(operate_parse_body(text, sizeof text, &body, &f), -EINVAL);
 	assert_int_equal(f.kind, FAILURE_URL);
 	assert_null(body);
 }
 
 /* ---- answers ---- */
 
-TEST(answers)
+TEST(agent_errors_map_to_http_errors)
 {
 	static const struct {
 		const char *error, *parameters, *expected;
@@ -614,27 +614,27 @@ TEST(answers)
 	};
 
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
-		json_t *parameters = parse(table[i].parameters);
+		json_t *parameters = parse_json(table[i].parameters);
 		char text[TEXT_SIZE];
 		struct failure f;
 
-		assert_int_equal(operate_answer(table[i].error, parameters, &f), -EINVAL);
-		show_failure(&f, text);
+		assert_int_equal(operate_translate_error(table[i].error, parameters, &f), -EINVAL);
+		format_failure(&f, text);
 		assert_string_equal(text, table[i].expected);
 		json_decref(parameters);
 	}
 }
 
 /* Which of the two 500 it is. */
-TEST(kinds_of_answers)
+TEST(agent_errors_map_to_failure_kinds)
 {
 	struct failure f;
 
-	(void)operate_answer("io.holdfast.Agent.Busy", NULL, &f);
+	(void)operate_translate_error("io.holdfast.Agent.Busy", NULL, &f);
 	assert_int_equal(f.kind, FAILURE_SENDING);
-	(void)operate_answer("io.holdfast.Agent.PermissionDenied", NULL, &f);
+	(void)operate_translate_error("io.holdfast.Agent.PermissionDenied", NULL, &f);
 	assert_int_equal(f.kind, FAILURE_PROCESSING);
-	(void)operate_answer("", NULL, &f);
+	(void)operate_translate_error("", NULL, &f);
 	assert_int_equal(f.kind, FAILURE_ANALYZING);
 }
 
@@ -654,14 +654,14 @@ TEST(script_results)
 	};
 
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
-		json_t *reply = parse(table[i].reply);
+		json_t *reply = parse_json(table[i].reply);
 		char text[TEXT_SIZE];
 		struct failure f;
-		int r = operate_script_result(reply, &f);
+		int r = operate_check_script_reply(reply, &f);
 
 		assert_int_equal(r, table[i].expected ? -EINVAL : 0);
 		if (r < 0) {
-			show_failure(&f, text);
+			format_failure(&f, text);
 			assert_string_equal(text, table[i].expected);
 		}
 		json_decref(reply);
@@ -669,7 +669,7 @@ TEST(script_results)
 }
 
 /* What clients show people of a POST is the reason. */
-TEST(result)
+TEST(result_object_format)
 {
 	static const struct {
 		enum failure_kind kind;
@@ -692,10 +692,10 @@ TEST(result)
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct failure f = {.kind = cases[i].kind};
-		json_t *result, *expected = parse(cases[i].result);
+		json_t *result, *expected = parse_json(cases[i].result);
 
 		(void)snprintf(f.detail, sizeof f.detail, "%s", cases[i].detail);
-		result = failure_result(&f, cases[i].post);
+		result = failure_to_result_json(&f, cases[i].post);
 		if (!json_equal(result, expected))
 			fail_msg("case %zu: %s", i, json_dumps(result, 0));
 		json_decref(result);

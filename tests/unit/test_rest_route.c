@@ -13,70 +13,70 @@
 
 #define API "/api/v1/"
 
-static const struct found {
+static const struct valid_request {
 	const char *method, *path, *select;
 	unsigned int version; /* and all later ones */
 	enum endpoint endpoint;
-	enum right right;
+	enum permission right;
 	enum select selected;
 	const char *name;
-} found[] = {
-	{"GET", API "cluster", NULL, 0, ENDPOINT_CLUSTER, RIGHT_READ, SELECT_ALL, ""},
-	{"GET", API "cluster/toratio", NULL, 2, ENDPOINT_RATIO, RIGHT_READ, SELECT_ALL, ""},
-	{"GET", API "servers", NULL, 0, ENDPOINT_SERVERS, RIGHT_READ, SELECT_ALL, ""},
-	{"GET", API "servers", "name", 0, ENDPOINT_SERVERS, RIGHT_READ, SELECT_NAME, ""},
-	{"GET", API "servers/server1", NULL, 0, ENDPOINT_SERVERS, RIGHT_READ, SELECT_ALL,
+} valid_requests[] = {
+	{"GET", API "cluster", NULL, 0, ENDPOINT_CLUSTER, PERMISSION_READ, SELECT_ALL, ""},
+	{"GET", API "cluster/toratio", NULL, 2, ENDPOINT_RATIO, PERMISSION_READ, SELECT_ALL, ""},
+	{"GET", API "servers", NULL, 0, ENDPOINT_SERVERS, PERMISSION_READ, SELECT_ALL, ""},
+	{"GET", API "servers", "name", 0, ENDPOINT_SERVERS, PERMISSION_READ, SELECT_NAME, ""},
+	{"GET", API "servers/server1", NULL, 0, ENDPOINT_SERVERS, PERMISSION_READ, SELECT_ALL,
 	 "server1"},
-	{"GET", API "groups/failover1", "resources", 1, ENDPOINT_GROUPS, RIGHT_READ,
+	{"GET", API "groups/failover1", "resources", 1, ENDPOINT_GROUPS, PERMISSION_READ,
 	 SELECT_RESOURCES, "failover1"},
-	{"GET", API "groups/failover1", "name", 0, ENDPOINT_GROUPS, RIGHT_READ, SELECT_NAME,
+	{"GET", API "groups/failover1", "name", 0, ENDPOINT_GROUPS, PERMISSION_READ, SELECT_NAME,
 	 "failover1"},
-	{"GET", API "resources/fip1", NULL, 0, ENDPOINT_RESOURCES, RIGHT_READ, SELECT_ALL, "fip1"},
-	{"GET", API "monitors", "name", 0, ENDPOINT_MONITORS, RIGHT_READ, SELECT_NAME, ""},
-	{"GET", API "metrics/groups/uptime", NULL, 3, ENDPOINT_UPTIMES, RIGHT_READ, SELECT_ALL, ""},
-	{"GET", API "metrics/groups/uptime/uptime", NULL, 3, ENDPOINT_UPTIMES, RIGHT_READ,
+	{"GET", API "resources/fip1", NULL, 0, ENDPOINT_RESOURCES, PERMISSION_READ, SELECT_ALL, "fip1"},
+	{"GET", API "monitors", "name", 0, ENDPOINT_MONITORS, PERMISSION_READ, SELECT_NAME, ""},
+	{"GET", API "metrics/groups/uptime", NULL, 3, ENDPOINT_UPTIMES, PERMISSION_READ, SELECT_ALL, ""},
+	{"GET", API "metrics/groups/uptime/uptime", NULL, 3, ENDPOINT_UPTIMES, PERMISSION_READ,
 	 SELECT_ALL, "uptime"},
-	{"GET", API "metrics/config/last-applied-date", NULL, 3, ENDPOINT_APPLIED, RIGHT_READ,
+	{"GET", API "metrics/config/last-applied-date", NULL, 3, ENDPOINT_APPLIED, PERMISSION_READ,
 	 SELECT_ALL, ""},
-	{"GET", "/metrics", NULL, 0, ENDPOINT_METRICS, RIGHT_READ, SELECT_ALL, ""},
-	{"GET", "/healthz", NULL, 0, ENDPOINT_HEALTH, RIGHT_NONE, SELECT_ALL, ""},
-	{"GET", "/openapi.json", NULL, 0, ENDPOINT_OPENAPI, RIGHT_NONE, SELECT_ALL, ""},
-	{"GET", "/", NULL, 0, ENDPOINT_PAGE, RIGHT_NONE, SELECT_ALL, ""},
-	{"GET", "/page/main.js", NULL, 0, ENDPOINT_PAGE, RIGHT_NONE, SELECT_ALL, "main.js"},
-	{"POST", API "servers/n1/fence/off", NULL, 0, ENDPOINT_FENCE_OFF, RIGHT_OPERATE, SELECT_ALL,
+	{"GET", "/metrics", NULL, 0, ENDPOINT_METRICS, PERMISSION_READ, SELECT_ALL, ""},
+	{"GET", "/healthz", NULL, 0, ENDPOINT_HEALTH, PERMISSION_NONE, SELECT_ALL, ""},
+	{"GET", "/openapi.json", NULL, 0, ENDPOINT_OPENAPI, PERMISSION_NONE, SELECT_ALL, ""},
+	{"GET", "/", NULL, 0, ENDPOINT_PAGE, PERMISSION_NONE, SELECT_ALL, ""},
+	{"GET", "/page/main.js", NULL, 0, ENDPOINT_PAGE, PERMISSION_NONE, SELECT_ALL, "main.js"},
+	{"POST", API "servers/n1/fence/off", NULL, 0, ENDPOINT_FENCE_OFF, PERMISSION_OPERATE, SELECT_ALL,
 	 "n1"},
-	{"GET", API "events", NULL, 0, ENDPOINT_EVENTS, RIGHT_READ, SELECT_ALL, ""},
-	{"POST", API "cluster/toratio/set", NULL, 2, ENDPOINT_RATIO_SET, RIGHT_OPERATE, SELECT_ALL,
+	{"GET", API "events", NULL, 0, ENDPOINT_EVENTS, PERMISSION_READ, SELECT_ALL, ""},
+	{"POST", API "cluster/toratio/set", NULL, 2, ENDPOINT_RATIO_SET, PERMISSION_OPERATE, SELECT_ALL,
 	 ""},
-	{"POST", API "scripts/run", NULL, 2, ENDPOINT_SCRIPT_RUN, RIGHT_OPERATE, SELECT_ALL, ""},
-	{"POST", API "groups/start", NULL, 0, ENDPOINT_GROUPS_START, RIGHT_OPERATE, SELECT_ALL, ""},
-	{"POST", API "groups/failover1/move", NULL, 0, ENDPOINT_GROUP_MOVE, RIGHT_OPERATE,
+	{"POST", API "scripts/run", NULL, 2, ENDPOINT_SCRIPT_RUN, PERMISSION_OPERATE, SELECT_ALL, ""},
+	{"POST", API "groups/start", NULL, 0, ENDPOINT_GROUPS_START, PERMISSION_OPERATE, SELECT_ALL, ""},
+	{"POST", API "groups/failover1/move", NULL, 0, ENDPOINT_GROUP_MOVE, PERMISSION_OPERATE,
 	 SELECT_ALL, "failover1"},
 	/* names that are also words of paths */
-	{"GET", API "groups/start", NULL, 0, ENDPOINT_GROUPS, RIGHT_READ, SELECT_ALL, "start"},
-	{"POST", API "groups/start/stop", NULL, 0, ENDPOINT_GROUP_STOP, RIGHT_OPERATE, SELECT_ALL,
+	{"GET", API "groups/start", NULL, 0, ENDPOINT_GROUPS, PERMISSION_READ, SELECT_ALL, "start"},
+	{"POST", API "groups/start/stop", NULL, 0, ENDPOINT_GROUP_STOP, PERMISSION_OPERATE, SELECT_ALL,
 	 "start"},
 	/* one slash at the end is let pass */
-	{"GET", API "groups/", NULL, 0, ENDPOINT_GROUPS, RIGHT_READ, SELECT_ALL, ""},
-	{"GET", API "groups/failover1/", NULL, 0, ENDPOINT_GROUPS, RIGHT_READ, SELECT_ALL,
+	{"GET", API "groups/", NULL, 0, ENDPOINT_GROUPS, PERMISSION_READ, SELECT_ALL, ""},
+	{"GET", API "groups/failover1/", NULL, 0, ENDPOINT_GROUPS, PERMISSION_READ, SELECT_ALL,
 	 "failover1"},
-	{"POST", API "cluster/stop/", NULL, 0, ENDPOINT_CLUSTER_STOP, RIGHT_OPERATE, SELECT_ALL,
+	{"POST", API "cluster/stop/", NULL, 0, ENDPOINT_CLUSTER_STOP, PERMISSION_OPERATE, SELECT_ALL,
 	 ""},
 	/* the longest name */
 	{"GET", API "servers/a234567890123456789012345678901", NULL, 0, ENDPOINT_SERVERS,
-	 RIGHT_READ, SELECT_ALL, "a234567890123456789012345678901"},
+	 PERMISSION_READ, SELECT_ALL, "a234567890123456789012345678901"},
 };
 
-TEST(found)
+TEST(valid_requests_are_routed)
 {
-	for (size_t i = 0; i < sizeof found / sizeof *found; i++) {
-		const struct found *c = &found[i];
+	for (size_t i = 0; i < sizeof valid_requests / sizeof *valid_requests; i++) {
+		const struct valid_request *c = &valid_requests[i];
 
 		for (unsigned int version = 0; version <= API_VERSION_MAX; version++) {
 			struct route_request request = {c->method, c->path, c->select, version};
 			struct failure f = {.kind = FAILURE_NONE};
 			struct route route;
-			int r = route_find(&request, &route, &f);
+			int r = route_resolve_request(&request, &route, &f);
 
 			if ((r >= 0) != (version >= c->version))
 				fail_msg("%s %s in 1.%u: %s", c->method, c->path, version,
@@ -95,11 +95,11 @@ TEST(found)
 	}
 }
 
-static const struct refused {
+static const struct invalid_request {
 	const char *method, *path, *select;
 	enum failure_kind kind;
 	const char *detail;
-} refused[] = {
+} invalid_requests[] = {
 	{"GET", "/page", NULL, FAILURE_URL, "there is no path \"/page\""},
 	{"GET", "/page/../page.css", NULL, FAILURE_URL, "there is no path"},
 	{"GET", "", NULL, FAILURE_URL, "there is no path \"\""},
@@ -135,15 +135,15 @@ static const struct refused {
 	{"get", API "cluster", NULL, FAILURE_METHOD, "there are only GET and POST"},
 };
 
-TEST(refused)
+TEST(invalid_requests_are_rejected)
 {
-	for (size_t i = 0; i < sizeof refused / sizeof *refused; i++) {
-		const struct refused *c = &refused[i];
+	for (size_t i = 0; i < sizeof invalid_requests / sizeof *invalid_requests; i++) {
+		const struct invalid_request *c = &invalid_requests[i];
 		struct route_request request = {c->method, c->path, c->select, API_VERSION_MAX};
 		struct failure f = {.kind = FAILURE_NONE};
 		struct route route = {.name = "untouched"};
 
-		if (route_find(&request, &route, &f) >= 0)
+		if (route_resolve_request(&request, &route, &f) >= 0)
 			fail_msg("%s %s is found", c->method, c->path);
 		if (f.kind != c->kind || !strstr(f.detail, c->detail))
 			fail_msg("%s %s: %d, %s", c->method, c->path, (int)f.kind, f.detail);
@@ -152,33 +152,33 @@ TEST(refused)
 }
 
 /* What a path of a later version takes does not matter: it is not there. */
-TEST(later_before_method)
+TEST(version_is_checked_before_method)
 {
 	struct route_request request = {"POST", API "cluster/toratio", NULL, 1};
 	struct failure f;
 	struct route route;
 
-	assert_int_equal(route_find(&request, &route, &f), -EINVAL);
+	assert_int_equal(route_resolve_request(&request, &route, &f), -EINVAL);
 	assert_int_equal(f.kind, FAILURE_URL);
 	assert_string_equal(f.detail, "this came with version 1.2 of the API; here version 1.1 is "
 				      "served");
 }
 
-TEST(allowed)
+TEST(allowed_methods)
 {
-	assert_string_equal(route_allowed(API "cluster", 0), "GET");
-	assert_string_equal(route_allowed(API "cluster/stop", 0), "POST");
-	assert_string_equal(route_allowed(API "groups/stop", 0), "GET, POST");
-	assert_string_equal(route_allowed(API "cluster/toratio/set", 2), "POST");
-	assert_null(route_allowed(API "cluster/toratio/set", 1));
-	assert_null(route_allowed(API "cluster/toratio", 1));
-	assert_null(route_allowed("/nowhere", 3));
+	assert_string_equal(route_allowed_methods(API "cluster", 0), "GET");
+	assert_string_equal(route_allowed_methods(API "cluster/stop", 0), "POST");
+	assert_string_equal(route_allowed_methods(API "groups/stop", 0), "GET, POST");
+	assert_string_equal(route_allowed_methods(API "cluster/toratio/set", 2), "POST");
+	assert_null(route_allowed_methods(API "cluster/toratio/set", 1));
+	assert_null(route_allowed_methods(API "cluster/toratio", 1));
+	assert_null(route_allowed_methods("/nowhere", 3));
 }
 
 /* ---- the description ---- */
 
 /* "{groupname}" becomes "x". */
-static void fill(const char *pattern, char path[128])
+static void fill_path_template(const char *pattern, char path[128])
 {
 	size_t n = 0;
 
@@ -192,7 +192,7 @@ static void fill(const char *pattern, char path[128])
 	path[n] = '\0';
 }
 
-static enum endpoint check_described(const char *pattern, const char *method,
+static enum endpoint check_openapi_operation(const char *pattern, const char *method,
 				     const json_t *operation)
 {
 	const char *since = json_string_value(json_object_get(operation, "x-since"));
@@ -203,18 +203,18 @@ static enum endpoint check_described(const char *pattern, const char *method,
 	struct failure f;
 	char path[128];
 
-	fill(pattern, path);
+	fill_path_template(pattern, path);
 	request.path = path;
 	for (request.version = 0; request.version <= API_VERSION_MAX; request.version++)
-		if ((route_find(&request, &route, &f) >= 0) != (request.version >= minor))
+		if ((route_resolve_request(&request, &route, &f) >= 0) != (request.version >= minor))
 			fail_msg("%s %s in 1.%u", method, pattern, request.version);
-	assert_int_equal(route.right == RIGHT_NONE, open);
+	assert_int_equal(route.right == PERMISSION_NONE, open);
 	assert_int_equal(*route.name != '\0', strchr(pattern, '{') != NULL);
 	return route.endpoint;
 }
 
 /* Every endpoint is described, and nothing that is none. */
-TEST(described)
+TEST(openapi_matches_routes)
 {
 	json_t *document = json_loads(rest_openapi_json, 0, NULL), *operations, *operation;
 	bool seen[ENDPOINT_COUNT_] = {false};
@@ -223,7 +223,7 @@ TEST(described)
 	assert_non_null(document);
 	json_object_foreach (json_object_get(document, "paths"), path, operations)
 		json_object_foreach (operations, method, operation)
-			seen[check_described(path, method, operation)] = true;
+			seen[check_openapi_operation(path, method, operation)] = true;
 	for (int e = 0; e < ENDPOINT_COUNT_; e++)
 		if (!seen[e])
 			fail_msg("endpoint %d is not described", e);

@@ -24,18 +24,18 @@ static json_t *load_status(void)
 	return status;
 }
 
-static struct route find(const char *path, const char *select, unsigned int version)
+static struct route find_get_route(const char *path, const char *select, unsigned int version)
 {
 	struct route_request request = {"GET", path, select, version};
 	struct route route;
 	struct failure f;
 
-	if (route_find(&request, &route, &f) < 0)
+	if (route_resolve_request(&request, &route, &f) < 0)
 		fail_msg("%s: %s", path, f.detail);
 	return route;
 }
 
-static char *dump(json_t *json)
+static char *dump_and_free(json_t *json)
 {
 	char *text = json_dumps(json, JSON_COMPACT);
 
@@ -97,38 +97,38 @@ static const struct reply {
 	{"/healthz", NULL, 0, OK "\"status\":\"ok\"}"},
 };
 
-TEST(replies)
+TEST(reply_bodies)
 {
 	json_t *status = load_status();
 
 	for (size_t i = 0; i < sizeof replies / sizeof *replies; i++) {
 		const struct reply *c = &replies[i];
-		struct route route = find(c->path, c->select, c->version);
+		struct route route = find_get_route(c->path, c->select, c->version);
 		struct failure f = {.kind = FAILURE_NONE};
 		json_t *reply = NULL;
 		char *text;
 
-		if (show_reply(&route, c->version, status, &reply, &f) < 0)
+		if (rest_build_get_reply(&route, c->version, status, &reply, &f) < 0)
 			fail_msg("%s: %s", c->path, f.detail);
-		text = dump(reply);
+		text = dump_and_free(reply);
 		assert_string_equal(text, c->text);
 		free(text);
 	}
 	json_decref(status);
 }
 
-static char *show(const char *path, const json_t *status)
+static char *get_reply_text(const char *path, const json_t *status)
 {
-	struct route route = find(path, NULL, 3);
+	struct route route = find_get_route(path, NULL, 3);
 	struct failure f = {.kind = FAILURE_NONE};
 	json_t *reply = NULL;
 
-	if (show_reply(&route, 3, status, &reply, &f) < 0)
+	if (rest_build_get_reply(&route, 3, status, &reply, &f) < 0)
 		fail_msg("%s: %s", path, f.detail);
-	return dump(reply);
+	return dump_and_free(reply);
 }
 
-TEST(uptime)
+TEST(uptime_format)
 {
 	static const struct {
 		json_int_t us;
@@ -146,14 +146,14 @@ TEST(uptime)
 
 		assert_int_equal(json_object_set_new(group, "uptime_us", json_integer(cases[i].us)),
 				 0);
-		text = show(API "metrics/groups/failover1/uptime", status);
+		text = get_reply_text(API "metrics/groups/failover1/uptime", status);
 		assert_non_null(strstr(text, cases[i].text));
 		free(text);
 	}
 	json_decref(status);
 }
 
-TEST(applied)
+TEST(last_applied_date_uses_time_zone)
 {
 	static const struct {
 		const char *zone, *date;
@@ -172,7 +172,7 @@ TEST(applied)
 
 		assert_int_equal(setenv("TZ", cases[i].zone, 1), 0);
 		tzset();
-		text = show(API "metrics/config/last-applied-date", status);
+		text = get_reply_text(API "metrics/config/last-applied-date", status);
 		snprintf(want, sizeof want, OK "\"config\":{\"last-applied-date\":\"%s\"}}",
 			 cases[i].date);
 		assert_string_equal(text, want);
@@ -181,7 +181,7 @@ TEST(applied)
 	json_decref(status);
 }
 
-TEST(unknown)
+TEST(unknown_objects_are_rejected)
 {
 	static const struct {
 		const char *path, *detail;
@@ -195,11 +195,11 @@ TEST(unknown)
 	json_t *status = load_status();
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		struct route route = find(cases[i].path, NULL, 3);
+		struct route route = find_get_route(cases[i].path, NULL, 3);
 		struct failure f = {.kind = FAILURE_NONE};
 		json_t *reply = NULL;
 
-		assert_int_equal(show_reply(&route, 3, status, &reply, &f), -EINVAL);
+		assert_int_equal(rest_build_get_reply(&route, 3, status, &reply, &f), -EINVAL);
 		assert_int_equal(f.kind, FAILURE_URL);
 		assert_string_equal(f.detail, cases[i].detail);
 		assert_null(reply);
@@ -209,9 +209,9 @@ TEST(unknown)
 
 /* A status that lacks `key` in the first object of `array` (NULL: at its top), or has it with
  * another type. */
-static const struct lack {
+static const struct missing_field {
 	const char *path, *array, *key;
-} lacks[] = {
+} missing_fields[] = {
 	{API "cluster", NULL, "cluster"},
 	{API "cluster", NULL, "status"},
 	{API "cluster/toratio", NULL, "ratio"},
@@ -228,53 +228,53 @@ static const struct lack {
 	{API "metrics/groups/uptime", "groups", "uptime_us"},
 };
 
-static void assert_analyzing(const struct lack *c, const json_t *status)
+static void assert_status_rejected(const struct missing_field *c, const json_t *status)
 {
-	struct route route = find(c->path, NULL, 3);
+	struct route route = find_get_route(c->path, NULL, 3);
 	struct failure f = {.kind = FAILURE_NONE};
 	json_t *reply = NULL;
 
-	if (show_reply(&route, 3, status, &reply, &f) != -EINVAL)
+	if (rest_build_get_reply(&route, 3, status, &reply, &f) != -EINVAL)
 		fail_msg("%s without %s: a reply", c->path, c->key);
 	assert_int_equal(f.kind, FAILURE_ANALYZING);
 	assert_non_null(strstr(f.detail, c->key));
 	assert_null(reply);
 }
 
-TEST(lacks)
+TEST(missing_status_field_is_an_error)
 {
-	for (size_t i = 0; i < sizeof lacks / sizeof *lacks; i++) {
+	for (size_t i = 0; i < sizeof missing_fields / sizeof *missing_fields; i++) {
 		json_t *status = load_status();
-		json_t *from = lacks[i].array
-				       ? json_array_get(json_object_get(status, lacks[i].array), 0)
+		json_t *from = missing_fields[i].array
+				       ? json_array_get(json_object_get(status, missing_fields[i].array), 0)
 				       : status;
 
-		assert_int_equal(json_object_set_new(from, lacks[i].key, json_true()), 0);
-		assert_analyzing(&lacks[i], status);
-		assert_int_equal(json_object_del(from, lacks[i].key), 0);
-		assert_analyzing(&lacks[i], status);
+		assert_int_equal(json_object_set_new(from, missing_fields[i].key, json_true()), 0);
+		assert_status_rejected(&missing_fields[i], status);
+		assert_int_equal(json_object_del(from, missing_fields[i].key), 0);
+		assert_status_rejected(&missing_fields[i], status);
 		json_decref(status);
 	}
 }
 
-TEST(health)
+TEST(healthz_needs_quorum_and_lease)
 {
 	static const char *const needs[] = {"quorate", "lease_valid"};
-	struct route route = find("/healthz", NULL, 0);
+	struct route route = find_get_route("/healthz", NULL, 0);
 
 	for (size_t i = 0; i < 2; i++) {
 		struct failure f = {.kind = FAILURE_NONE};
 		json_t *status = load_status(), *reply = NULL;
 
 		assert_int_equal(json_object_set_new(status, needs[i], json_false()), 0);
-		assert_int_equal(show_reply(&route, 0, status, &reply, &f), -EINVAL);
+		assert_int_equal(rest_build_get_reply(&route, 0, status, &reply, &f), -EINVAL);
 		assert_int_equal(f.kind, FAILURE_PROCESSING);
 		assert_null(reply);
 		json_decref(status);
 	}
 }
 
-TEST(blank)
+TEST(blank_reply_bodies)
 {
 	static const struct reply cases[] = {
 		{API "cluster", NULL, 3, "{\"cluster\":{\"name\":\"\",\"status\":\"\"}}"},
@@ -303,8 +303,8 @@ TEST(blank)
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		struct route route = find(cases[i].path, cases[i].select, cases[i].version);
-		char *text = dump(show_blank(&route, cases[i].version));
+		struct route route = find_get_route(cases[i].path, cases[i].select, cases[i].version);
+		char *text = dump_and_free(rest_build_blank_reply(&route, cases[i].version));
 
 		assert_string_equal(text, cases[i].text);
 		free(text);

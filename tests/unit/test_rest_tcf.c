@@ -12,32 +12,32 @@
 	"{\"status\":\"passive\",\"name\":\"cluster2\",\"id\":\"cluster_2\"}]"
 
 /* What the agent says from now on, as it does after a change. */
-static void say(const char *state, int valid_ms)
+static void set_site_state(const char *state, int valid_ms)
 {
 	json_decref(roles);
 	roles = json_pack("{s:s, s:i, s:s, s:o}", "status", state, "valid_ms", valid_ms, "message",
 			  "etcd is away", "sites", json_loads(SITES, 0, NULL));
-	gateway_enter();
-	status_changed(&gateway);
-	gateway_leave();
+	gateway_lock();
+	status_cache_invalidate(&gateway);
+	gateway_unlock();
 }
 
-static void expect(const char *method, const char *path, const char *headers, const char *parts[2])
+static void expect_reply(const char *method, const char *path, const char *headers, const char *parts[2])
 {
 	char request[512];
 	const char *reply;
 
 	(void)snprintf(request, sizeof request, REQUEST, method, path, headers);
-	reply = exchange(request);
+	reply = http_exchange(request);
 	for (size_t i = 0; i < 2; i++)
 		if (!strstr(reply, parts[i]))
 			fail_msg("%s\nhas no %s:\n%s", request, parts[i], reply);
 }
 
-TEST(states)
+TEST(site_state_maps_to_http_status)
 {
 	static const struct {
-		const char *says;
+		const char *site_state;
 		int valid_ms;
 		const char *shown[2], *checked[2];
 	} cases[] = {
@@ -50,15 +50,15 @@ TEST(states)
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		say(cases[i].says, cases[i].valid_ms);
-		expect("GET", "status", "", (const char **)cases[i].shown);
-		expect("GET", "is_active", "", (const char **)cases[i].checked);
-		expect("HEAD", "is_active?from=lb1", "", (const char *[]){cases[i].checked[0], ""});
-		expect("OPTIONS", "is_active", "", (const char **)cases[i].checked);
+		set_site_state(cases[i].site_state, cases[i].valid_ms);
+		expect_reply("GET", "status", "", (const char **)cases[i].shown);
+		expect_reply("GET", "is_active", "", (const char **)cases[i].checked);
+		expect_reply("HEAD", "is_active?from=lb1", "", (const char *[]){cases[i].checked[0], ""});
+		expect_reply("OPTIONS", "is_active", "", (const char **)cases[i].checked);
 	}
 }
 
-TEST(requests)
+TEST(federation_requests)
 {
 	static const struct {
 		const char *method, *path, *headers, *parts[2];
@@ -75,46 +75,46 @@ TEST(requests)
 		{"GET", "", "", {" 400 ", "{\"error\":\"there is no path"}},
 	};
 
-	say("active", 9000);
+	set_site_state("active", 9000);
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
-		expect(cases[i].method, cases[i].path, cases[i].headers,
+		expect_reply(cases[i].method, cases[i].path, cases[i].headers,
 		       (const char **)cases[i].parts);
 }
 
 /* Many checks are few questions. */
-TEST(often)
+TEST(frequent_checks_are_served_from_cache)
 {
-	ha_time began = clock_boot();
-	int before = n_asked;
+	ha_time started_at = clock_boottime();
+	int before = n_site_queries;
 
-	say("active", 9000);
+	set_site_state("active", 9000);
 	for (int i = 0; i < 50; i++)
-		expect("GET", "is_active", "", (const char *[]){" 200 ", ""});
-	assert_in_range(n_asked - before, 1,
-			2 + ha_time_since(clock_boot(), began) / (250 * USEC_PER_MSEC));
-	expect_nothing_left();
+		expect_reply("GET", "is_active", "", (const char *[]){" 200 ", ""});
+	assert_in_range(n_site_queries - before, 1,
+			2 + ha_time_since(clock_boottime(), started_at) / (250 * USEC_PER_MSEC));
+	expect_no_leftovers();
 }
 
 /* What the agent has said is repeated while it holds, and no longer. */
-TEST(silence)
+TEST(cached_state_expires_without_agent)
 {
 	char request[256];
 	ha_time asked_at, end;
 
-	say("active", 600);
-	expect("GET", "is_active", "", (const char *[]){" 200 ", ""});
-	end = ha_time_add(told_at, 600 * USEC_PER_MSEC);
+	set_site_state("active", 600);
+	expect_reply("GET", "is_active", "", (const char *[]){" 200 ", ""});
+	end = ha_time_add(role_reported_at, 600 * USEC_PER_MSEC);
 	json_decref(roles);
 	roles = NULL;
 	(void)snprintf(request, sizeof request, REQUEST, "GET", "is_active", "");
 	do {
-		asked_at = clock_boot();
-	} while (strstr(exchange(request), " 200 ") && !ha_time_reached(end, asked_at));
-	assert_non_null(strstr(exchange(request), " 500 "));
+		asked_at = clock_boottime();
+	} while (strstr(http_exchange(request), " 200 ") && !ha_time_reached(end, asked_at));
+	assert_non_null(strstr(http_exchange(request), " 500 "));
 }
 
 int main(void)
 {
-	start_gateway();
+	start_api_server();
 	return tests_run(NULL, NULL);
 }

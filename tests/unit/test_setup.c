@@ -10,24 +10,24 @@
 #include <string.h>
 #include <sys/socket.h>
 
-TEST(code)
+TEST(join_code_format_and_key)
 {
 	char code[CODE_SIZE], again[CODE_SIZE];
-	uint8_t key[CHANNEL_SECRET_BYTES], other[CHANNEL_SECRET_BYTES];
+	uint8_t key[PROXY_SECRET_BYTES], other[PROXY_SECRET_BYTES];
 
-	code_write(0x123456789abcdefULL, code);
+	join_code_format(0x123456789abcdefULL, code);
 	assert_int_equal(strlen(code), CODE_SIZE - 1);
-	assert_int_equal(code_read(code, again), 0);
+	assert_int_equal(join_code_parse(code, again), 0);
 	assert_string_equal(code, again);
-	assert_int_equal(code_read(" K7QMX2VD9AHR", again), 0);
+	assert_int_equal(join_code_parse(" K7QMX2VD9AHR", again), 0);
 	assert_string_equal(again, "k7qm-x2vd-9ahr");
-	assert_int_equal(code_read("O0il-x2vd-9ahr", again), 0);
+	assert_int_equal(join_code_parse("O0il-x2vd-9ahr", again), 0);
 	assert_string_equal(again, "0011-x2vd-9ahr");
-	assert_int_equal(code_read("k7qm-x2vd-9ah", again), -EINVAL);
-	assert_int_equal(code_read("k7qm-x2vd-9ahrr", again), -EINVAL);
-	assert_int_equal(code_read("k7qm-x2vd-9ah!", again), -EINVAL);
-	code_key("k7qm-x2vd-9ahr", key);
-	code_key("k7qm-x2vd-9ahs", other);
+	assert_int_equal(join_code_parse("k7qm-x2vd-9ah", again), -EINVAL);
+	assert_int_equal(join_code_parse("k7qm-x2vd-9ahrr", again), -EINVAL);
+	assert_int_equal(join_code_parse("k7qm-x2vd-9ah!", again), -EINVAL);
+	join_code_derive_key("k7qm-x2vd-9ahr", key);
+	join_code_derive_key("k7qm-x2vd-9ahs", other);
 	assert_memory_not_equal(key, other, sizeof key);
 }
 
@@ -46,46 +46,46 @@ static void set_machine(struct machine *m, const char *name, const char *address
 	}
 }
 
-static struct plan plan;
+static struct cluster_plan plan;
 
-static const char *links(const char *first, const char *second, const char *here, const char *there)
+static const char *plan_and_format_links(const char *first, const char *second, const char *here, const char *there)
 {
 	static char text[256];
 
-	plan = (struct plan){.cluster = "front", .n_nodes = 2};
+	plan = (struct cluster_plan){.cluster = "front", .n_nodes = 2};
 	set_machine(&plan.node[0], "n1", first);
 	set_machine(&plan.node[1], "n2", second);
-	(void)snprintf(plan.node[1].here, sizeof plan.node[1].here, "%s", here);
-	(void)snprintf(plan.node[1].there, sizeof plan.node[1].there, "%s", there);
+	(void)snprintf(plan.node[1].local_address, sizeof plan.node[1].local_address, "%s", here);
+	(void)snprintf(plan.node[1].remote_address, sizeof plan.node[1].remote_address, "%s", there);
 	text[0] = '\0';
-	if (plan_links(&plan) < 0)
+	if (plan_choose_links(&plan) < 0)
 		return "none";
 	for (uint8_t k = 0; k < plan.n_links; k++)
 		(void)snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s-%s",
-			       k ? " " : "", plan_link(&plan, 0, k), plan_link(&plan, 1, k));
+			       k ? " " : "", plan_get_link_address(&plan, 0, k), plan_get_link_address(&plan, 1, k));
 	return text;
 }
 
-TEST(links)
+TEST(heartbeat_link_selection)
 {
-	assert_string_equal(links("a=10.0.0.1/24 b=10.1.0.1/24", "x=10.0.0.2/24 y=10.1.0.2/24",
+	assert_string_equal(plan_and_format_links("a=10.0.0.1/24 b=10.1.0.1/24", "x=10.0.0.2/24 y=10.1.0.2/24",
 				  "10.0.0.1", "10.0.0.2"),
 			    "10.0.0.1-10.0.0.2 10.1.0.1-10.1.0.2");
 	/* that by which it came is the first */
-	assert_string_equal(links("a=10.0.0.1/24 b=10.1.0.1/24", "x=10.0.0.2/24 y=10.1.0.2/24",
+	assert_string_equal(plan_and_format_links("a=10.0.0.1/24 b=10.1.0.1/24", "x=10.0.0.2/24 y=10.1.0.2/24",
 				  "10.1.0.1", "10.1.0.2"),
 			    "10.1.0.1-10.1.0.2 10.0.0.1-10.0.0.2");
 	/* two addresses of one interface; the same bridge for containers on both */
-	assert_string_equal(links("a=10.0.0.1/24 docker0=172.17.0.1/16 a=fd00::1/64",
+	assert_string_equal(plan_and_format_links("a=10.0.0.1/24 docker0=172.17.0.1/16 a=fd00::1/64",
 				  "a=10.0.0.2/24 docker0=172.17.0.1/16 a=fd00::2/64", "10.0.0.1",
 				  "10.0.0.2"),
 			    "10.0.0.1-10.0.0.2");
 	/* routed */
-	assert_string_equal(links("a=10.0.0.1/32", "a=10.9.0.2/32", "10.0.0.1", "10.9.0.2"),
+	assert_string_equal(plan_and_format_links("a=10.0.0.1/32", "a=10.9.0.2/32", "10.0.0.1", "10.9.0.2"),
 			    "10.0.0.1-10.9.0.2");
-	assert_string_equal(links("a=10.0.0.1/24", "a=10.9.0.2/24", "10.0.0.1", "192.0.2.1"),
+	assert_string_equal(plan_and_format_links("a=10.0.0.1/24", "a=10.9.0.2/24", "10.0.0.1", "192.0.2.1"),
 			    "none");
-	assert_string_equal(links("a=10.0.0.1/24 b=10.1.0.129/25", "a=10.0.0.2/24 b=10.1.0.3/25",
+	assert_string_equal(plan_and_format_links("a=10.0.0.1/24 b=10.1.0.129/25", "a=10.0.0.2/24 b=10.1.0.3/25",
 				  "10.0.0.1", "10.0.0.2"),
 			    "10.0.0.1-10.0.0.2");
 }
@@ -94,35 +94,35 @@ TEST(links_on_one_device)
 {
 	json_t *json;
 
-	(void)links("a=10.0.0.1/24 b=10.1.0.1/24 c=10.2.0.1/24",
+	(void)plan_and_format_links("a=10.0.0.1/24 b=10.1.0.1/24 c=10.2.0.1/24",
 		    "bond0=10.0.0.2/24 bond0.10=10.1.0.2/24 c=10.2.0.2/24", "10.0.0.1", "10.0.0.2");
 	assert_int_equal(plan.n_links, 3);
 	assert_string_equal(plan.skipped, "");
 
 	/* The second machine reports it through the protocol of `holdfast join`. */
 	plan.node[1].address[0].shares = plan.node[1].address[1].shares = 0x3;
-	json = machine_print(&plan.node[1]);
-	assert_int_equal(machine_parse(json, &plan.node[1]), 0);
+	json = machine_to_json(&plan.node[1]);
+	assert_int_equal(machine_from_json(json, &plan.node[1]), 0);
 	json_decref(json);
-	assert_int_equal(plan_links(&plan), 0);
+	assert_int_equal(plan_choose_links(&plan), 0);
 	assert_int_equal(plan.n_links, 2);
-	assert_string_equal(plan_link(&plan, 1, 1), "10.2.0.2");
+	assert_string_equal(plan_get_link_address(&plan, 1, 1), "10.2.0.2");
 	assert_non_null(strstr(plan.skipped, "bond0.10 of n2"));
 }
 
 /* What is written is accepted, and says what was planned. */
-TEST(config)
+TEST(generated_config_is_valid)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	struct config *config = NULL;
 	char *text;
 
-	(void)links("a=10.0.0.1/24 b=10.1.0.1/24", "a=10.0.0.2/24 b=10.1.0.2/24", "10.0.0.1",
+	(void)plan_and_format_links("a=10.0.0.1/24 b=10.1.0.1/24", "a=10.0.0.2/24 b=10.1.0.2/24", "10.0.0.1",
 		    "10.0.0.2");
 	(void)snprintf(plan.address, sizeof plan.address, "10.0.0.100/24");
 	(void)snprintf(plan.arbiter, sizeof plan.arbiter, "10.0.0.254");
-	plan.arbiter_is_quick = true;
-	text = plan_print(&plan);
+	plan.arbiter_is_fast = true;
+	text = plan_format_config(&plan);
 	assert_int_equal(config_load_text("plan", text, &config, report), 0);
 	assert_int_equal(report->n, 0);
 	assert_true(config_has_arbiter(config));
@@ -141,7 +141,7 @@ TEST(config)
 					.protocol = "redfish",
 					.system = "/s/2",
 					.pin = "sha256//a"};
-	text = plan_print(&plan);
+	text = plan_format_config(&plan);
 	assert_int_equal(config_load_text("plan", text, &config, report), 0);
 	assert_int_equal(config->takeover, TAKEOVER_FENCE);
 	assert_int_equal(config->nodes[1].n_fence_levels, 1);
@@ -152,7 +152,7 @@ TEST(config)
 	free(text);
 }
 
-TEST(machine)
+TEST(machine_description_round_trip)
 {
 	struct machine m, again;
 	json_t *json;
@@ -165,41 +165,41 @@ TEST(machine)
 			     .system = "/s",
 			     .pin = "p",
 			     .fingerprint = "f"};
-	json = machine_print(&m);
-	assert_int_equal(machine_parse(json, &again), 0);
+	json = machine_to_json(&m);
+	assert_int_equal(machine_from_json(json, &again), 0);
 	assert_memory_equal(&m, &again, sizeof m);
 	(void)json_object_set_new(json, "name", json_string("../n1"));
-	assert_int_equal(machine_parse(json, &again), -EINVAL);
+	assert_int_equal(machine_from_json(json, &again), -EINVAL);
 	json_decref(json);
 	m.bmc.username[1] = '"'; /* it would end a string of the configuration */
-	json = machine_print(&m);
-	assert_int_equal(machine_parse(json, &again), -EINVAL);
+	json = machine_to_json(&m);
+	assert_int_equal(machine_from_json(json, &again), -EINVAL);
 	json_decref(json);
-	assert_int_equal(machine_parse(NULL, &again), -EINVAL);
+	assert_int_equal(machine_from_json(NULL, &again), -EINVAL);
 }
 
 /* The first words of a connection that somebody else has made. */
-TEST(take)
+TEST(client_reads_greeting_of_connection)
 {
-	char error[CTL_HOST_ERROR_SIZE] = "";
-	struct ctl_client *client = NULL;
+	char error[VARLINK_HOST_ERROR_SIZE] = "";
+	struct varlink_client *client = NULL;
 	int pair[2];
 
 	for (int good = 0; good < 2; good++) {
-		const char *word = good ? "ok\n" : "error denied it has another code\n";
+		const char *greeting = good ? "ok\n" : "error denied it has another code\n";
 
 		assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, pair), 0);
-		assert_int_equal(write(pair[1], word, strlen(word)), strlen(word));
-		assert_int_equal(ctl_client_take(pair[0], USEC_PER_SEC, error, &client),
+		assert_int_equal(write(pair[1], greeting, strlen(greeting)), strlen(greeting));
+		assert_int_equal(varlink_client_from_fd(pair[0], USEC_PER_SEC, error, &client),
 				 good ? 0 : -EREMOTEIO);
 		close(pair[1]);
 	}
 	assert_string_equal(error, "it has another code");
-	client = ctl_client_free(client);
+	client = varlink_client_free(client);
 }
 
 /* Another machine names them. */
-TEST(files)
+TEST(received_file_names_are_restricted)
 {
 	static const char *const good[] = {"key", "holdfast.conf", "bmc1.secret", "bmc.secret",
 					   "rack-2.pdu_a.secret"};
@@ -214,7 +214,7 @@ TEST(files)
 					  "a-name-that-is-much-longer-than-that-of-any-bmc.secret"};
 
 	for (size_t i = 0; i < sizeof good / sizeof *good; i++)
-		assert_true(install_takes(good[i]));
+		assert_true(install_is_allowed_file(good[i]));
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
-		assert_false(install_takes(bad[i]));
+		assert_false(install_is_allowed_file(bad[i]));
 }

@@ -50,16 +50,16 @@ static const char status_text[] =
 	"[{\"server\":\"n1\",\"status\":\"Normal\"}]}]}";
 /* clang-format on */
 
-struct world {
+struct fixture {
 	struct config *config;
-	struct core_seed *seed;
-	struct simulate_question question;
-	struct simulate_answer answer;
+	struct core_sim_state *seed;
+	struct simulate_scenario scenario;
+	struct simulate_result result;
 };
 
-static int set_up(void **state)
+static int setup(void **state)
 {
-	struct world *w = calloc(1, sizeof *w);
+	struct fixture *w = calloc(1, sizeof *w);
 	struct config_report *report = calloc(1, sizeof *report);
 	json_t *status = json_loads(status_text, 0, NULL);
 
@@ -68,185 +68,185 @@ static int set_up(void **state)
 	assert_non_null(status);
 	w->seed = calloc(1, sizeof *w->seed);
 	assert_int_equal(config_load_text("t.conf", conf, &w->config, report), 0);
-	assert_null(simulate_seed(w->config, status, w->seed));
-	w->question.times.network_us = 200;
-	w->question.times.disk_us = 2000;
-	w->question.times.address_us = 1000;
-	w->question.horizon_us = 3600 * USEC_PER_SEC;
+	assert_null(simulate_load_status(w->config, status, w->seed));
+	w->scenario.times.network_us = 200;
+	w->scenario.times.disk_us = 2000;
+	w->scenario.times.address_us = 1000;
+	w->scenario.horizon_us = 3600 * USEC_PER_SEC;
 	json_decref(status);
 	free(report);
 	*state = w;
 	return 0;
 }
 
-static int tear_down(void **state)
+static int teardown(void **state)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 
-	free(w->answer.lines);
+	free(w->result.lines);
 	free(w->seed);
 	w->config = config_free(w->config);
 	free(w);
 	return 0;
 }
 
-static void run(struct world *w)
+static void run_simulation(struct fixture *w)
 {
-	free(w->answer.lines);
-	assert_int_equal(simulate_run(w->config, w->seed, &w->question, &w->answer), 0);
+	free(w->result.lines);
+	assert_int_equal(simulate_run_scenario(w->config, w->seed, &w->scenario, &w->result), 0);
 }
 
-static unsigned int count(const struct world *w, enum event_id id)
+static unsigned int count_events(const struct fixture *w, enum event_id id)
 {
 	unsigned int n = 0;
 
-	for (size_t i = 0; i < w->answer.n; i++)
-		n += w->answer.lines[i].event.id == id;
+	for (size_t i = 0; i < w->result.n; i++)
+		n += w->result.lines[i].event.id == id;
 	return n;
 }
 
 /* A cluster that nothing is done to stays as it is: the seed is a state of rest. */
-TEST(nothing, set_up, tear_down)
+TEST(idle_cluster_is_stable, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 
-	run(w);
-	assert_int_equal(w->answer.n, 0);
-	assert_true(w->answer.quiet);
+	run_simulation(w);
+	assert_int_equal(w->result.n, 0);
+	assert_true(w->result.settled);
 	for (int g = 0; g < 2; g++) {
-		assert_int_equal(w->answer.before[g], 0);
-		assert_int_equal(w->answer.after[g], 0);
-		assert_int_equal(w->answer.outage_us[g], 0);
+		assert_int_equal(w->result.before[g], 0);
+		assert_int_equal(w->result.after[g], 0);
+		assert_int_equal(w->result.outage_us[g], 0);
 	}
 }
 
-TEST(down, set_up, tear_down)
+TEST(node_failure_causes_failover, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 
-	w->question.down = node_bit(0);
-	run(w);
-	assert_int_equal(w->answer.before[0], 0);
-	assert_int_equal(w->answer.after[0], 1);
-	assert_true(w->answer.outage_us[0] >= w->config->timing.timeout_us);
-	assert_true(w->answer.outage_us[0] < 2 * w->config->timing.timeout_us);
-	assert_int_equal(w->answer.after[1], NODE_NONE); /* its failover is manual */
-	assert_int_equal(w->answer.outage_us[1], UINT64_MAX);
-	assert_int_equal(w->answer.up, 6);
-	assert_int_equal(count(w, EVENT_PROOF), 1);
-	assert_true(w->answer.quiet);
-	for (size_t i = 1; i < w->answer.n; i++) /* in order */
-		assert_true(w->answer.lines[i].at_us >= w->answer.lines[i - 1].at_us);
+	w->scenario.down = node_bit(0);
+	run_simulation(w);
+	assert_int_equal(w->result.before[0], 0);
+	assert_int_equal(w->result.after[0], 1);
+	assert_true(w->result.outage_us[0] >= w->config->timing.timeout_us);
+	assert_true(w->result.outage_us[0] < 2 * w->config->timing.timeout_us);
+	assert_int_equal(w->result.after[1], NODE_NONE); /* its failover is manual */
+	assert_int_equal(w->result.outage_us[1], UINT64_MAX);
+	assert_int_equal(w->result.up, 6);
+	assert_int_equal(count_events(w, EVENT_PROOF), 1);
+	assert_true(w->result.settled);
+	for (size_t i = 1; i < w->result.n; i++) /* in order */
+		assert_true(w->result.lines[i].at_us >= w->result.lines[i - 1].at_us);
 }
 
 /* The same question twice has the same answer. */
-TEST(same_again, set_up, tear_down)
+TEST(simulation_is_deterministic, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 	uint64_t outage, end;
 	size_t n;
 
-	w->question.down = node_bit(0);
-	run(w);
-	n = w->answer.n;
-	outage = w->answer.outage_us[0];
-	end = w->answer.end_us;
-	run(w);
-	assert_int_equal(w->answer.n, n);
-	assert_int_equal(w->answer.outage_us[0], outage);
-	assert_int_equal(w->answer.end_us, end);
+	w->scenario.down = node_bit(0);
+	run_simulation(w);
+	n = w->result.n;
+	outage = w->result.outage_us[0];
+	end = w->result.end_us;
+	run_simulation(w);
+	assert_int_equal(w->result.n, n);
+	assert_int_equal(w->result.outage_us[0], outage);
+	assert_int_equal(w->result.end_us, end);
 }
 
-TEST(cut, set_up, tear_down)
+TEST(partition_causes_failover, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 
-	w->question.cut[0] = 6;
-	w->question.cut[1] = w->question.cut[2] = 1;
-	run(w);
-	assert_int_equal(w->answer.after[0], 1);
-	assert_int_equal(count(w, EVENT_LEASE_EXPIRED), 1);
-	assert_int_equal(w->answer.up, 7);
+	w->scenario.cut[0] = 6;
+	w->scenario.cut[1] = w->scenario.cut[2] = 1;
+	run_simulation(w);
+	assert_int_equal(w->result.after[0], 1);
+	assert_int_equal(count_events(w, EVENT_LEASE_EXPIRED), 1);
+	assert_int_equal(w->result.up, 7);
 }
 
-TEST(no_quorum_is_left, set_up, tear_down)
+TEST(no_quorum_is_left, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 
-	w->question.down = 6;
-	run(w);
-	assert_int_equal(w->answer.after[0], NODE_NONE);
-	assert_int_equal(w->answer.outage_us[0], UINT64_MAX);
+	w->scenario.down = 6;
+	run_simulation(w);
+	assert_int_equal(w->result.after[0], NODE_NONE);
+	assert_int_equal(w->result.outage_us[0], UINT64_MAX);
 }
 
-TEST(leave, set_up, tear_down)
+TEST(graceful_leave_moves_group, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 
-	w->question.leave = node_bit(0);
-	run(w);
-	assert_int_equal(w->answer.after[0], 1);
-	assert_int_equal(count(w, EVENT_NODE_SILENT), 0);
-	assert_true(w->answer.outage_us[0] < w->config->timing.timeout_us);
+	w->scenario.leave = node_bit(0);
+	run_simulation(w);
+	assert_int_equal(w->result.after[0], 1);
+	assert_int_equal(count_events(w, EVENT_NODE_SILENT), 0);
+	assert_true(w->result.outage_us[0] < w->config->timing.timeout_us);
 }
 
 /* By command, to the node that it names. */
-TEST(order, set_up, tear_down)
+TEST(move_command, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 
-	w->question.n_orders = 1;
-	w->question.order[0].kind = REQUEST_GROUP_MOVE;
-	w->question.order[0].node = 2;
-	run(w);
-	assert_int_equal(w->answer.after[0], 2);
-	assert_true(w->answer.outage_us[0] > 0 && w->answer.outage_us[0] < UINT64_MAX);
-	assert_int_equal(w->answer.after[1], 0);
+	w->scenario.n_commands = 1;
+	w->scenario.command[0].kind = REQUEST_GROUP_MOVE;
+	w->scenario.command[0].node = 2;
+	run_simulation(w);
+	assert_int_equal(w->result.after[0], 2);
+	assert_true(w->result.outage_us[0] > 0 && w->result.outage_us[0] < UINT64_MAX);
+	assert_int_equal(w->result.after[1], 0);
 }
 
 /* Restarted in place once, then moved. */
-TEST(fail, set_up, tear_down)
+TEST(monitor_failure_restarts_then_moves, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 
-	w->question.n_fails = 1;
-	w->question.fail[0].monitor = 0;
-	w->question.fail[0].node = 0;
-	run(w);
-	assert_int_equal(count(w, EVENT_MONITOR_RESTART), 1);
-	assert_int_equal(count(w, EVENT_MONITOR_FAILOVER), 1);
-	assert_int_equal(w->answer.after[0], 1);
-	assert_int_equal(w->answer.after[1], 0);
+	w->scenario.n_fails = 1;
+	w->scenario.fail[0].monitor = 0;
+	w->scenario.fail[0].node = 0;
+	run_simulation(w);
+	assert_int_equal(count_events(w, EVENT_MONITOR_RESTART), 1);
+	assert_int_equal(count_events(w, EVENT_MONITOR_FAILOVER), 1);
+	assert_int_equal(w->result.after[0], 1);
+	assert_int_equal(w->result.after[1], 0);
 }
 
 /* Programs take the time that they are said to take. */
-TEST(program_time, set_up, tear_down)
+TEST(program_time_adds_to_outage, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 
-	w->question.down = node_bit(0);
-	run(w);
-	uint64_t without = w->answer.outage_us[0];
-	w->question.times.program_us = 5 * USEC_PER_SEC;
-	run(w);
-	assert_int_equal(w->answer.outage_us[0], without + 5 * USEC_PER_SEC);
+	w->scenario.down = node_bit(0);
+	run_simulation(w);
+	uint64_t without = w->result.outage_us[0];
+	w->scenario.times.program_us = 5 * USEC_PER_SEC;
+	run_simulation(w);
+	assert_int_equal(w->result.outage_us[0], without + 5 * USEC_PER_SEC);
 }
 
-TEST(suspended, set_up, tear_down)
+TEST(suspended_cluster_does_not_fail_over, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 
 	w->seed->cluster.mode = CLUSTER_SUSPENDED;
-	w->question.down = node_bit(0);
-	run(w);
-	assert_int_equal(w->answer.after[0], NODE_NONE);
-	assert_int_equal(count(w, EVENT_GROUP_PLACED), 0);
+	w->scenario.down = node_bit(0);
+	run_simulation(w);
+	assert_int_equal(w->result.after[0], NODE_NONE);
+	assert_int_equal(count_events(w, EVENT_GROUP_PLACED), 0);
 }
 
-TEST(bad_states, set_up, tear_down)
+TEST(invalid_status_is_rejected, setup, teardown)
 {
 	static const struct {
-		const char *text, *why;
+		const char *text, *errmsg;
 	} table[] = {
 		{"[]", "not an object"},
 		{"{}", "no server"},
@@ -255,31 +255,31 @@ TEST(bad_states, set_up, tear_down)
 		{"{\"servers\":[{\"name\":\"n1\",\"state\":\"member\"}],\"view\":7}", "no quorum"},
 		{"{\"servers\":7}", "no server"},
 	};
-	struct world *w = *state;
-	struct core_seed *seed = calloc(1, sizeof *seed);
+	struct fixture *w = *state;
+	struct core_sim_state *seed = calloc(1, sizeof *seed);
 
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		json_t *json = json_loads(table[i].text, 0, NULL);
-		const char *why = simulate_seed(w->config, json, seed);
+		const char *errmsg = simulate_load_status(w->config, json, seed);
 
 		assert_non_null(json);
-		if (!why || !strstr(why, table[i].why))
-			fail_msg("%s: \"%s\"", table[i].text, why ? why : "");
+		if (!errmsg || !strstr(errmsg, table[i].errmsg))
+			fail_msg("%s: \"%s\"", table[i].text, errmsg ? errmsg : "");
 		json_decref(json);
 	}
 	free(seed);
 }
 
 /* A seed for the core itself: what core_new() refuses, it refuses too. */
-TEST(bad_config, set_up, tear_down)
+TEST(invalid_core_config_is_rejected, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 	struct core_config *config = calloc(1, sizeof *config);
 	struct core *core = NULL;
 
 	config_to_core(w->config, 0, config);
 	config->self = 9;
-	assert_int_equal(core_new_seeded(config, w->seed, (ha_time){1}, &core), -EINVAL);
+	assert_int_equal(core_new_from_sim_state(config, w->seed, (ha_time){1}, &core), -EINVAL);
 	assert_null(core);
 	free(config);
 }

@@ -29,7 +29,7 @@ struct site {
 	int control; /* settings go in here */
 };
 
-struct world {
+struct fixture {
 	char directory[64], log[96];
 	uint16_t port;
 	struct site site[2]; /* the first one has made the key */
@@ -39,55 +39,55 @@ static const uint8_t seed[SITE_SECRET_BYTES] = {7, 7, 7}, tag[SITE_TAG_BYTES] = 
 
 /* ---- agents ---- */
 
-static void log_call(const char *what, const char *me, const json_t *parameters)
+static void log_call(const char *label, const char *me, const json_t *parameters)
 {
 	char *text = json_dumps(parameters, JSON_COMPACT | JSON_SORT_KEYS);
 
-	log_notice("%s %s %s", me, what, text);
+	log_notice("%s %s %s", me, label, text);
 	free(text);
 }
 
-static void agent_talk(struct ctl_call *call, json_t *parameters, void *userdata)
+static void agent_talk(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	const struct site_settings *s = userdata;
 	bool first = s->site[0].state == SITE_USING && !json_object_get(parameters, "heard");
 
 	log_call("heard", s->cluster, parameters);
-	ctl_reply(call,
+	varlink_reply(call,
 		  json_pack("{s:s, s:{s:s}, s:i}", "method",
 			    first ? "io.holdfast.Agent.PeerPair" : "io.holdfast.Agent.PeerHello",
 			    "say", "name", s->cluster, "wait_ms", 20));
 }
 
-static void agent_hello(struct ctl_call *call, json_t *parameters, void *userdata)
+static void agent_hello(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	const struct site_settings *s = userdata;
 
 	(void)parameters;
-	ctl_reply(call, json_pack("{s:s, s:s, s:i}", "me", s->cluster, "you", ctl_call_origin(call),
-				  "access", ctl_call_access(call)));
+	varlink_reply(call, json_pack("{s:s, s:s, s:i}", "me", s->cluster, "you", varlink_call_origin(call),
+				  "access", varlink_call_access(call)));
 }
 
-static const struct ctl_method agent_methods[] = {
-	{"io.holdfast.Agent.Lower", CTL_ACCESS_NONE, ctl_lower},
-	{"io.holdfast.Agent.PeerTalk", CTL_ACCESS_NONE, agent_talk},
-	{"io.holdfast.Agent.PeerHello", CTL_ACCESS_NONE, agent_hello},
-	{"io.holdfast.Agent.PeerPair", CTL_ACCESS_VIEW, agent_hello}, /* a site has no such right */
-	{NULL, CTL_ACCESS_NONE, NULL},
+static const struct varlink_method agent_methods[] = {
+	{"io.holdfast.Agent.Lower", VARLINK_ACCESS_NONE, varlink_handle_lower_access},
+	{"io.holdfast.Agent.PeerTalk", VARLINK_ACCESS_NONE, agent_talk},
+	{"io.holdfast.Agent.PeerHello", VARLINK_ACCESS_NONE, agent_hello},
+	{"io.holdfast.Agent.PeerPair", VARLINK_ACCESS_VIEW, agent_hello}, /* a site has no such right */
+	{NULL, VARLINK_ACCESS_NONE, NULL},
 };
 
 static _Noreturn void run_agent(const struct site_settings *s, int ready)
 {
-	struct ctl_server_config config = {
+	struct varlink_server_config config = {
 		.path = s->agent_socket,
 		.interface_description = "interface io.test\n",
 		.methods = agent_methods,
 		.userdata = (void *)(uintptr_t)s,
 	};
-	struct ctl_server *server;
+	struct varlink_server *server;
 	sd_event *event;
 
-	if (sd_event_new(&event) < 0 || ctl_server_new(event, &config, &server) < 0 ||
+	if (sd_event_new(&event) < 0 || varlink_server_new(event, &config, &server) < 0 ||
 	    write(ready, "x", 1) != 1)
 		_exit(1);
 	(void)sd_event_loop(event);
@@ -96,7 +96,7 @@ static _Noreturn void run_agent(const struct site_settings *s, int ready)
 
 /* ---- the world ---- */
 
-static void become(const struct world *w)
+static void init_child_process(const struct fixture *w)
 {
 	int fd = open(w->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 
@@ -114,7 +114,7 @@ static void send_settings(const struct site *site)
 			 sizeof site->settings);
 }
 
-static void start_site(struct world *w, struct site *site)
+static void start_site(struct fixture *w, struct site *site)
 {
 	int ready[2], control[2];
 	char c;
@@ -122,7 +122,7 @@ static void start_site(struct world *w, struct site *site)
 	assert_int_equal(pipe(ready), 0);
 	site->agent = fork();
 	if (site->agent == 0) {
-		become(w);
+		init_child_process(w);
 		run_agent(&site->settings, ready[1]);
 	}
 	assert_int_equal(read(ready[0], &c, 1), 1);
@@ -131,10 +131,10 @@ static void start_site(struct world *w, struct site *site)
 	assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, control), 0);
 	site->process = fork();
 	if (site->process == 0) {
-		become(w);
+		init_child_process(w);
 		(void)signal(SIGPIPE, SIG_IGN);
 		(void)close(control[0]);
-		exit(site_run(control[1])); /* with exit(): leaks are looked for */
+		exit(site_proxy_run(control[1])); /* with exit(): leaks are looked for */
 	}
 	(void)close(control[1]);
 	site->control = control[0];
@@ -158,7 +158,7 @@ static void stop_site(struct site *site)
 	(void)unlink(site->settings.agent_socket);
 }
 
-static struct sockaddr_storage place(const char *address, uint16_t port)
+static struct sockaddr_storage make_address(const char *address, uint16_t port)
 {
 	struct sockaddr_storage ret = {0};
 	struct sockaddr_in *in = (struct sockaddr_in *)&ret;
@@ -181,46 +181,46 @@ static uint16_t free_port(void)
 }
 
 /* Site i is "city<i+1>" at 127.6.0.<i+1>, and knows the other one as number i+5. */
-static void fill(struct world *w, int i)
+static void init_site_settings(struct fixture *w, int i)
 {
 	struct site_settings *s = &w->site[i].settings;
 	struct site_link *other = &s->site[0];
-	char text[32], path[CHANNEL_PATH_SIZE];
+	char text[32], path[PROXY_PATH_SIZE];
 
 	*s = (struct site_settings){.size = sizeof *s, .buffer_mib = 1, .n = 1};
 	(void)snprintf(s->cluster, sizeof s->cluster, "city%d", i + 1);
 	(void)snprintf(path, sizeof path, "%s/%d.sock", w->directory, i + 1);
 	memcpy(s->agent_socket, path, sizeof path);
 	(void)snprintf(text, sizeof text, "127.6.0.%d", i + 1);
-	s->address = place(text, w->port);
+	s->address = make_address(text, w->port);
 	(void)snprintf(text, sizeof text, "127.6.0.%d", 2 - i);
 	*other = (struct site_link){.id = (uint32_t)i + 5,
 				    .uuid = "1cea1362-4c8f-461a-be72-74566a953d2f",
 				    .state = SITE_PAIRED,
 				    .made_here = i == 0,
 				    .n_addresses = 1,
-				    .address = {place(text, w->port)}};
-	site_secret(seed, tag, other->secret);
+				    .address = {make_address(text, w->port)}};
+	site_derive_secret(seed, tag, other->secret);
 }
 
 static int setup(void **state)
 {
-	struct world *w = calloc(1, sizeof *w);
+	struct fixture *w = calloc(1, sizeof *w);
 
 	assert_non_null(w);
 	w->port = free_port();
 	(void)snprintf(w->directory, sizeof w->directory, "/tmp/test_site.XXXXXX");
 	assert_non_null(mkdtemp(w->directory));
 	(void)snprintf(w->log, sizeof w->log, "%s/log", w->directory);
-	fill(w, 0);
-	fill(w, 1);
+	init_site_settings(w, 0);
+	init_site_settings(w, 1);
 	*state = w;
 	return 0;
 }
 
 static int teardown(void **state)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 
 	stop_site(&w->site[0]);
 	stop_site(&w->site[1]);
@@ -230,7 +230,7 @@ static int teardown(void **state)
 	return 0;
 }
 
-static bool is_logged(const struct world *w, const char *what)
+static bool is_logged(const struct fixture *w, const char *needle)
 {
 	char *text = calloc(1, 1 << 20);
 	FILE *f = fopen(w->log, "r");
@@ -241,29 +241,29 @@ static bool is_logged(const struct world *w, const char *what)
 		text[fread(text, 1, (1 << 20) - 1, f)] = '\0';
 		(void)fclose(f);
 	}
-	found = strstr(text, what);
+	found = strstr(text, needle);
 	free(text);
 	return found;
 }
 
-static void wait_for_log(const struct world *w, const char *what)
+static void wait_for_log(const struct fixture *w, const char *needle)
 {
-	ha_time end = ha_time_add(clock_boot(), GENEROUS_US);
+	ha_time end = ha_time_add(clock_boottime(), GENEROUS_US);
 
-	while (!is_logged(w, what) && ha_time_before(clock_boot(), end))
+	while (!is_logged(w, needle) && ha_time_before(clock_boottime(), end))
 		(void)poll(NULL, 0, 20);
-	if (is_logged(w, what))
+	if (is_logged(w, needle))
 		return;
-	print_error("\"%s\" is not in the log\n", what);
+	print_error("\"%s\" is not in the log\n", needle);
 	fail();
 }
 
 /* ---- tests ---- */
 
 /* Each reaches the other one, is known by its number there, and has no right at all. */
-TEST(talk, setup, teardown)
+TEST(paired_sites_call_each_other, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 
 	start_site(w, &w->site[0]);
 	start_site(w, &w->site[1]);
@@ -274,18 +274,18 @@ TEST(talk, setup, teardown)
 }
 
 /* The key is not used yet: who has it may ask for a secret, and with that he is known. */
-TEST(pairing, setup, teardown)
+TEST(pairing_key_is_exchanged_for_secret, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 	struct site_link *there = &w->site[0].settings.site[0],
 			 *here = &w->site[1].settings.site[0];
 
 	there->state = SITE_OFFERED;
 	there->n_addresses = 0;
 	memcpy(there->secret, seed, sizeof seed);
-	memset(there->first, 3, sizeof there->first);
+	memset(there->bootstrap_secret, 3, sizeof there->bootstrap_secret);
 	here->state = SITE_USING;
-	memset(here->first, 3, sizeof here->first);
+	memset(here->bootstrap_secret, 3, sizeof here->bootstrap_secret);
 	start_site(w, &w->site[0]);
 	start_site(w, &w->site[1]);
 	/* the test's agent has that method for others only */
@@ -296,9 +296,9 @@ TEST(pairing, setup, teardown)
 	wait_for_log(w, "\"me\":\"city1\",\"you\":\"site-5\"");
 }
 
-TEST(wrong_key, setup, teardown)
+TEST(wrong_key_is_rejected, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 
 	w->site[0].settings.site[0].secret[20] ^= 1;
 	start_site(w, &w->site[0]);
@@ -313,13 +313,13 @@ TEST(wrong_key, setup, teardown)
 }
 
 /* The first address does not answer, the second one does; then the site is gone. */
-TEST(addresses, setup, teardown)
+TEST(falls_back_to_second_address, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 	struct site_link *there = &w->site[1].settings.site[0];
 
 	there->address[1] = there->address[0];
-	there->address[0] = place("127.6.0.9", w->port);
+	there->address[0] = make_address("127.6.0.9", w->port);
 	there->n_addresses = 2;
 	start_site(w, &w->site[1]);
 	wait_for_log(w, "127.6.0.9:");
@@ -332,7 +332,7 @@ TEST(addresses, setup, teardown)
 }
 
 /* Of a process: its real, effective, saved and file system user are this one. */
-static bool is_of_user(long pid, unsigned int uid)
+static bool runs_as_user(long pid, unsigned int uid)
 {
 	char path[64], line[128] = "";
 	unsigned int is[4] = {0};
@@ -350,11 +350,11 @@ static bool is_of_user(long pid, unsigned int uid)
 
 /* Whoever takes over the process that reads what strangers send is not root. */
 /* pytest: root */
-TEST(nobody, setup, teardown)
+TEST(connection_handler_drops_root, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 	struct sockaddr_storage to = w->site[0].settings.address;
-	ha_time end = ha_time_add(clock_boot(), GENEROUS_US);
+	ha_time end = ha_time_add(clock_boottime(), GENEROUS_US);
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	char path[64], text[32] = "";
 	long pid = 0;
@@ -367,7 +367,7 @@ TEST(nobody, setup, teardown)
 		(void)poll(NULL, 0, 10);
 	(void)snprintf(path, sizeof path, "/proc/%d/task/%d/children", w->site[0].process,
 		       w->site[0].process);
-	while (!pid && ha_time_before(clock_boot(), end)) {
+	while (!pid && ha_time_before(clock_boottime(), end)) {
 		FILE *f = fopen(path, "r");
 
 		assert_non_null(f);
@@ -376,16 +376,16 @@ TEST(nobody, setup, teardown)
 		(void)fclose(f);
 	}
 	assert_true(pid > 0);
-	while (!is_of_user(pid, 65534) && ha_time_before(clock_boot(), end))
+	while (!runs_as_user(pid, 65534) && ha_time_before(clock_boottime(), end))
 		(void)poll(NULL, 0, 1);
-	assert_true(is_of_user(pid, 65534));
+	assert_true(runs_as_user(pid, 65534));
 	(void)close(fd);
 }
 
 /* Strangers are sent away, whatever they say. */
-TEST(strangers, setup, teardown)
+TEST(non_tls_clients_are_rejected, setup, teardown)
 {
-	struct world *w = *state;
+	struct fixture *w = *state;
 	struct sockaddr_storage to = w->site[0].settings.address;
 	char c;
 
@@ -406,19 +406,19 @@ TEST(strangers, setup, teardown)
 
 /* ---- data of volumes, with plain connections in the place of DRBD ---- */
 
-#define PART 65536
+#define CHUNK_SIZE 65536
 
-static struct sockaddr_storage loopback(const struct site *site, uint16_t port)
+static struct sockaddr_storage volume_loopback_address(const struct site *site, uint16_t port)
 {
-	struct sockaddr_storage ret = place("127.0.0.1", port);
+	struct sockaddr_storage ret = make_address("127.0.0.1", port);
 
 	((struct sockaddr_in *)&ret)->sin_addr.s_addr = htonl(site->settings.volume[0].loopback);
 	return ret;
 }
 
-static int listen_at(const struct site *site)
+static int listen_as_drbd(const struct site *site)
 {
-	struct sockaddr_storage to = loopback(site, site->settings.volume[0].port);
+	struct sockaddr_storage to = volume_loopback_address(site, site->settings.volume[0].port);
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), on = 1;
 
 	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
@@ -428,20 +428,20 @@ static int listen_at(const struct site *site)
 }
 
 /* As the kernel does it: again and again, until the connection goes through. */
-static int connect_through(const struct world *w, int listener, int *ret_far)
+static int connect_through_proxy(const struct fixture *w, int listener, int *ret_remote)
 {
-	struct sockaddr_storage to = loopback(&w->site[0], w->site[0].settings.volume[0].carrier);
-	ha_time end = ha_time_add(clock_boot(), GENEROUS_US);
+	struct sockaddr_storage to = volume_loopback_address(&w->site[0], w->site[0].settings.volume[0].proxy_port);
+	ha_time end = ha_time_add(clock_boottime(), GENEROUS_US);
 
-	while (ha_time_before(clock_boot(), end)) {
+	while (ha_time_before(clock_boottime(), end)) {
 		int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 		struct pollfd p[] = {{.fd = listener, .events = POLLIN},
 				     {.fd = fd, .events = POLLIN}};
 
 		if (connect(fd, (struct sockaddr *)&to, sizeof(struct sockaddr_in)) == 0 &&
 		    poll(p, 2, 30000) > 0 && p[0].revents) {
-			*ret_far = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
-			assert_true(*ret_far >= 0);
+			*ret_remote = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
+			assert_true(*ret_remote >= 0);
 			return fd;
 		}
 		(void)close(fd); /* the other site was not there yet */
@@ -451,7 +451,7 @@ static int connect_through(const struct world *w, int listener, int *ret_far)
 	return -1;
 }
 
-static void add_volume(struct world *w)
+static void add_volume(struct fixture *w)
 {
 	for (int i = 0; i < 2; i++) {
 		struct site_settings *s = &w->site[i].settings;
@@ -460,34 +460,34 @@ static void add_volume(struct world *w)
 						    .uuid = "0b1c2d3e-4f50-4172-8394-a5b6c7d8e9fa",
 						    .loopback = 0x7f484632U + (uint32_t)i,
 						    .port = free_port(),
-						    .carrier = free_port()};
+						    .proxy_port = free_port()};
 	}
 }
 
 /* The next word about the volume for which `done` holds. */
-static struct site_carried wait_for_word(const struct site *site,
-					 bool (*done)(const struct site_carried *said))
+static struct site_transfer_stats wait_for_stream_report(const struct site *site,
+					 bool (*done)(const struct site_transfer_stats *report))
 {
-	ha_time end = ha_time_add(clock_boot(), GENEROUS_US);
+	ha_time end = ha_time_add(clock_boottime(), GENEROUS_US);
 	struct pollfd p = {.fd = site->control, .events = POLLIN};
-	struct site_carried said = {0};
+	struct site_transfer_stats report = {0};
 
-	while (ha_time_before(clock_boot(), end) && poll(&p, 1, 1000) >= 0)
-		if (recv(site->control, &said, sizeof said, MSG_DONTWAIT) == sizeof said &&
-		    done(&said))
-			return said;
+	while (ha_time_before(clock_boottime(), end) && poll(&p, 1, 1000) >= 0)
+		if (recv(site->control, &report, sizeof report, MSG_DONTWAIT) == sizeof report &&
+		    done(&report))
+			return report;
 	fail();
-	return said;
+	return report;
 }
 
-static bool is_complete(const struct site_carried *said)
+static bool is_complete(const struct site_transfer_stats *report)
 {
-	return said->complete_us && said->behind == 0 && said->written > 0;
+	return report->complete_us && report->behind == 0 && report->written > 0;
 }
 
-static bool is_full(const struct site_carried *said)
+static bool is_full(const struct site_transfer_stats *report)
 {
-	return said->full;
+	return report->full;
 }
 
 /* Byte i of a stream is the same wherever it is looked at. */
@@ -496,9 +496,9 @@ static char byte_at(uint64_t i)
 	return (char)(i * 31 + (i >> 12));
 }
 
-static void send_part(int fd, uint64_t from, size_t n)
+static void send_chunk(int fd, uint64_t from, size_t n)
 {
-	char part[PART];
+	char part[CHUNK_SIZE];
 
 	for (size_t i = 0; i < n; i++)
 		part[i] = byte_at(from + i);
@@ -510,9 +510,9 @@ static void send_part(int fd, uint64_t from, size_t n)
 	}
 }
 
-static void expect_part(int fd, uint64_t from, size_t n)
+static void expect_chunk(int fd, uint64_t from, size_t n)
 {
-	char part[PART];
+	char part[CHUNK_SIZE];
 
 	assert_int_equal(recv(fd, part, n, MSG_WAITALL), n);
 	for (size_t i = 0; i < n; i++)
@@ -521,93 +521,93 @@ static void expect_part(int fd, uint64_t from, size_t n)
 
 /* Two connections at once, as DRBD has them, both ways, in pieces of all sizes; then both sides
  * know that nothing is missing. */
-TEST(carry, setup, teardown)
+TEST(drbd_streams_are_relayed, setup, teardown)
 {
-	struct world *w = *state;
-	int listener, near[2], far[2];
+	struct fixture *w = *state;
+	int listener, local[2], remote[2];
 	uint64_t at = 0;
 
 	add_volume(w);
-	listener = listen_at(&w->site[1]);
+	listener = listen_as_drbd(&w->site[1]);
 	start_site(w, &w->site[0]);
 	start_site(w, &w->site[1]);
 	wait_for_log(w, "\"me\":\"city1\",\"you\":\"pair-50\"");
 	wait_for_log(w, "\"site\":5,\"volume\":50}");
 	for (int i = 0; i < 2; i++)
-		near[i] = connect_through(w, listener, &far[i]);
-	for (size_t n = 1; at < 8U << 20; n = n * 7 % PART + 1) {
+		local[i] = connect_through_proxy(w, listener, &remote[i]);
+	for (size_t n = 1; at < 8U << 20; n = n * 7 % CHUNK_SIZE + 1) {
 		for (int i = 0; i < 2; i++) {
-			send_part(near[i], at, n);
-			send_part(far[i], at + 5, n);
+			send_chunk(local[i], at, n);
+			send_chunk(remote[i], at + 5, n);
 		}
 		for (int i = 0; i < 2; i++) {
-			expect_part(far[i], at, n);
-			expect_part(near[i], at + 5, n);
+			expect_chunk(remote[i], at, n);
+			expect_chunk(local[i], at + 5, n);
 		}
 		at += n;
 	}
-	(void)wait_for_word(&w->site[0], is_complete);
-	(void)wait_for_word(&w->site[1], is_complete);
+	(void)wait_for_stream_report(&w->site[0], is_complete);
+	(void)wait_for_stream_report(&w->site[1], is_complete);
 	/* the end of one side is that of the other */
-	(void)close(near[0]);
-	assert_int_equal(recv(far[0], &(char){0}, 1, 0), 0);
-	(void)close(near[1]);
-	(void)close(far[0]);
-	(void)close(far[1]);
+	(void)close(local[0]);
+	assert_int_equal(recv(remote[0], &(char){0}, 1, 0), 0);
+	(void)close(local[1]);
+	(void)close(remote[0]);
+	(void)close(remote[1]);
 	(void)close(listener);
 }
 
 /* Nobody reads there: what is written is taken until the buffer is full, then the link is cut. It
  * is not tried again at once. */
-TEST(full, setup, teardown)
+TEST(full_buffer_disconnects_stream, setup, teardown)
 {
-	struct world *w = *state;
-	int listener, near, far;
+	struct fixture *w = *state;
+	int listener, local, remote;
 	uint64_t at = 0;
-	char part[PART] = {0};
+	char part[CHUNK_SIZE] = {0};
 	struct sockaddr_storage to;
 	ssize_t r;
 
 	add_volume(w);
-	to = loopback(&w->site[0], w->site[0].settings.volume[0].carrier);
-	listener = listen_at(&w->site[1]);
+	to = volume_loopback_address(&w->site[0], w->site[0].settings.volume[0].proxy_port);
+	listener = listen_as_drbd(&w->site[1]);
 	start_site(w, &w->site[0]);
 	start_site(w, &w->site[1]);
-	near = connect_through(w, listener, &far);
-	while ((r = send(near, part, sizeof part, MSG_NOSIGNAL)) > 0)
+	local = connect_through_proxy(w, listener, &remote);
+	while ((r = send(local, part, sizeof part, MSG_NOSIGNAL)) > 0)
 		at += (uint64_t)r;
 	assert_true(at > 1U << 20);
-	assert_true(wait_for_word(&w->site[0], is_full).waiting > 0);
-	(void)close(near);
-	near = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	assert_int_equal(connect(near, (struct sockaddr *)&to, sizeof(struct sockaddr_in)), 0);
-	assert_int_equal(recv(near, part, 1, 0), 0);
-	(void)close(near);
-	(void)close(far);
+	assert_true(wait_for_stream_report(&w->site[0], is_full).queued > 0);
+	(void)close(local);
+	local = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	assert_int_equal(connect(local, (struct sockaddr *)&to, sizeof(struct sockaddr_in)), 0);
+	assert_int_equal(recv(local, part, 1, 0), 0);
+	(void)close(local);
+	(void)close(remote);
 	(void)close(listener);
 }
 
 /* The other site goes, and comes back. */
-TEST(cut, setup, teardown)
+TEST(stream_reconnects_after_site_restart, setup, teardown)
 {
-	struct world *w = *state;
-	int listener, near, far;
+	struct fixture *w = *state;
+	int listener, local, remote;
 
 	add_volume(w);
-	listener = listen_at(&w->site[1]);
+	listener = listen_as_drbd(&w->site[1]);
 	start_site(w, &w->site[0]);
 	start_site(w, &w->site[1]);
-	near = connect_through(w, listener, &far);
+	local = connect_through_proxy(w, listener, &remote);
 	stop_site(&w->site[1]);
-	assert_true(recv(near, &(char){0}, 1, 0) <= 0);
-	(void)close(near);
-	(void)close(far);
+	assert_true(recv(local, &(char){0}, 1, 0) <= 0);
+	(void)close(local);
+	(void)close(remote);
 	start_site(w, &w->site[1]);
-	near = connect_through(w, listener, &far);
-	send_part(near, 0, 1000);
-	expect_part(far, 0, 1000);
-	(void)close(near);
-	(void)close(far);
+	local = connect_through_proxy(w, listener, &remote);
+	send_chunk(local, 0, 1000);
+	expect_chunk(remote, 0, 1000);
+	(void)close(local);
+	(void)close(remote);
 	(void)close(listener);
 }
 

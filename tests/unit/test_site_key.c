@@ -13,7 +13,7 @@
 
 /* Of the document that the interface is made after: a key of another product, and one of its volume
  * keys, which is a cluster key that lost its beginning. */
-#define FOREIGN                                                                                   \
+#define FOREIGN_KEY                                                                                   \
 	"7b22636c7573746572506169724944223a312c22636c75737465725061697255554944223a223163656131"  \
 	"3336322d346338662d343631612d626537322d373435363661393533643266222c22636c7573746572556e"  \
 	"697175654944223a2278736d36222c226d766970223a223139322e3136382e3133392e313232222c226e61"  \
@@ -23,7 +23,7 @@
 
 static const uint8_t seed[SITE_SECRET_BYTES] = {1, 2, 3, 4, 5};
 
-static struct site_key sample(void)
+static struct site_key make_sample_key(void)
 {
 	struct site_key key = {.id = 7,
 			       .uuid = "1cea1362-4c8f-461a-be72-74566a953d2f",
@@ -31,43 +31,43 @@ static struct site_key sample(void)
 			       .name = "osaka",
 			       .address = "192.0.2.10"};
 
-	site_key_fill(&key, seed);
+	site_key_derive_credentials(&key, seed);
 	return key;
 }
 
-static void expect_same(char *text, const char *other)
+static void assert_equal_and_free(char *text, const char *other)
 {
 	assert_string_equal(text, other);
 	free(text);
 }
 
-TEST(key)
+TEST(key_round_trip)
 {
-	struct site_key key = sample(), again = {0};
-	char *text = site_key_print(&key);
+	struct site_key key = make_sample_key(), again = {0};
+	char *text = site_key_format(&key);
 	uint8_t a[SITE_SECRET_BYTES], b[SITE_SECRET_BYTES];
 
 	assert_int_equal(strlen(key.password), 16);
-	site_key_username(&key, again.username);
+	site_key_derive_username(&key, again.username);
 	assert_string_equal(again.username, key.username);
 	assert_int_equal(strlen(key.username), 26);
 	assert_memory_equal(key.username, "__SF_pair_", 10);
 	assert_int_equal(site_key_parse(text, &again), 0);
-	expect_same(site_key_print(&again), text);
+	assert_equal_and_free(site_key_format(&again), text);
 	/* its JSON begins as clients know it */
 	assert_memory_equal(text, "7b22636c7573746572506169724944223a372c22", 40);
-	site_first_secret(&key, a);
-	site_first_secret(&again, b);
+	site_derive_bootstrap_secret(&key, a);
+	site_derive_bootstrap_secret(&again, b);
 	assert_memory_equal(a, b, sizeof a);
 	free(text);
 }
 
 /* Each digit changed, left out, or there twice: all of it is noticed here, not at the other site.
  * */
-TEST(damaged)
+TEST(damaged_key_is_rejected)
 {
-	struct site_key key = sample(), out = {.id = 99};
-	char *text = site_key_print(&key), *damaged = malloc(strlen(text) + 3);
+	struct site_key key = make_sample_key(), out = {.id = 99};
+	char *text = site_key_format(&key), *damaged = malloc(strlen(text) + 3);
 	size_t n = strlen(text);
 
 	for (size_t i = 0; i < n; i++) {
@@ -85,27 +85,27 @@ TEST(damaged)
 	free(text);
 }
 
-TEST(others)
+TEST(foreign_and_swapped_keys_are_rejected)
 {
 	static const char *const bad[] = {
 		"",	" ",  "7",     "7b7d", /* {} */
 		"5b5d",			       /* [] */
-		"7B7D", "zz", FOREIGN,
+		"7B7D", "zz", FOREIGN_KEY,
 	};
 	struct pair_key pair = {.address = "192.0.2.10",
 				.volume = 5,
 				.name = "db",
 				.uuid = "1cea1362-4c8f-461a-be72-74566a953d2f"};
 	struct pair_key read = {0};
-	struct site_key key = sample(), out;
-	char *of_pair = pair_key_print(&pair), *of_site = site_key_print(&key);
+	struct site_key key = make_sample_key(), out;
+	char *of_pair = pair_key_format(&pair), *of_site = site_key_format(&key);
 
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
 		assert_int_equal(site_key_parse(bad[i], &out), -EINVAL);
 		assert_true(pair_key_parse(bad[i], &read) < 0);
 	}
 	assert_int_equal(pair_key_parse(of_pair, &read), 0);
-	expect_same(pair_key_print(&read), of_pair);
+	assert_equal_and_free(pair_key_format(&read), of_pair);
 	/* each is told from the other */
 	assert_int_equal(site_key_parse(of_pair, &out), -EBADMSG);
 	assert_int_equal(pair_key_parse(of_site, &read), -EBADMSG);
@@ -113,27 +113,27 @@ TEST(others)
 	free(of_site);
 }
 
-TEST(uuid)
+TEST(uuid_format_and_validation)
 {
 	static const uint8_t random[16] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
 					   0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01};
 	char text[SITE_UUID_SIZE];
 
-	site_uuid(random, text);
+	site_format_uuid(random, text);
 	assert_string_equal(text, "ffffffff-ffff-4fff-bfff-ffffffffff01");
-	assert_true(site_uuid_valid(text));
+	assert_true(site_is_valid_uuid(text));
 	text[3] = 'F';
-	assert_false(site_uuid_valid(text));
-	assert_false(site_uuid_valid("ffffffff-ffff-4fff-bfff-ffffffffff0"));
-	assert_false(site_uuid_valid("ffffffff+ffff-4fff-bfff-ffffffffff01"));
+	assert_false(site_is_valid_uuid(text));
+	assert_false(site_is_valid_uuid("ffffffff-ffff-4fff-bfff-ffffffffff0"));
+	assert_false(site_is_valid_uuid("ffffffff+ffff-4fff-bfff-ffffffffff01"));
 }
 
-TEST(place)
+TEST(site_address_parsing)
 {
 	static const struct {
 		const char *text;
 		int port; /* 0: refused */
-	} rows[] = {
+	} cases[] = {
 		{"192.0.2.10", SITE_PORT},
 		{"192.0.2.10:7500", 7500},
 		{"2001:db8::1", SITE_PORT},
@@ -149,55 +149,55 @@ TEST(place)
 		{":", 0},
 		{"[", 0},
 	};
-	struct sockaddr_storage place;
-	char text[SITE_PLACE_SIZE];
+	struct sockaddr_storage address;
+	char text[SITE_ENDPOINT_SIZE];
 
-	site_place_print("2001:db8::1", 7500, text);
+	site_format_endpoint("2001:db8::1", 7500, text);
 	assert_string_equal(text, "[2001:db8::1]:7500");
-	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-		assert_int_equal(site_place_parse(rows[i].text, &place),
-				 rows[i].port ? 0 : -EINVAL);
-		if (rows[i].port)
-			assert_int_equal(ntohs(((struct sockaddr_in *)&place)->sin_port),
-					 rows[i].port);
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		assert_int_equal(site_parse_endpoint(cases[i].text, &address),
+				 cases[i].port ? 0 : -EINVAL);
+		if (cases[i].port)
+			assert_int_equal(ntohs(((struct sockaddr_in *)&address)->sin_port),
+					 cases[i].port);
 	}
 }
 
 /* Who used the key too has another secret, but its beginning says which. */
-TEST(secrets)
+TEST(secret_depends_on_tag)
 {
 	static const uint8_t one[SITE_TAG_BYTES] = {1}, two[SITE_TAG_BYTES] = {2};
 	uint8_t a[SITE_SECRET_BYTES], b[SITE_SECRET_BYTES];
 
-	site_secret(seed, one, a);
-	site_secret(seed, two, b);
+	site_derive_secret(seed, one, a);
+	site_derive_secret(seed, two, b);
 	assert_memory_equal(a, one, sizeof one);
 	assert_memory_equal(b, two, sizeof two);
 	assert_memory_not_equal(a + SITE_TAG_BYTES, b + SITE_TAG_BYTES, sizeof a - SITE_TAG_BYTES);
-	site_secret(seed, one, b);
+	site_derive_secret(seed, one, b);
 	assert_memory_equal(a, b, sizeof a);
 }
 
-TEST(sealed)
+TEST(secret_encryption)
 {
 	static const uint8_t random[16] = {9, 8, 7};
 	struct hb_keys old = {.n = 1, .id = {0xabc}, .key = {{1}}};
 	struct hb_keys both = {.n = 2, .id = {0xdef, 0xabc}, .key = {{2}, {1}}};
 	struct hb_keys other = {.n = 1, .id = {0xabc}, .key = {{3}}};
-	char text[SITE_SEALED_SIZE], damaged[SITE_SEALED_SIZE];
+	char text[SITE_ENCRYPTED_SIZE], damaged[SITE_ENCRYPTED_SIZE];
 	uint8_t out[SITE_SECRET_BYTES] = {0};
 
-	site_seal(&old, random, seed, text);
-	assert_int_equal(strlen(text), SITE_SEALED_SIZE - 1);
-	assert_int_equal(site_unseal(&old, text, out), 0);
+	site_encrypt_secret(&old, random, seed, text);
+	assert_int_equal(strlen(text), SITE_ENCRYPTED_SIZE - 1);
+	assert_int_equal(site_decrypt_secret(&old, text, out), 0);
 	assert_memory_equal(out, seed, sizeof out);
 	/* while a key is rotated it is known that the old one goes */
-	assert_int_equal(site_unseal(&both, text, out), 1);
-	assert_int_equal(site_unseal(&other, text, out), -EINVAL);
+	assert_int_equal(site_decrypt_secret(&both, text, out), 1);
+	assert_int_equal(site_decrypt_secret(&other, text, out), -EINVAL);
 	for (size_t i = 0; i < strlen(text); i++) {
 		memcpy(damaged, text, sizeof damaged);
 		damaged[i] = text[i] == '0' ? '1' : '0';
-		assert_int_equal(site_unseal(&old, damaged, out), -EINVAL);
+		assert_int_equal(site_decrypt_secret(&old, damaged, out), -EINVAL);
 	}
-	assert_int_equal(site_unseal(&old, "", out), -EINVAL);
+	assert_int_equal(site_decrypt_secret(&old, "", out), -EINVAL);
 }

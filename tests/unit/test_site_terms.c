@@ -12,31 +12,31 @@
 #include <stdint.h>
 #include <string.h>
 
-#define CALM_ROUNDS 16
+#define CONVERGE_ROUNDS 16
 
-struct end {
-	struct pair_own own;
+struct site_model {
+	struct pair_local_state own;
 	bool serves; /* programs may write */
 	bool asked, wants, resigns;
-	bool knows, said;	      /* there is a `heard`, a `word` */
-	struct pair_word heard, word; /* the latter is on its way, or was: it may come again */
+	bool has_received, has_sent;	      /* there is a `heard`, a `word` */
+	struct pair_remote_state received, sent; /* the latter is on its way, or was: it may come again */
 };
 
-struct world {
-	struct end end[2];
+struct model {
+	struct site_model site[2];
 	bool link;
-	bool person; /* has decided something */
+	bool admin_intervened; /* has decided something */
 };
 
 /* ---- a state as a number ---- */
 
-struct bits {
+struct bit_codec {
 	uint64_t value;
 	unsigned int n;
 	bool reads;
 };
 
-static void code(struct bits *b, uint64_t *v, unsigned int width)
+static void code_bits(struct bit_codec *b, uint64_t *v, unsigned int width)
 {
 	if (b->reads)
 		*v = b->value >> b->n & ((1U << width) - 1);
@@ -45,173 +45,173 @@ static void code(struct bits *b, uint64_t *v, unsigned int width)
 	b->n += width;
 }
 
-static void code_flag(struct bits *b, bool *v)
+static void code_flag(struct bit_codec *b, bool *v)
 {
 	uint64_t number = *v;
 
-	code(b, &number, 1);
+	code_bits(b, &number, 1);
 	*v = number;
 }
 
-static void code_term(struct bits *b, struct pair_term *t)
+static void code_term(struct bit_codec *b, struct pair_term *t)
 {
-	code(b, &t->number, 3);
+	code_bits(b, &t->number, 3);
 	code_flag(b, &t->source);
-	code_flag(b, &t->over);
+	code_flag(b, &t->overrides);
 }
 
-static void code_word(struct bits *b, struct pair_word *w)
+static void code_message(struct bit_codec *b, struct pair_remote_state *w)
 {
 	code_term(b, &w->term);
-	code_flag(b, &w->wants);
-	code_flag(b, &w->alone);
+	code_flag(b, &w->wants_source);
+	code_flag(b, &w->diverged);
 	code_flag(b, &w->resigns);
-	w->able = true;
+	w->eligible = true;
 }
 
-static void code_world(struct bits *b, struct world *w)
+static void code_model(struct bit_codec *b, struct model *w)
 {
 	for (int i = 0; i < 2; i++) {
-		struct end *e = &w->end[i];
+		struct site_model *e = &w->site[i];
 
 		code_term(b, &e->own.term);
 		code_flag(b, &e->own.leaving);
-		code_flag(b, &e->own.alone);
+		code_flag(b, &e->own.diverged);
 		code_flag(b, &e->serves);
 		code_flag(b, &e->asked);
 		code_flag(b, &e->wants);
 		code_flag(b, &e->resigns);
-		code_flag(b, &e->knows);
-		code_flag(b, &e->said);
-		code_word(b, &e->heard);
-		code_word(b, &e->word);
+		code_flag(b, &e->has_received);
+		code_flag(b, &e->has_sent);
+		code_message(b, &e->received);
+		code_message(b, &e->sent);
 	}
 	code_flag(b, &w->link);
-	code_flag(b, &w->person);
+	code_flag(b, &w->admin_intervened);
 	assert_true(b->n <= 64);
 }
 
-static uint64_t pack(struct world w)
+static uint64_t pack_state(struct model w)
 {
-	struct bits b = {0};
+	struct bit_codec b = {0};
 
 	for (int i = 0; i < 2; i++) { /* what is not known counts for nothing */
-		if (!w.end[i].knows)
-			w.end[i].heard = (struct pair_word){0};
-		if (!w.end[i].said)
-			w.end[i].word = (struct pair_word){0};
+		if (!w.site[i].has_received)
+			w.site[i].received = (struct pair_remote_state){0};
+		if (!w.site[i].has_sent)
+			w.site[i].sent = (struct pair_remote_state){0};
 	}
-	code_world(&b, &w);
+	code_model(&b, &w);
 	return b.value;
 }
 
-static struct world unpack(uint64_t value)
+static struct model unpack_state(uint64_t value)
 {
-	struct bits b = {.value = value, .reads = true};
-	struct world w = {0};
+	struct bit_codec b = {.value = value, .reads = true};
+	struct model w = {0};
 
-	code_world(&b, &w);
+	code_model(&b, &w);
 	return w;
 }
 
 /* ---- what the data do ---- */
 
 /* Each end decides by what it has heard, be it old. */
-static bool is_connected(const struct world *w)
+static bool is_connected(const struct model *w)
 {
-	return w->link && w->end[0].knows && w->end[1].knows &&
-	       pair_agrees(&w->end[0].own, &w->end[0].heard) &&
-	       pair_agrees(&w->end[1].own, &w->end[1].heard);
+	return w->link && w->site[0].has_received && w->site[1].has_received &&
+	       pair_may_resync(&w->site[0].own, &w->site[0].received) &&
+	       pair_may_resync(&w->site[1].own, &w->site[1].received);
 }
 
 /* The kernel sees to it at once: who writes without the other one says so. */
-static void settle(struct world *w)
+static void mark_standalone_writes(struct model *w)
 {
 	bool connected = is_connected(w);
 
 	for (int i = 0; i < 2; i++)
-		w->end[i].own.alone |= w->end[i].serves && !connected;
+		w->site[i].own.diverged |= w->site[i].serves && !connected;
 }
 
-static void check(const struct world *w)
+static void check_invariants(const struct model *w)
 {
-	const struct pair_own *target = &w->end[w->end[0].own.term.source].own;
-	bool over = w->end[0].own.term.over || w->end[1].own.term.over;
+	const struct pair_local_state *target = &w->site[w->site[0].own.term.source].own;
+	bool over = w->site[0].own.term.overrides || w->site[1].own.term.overrides;
 
-	if (!w->person)
-		assert_false(w->end[0].serves && w->end[1].serves);
+	if (!w->admin_intervened)
+		assert_false(w->site[0].serves && w->site[1].serves);
 	/* what is overwritten has nothing that is missed */
 	if (is_connected(w))
-		assert_true(!target->term.source && (!target->alone || over));
+		assert_true(!target->term.source && (!target->diverged || over));
 }
 
 /* ---- events ---- */
 
-static bool has_stopped(const struct world *w, int i)
+static bool has_stopped(const struct model *w, int i)
 {
-	return !w->end[i].serves && is_connected(w) && !w->end[0].own.alone && !w->end[1].own.alone;
+	return !w->site[i].serves && is_connected(w) && !w->site[0].own.diverged && !w->site[1].own.diverged;
 }
 
-static void say(struct world *w, int i)
+static void send_message(struct model *w, int i)
 {
-	struct end *e = &w->end[i];
+	struct site_model *e = &w->site[i];
 
-	e->word = (struct pair_word){.term = e->own.term,
-				     .able = true,
-				     .wants = e->wants,
-				     .alone = e->own.alone,
+	e->sent = (struct pair_remote_state){.term = e->own.term,
+				     .eligible = true,
+				     .wants_source = e->wants,
+				     .diverged = e->own.diverged,
 				     .resigns = e->resigns};
-	e->said = true;
+	e->has_sent = true;
 }
 
-static void hear(struct world *w, int i)
+static void receive_message(struct model *w, int i)
 {
-	if (!w->end[!i].said)
+	if (!w->site[!i].has_sent)
 		return;
-	w->end[i].heard = w->end[!i].word;
-	w->end[i].knows = w->end[i].asked = true;
+	w->site[i].received = w->site[!i].sent;
+	w->site[i].has_received = w->site[i].asked = true;
 }
 
-static void step(struct world *w, int i)
+static void advance_term(struct model *w, int i)
 {
-	struct end *e = &w->end[i];
+	struct site_model *e = &w->site[i];
 	enum pair_step next;
 
-	if (!e->knows)
+	if (!e->has_received)
 		return;
 	e->own.stopped = has_stopped(w, i);
-	next = pair_next(&e->own, &e->heard);
+	next = pair_next_step(&e->own, &e->received);
 	e->own.stopped = false;
-	if (next == PAIR_TAKE && !w->person) /* it misses nothing that was acknowledged */
-		assert_false(w->end[!i].own.alone || w->end[!i].serves);
-	pair_write(&e->own, &e->heard, next);
+	if (next == PAIR_PROMOTE && !w->admin_intervened) /* it misses nothing that was acknowledged */
+		assert_false(w->site[!i].own.diverged || w->site[!i].serves);
+	pair_apply_step(&e->own, &e->received, next);
 	e->wants = e->wants && !e->own.term.source;
-	e->resigns = e->resigns && (next == PAIR_SPLIT || next == PAIR_STAY);
+	e->resigns = e->resigns && (next == PAIR_SPLIT || next == PAIR_CANCEL_LEAVE);
 }
 
-static void work(struct world *w, int i)
+static void update_serving(struct model *w, int i)
 {
-	w->end[i].serves = pair_serves(&w->end[i].own, w->end[i].asked);
+	w->site[i].serves = pair_may_serve(&w->site[i].own, w->site[i].asked);
 }
 
-static void copy(struct world *w)
+static void complete_resync(struct model *w)
 {
 	if (is_connected(w))
-		w->end[0].own.alone = w->end[1].own.alone = false;
+		w->site[0].own.diverged = w->site[1].own.diverged = false;
 }
 
-static void crash(struct world *w, int i)
+static void crash_site(struct model *w, int i)
 {
-	struct end *e = &w->end[i];
+	struct site_model *e = &w->site[i];
 
-	e->serves = e->asked = e->wants = e->resigns = e->knows = false;
+	e->serves = e->asked = e->wants = e->resigns = e->has_received = false;
 }
 
-static void order(struct world *w, int i, uint64_t last)
+static void request_switchover(struct model *w, int i, uint64_t max_term)
 {
-	struct end *e = &w->end[i];
+	struct site_model *e = &w->site[i];
 
-	if (e->own.term.number >= last)
+	if (e->own.term.number >= max_term)
 		return;
 	if (e->own.term.source)
 		e->own.leaving = true;
@@ -219,95 +219,95 @@ static void order(struct world *w, int i, uint64_t last)
 		e->wants = true;
 }
 
-static void give_up(struct world *w, int i)
+static void cancel_switchover(struct model *w, int i)
 {
-	w->end[i].wants = false;
-	pair_write(&w->end[i].own, NULL, PAIR_STAY);
+	w->site[i].wants = false;
+	pair_apply_step(&w->site[i].own, NULL, PAIR_CANCEL_LEAVE);
 }
 
 /* Somebody who does not know of us: `drbdadm primary`. */
-static void write_by_hand(struct world *w, int i)
+static void promote_outside_cluster(struct model *w, int i)
 {
-	if (!w->end[i].own.term.source)
-		w->end[i].own.alone = w->person = true;
+	if (!w->site[i].own.term.source)
+		w->site[i].own.diverged = w->admin_intervened = true;
 }
 
 /* Each says it where he is: take it without the other site, and for a split `heal`. */
-static void decide(struct world *w, int i, bool resign)
+static void apply_admin_decision(struct model *w, int i, bool resign)
 {
-	struct end *e = &w->end[i];
-	const struct pair_word *heard = e->knows ? &e->heard : NULL;
-	enum pair_step next = heard ? pair_next(&e->own, heard) : PAIR_REST;
-	bool split = next == PAIR_SPLIT || next == PAIR_STAY;
+	struct site_model *e = &w->site[i];
+	const struct pair_remote_state *received = e->has_received ? &e->received : NULL;
+	enum pair_step next = received ? pair_next_step(&e->own, received) : PAIR_IDLE;
+	bool split = next == PAIR_SPLIT || next == PAIR_CANCEL_LEAVE;
 
 	if (resign)
 		e->resigns = split;
 	else if (split || !e->own.term.source)
-		pair_decide(&e->own, heard, split);
-	w->person = true;
+		pair_force_source(&e->own, received, split);
+	w->admin_intervened = true;
 }
 
-#define EVENTS 26
+#define N_MODEL_EVENTS 26
 
 /* False: there is no such event. */
-static void happen(struct world *w, int event, uint64_t last, bool persons)
+static void apply_event(struct model *w, int event, uint64_t max_term, bool with_admin)
 {
 	int i = event & 1;
 
 	switch (event >> 1) {
 	case 0:
-		say(w, i);
+		send_message(w, i);
 		break;
 	case 1:
-		hear(w, i);
+		receive_message(w, i);
 		break;
 	case 2:
-		step(w, i);
+		advance_term(w, i);
 		break;
 	case 3:
-		work(w, i);
+		update_serving(w, i);
 		break;
 	case 4:
-		copy(w);
+		complete_resync(w);
 		break;
 	case 5:
-		crash(w, i);
+		crash_site(w, i);
 		break;
 	case 6:
-		order(w, i, last);
+		request_switchover(w, i, max_term);
 		break;
 	case 7:
-		give_up(w, i);
+		cancel_switchover(w, i);
 		break;
 	case 8:
 		w->link = i;
 		break;
 	case 9:
-		w->end[i].asked = true; /* it has waited long enough */
+		w->site[i].asked = true; /* it has waited long enough */
 		break;
 	case 10:
-		if (persons)
-			write_by_hand(w, i);
+		if (with_admin)
+			promote_outside_cluster(w, i);
 		break;
 	default:
-		if (persons && w->end[i].own.term.number < last &&
-		    w->end[!i].own.term.number < last)
-			decide(w, i, event >> 1 == 12);
+		if (with_admin && w->site[i].own.term.number < max_term &&
+		    w->site[!i].own.term.number < max_term)
+			apply_admin_decision(w, i, event >> 1 == 12);
 		break;
 	}
-	settle(w);
-	check(w);
+	mark_standalone_writes(w);
+	check_invariants(w);
 }
 
 /* ---- all of them ---- */
 
-struct set {
+struct state_set {
 	uint64_t *slot; /* 0: free; no state is 0 */
 	uint64_t *queue;
 	size_t size, n;
 };
 
-static void add(struct set *set, uint64_t value)
+static void add_state(struct state_set *set, uint64_t value)
 {
 	size_t at = (value * 0x9e3779b97f4a7c15ULL) >> 20 & (set->size - 1);
 
@@ -321,62 +321,62 @@ static void add(struct set *set, uint64_t value)
 }
 
 /* Nothing fails any more, and what was ordered is done. Returns how many of them see a split. */
-static int calm_down(struct world *w)
+static int run_without_faults(struct model *w)
 {
 	int split = 0;
 
 	w->link = true;
-	for (int round = 0; round < CALM_ROUNDS; round++) {
+	for (int round = 0; round < CONVERGE_ROUNDS; round++) {
 		for (int i = 0; i < 2; i++) {
-			say(w, i);
-			hear(w, !i);
+			send_message(w, i);
+			receive_message(w, !i);
 		}
 		for (int i = 0; i < 2; i++) {
-			step(w, i);
-			work(w, i);
-			settle(w);
-			check(w);
+			advance_term(w, i);
+			update_serving(w, i);
+			mark_standalone_writes(w);
+			check_invariants(w);
 		}
-		copy(w);
+		complete_resync(w);
 	}
 	for (int i = 0; i < 2; i++)
-		split += pair_next(&w->end[i].own, &w->end[i].heard) == PAIR_SPLIT;
+		split += pair_next_step(&w->site[i].own, &w->site[i].received) == PAIR_SPLIT;
 	return split;
 }
 
 /* One has it in use, or both see a split, and a person ends it from either site. */
-static void check_calm(struct world w)
+static void check_convergence(struct model w)
 {
-	int split = calm_down(&w);
+	int split = run_without_faults(&w);
 
 	if (split) {
-		assert_true(split == 2 && w.person && (w.end[0].serves || w.end[1].serves));
-		decide(&w, 1, w.end[0].serves);
-		split = calm_down(&w);
+		assert_true(split == 2 && w.admin_intervened && (w.site[0].serves || w.site[1].serves));
+		apply_admin_decision(&w, 1, w.site[0].serves);
+		split = run_without_faults(&w);
 	}
 	assert_int_equal(split, 0);
-	assert_true(w.end[0].serves != w.end[1].serves && is_connected(&w));
+	assert_true(w.site[0].serves != w.site[1].serves && is_connected(&w));
 }
 
-static void explore(uint64_t last, bool persons, size_t size)
+static void explore_all_states(uint64_t max_term, bool with_admin, size_t size)
 {
-	struct world first = {.link = true};
-	struct set set = {.size = size};
+	struct model first = {.link = true};
+	struct state_set set = {.size = size};
 
-	first.end[0].own.term = (struct pair_term){.number = 1, .source = true};
-	first.end[1].own.term = (struct pair_term){.number = 1};
+	first.site[0].own.term = (struct pair_term){.number = 1, .source = true};
+	first.site[1].own.term = (struct pair_term){.number = 1};
 	set.slot = calloc(size, sizeof *set.slot);
 	set.queue = calloc(size / 2, sizeof *set.queue);
 	assert_non_null(set.slot);
 	assert_non_null(set.queue);
-	add(&set, pack(first));
+	add_state(&set, pack_state(first));
 	for (size_t i = 0; i < set.n; i++) {
-		check_calm(unpack(set.queue[i]));
-		for (int event = 0; event < EVENTS; event++) {
-			struct world w = unpack(set.queue[i]);
+		check_convergence(unpack_state(set.queue[i]));
+		for (int event = 0; event < N_MODEL_EVENTS; event++) {
+			struct model w = unpack_state(set.queue[i]);
 
-			happen(&w, event, last, persons);
-			add(&set, pack(w));
+			apply_event(&w, event, max_term, with_admin);
+			add_state(&set, pack_state(w));
 		}
 	}
 	print_message("%zu states\n", set.n);
@@ -384,12 +384,12 @@ static void explore(uint64_t last, bool persons, size_t size)
 	free(set.queue);
 }
 
-TEST(orders)
+TEST(all_interleavings_of_switchovers)
 {
-	explore(6, false, 1 << 23);
+	explore_all_states(6, false, 1 << 23);
 }
 
-TEST(persons)
+TEST(all_interleavings_with_admin_decisions)
 {
-	explore(2, true, 1 << 22);
+	explore_all_states(2, true, 1 << 22);
 }

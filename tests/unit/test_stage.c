@@ -7,14 +7,14 @@
 #include "host_world.h"
 
 struct fixture {
-	struct host_world w;
+	struct context_fixture w;
 	struct config config;
 	struct monitors *monitors;
-	struct stages stages;
+	struct recovery_hooks stages;
 	char directory[64];
 };
 
-static char *shell_argv(const struct fixture *f, const char *script)
+static char *make_shell_script(const struct fixture *f, const char *script)
 {
 	char *text = NULL;
 
@@ -22,31 +22,31 @@ static char *shell_argv(const struct fixture *f, const char *script)
 	return text;
 }
 
-static char **program(const struct fixture *f, const char *script)
+static char **make_shell_argv(const struct fixture *f, const char *script)
 {
 	char **argv = calloc(4, sizeof *argv);
 
 	assert_non_null(argv);
 	argv[0] = strdup("/bin/sh");
 	argv[1] = strdup("-c");
-	argv[2] = shell_argv(f, script);
+	argv[2] = make_shell_script(f, script);
 	return argv;
 }
 
-static void free_program(char **argv)
+static void free_argv(char **argv)
 {
 	for (size_t i = 0; argv && argv[i]; i++)
 		free(argv[i]);
 	free(argv);
 }
 
-static struct monitor_config *monitor(struct fixture *f)
+static struct monitor_config *monitor_config_entry(struct fixture *f)
 {
 	return &f->config.monitors[0];
 }
 
 /* One node, which has restarted nothing so far. */
-static void make_core(struct host *host)
+static void make_core(struct daemon_context *host)
 {
 	struct core_config *c = calloc(1, sizeof *c);
 
@@ -61,7 +61,7 @@ static void make_core(struct host *host)
 	c->monitors[0].active_group = c->monitors[0].active_resource = UINT16_MAX;
 	c->interval_us = 100 * USEC_PER_MSEC;
 	c->timeout_us = c->lease_us = USEC_PER_SEC;
-	assert_int_equal(core_new(c, NULL, NULL, clock_boot(), &host->core), 0);
+	assert_int_equal(core_new(c, NULL, NULL, clock_boottime(), &host->core), 0);
 	free(c);
 }
 
@@ -74,16 +74,16 @@ static int setup(void **state)
 	assert_non_null(mkdtemp(f->directory));
 	f->config.n_monitors = 1;
 	f->config.run_directory = f->directory;
-	(void)strcpy(monitor(f)->name, "web");
-	monitor(f)->type = MONITOR_SCRIPT;
-	monitor(f)->interval_us = 100 * USEC_PER_MSEC;
-	monitor(f)->timeout_us = monitor(f)->script_timeout_us = 20 * USEC_PER_SEC;
-	monitor(f)->command = program(f, "echo broken; exit 1");
-	world_begin(&f->w, &f->config);
-	f->stages.host = &f->w.host;
-	f->w.host.work = world_jobs(f->w.host.event, &f->config);
-	f->w.host.text = "0";
-	assert_int_equal(stage_new(&f->w.host, &f->monitors), 0);
+	(void)strcpy(monitor_config_entry(f)->name, "web");
+	monitor_config_entry(f)->type = MONITOR_SCRIPT;
+	monitor_config_entry(f)->interval_us = 100 * USEC_PER_MSEC;
+	monitor_config_entry(f)->timeout_us = monitor_config_entry(f)->script_timeout_us = 20 * USEC_PER_SEC;
+	monitor_config_entry(f)->command = make_shell_argv(f, "echo broken; exit 1");
+	context_fixture_init(&f->w, &f->config);
+	f->stages.ctx = &f->w.host;
+	f->w.host.worker = create_worker_jobs(f->w.host.event, &f->config);
+	f->w.host.config_text = "0";
+	assert_int_equal(recovery_hook_start_monitors(&f->w.host, &f->monitors), 0);
 	make_core(&f->w.host);
 	*state = f;
 	return 0;
@@ -95,12 +95,12 @@ static int teardown(void **state)
 	char command[128];
 
 	(void)monitor_free(f->monitors);
-	(void)proc_jobs_free(f->w.host.work);
-	world_end(&f->w);
-	free_program(monitor(f)->command);
-	free_program(monitor(f)->before_restart);
-	free_program(monitor(f)->before_failover);
-	free_program(monitor(f)->before_final);
+	(void)proc_jobs_free(f->w.host.worker);
+	context_fixture_done(&f->w);
+	free_argv(monitor_config_entry(f)->command);
+	free_argv(monitor_config_entry(f)->before_restart);
+	free_argv(monitor_config_entry(f)->before_failover);
+	free_argv(monitor_config_entry(f)->before_final);
 	(void)snprintf(command, sizeof command, "rm -rf %s", f->directory);
 	assert_int_equal(system(command), 0);
 	free(f);
@@ -110,23 +110,23 @@ static int teardown(void **state)
 /* Runs the loop, as loop.c does it, until something is posted. */
 static const struct pending_event *await_event(struct fixture *f)
 {
-	ha_time until = ha_time_add(clock_boot(), PATIENCE_US);
+	ha_time until = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 
 	while (f->w.queue.n == 0) {
-		assert_true(ha_time_before(clock_boot(), until));
+		assert_true(ha_time_before(clock_boottime(), until));
 		assert_true(sd_event_run(f->w.host.event, 10000) >= 0);
-		monitor_dispatch(f->monitors, clock_boot());
+		monitor_run_timers(f->monitors, clock_boottime());
 	}
 	f->w.queue.n--;
 	return &f->w.queue.items[f->w.queue.head++];
 }
 
-static void run_stage(struct fixture *f, uint32_t operation, enum recovery_stage stage)
+static void run_hook(struct fixture *f, uint32_t operation, enum recovery_step stage)
 {
-	stage_run(&f->stages, &(struct core_action){.type = CORE_ACTION_SCRIPT,
+	recovery_hook_run(&f->stages, &(struct core_action){.type = CORE_ACTION_SCRIPT,
 						    .script = {.operation = operation,
 							       .monitor = 0,
-							       .stage = (uint8_t)stage}});
+							       .step = (uint8_t)stage}});
 }
 
 static void expect_done(struct fixture *f, uint32_t operation, bool ok, const char *text)
@@ -140,64 +140,64 @@ static void expect_done(struct fixture *f, uint32_t operation, bool ok, const ch
 		assert_string_equal(e->text, text);
 }
 
-TEST(programs, setup, teardown)
+TEST(hooks_get_environment_and_report_result, setup, teardown)
 {
 	struct fixture *f = *state;
 
-	monitor(f)->before_restart = program(f, "test $CLP_MONITORNAME-$CLP_ACTION = web-RESTART &&"
+	monitor_config_entry(f)->before_restart = make_shell_argv(f, "test $CLP_MONITORNAME-$CLP_ACTION = web-RESTART &&"
 						"test $CLP_RESTARTCOUNT-$CLP_FAILOVERCOUNT = 0-0");
-	monitor(f)->before_failover =
-		program(f, "test $CLP_MONITORNAME-$CLP_ACTION = web-FAILOVER");
-	monitor(f)->before_final = program(f, "test $CLP_ACTION = FINALACTION && exit 7");
-	run_stage(f, 1, STAGE_RESTART);
+	monitor_config_entry(f)->before_failover =
+		make_shell_argv(f, "test $CLP_MONITORNAME-$CLP_ACTION = web-FAILOVER");
+	monitor_config_entry(f)->before_final = make_shell_argv(f, "test $CLP_ACTION = FINALACTION && exit 7");
+	run_hook(f, 1, RECOVERY_RESTART);
 	expect_done(f, 1, true, NULL);
-	run_stage(f, 2, STAGE_FAILOVER);
+	run_hook(f, 2, RECOVERY_FAILOVER);
 	expect_done(f, 2, true, NULL);
-	run_stage(f, 3, STAGE_FINAL);
+	run_hook(f, 3, RECOVERY_FINAL);
 	expect_done(f, 3, false, "exit status 7");
-	assert_int_equal(proc_jobs_running(f->w.host.jobs), 0);
+	assert_int_equal(proc_jobs_count_running(f->w.host.jobs), 0);
 }
 
-TEST(program_that_takes_too_long, setup, teardown)
+TEST(slow_hook_is_terminated, setup, teardown)
 {
 	struct fixture *f = *state;
 
-	monitor(f)->script_timeout_us = 200 * USEC_PER_MSEC;
-	monitor(f)->before_restart = program(f, "exec sleep 1000");
-	run_stage(f, OPERATION_MAX, STAGE_RESTART);
+	monitor_config_entry(f)->script_timeout_us = 200 * USEC_PER_MSEC;
+	monitor_config_entry(f)->before_restart = make_shell_argv(f, "exec sleep 1000");
+	run_hook(f, OPERATION_MAX, RECOVERY_RESTART);
 	expect_done(f, OPERATION_MAX, false, "stopped, because it took longer than 200ms");
 }
 
-TEST(two_at_once, setup, teardown)
+TEST(concurrent_hooks, setup, teardown)
 {
 	struct fixture *f = *state;
 	uint32_t first;
 
-	monitor(f)->before_restart = program(f, "exit 0");
-	run_stage(f, 5, STAGE_RESTART);
-	run_stage(f, 6, STAGE_RESTART);
+	monitor_config_entry(f)->before_restart = make_shell_argv(f, "exit 0");
+	run_hook(f, 5, RECOVERY_RESTART);
+	run_hook(f, 6, RECOVERY_RESTART);
 	first = await_event(f)->event.script_done.operation;
 	assert_int_equal(await_event(f)->event.script_done.operation, first == 5 ? 6 : 5);
 }
 
-TEST(program_that_is_not_there, setup, teardown)
+TEST(missing_hook_fails, setup, teardown)
 {
 	struct fixture *f = *state;
 
-	run_stage(f, 9, STAGE_RESTART); /* none is configured */
+	run_hook(f, 9, RECOVERY_RESTART); /* none is configured */
 	expect_done(f, 9, false, "cannot start a process: No such file or directory");
-	monitor(f)->before_restart = program(f, "");
-	(void)strcpy(monitor(f)->before_restart[0], "/bin/xx");
-	run_stage(f, 10, STAGE_RESTART);
+	monitor_config_entry(f)->before_restart = make_shell_argv(f, "");
+	(void)strcpy(monitor_config_entry(f)->before_restart[0], "/bin/xx");
+	run_hook(f, 10, RECOVERY_RESTART);
 	expect_done(f, 10, false, "cannot execute the program: No such file or directory");
 }
 
-TEST(verdicts, setup, teardown)
+TEST(monitor_result_reaches_core, setup, teardown)
 {
 	struct fixture *f = *state;
 	const struct pending_event *e;
 
-	monitor_order(f->monitors, 0, true, false);
+	monitor_set_running(f->monitors, 0, true, false);
 	e = await_event(f);
 	assert_int_equal(e->event.type, CORE_EVENT_MONITOR);
 	assert_int_equal(e->event.monitor.monitor, 0);

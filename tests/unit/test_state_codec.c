@@ -15,7 +15,7 @@ static void put_u32(uint8_t *p, uint32_t v)
 }
 
 /* Makes the checksum of a changed sector right again. */
-static void reseal_sector(uint8_t slot[STATE_SLOT_BYTES], unsigned int sector)
+static void update_sector_checksum(uint8_t slot[STATE_SLOT_BYTES], unsigned int sector)
 {
 	uint8_t *p = slot + (size_t)sector * STATE_SECTOR_BYTES;
 
@@ -23,7 +23,7 @@ static void reseal_sector(uint8_t slot[STATE_SLOT_BYTES], unsigned int sector)
 }
 
 /* RFC 3720, appendix B.4. */
-TEST(checksum)
+TEST(crc32c_test_vectors)
 {
 	uint8_t bytes[32];
 
@@ -73,39 +73,39 @@ TEST(state_round_trip)
 		struct slot_info info;
 
 		sample_state(generation, &in);
-		assert_true(state_valid(&in));
-		state_encode(&in, generation / 2, slot);
-		assert_int_equal(state_decode(slot, &out), 0);
+		assert_true(state_is_valid(&in));
+		state_encode_slot(&in, generation / 2, slot);
+		assert_int_equal(state_decode_slot(slot, &out), 0);
 		assert_memory_equal(&in, &out, sizeof in);
-		state_encode(&out, generation / 2, again);
+		state_encode_slot(&out, generation / 2, again);
 		assert_memory_equal(slot, again, sizeof slot);
 		state_slot_inspect(slot, &info);
-		assert_int_equal(info.condition, SLOT_WHOLE);
+		assert_int_equal(info.condition, SLOT_VALID);
 		assert_int_equal(info.generation, generation);
 		assert_int_equal(info.base, generation / 2);
 	}
 }
 
 /* As a trace has it, without a slot around. */
-TEST(payload_alone)
+TEST(payload_without_slot)
 {
 	static uint8_t payload[STATE_PAYLOAD_BYTES];
 	struct durable_state in, out = {0};
 	struct codec c = codec_writer(payload, sizeof payload);
 
 	sample_state(7, &in);
-	state_code(&c, &in);
-	assert_false(c.bad);
-	assert_int_equal(codec_left(&c), 0);
+	codec_durable_state(&c, &in);
+	assert_false(c.failed);
+	assert_int_equal(codec_bytes_left(&c), 0);
 	out.generation = in.generation;
 	c = codec_reader(payload, sizeof payload);
-	state_code(&c, &out);
-	assert_false(c.bad);
+	codec_durable_state(&c, &out);
+	assert_false(c.failed);
 	assert_memory_equal(&in, &out, sizeof in);
 	payload[sizeof payload - 1] = 1; /* what is not used has to be zero */
 	c = codec_reader(payload, sizeof payload);
-	state_code(&c, &out);
-	assert_true(c.bad);
+	codec_durable_state(&c, &out);
+	assert_true(c.failed);
 }
 
 TEST(full_state_fits)
@@ -124,7 +124,7 @@ TEST(full_state_fits)
 			       i);
 	for (unsigned int i = 0; i < GROUPS_MAX; i++) {
 		(void)snprintf(in.group_names[i], NAME_SIZE, "a-name-of-31-characters-for-%03u", i);
-		memset(in.group_intents[i].stopped, 0xff, sizeof in.group_intents[i].stopped);
+		memset(in.desired_groups[i].stopped, 0xff, sizeof in.desired_groups[i].stopped);
 	}
 	for (unsigned int i = 0; i < RESOURCES_MAX; i++) {
 		(void)snprintf(in.resource_names[i], NAME_SIZE, "a-name-of-31-characters-for-%03u",
@@ -134,20 +134,20 @@ TEST(full_state_fits)
 	for (unsigned int i = 0; i < MONITORS_MAX; i++) {
 		(void)snprintf(in.monitor_names[i], NAME_SIZE, "a-name-of-31-characters-for-%03u",
 			       i);
-		in.monitor_intents[i].version.epoch = 1;
-		in.monitor_intents[i].failing = 0xffffffff;
+		in.desired_monitors[i].version.epoch = 1;
+		in.desired_monitors[i].failing = 0xffffffff;
 	}
 	for (unsigned int i = 0; i < NODES_MAX; i++)
 		(void)snprintf(in.node_names[i], NAME_SIZE, "node-%u", i);
-	in.node_intents[NODES_MAX - 1].incarnation = 0x0123456789abcdef;
-	in.group_intents[GROUPS_MAX - 1].attempt = 200;
-	state_encode(&in, 0, slot);
-	assert_int_equal(state_decode(slot, &out), 0);
+	in.desired_nodes[NODES_MAX - 1].incarnation = 0x0123456789abcdef;
+	in.desired_groups[GROUPS_MAX - 1].attempt = 200;
+	state_encode_slot(&in, 0, slot);
+	assert_int_equal(state_decode_slot(slot, &out), 0);
 	assert_memory_equal(&in, &out, sizeof in);
 }
 
 /* The bytes of one small state, so that the format cannot change by accident. */
-static const uint8_t layout_head[] = {
+static const uint8_t layout_header[] = {
 	'H', 'F', 's', 't', 0, 0, 0, 0, /* magic, sector 0 */
 	0,   0,	  0,   0,   0, 0, 0, 9, /* generation */
 	0,   0,	  0,   0,   0, 0, 0, 8, /* base */
@@ -211,39 +211,39 @@ TEST(state_layout)
 					      .site_term = 14},
 				  .resource_names[0] = "ip",
 				  .monitor_names[0] = "m",
-				  .monitor_intents[0] = {.version = {5, 6},
+				  .desired_monitors[0] = {.version = {5, 6},
 							 .request = {3, 2, 1},
 							 .suspended = 3,
 							 .failing = 4},
 				  .group_names[0] = "db",
-				  .group_intents[0] = {.version = {5, 6},
+				  .desired_groups[0] = {.version = {5, 6},
 						       .request = {3, 2, 1},
-						       .wanted = WANTED_ONLINE,
+						       .target_state = TARGET_ONLINE,
 						       .owner = 2,
 						       .target = NODE_NONE,
 						       .cause = CAUSE_FAILOVER,
 						       .attempt = 4,
 						       .failovers = 8,
 						       .stopped = {0, 1}}};
-	uint8_t slot[STATE_SLOT_BYTES], former[sizeof layout_body - 4];
-	struct durable_state back;
+	uint8_t slot[STATE_SLOT_BYTES], version5[sizeof layout_body - 4];
+	struct durable_state decoded;
 
-	state_encode(&s, 8, slot);
-	assert_memory_equal(slot, layout_head, sizeof layout_head);
-	assert_memory_equal(slot + sizeof layout_head + 4, layout_body, sizeof layout_body);
+	state_encode_slot(&s, 8, slot);
+	assert_memory_equal(slot, layout_header, sizeof layout_header);
+	assert_memory_equal(slot + sizeof layout_header + 4, layout_body, sizeof layout_body);
 	assert_int_equal(slot[STATE_SECTOR_BYTES + 5], 1); /* index of the second sector */
 
 	/* without sites it is as version 5 had it, which an older program can read */
 	s.cluster.site = SITE_PASSIVE;
 	s.cluster.site_term = 0;
-	memcpy(former, layout_body, TERM_AT);
-	memcpy(former + TERM_AT, layout_body + TERM_AT + 4, sizeof former - TERM_AT);
-	former[MODE_AT] = CLUSTER_SUSPENDED;
-	state_encode(&s, 8, slot);
-	assert_int_equal(slot[sizeof layout_head - 1], 5);
-	assert_memory_equal(slot + sizeof layout_head + 4, former, sizeof former);
-	assert_int_equal(state_decode(slot, &back), 0);
-	assert_memory_equal(&s, &back, sizeof s);
+	memcpy(version5, layout_body, TERM_AT);
+	memcpy(version5 + TERM_AT, layout_body + TERM_AT + 4, sizeof version5 - TERM_AT);
+	version5[MODE_AT] = CLUSTER_SUSPENDED;
+	state_encode_slot(&s, 8, slot);
+	assert_int_equal(slot[sizeof layout_header - 1], 5);
+	assert_memory_equal(slot + sizeof layout_header + 4, version5, sizeof version5);
+	assert_int_equal(state_decode_slot(slot, &decoded), 0);
+	assert_memory_equal(&s, &decoded, sizeof s);
 }
 
 TEST(every_damaged_byte_is_noticed)
@@ -253,31 +253,31 @@ TEST(every_damaged_byte_is_noticed)
 	struct slot_info info;
 
 	sample_state(77, &in);
-	state_encode(&in, 76, slot);
+	state_encode_slot(&in, 76, slot);
 	for (unsigned int at = 0; at < STATE_SLOT_BYTES; at += at % 512 < 24 ? 1 : 37) {
 		slot[at] ^= 0x20;
-		assert_int_equal(state_decode(slot, &out), -EBADMSG);
+		assert_int_equal(state_decode_slot(slot, &out), -EBADMSG);
 		state_slot_inspect(slot, &info);
 		assert_int_equal(info.condition, SLOT_DAMAGED);
 		assert_int_equal(info.sector, at / STATE_SECTOR_BYTES);
 		slot[at] ^= 0x20;
 	}
-	assert_int_equal(state_decode(slot, &out), 0);
+	assert_int_equal(state_decode_slot(slot, &out), 0);
 	memset(slot, 0, sizeof slot);
-	assert_int_equal(state_decode(slot, &out), -EBADMSG);
+	assert_int_equal(state_decode_slot(slot, &out), -EBADMSG);
 }
 
 /* A write that a power cut ended at any sector is torn, not damaged and not whole. */
-TEST(torn_slot)
+TEST(torn_slot_is_detected)
 {
 	uint8_t old[STATE_SLOT_BYTES], new[STATE_SLOT_BYTES], slot[STATE_SLOT_BYTES];
 	struct durable_state s, out;
 	struct slot_info info;
 
 	sample_state(10, &s);
-	state_encode(&s, 9, old);
+	state_encode_slot(&s, 9, old);
 	sample_state(12, &s);
-	state_encode(&s, 11, new);
+	state_encode_slot(&s, 11, new);
 	for (unsigned int n = 1; n < STATE_SECTORS; n++) {
 		memcpy(slot, old, sizeof slot);
 		memcpy(slot, new, (size_t)n * STATE_SECTOR_BYTES);
@@ -285,12 +285,12 @@ TEST(torn_slot)
 		assert_int_equal(info.condition, SLOT_TORN);
 		assert_int_equal(info.generation, 12);
 		assert_int_equal(info.base, 11);
-		assert_int_equal(state_decode(slot, &out), -EBADMSG);
+		assert_int_equal(state_decode_slot(slot, &out), -EBADMSG);
 	}
 	/* two writes of one generation: every sector fits, the whole does not */
 	sample_state(13, &s);
 	s.generation = 12;
-	state_encode(&s, 11, slot);
+	state_encode_slot(&s, 11, slot);
 	memcpy(slot, new, STATE_SECTOR_BYTES);
 	state_slot_inspect(slot, &info);
 	assert_int_equal(info.condition, SLOT_TORN);
@@ -349,22 +349,22 @@ TEST(values_out_of_range)
 	struct durable_state out;
 	struct slot_info info;
 
-	state_encode(&s, 0, clean);
-	assert_int_equal(state_decode(clean, &out), 0);
+	state_encode_slot(&s, 0, clean);
+	assert_int_equal(state_decode_slot(clean, &out), 0);
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
 		memcpy(slot, clean, sizeof slot);
 		slot[24 + cases[i].at] = cases[i].value;
 		for (unsigned int k = 0; k < STATE_SECTORS; k++)
 			memcpy(payload + (size_t)k * 484, slot + (size_t)k * 512 + 24, 484);
 		put_u32(slot + 28, crc32c(crc32c(0, payload, 4), payload + 8, sizeof payload - 8));
-		reseal_sector(slot, 0);
+		update_sector_checksum(slot, 0);
 		state_slot_inspect(slot, &info);
-		assert_int_equal(info.condition, SLOT_FOREIGN);
-		assert_int_equal(state_decode(slot, &out), -EBADMSG);
+		assert_int_equal(info.condition, SLOT_UNSUPPORTED);
+		assert_int_equal(state_decode_slot(slot, &out), -EBADMSG);
 	}
 }
 
-TEST(invalid_states_are_known)
+TEST(invalid_states_are_detected)
 {
 	struct durable_state s;
 
@@ -373,77 +373,77 @@ TEST(invalid_states_are_known)
 	s.resource_groups[0] = 0;
 	(void)snprintf(s.resource_names[0], NAME_SIZE, "resource-0");
 	(void)snprintf(s.monitor_names[0], NAME_SIZE, "monitor-0");
-#define REFUSED(field, value)                       \
+#define ASSERT_INVALID(field, value)                       \
 	do {                                        \
 		struct durable_state broken = s;    \
 		broken.field = (value);             \
-		assert_false(state_valid(&broken)); \
+		assert_false(state_is_valid(&broken)); \
 	} while (0)
-	REFUSED(generation, 0);
-	REFUSED(incarnation, EPOCH_MAX + 1);
-	REFUSED(epoch_reserve, EPOCH_MAX + 1);
-	REFUSED(n_groups, GROUPS_MAX + 1);
-	REFUSED(n_nodes, NODES_MAX + 1);
-	REFUSED(group_names[0][0], '\0');
-	REFUSED(group_names[0][NAME_SIZE - 1], 'x');
-	REFUSED(node_names[0][0], '\0');
-	REFUSED(group_intents[0].version.epoch, EPOCH_MAX + 1);
-	REFUSED(group_intents[0].wanted, WANTED_COUNT_);
-	REFUSED(group_intents[0].cause, CAUSE_COUNT_);
-	REFUSED(group_intents[0].owner, NODES_MAX);
-	REFUSED(group_intents[0].target, 100);
-	REFUSED(group_intents[0].request.node, 254);
-	REFUSED(node_intents[0].version.epoch, UINT64_MAX);
-	REFUSED(node_intents[0].wanted, 9);
-	REFUSED(node_intents[0].request.node, 32);
-	REFUSED(n_monitors, MONITORS_MAX + 1);
-	REFUSED(n_resources, RESOURCES_MAX + 1);
-	REFUSED(ratio_left_us, RATIO_TIME_MAX_US + 1);
-	REFUSED(cluster.version.epoch, EPOCH_MAX + 1);
-	REFUSED(cluster.request.node, 99);
-	REFUSED(cluster.mode, CLUSTER_MODE_COUNT_);
-	REFUSED(cluster.ratio, RATIO_MAX + 1);
-	REFUSED(cluster.config_generation, EPOCH_MAX + 1);
-	REFUSED(node_intents[0].power, POWER_ACTION_COUNT_);
-	REFUSED(known[0], EPOCH_MAX + 1);
-	REFUSED(resource_names[0][0], '\0');
-	REFUSED(resource_groups[0], 1);
-	REFUSED(monitor_names[0][NAME_SIZE - 1], 'x');
-	REFUSED(monitor_intents[0].version.epoch, EPOCH_MAX + 1);
-	REFUSED(monitor_intents[0].request.node, 254);
-	assert_true(state_valid(&s));
+	ASSERT_INVALID(generation, 0);
+	ASSERT_INVALID(incarnation, EPOCH_MAX + 1);
+	ASSERT_INVALID(epoch_reserve, EPOCH_MAX + 1);
+	ASSERT_INVALID(n_groups, GROUPS_MAX + 1);
+	ASSERT_INVALID(n_nodes, NODES_MAX + 1);
+	ASSERT_INVALID(group_names[0][0], '\0');
+	ASSERT_INVALID(group_names[0][NAME_SIZE - 1], 'x');
+	ASSERT_INVALID(node_names[0][0], '\0');
+	ASSERT_INVALID(desired_groups[0].version.epoch, EPOCH_MAX + 1);
+	ASSERT_INVALID(desired_groups[0].target_state, TARGET_STATE_COUNT_);
+	ASSERT_INVALID(desired_groups[0].cause, CAUSE_COUNT_);
+	ASSERT_INVALID(desired_groups[0].owner, NODES_MAX);
+	ASSERT_INVALID(desired_groups[0].target, 100);
+	ASSERT_INVALID(desired_groups[0].request.node, 254);
+	ASSERT_INVALID(desired_nodes[0].version.epoch, UINT64_MAX);
+	ASSERT_INVALID(desired_nodes[0].target_state, 9);
+	ASSERT_INVALID(desired_nodes[0].request.node, 32);
+	ASSERT_INVALID(n_monitors, MONITORS_MAX + 1);
+	ASSERT_INVALID(n_resources, RESOURCES_MAX + 1);
+	ASSERT_INVALID(ratio_left_us, RATIO_TIME_MAX_US + 1);
+	ASSERT_INVALID(cluster.version.epoch, EPOCH_MAX + 1);
+	ASSERT_INVALID(cluster.request.node, 99);
+	ASSERT_INVALID(cluster.mode, CLUSTER_MODE_COUNT_);
+	ASSERT_INVALID(cluster.ratio, RATIO_MAX + 1);
+	ASSERT_INVALID(cluster.config_generation, EPOCH_MAX + 1);
+	ASSERT_INVALID(desired_nodes[0].power, POWER_ACTION_COUNT_);
+	ASSERT_INVALID(last_seen[0], EPOCH_MAX + 1);
+	ASSERT_INVALID(resource_names[0][0], '\0');
+	ASSERT_INVALID(resource_groups[0], 1);
+	ASSERT_INVALID(monitor_names[0][NAME_SIZE - 1], 'x');
+	ASSERT_INVALID(desired_monitors[0].version.epoch, EPOCH_MAX + 1);
+	ASSERT_INVALID(desired_monitors[0].request.node, 254);
+	assert_true(state_is_valid(&s));
 }
 
-static void check_remains(const uint8_t *slot, const struct durable_state *s)
+static void check_salvaged_values(const uint8_t *slot, const struct durable_state *s)
 {
 	uint8_t sector[STATE_SECTOR_BYTES];
-	struct slot_remains remains;
+	struct salvaged_values remains;
 
 	memcpy(sector, slot, sizeof sector);
-	assert_true(state_sector_remains(sector, &remains));
+	assert_true(state_salvage_sector(sector, &remains));
 	assert_true(remains.generation == s->generation);
 	assert_true(remains.epoch_reserve == s->epoch_reserve);
 	assert_true(remains.incarnation == s->incarnation);
 	assert_true(remains.lease_max_us == s->lease_max_us);
 	for (size_t at = 0; at < sizeof sector; at += 7) {
 		sector[at] ^= 1;
-		assert_false(state_sector_remains(sector, &remains));
+		assert_false(state_salvage_sector(sector, &remains));
 		sector[at] ^= 1;
 	}
 	memcpy(sector, slot + (size_t)5 * STATE_SECTOR_BYTES, sizeof sector);
-	assert_true(state_sector_remains(sector, &remains));
+	assert_true(state_salvage_sector(sector, &remains));
 	assert_true(remains.generation == s->generation);
 	assert_int_equal(remains.epoch_reserve, 0);
 }
 
-TEST(remains_of_a_damaged_slot)
+TEST(values_salvaged_from_damaged_slot)
 {
 	uint8_t slot[STATE_SLOT_BYTES];
 	struct durable_state s;
 
 	sample_state(40, &s);
-	state_encode(&s, 39, slot);
-	check_remains(slot, &s);
+	state_encode_slot(&s, 39, slot);
+	check_salvaged_values(slot, &s);
 }
 
 TEST(record_round_trip)
@@ -467,8 +467,8 @@ TEST(record_round_trip)
 		assert_true(plain.number == number && plain.wall_us == number * 1000003 &&
 			    plain.event.at.us == in.record.event.at.us &&
 			    plain.event.arg[3] == in.record.event.arg[3] &&
-			    plain.here_us == 1000 - (int64_t)number * 7 &&
-			    plain.here_incarnation == number / 3 &&
+			    plain.local_us == 1000 - (int64_t)number * 7 &&
+			    plain.local_incarnation == number / 3 &&
 			    strcmp(plain.event.text, in.record.event.text) == 0);
 	}
 }

@@ -58,7 +58,7 @@ static const char *expected_type(const struct status_field *field)
 	}
 }
 
-static const struct status_field *find(const struct status_field *fields, const char *name)
+static const struct status_field *find_field(const struct status_field *fields, const char *name)
 {
 	while (fields->name && strcmp(fields->name, name) != 0)
 		fields++;
@@ -66,7 +66,7 @@ static const struct status_field *find(const struct status_field *fields, const 
 }
 
 /* Returns how many members the type has. The lists of objects are added to the status later. */
-static size_t check_type(const char *type, const struct status_field *fields)
+static size_t check_varlink_type(const char *type, const struct status_field *fields)
 {
 	static const char *const lists[] = {"servers",	  "groups",  "resources", "monitors",
 					    "exclusions", "volumes", "databases"};
@@ -83,7 +83,7 @@ static size_t check_type(const char *type, const struct status_field *fields)
 
 		if (sscanf(at, " %63[a-z_0-9]: %63[^,\n]", name, kind) != 2)
 			continue; /* a comment */
-		field = find(fields, name);
+		field = find_field(fields, name);
 		if (!field && skip < sizeof lists / sizeof *lists &&
 		    strcmp(name, lists[skip]) == 0) {
 			skip++;
@@ -99,13 +99,13 @@ static size_t check_type(const char *type, const struct status_field *fields)
 	return n;
 }
 
-TEST(interface)
+TEST(field_table_matches_varlink_interface)
 {
 	for (size_t i = 0; i < sizeof objects / sizeof *objects; i++) {
-		size_t n = 0, listed = check_type(objects[i].type, objects[i].fields);
+		size_t n = 0, listed = check_varlink_type(objects[i].type, objects[i].fields);
 
 		for (const struct status_field *f = objects[i].fields; f->name; f++)
-			n += f->at != STATUS_ALSO;
+			n += f->offset != STATUS_ALSO;
 		if (n != listed)
 			fail_msg("%s has %zu members, the table %zu", objects[i].type, listed, n);
 	}
@@ -113,7 +113,7 @@ TEST(interface)
 
 /* ---- writing ---- */
 
-TEST(writing)
+TEST(encode_status_objects)
 {
 	json_t *json = status_json(resource, .name = "web", .status = "Online", .type = "\xff\x01",
 				   .stopped = true, .servers = json_pack("[s]", "n1"),
@@ -128,18 +128,18 @@ TEST(writing)
 	json_decref(want);
 	/* Without memory for a list there is no object, and nothing is lost. */
 	assert_null(
-		status_encode(fields_of_exclusion, &(struct status_exclusion){.name = "apart"}));
+		status_encode_object(fields_of_exclusion, &(struct status_exclusion){.name = "apart"}));
 	json = status_json(view, .epoch = STATUS_NONE, .members = json_array());
 	assert_true(json_is_null(json_object_get(json, "epoch")));
 	json_decref(json);
-	json = status_text("a\xc3\xa4\xc3");
+	json = status_string_to_json("a\xc3\xa4\xc3");
 	assert_string_equal(json_string_value(json), "a\xc3\xa4?");
 	json_decref(json);
 }
 
 /* ---- reading ---- */
 
-TEST(reading)
+TEST(json_field_accessors)
 {
 	json_t *json =
 		json_pack("{s:[{s:s, s:i}, {s:s, s:f}], s:[s, s], s:b, s:{}}", "rows", "name", "a",
@@ -149,22 +149,22 @@ TEST(reading)
 
 	field_each (row, json, "rows") {
 		assert_int_equal(row_i, n++);
-		assert_true(field_is(row, "name", n == 1 ? "a" : "b"));
+		assert_true(field_equals(row, "name", n == 1 ? "a" : "b"));
 	}
 	assert_int_equal(n, 2);
 	assert_null(row);
-	assert_int_equal(field_integer(field_find(json, "rows", "a"), "n"), 3);
-	assert_true(field_number(field_find(json, "rows", "b"), "n") > 1.4);
-	assert_null(field_find(json, "rows", "c"));
-	assert_true(names_have(field_array(json, "names"), "y"));
-	assert_false(names_have(field_array(json, "names"), "z"));
-	assert_true(field_bool(json, "yes"));
-	assert_non_null(field_object(json, "object"));
+	assert_int_equal(field_get_int(field_find_by_name(json, "rows", "a"), "n"), 3);
+	assert_true(field_get_double(field_find_by_name(json, "rows", "b"), "n") > 1.4);
+	assert_null(field_find_by_name(json, "rows", "c"));
+	assert_true(string_array_contains(field_get_array(json, "names"), "y"));
+	assert_false(string_array_contains(field_get_array(json, "names"), "z"));
+	assert_true(field_get_bool(json, "yes"));
+	assert_non_null(field_get_object(json, "object"));
 	/* What is missing, or something else, is empty. */
-	assert_null(field_object(json, "rows"));
-	assert_null(field_array(json, "object"));
-	assert_string_equal(field_string(json, "yes"), "");
-	assert_int_equal(field_integer(NULL, "n"), 0);
-	assert_false(names_have(NULL, "x"));
+	assert_null(field_get_object(json, "rows"));
+	assert_null(field_get_array(json, "object"));
+	assert_string_equal(field_get_string(json, "yes"), "");
+	assert_int_equal(field_get_int(NULL, "n"), 0);
+	assert_false(string_array_contains(NULL, "x"));
 	json_decref(json);
 }

@@ -8,7 +8,7 @@
 #include <sched.h>
 
 #define RING	    256
-#define RUN(run, i) ((uint64_t)(run)*STORE_NUMBERS_PER_RUN + (i)) /* the i-th number of a run */
+#define EVENT_NUMBER(run, i) ((uint64_t)(run)*STORE_NUMBERS_PER_RUN + (i)) /* the i-th number of a run */
 
 struct fixture {
 	struct sim *sim;
@@ -21,7 +21,7 @@ static uint64_t store_first_number(const struct store *store)
 {
 	const struct event_record *record = store_event_after(store, 0);
 
-	return record ? record->number : store_next_number(store);
+	return record ? record->number : store_next_event_number(store);
 }
 
 /* NULL: it is not in memory. */
@@ -41,18 +41,18 @@ static int state_load(const char *directory, struct durable_state *ret,
 	int r = store_open_directory(directory, &fd, error);
 
 	if (r < 0)
-		return store_with_directory(directory, r, error);
+		return store_prefix_error_with_dir(directory, r, error);
 	store_io_init(&io, &fd);
 	return state_file_load(&io, ret, NULL, error);
 }
 
 static void close_store(struct fixture *f)
 {
-	f->store = store_free(f->store, PATIENCE_MS * USEC_PER_MSEC);
+	f->store = store_free(f->store, WAIT_LIMIT_MS * USEC_PER_MSEC);
 }
 
 /* A start of the agent; the one before it ends first. */
-static int open_with(struct fixture *f, const struct store_io *io, uint32_t records)
+static int open_store_with(struct fixture *f, const struct store_io *io, uint32_t records)
 {
 	const struct store_config config = {
 		.directory = scratch, .ring_records = records, .io = io};
@@ -64,43 +64,43 @@ static int open_with(struct fixture *f, const struct store_io *io, uint32_t reco
 
 static void open_simulated(struct fixture *f)
 {
-	assert_int_equal(open_with(f, &f->sim->io, RING / 2), 0);
+	assert_int_equal(open_store_with(f, &f->sim->io, RING / 2), 0);
 }
 
-static void check_refused(struct fixture *f, int error, const char *says)
+static void check_open_fails(struct fixture *f, int error, const char *expected_error)
 {
-	assert_int_equal(open_with(f, NULL, RING), error);
-	assert_has(f->error, says);
+	assert_int_equal(open_store_with(f, NULL, RING), error);
+	assert_has(f->error, expected_error);
 }
 
 static void open_store(struct fixture *f)
 {
-	if (open_with(f, NULL, RING) < 0)
+	if (open_store_with(f, NULL, RING) < 0)
 		fail_msg("%s", f->error);
 }
 
-static int next_answer(struct fixture *f, struct store_answer *answer)
+static int next_reply(struct fixture *f, struct store_result *reply)
 {
 	int r;
 
-	UNTIL (r = store_dispatch(f->store, answer))
+	UNTIL (r = store_dispatch(f->store, reply))
 		(void)readable(store_fd(f->store), 1000);
 	return r;
 }
 
 /* Answers until the one about a state. */
-static int state_answer(struct fixture *f, uint64_t generation)
+static int wait_for_state_reply(struct fixture *f, uint64_t generation)
 {
-	struct store_answer answer = {0};
+	struct store_result reply = {0};
 
 	do {
-		assert_int_equal(next_answer(f, &answer), 1);
-	} while (answer.generation == 0);
-	assert_int_equal(answer.generation, generation);
-	return answer.result;
+		assert_int_equal(next_reply(f, &reply), 1);
+	} while (reply.generation == 0);
+	assert_int_equal(reply.generation, generation);
+	return reply.result;
 }
 
-static int hand_out(struct fixture *f, uint64_t generation)
+static int submit_state(struct fixture *f, uint64_t generation)
 {
 	struct durable_state state;
 
@@ -111,8 +111,8 @@ static int hand_out(struct fixture *f, uint64_t generation)
 
 static void write_state(struct fixture *f, uint64_t generation)
 {
-	assert_int_equal(hand_out(f, generation), 0);
-	assert_int_equal(state_answer(f, generation), 0);
+	assert_int_equal(submit_state(f, generation), 0);
+	assert_int_equal(wait_for_state_reply(f, generation), 0);
 }
 
 static void open_with_state(struct fixture *f)
@@ -121,32 +121,32 @@ static void open_with_state(struct fixture *f)
 	write_state(f, 1);
 }
 
-static void append(struct fixture *f, unsigned int n)
+static void append_events(struct fixture *f, unsigned int n)
 {
 	struct event_record record = {.origin_incarnation = 1, .wall_us = 2};
 
 	while (n-- > 0) {
-		record.event = sample_event(store_next_number(f->store));
+		record.event = sample_event(store_next_event_number(f->store));
 		(void)store_append_event(f->store, &record);
 	}
 }
 
 static void wait_for_events(struct fixture *f)
 {
-	struct store_answer answer;
+	struct store_result reply;
 
 	while (f->store->in_flight)
-		assert_int_equal(next_answer(f, &answer), 1);
+		assert_int_equal(next_reply(f, &reply), 1);
 	assert_int_equal(f->store->unconfirmed, f->store->memory->next);
 }
 
 static void store_events(struct fixture *f, unsigned int n)
 {
-	append(f, n);
+	append_events(f, n);
 	wait_for_events(f);
 }
 
-static struct stat stat_of(const char *name)
+static struct stat stat_store_file(const char *name)
 {
 	struct stat st;
 
@@ -168,14 +168,14 @@ static void flip_byte(struct fixture *f, const char *name, off_t at)
 }
 
 /* A process of this test that is gone (not even a zombie of somebody else counts). */
-static bool gone(pid_t pid)
+static bool has_exited(pid_t pid)
 {
-	const char *stat = content_of(text_of("/proc/%d/stat", pid));
+	const char *stat = read_text_file(format_text("/proc/%d/stat", pid));
 
 	return !*stat || strstr(stat, ") Z ") || strstr(stat, ") X ");
 }
 
-static int tear_down(void **state)
+static int teardown(void **state)
 {
 	struct fixture *f = *state;
 
@@ -185,7 +185,7 @@ static int tear_down(void **state)
 	return scratch_remove(state);
 }
 
-static int set_up(void **state)
+static int setup(void **state)
 {
 	static struct fixture f;
 
@@ -195,11 +195,11 @@ static int set_up(void **state)
 	return scratch_new(state);
 }
 
-#define STORE_TEST(what) TEST_WITH(what, struct fixture *f, set_up, tear_down)
+#define STORE_TEST(what) TEST_WITH(what, struct fixture *f, setup, teardown)
 
 /* ---- states ---- */
 
-STORE_TEST(states_survive)
+STORE_TEST(state_survives_restart)
 {
 	struct durable_state want;
 
@@ -218,20 +218,20 @@ STORE_TEST(states_survive)
 	assert_int_equal(f->state.generation, 15);
 }
 
-STORE_TEST(public_start)
+STORE_TEST(default_config_creates_files)
 {
 	const struct store_config config = {.directory = scratch, .lock_name = "own-lock"};
 	struct durable_state s;
 
 	assert_int_equal(store_new(&config, &f->store, &s, f->error), 0);
 	assert_int_equal(s.generation, 0);
-	stat_of("own-lock");
-	assert_int_equal(stat_of(EVENTS_FILE).st_size,
+	stat_store_file("own-lock");
+	assert_int_equal(stat_store_file(EVENTS_FILE).st_size,
 			 RING_HEADER_BYTES + EVENT_RING_DEFAULT * EVENT_RECORD_BYTES);
-	assert_int_equal(stat_of(EVENTS_FILE).st_mode & 0777, 0600);
+	assert_int_equal(stat_store_file(EVENTS_FILE).st_mode & 0777, 0600);
 	write_state(f, 1);
-	assert_int_equal(stat_of(STATE_FILE).st_size, STATE_FILE_BYTES);
-	assert_int_equal(stat_of(STATE_FILE).st_mode & 0777, 0600);
+	assert_int_equal(stat_store_file(STATE_FILE).st_size, STATE_FILE_BYTES);
+	assert_int_equal(stat_store_file(STATE_FILE).st_mode & 0777, 0600);
 }
 
 STORE_TEST(bad_states_are_not_written)
@@ -240,17 +240,17 @@ STORE_TEST(bad_states_are_not_written)
 
 	open_store(f);
 	write_state(f, 7);
-	assert_int_equal(hand_out(f, 7), -EINVAL); /* not newer */
+	assert_int_equal(submit_state(f, 7), -EINVAL); /* not newer */
 	sample_state(8, &s);
 	s.epoch_reserve = UINT64_MAX;
 	assert_int_equal(store_write_state(f->store, &s), -EINVAL);
-	assert_int_equal(hand_out(f, 8), 0);
-	assert_int_equal(hand_out(f, 9), -EBUSY); /* one at a time */
-	assert_int_equal(state_answer(f, 8), 0);
+	assert_int_equal(submit_state(f, 8), 0);
+	assert_int_equal(submit_state(f, 9), -EBUSY); /* one at a time */
+	assert_int_equal(wait_for_state_reply(f, 8), 0);
 	write_state(f, 9);
 }
 
-STORE_TEST(bad_directories)
+STORE_TEST(invalid_directories_are_rejected)
 {
 	struct durable_state s;
 	char error[STORE_ERROR_SIZE];
@@ -258,14 +258,14 @@ STORE_TEST(bad_directories)
 	assert_int_equal(state_load("/nonexistent/holdfast", &s, error), -ENOENT);
 	assert_has(error, "/nonexistent/holdfast: cannot open the state directory");
 	assert_int_equal(state_load(scratch, &s, error), 0);
-	assert_int_equal(open_with(f, NULL, STORE_RING_MIN - 1), -EINVAL);
+	assert_int_equal(open_store_with(f, NULL, STORE_RING_MIN - 1), -EINVAL);
 	assert_has(f->error, "must be 128 to");
 	assert_int_equal(mkdir(in_scratch(STATE_FILE), 0700), 0);
-	assert_true(open_with(f, NULL, RING) < 0);
+	assert_true(open_store_with(f, NULL, RING) < 0);
 	assert_has(f->error, "state");
 	assert_int_equal(rmdir(in_scratch(STATE_FILE)), 0);
 	assert_int_equal(symlink("/dev/null", in_scratch(STATE_FILE)), 0);
-	check_refused(f, -ELOOP, "not a plain file");
+	check_open_fails(f, -ELOOP, "not a plain file");
 }
 
 STORE_TEST(damaged_state_stops_the_start)
@@ -274,36 +274,36 @@ STORE_TEST(damaged_state_stops_the_start)
 	write_state(f, 2);
 	flip_byte(f, STATE_FILE, 3 * 512 + 17);
 	for (int i = 0; i < 2; i++) { /* refusing changes nothing */
-		check_refused(f, -EBADMSG, scratch);
+		check_open_fails(f, -EBADMSG, scratch);
 		assert_has(f->error, "slot 0, sector 3 (byte 1536)");
 		assert_has(f->error, "--reset-state");
 	}
 	flip_byte(f, STATE_FILE, 3 * 512 + 17);
 	assert_int_equal(truncate(in_scratch(STATE_FILE), STATE_FILE_BYTES - 512), 0);
-	check_refused(f, -EBADMSG, "163328 bytes, not 163840");
+	check_open_fails(f, -EBADMSG, "163328 bytes, not 163840");
 	assert_int_equal(truncate(in_scratch(STATE_FILE), 0), 0);
-	check_refused(f, -EBADMSG, "has 0 bytes");
+	check_open_fails(f, -EBADMSG, "has 0 bytes");
 }
 
-STORE_TEST(missing_state_beside_events)
+STORE_TEST(missing_state_with_events_is_rejected)
 {
 	open_store(f);
-	append(f, 3); /* waits for the first state */
+	append_events(f, 3); /* waits for the first state */
 	assert_int_equal(f->store->in_flight, 0);
 	open_store(f); /* so nothing was left: still the first start */
 	assert_int_equal(f->state.generation, 0);
-	assert_int_equal(store_next_number(f->store), RUN(1, 1));
-	append(f, 3);
+	assert_int_equal(store_next_event_number(f->store), EVENT_NUMBER(1, 1));
+	append_events(f, 3);
 	write_state(f, 1);
 	wait_for_events(f);
 	close_store(f);
 	assert_int_equal(unlink(in_scratch(STATE_FILE)), 0);
-	check_refused(f, -EBADMSG, "missing, but the event file has records");
+	check_open_fails(f, -EBADMSG, "missing, but the event file has records");
 }
 
 /* ---- reset ---- */
 
-STORE_TEST(reset)
+STORE_TEST(reset_of_damaged_state)
 {
 	const struct state_reset_options options = {
 		.epoch = 1000, .incarnation = 3, .lease_max_us = 1000000};
@@ -314,9 +314,9 @@ STORE_TEST(reset)
 	s.epoch_reserve = 5000; /* more than the operator will know */
 	s.incarnation = 2;
 	s.lease_max_us = 9000000;
-	s.forgetful = false;
+	s.lost_state = false;
 	assert_int_equal(store_write_state(f->store, &s), 0);
-	assert_int_equal(state_answer(f, 4), 0);
+	assert_int_equal(wait_for_state_reply(f, 4), 0);
 	assert_int_equal(state_reset(scratch, NULL, &options, &out, f->error), -EBUSY);
 	close_store(f);
 	assert_int_equal(state_reset(scratch, NULL, &options, &out, f->error), -EEXIST);
@@ -329,7 +329,7 @@ STORE_TEST(reset)
 	assert_int_equal(out.incarnation, 3 + STATE_RESET_INCARNATIONS);
 	assert_int_equal(out.lease_max_us, 9000000);
 	assert_int_equal(out.generation, 5);
-	assert_int_equal(stat_of(STATE_FILE ".damaged-1").st_size, STATE_FILE_BYTES);
+	assert_int_equal(stat_store_file(STATE_FILE ".damaged-1").st_size, STATE_FILE_BYTES);
 	open_store(f);
 	assert_true(sample_same_state(&out, &f->state));
 	write_state(f, 6);
@@ -339,7 +339,7 @@ STORE_TEST(reset)
 	assert_int_equal(truncate(in_scratch(STATE_FILE), 0), 0);
 	assert_int_equal(state_reset(scratch, NULL, &options, &out, f->error), 0);
 	assert_int_equal(out.epoch_reserve, 1000 + STATE_RESET_EPOCHS);
-	stat_of(STATE_FILE ".damaged-2");
+	stat_store_file(STATE_FILE ".damaged-2");
 
 	/* and with none at all, as after a new disk */
 	assert_int_equal(unlink(in_scratch(STATE_FILE)), 0);
@@ -348,7 +348,7 @@ STORE_TEST(reset)
 	assert_int_not_equal(f->state.generation, 0);
 }
 
-STORE_TEST(reset_needs_all_figures)
+STORE_TEST(reset_needs_all_options)
 {
 	static const struct state_reset_options bad[] = {
 		{.epoch = 0, .incarnation = 1, .lease_max_us = 1},
@@ -371,25 +371,25 @@ STORE_TEST(reset_needs_all_figures)
 static void check_numbers(const struct fixture *f, uint64_t first, uint64_t next)
 {
 	assert_int_equal(store_first_number(f->store), first);
-	assert_int_equal(store_next_number(f->store), next);
+	assert_int_equal(store_next_event_number(f->store), next);
 	assert_null(store_event(f->store, first - 1));
 	assert_null(store_event(f->store, next));
 }
 
-STORE_TEST(events_survive)
+STORE_TEST(events_survive_restart)
 {
 	open_with_state(f);
-	check_numbers(f, RUN(1, 1), RUN(1, 1));
-	append(f, 100);
-	check_numbers(f, RUN(1, 1), RUN(1, 101));
+	check_numbers(f, EVENT_NUMBER(1, 1), EVENT_NUMBER(1, 1));
+	append_events(f, 100);
+	check_numbers(f, EVENT_NUMBER(1, 1), EVENT_NUMBER(1, 101));
 	wait_for_events(f);
 	open_store(f);
-	check_numbers(f, RUN(1, 1), RUN(2, 1));
+	check_numbers(f, EVENT_NUMBER(1, 1), EVENT_NUMBER(2, 1));
 	store_events(f, RING - 20); /* round once */
 	open_store(f);
 	/* no state of the second run was written: the gap it is */
-	check_numbers(f, RUN(1, 81), RUN(2, RING - 20 + STORE_NUMBER_GAP + 1));
-	for (uint64_t number = RUN(1, 81); number <= RUN(2, RING - 20); number++) {
+	check_numbers(f, EVENT_NUMBER(1, 81), EVENT_NUMBER(2, RING - 20 + STORE_NUMBER_GAP + 1));
+	for (uint64_t number = EVENT_NUMBER(1, 81); number <= EVENT_NUMBER(2, RING - 20); number++) {
 		const struct event_record *record = store_event(f->store, number);
 		struct event_record want = {.event = sample_event(number),
 					    .number = number,
@@ -397,7 +397,7 @@ STORE_TEST(events_survive)
 					    .origin_incarnation = 1,
 					    .wall_us = 2};
 
-		if (number > RUN(1, 100) && number < RUN(2, 1)) {
+		if (number > EVENT_NUMBER(1, 100) && number < EVENT_NUMBER(2, 1)) {
 			assert_null(record);
 			continue;
 		}
@@ -405,7 +405,7 @@ STORE_TEST(events_survive)
 		event_record_sanitize(&want);
 		assert_true(sample_same_record(&want, record));
 	}
-	assert_int_equal(store_events_lost(f->store), 0);
+	assert_int_equal(store_count_lost_events(f->store), 0);
 }
 
 STORE_TEST(events_by_origin)
@@ -425,7 +425,7 @@ STORE_TEST(events_by_origin)
 	for (int again = 0; again < 2; again++) {
 		for (uint64_t i = 1; i <= 2 * RING; i++) {
 			const struct event_record *record =
-				store_origin_next(f->store, (uint8_t)(i % 3), 10 * i - 1);
+				store_next_from_origin(f->store, (uint8_t)(i % 3), 10 * i - 1);
 
 			/* of what has left the ring, the oldest that is still there */
 			uint64_t want = i > RING ? i : RING + 1;
@@ -433,13 +433,13 @@ STORE_TEST(events_by_origin)
 			while (want % 3 != i % 3)
 				want++;
 			assert_non_null(record);
-			assert_int_equal(record->number, RUN(1, want));
+			assert_int_equal(record->number, EVENT_NUMBER(1, want));
 			assert_int_equal(record->event.origin, i % 3);
 		}
-		assert_int_equal(store_origin_newest(f->store, 2), 10 * (2 * RING));
-		assert_int_equal(store_origin_newest(f->store, 1), 10 * (2 * RING - 1));
-		assert_int_equal(store_origin_newest(f->store, 0), 10 * (2 * RING - 2));
-		assert_int_equal(store_origin_newest(f->store, 3), 0);
+		assert_int_equal(store_newest_from_origin(f->store, 2), 10 * (2 * RING));
+		assert_int_equal(store_newest_from_origin(f->store, 1), 10 * (2 * RING - 1));
+		assert_int_equal(store_newest_from_origin(f->store, 0), 10 * (2 * RING - 2));
+		assert_int_equal(store_newest_from_origin(f->store, 3), 0);
 		open_store(f);
 	}
 }
@@ -453,25 +453,25 @@ struct reader {
 static void *read_events(void *userdata)
 {
 	struct reader *reader = userdata;
-	uint64_t place = 0, number = 0;
+	uint64_t slot = 0, number = 0;
 
 	while (number < reader->last) {
 		struct event_record record;
 
-		event_ring_wait(reader->ring, place);
-		if (event_ring_read(reader->ring, place, &record)) {
+		event_ring_wait(reader->ring, slot);
+		if (event_ring_read(reader->ring, slot, &record)) {
 			assert_true(record.number > number);
 			assert_int_equal(record.event.arg[0], record.wall_us);
 			assert_int_equal(record.event.arg[3], record.wall_us);
 			number = record.number;
 			reader->read++;
 		}
-		place++;
+		slot++;
 	}
 	return NULL;
 }
 
-STORE_TEST(events_for_another_process)
+STORE_TEST(concurrent_reader_sees_intact_events)
 {
 	struct event_record record = {.event = {.id = EVENT_NODE_SILENT}};
 	struct reader reader = {0};
@@ -480,172 +480,172 @@ STORE_TEST(events_for_another_process)
 
 	open_store(f);
 	assert_int_equal(event_ring_open(store_events_fd(f->store), &reader.ring), 0);
-	assert_int_equal(event_ring_end(reader.ring), 0);
-	assert_int_equal(event_ring_above(reader.ring, 0), 0);
-	reader.last = store_next_number(f->store) + 200 * RING - 1;
+	assert_int_equal(event_ring_end_position(reader.ring), 0);
+	assert_int_equal(event_ring_find_above(reader.ring, 0), 0);
+	reader.last = store_next_event_number(f->store) + 200 * RING - 1;
 	assert_int_equal(pthread_create(&thread, NULL, read_events, &reader), 0);
 	for (uint64_t i = 1; i <= 200 * RING; i++) {
 		record.wall_us = record.event.arg[0] = record.event.arg[3] = i;
 		(void)store_append_event(f->store, &record);
-		store_call_readers(f->store);
+		store_wake_event_readers(f->store);
 	}
 	assert_int_equal(pthread_join(thread, NULL), 0);
 	assert_in_range(reader.read, 1, 200 * RING);
-	first = event_ring_first(reader.ring);
-	end = event_ring_end(reader.ring);
-	next = store_next_number(f->store);
+	first = event_ring_first_position(reader.ring);
+	end = event_ring_end_position(reader.ring);
+	next = store_next_event_number(f->store);
 	assert_int_equal(end - first,
 			 RING - 1); /* the oldest one's place is the next to be written */
 	assert_true(event_ring_read(reader.ring, end - 1, &record));
 	assert_int_equal(record.number, next - 1);
 	assert_false(event_ring_read(reader.ring, first - 1, &record));
-	assert_int_equal(event_ring_above(reader.ring, 0), first);
-	assert_int_equal(event_ring_above(reader.ring, next - 2), end - 1);
-	assert_int_equal(event_ring_above(reader.ring, next - 1), end);
+	assert_int_equal(event_ring_find_above(reader.ring, 0), first);
+	assert_int_equal(event_ring_find_above(reader.ring, next - 2), end - 1);
+	assert_int_equal(event_ring_find_above(reader.ring, next - 1), end);
 	event_ring_close(reader.ring);
 	close_store(f);
 	assert_true(event_ring_open(STDIN_FILENO, &reader.ring) < 0);
 }
 
-STORE_TEST(ring_of_another_size)
+STORE_TEST(ring_can_be_resized)
 {
 	open_with_state(f);
 	store_events(f, 200);
-	assert_int_equal(open_with(f, NULL, 128), 0);
-	assert_int_equal(store_first_number(f->store), RUN(1, 73));
-	assert_non_null(store_event(f->store, RUN(1, 200)));
+	assert_int_equal(open_store_with(f, NULL, 128), 0);
+	assert_int_equal(store_first_number(f->store), EVENT_NUMBER(1, 73));
+	assert_non_null(store_event(f->store, EVENT_NUMBER(1, 200)));
 	store_events(f, 50);
-	assert_int_equal(open_with(f, NULL, 1024), 0);
-	assert_int_equal(store_first_number(f->store), RUN(1, 123));
-	assert_non_null(store_event(f->store, RUN(2, 1)));
-	assert_int_equal(open_with(f, NULL, 1024), 0);
-	assert_int_equal(store_first_number(f->store), RUN(1, 123));
+	assert_int_equal(open_store_with(f, NULL, 1024), 0);
+	assert_int_equal(store_first_number(f->store), EVENT_NUMBER(1, 123));
+	assert_non_null(store_event(f->store, EVENT_NUMBER(2, 1)));
+	assert_int_equal(open_store_with(f, NULL, 1024), 0);
+	assert_int_equal(store_first_number(f->store), EVENT_NUMBER(1, 123));
 }
 
 STORE_TEST(damaged_events_stop_the_start)
 {
-	struct store_answer answer;
+	struct store_result reply;
 
 	open_with_state(f);
 	store_events(f, 100);
-	append(f, 1);
-	assert_int_equal(next_answer(f, &answer), 1);
+	append_events(f, 1);
+	assert_int_equal(next_reply(f, &reply), 1);
 	flip_byte(f, EVENTS_FILE, RING_HEADER_BYTES + 40 * EVENT_RECORD_BYTES + 20);
-	check_refused(f, -EBADMSG, scratch);
+	check_open_fails(f, -EBADMSG, scratch);
 	assert_has(f->error, "record 40 (byte 24576)");
 	assert_has(f->error, "Move it away");
 	assert_int_equal(unlink(in_scratch(EVENTS_FILE)), 0); /* as the message says */
 	open_store(f);
 	assert_int_equal(f->state.generation, 1);
 	assert_int_equal(f->store->memory->next, 0);
-	assert_int_equal(store_next_number(f->store), RUN(2, 1)); /* none is used again */
+	assert_int_equal(store_next_event_number(f->store), EVENT_NUMBER(2, 1)); /* none is used again */
 }
 
 /* ---- lock ---- */
 
-STORE_TEST(second_agent)
+STORE_TEST(second_agent_is_locked_out)
 {
 	struct fixture other = *f;
 
 	open_store(f);
-	check_refused(&other, -EBUSY, "another holdfastd");
-	assert_has(other.error, text_of("(process %d)", getpid()));
+	check_open_fails(&other, -EBUSY, "another holdfastd");
+	assert_has(other.error, format_text("(process %d)", getpid()));
 	assert_has(other.error, scratch);
 	open_store(f);
 }
 
 /* ---- a disk that hangs, fails, is full ---- */
 
-STORE_TEST(hanging_disk_holds_up_nobody)
+STORE_TEST(hanging_disk_does_not_block_agent)
 {
 	ha_time start;
 
 	open_simulated(f);
 	write_state(f, 1);
 	f->sim->hang = true;
-	start = clock_boot();
-	assert_int_equal(hand_out(f, 2), 0);
-	append(f, 10000); /* bounded: the ring is all there is */
-	assert_int_equal(hand_out(f, 3), -EBUSY);
+	start = clock_boottime();
+	assert_int_equal(submit_state(f, 2), 0);
+	append_events(f, 10000); /* bounded: the ring is all there is */
+	assert_int_equal(submit_state(f, 3), -EBUSY);
 	assert_true(us_since(start) < 10 * USEC_PER_SEC);
-	assert_int_equal(store_next_number(f->store), RUN(1, 10001));
-	assert_int_equal(store_first_number(f->store), RUN(1, 10001 - RING / 2));
-	assert_int_equal(store_events_lost(f->store), 10000 - RING / 2 - f->store->in_flight);
+	assert_int_equal(store_next_event_number(f->store), EVENT_NUMBER(1, 10001));
+	assert_int_equal(store_first_number(f->store), EVENT_NUMBER(1, 10001 - RING / 2));
+	assert_int_equal(store_count_lost_events(f->store), 10000 - RING / 2 - f->store->in_flight);
 	f->sim->hang = false;
-	assert_int_equal(state_answer(f, 2), 0);
+	assert_int_equal(wait_for_state_reply(f, 2), 0);
 	wait_for_events(f);
-	assert_int_equal(store_events_lost(f->store), 10000 - RING / 2 - 1);
+	assert_int_equal(store_count_lost_events(f->store), 10000 - RING / 2 - 1);
 	open_simulated(f);
 	assert_int_equal(f->state.generation, 2);
-	assert_non_null(store_event(f->store, RUN(1, 10000)));
+	assert_non_null(store_event(f->store, EVENT_NUMBER(1, 10000)));
 	/* the end does not wait longer than it is told to */
 	f->sim->hang = true;
-	append(f, 1);
-	start = clock_boot();
+	append_events(f, 1);
+	start = clock_boottime();
 	f->store = store_free(f->store, 50 * USEC_PER_MSEC);
 	assert_true(us_since(start) < 10 * USEC_PER_SEC);
 	f->sim->hang = false;
 }
 
-STORE_TEST(full_disk_and_after)
+STORE_TEST(recovery_after_full_disk)
 {
-	struct store_answer answer;
+	struct store_result reply;
 
 	open_simulated(f);
 	write_state(f, 1);
-	sim_fail(f->sim, 3, SIM_ENOSPC); /* open, size, write */
-	assert_int_equal(hand_out(f, 2), 0);
-	assert_int_equal(state_answer(f, 2), -ENOSPC);
+	sim_inject_fault(f->sim, 3, SIM_ENOSPC); /* open, size, write */
+	assert_int_equal(submit_state(f, 2), 0);
+	assert_int_equal(wait_for_state_reply(f, 2), -ENOSPC);
 	write_state(f, 3);
-	sim_fail(f->sim, 4, SIM_EIO); /* the sync */
-	append(f, 1);
-	assert_int_equal(next_answer(f, &answer), 1);
-	assert_int_equal(answer.generation, 0);
-	assert_int_equal(answer.result, -EIO);
+	sim_inject_fault(f->sim, 4, SIM_EIO); /* the sync */
+	append_events(f, 1);
+	assert_int_equal(next_reply(f, &reply), 1);
+	assert_int_equal(reply.generation, 0);
+	assert_int_equal(reply.result, -EIO);
 	assert_int_equal(f->store->in_flight, 0); /* no retry in a circle */
 	store_events(f, 1);
-	assert_int_equal(store_events_lost(f->store), 0);
+	assert_int_equal(store_count_lost_events(f->store), 0);
 	open_simulated(f);
 	assert_int_equal(f->state.generation, 3);
-	assert_non_null(store_event(f->store, RUN(1, 1)));
-	assert_non_null(store_event(f->store, RUN(1, 2)));
+	assert_non_null(store_event(f->store, EVENT_NUMBER(1, 1)));
+	assert_non_null(store_event(f->store, EVENT_NUMBER(1, 2)));
 }
 
 /* ---- the process ---- */
 
-STORE_TEST(death_of_the_process)
+STORE_TEST(store_process_is_restarted)
 {
-	struct store_answer answer;
+	struct store_result reply;
 	int fd;
 
 	open_simulated(f);
 	write_state(f, 1);
 	fd = store_fd(f->store);
 	f->sim->hang = true;
-	assert_int_equal(hand_out(f, 2), 0);
-	append(f, 5);
+	assert_int_equal(submit_state(f, 2), 0);
+	append_events(f, 5);
 	assert_int_equal(kill(f->store->child, SIGKILL), 0);
-	assert_int_equal(next_answer(f, &answer), 1);
-	assert_int_equal(answer.generation, 2);
-	assert_int_equal(answer.result, -EPIPE);
-	assert_int_equal(next_answer(f, &answer), -EPIPE);
-	assert_int_equal(store_dispatch(f->store, &answer), 0);
+	assert_int_equal(next_reply(f, &reply), 1);
+	assert_int_equal(reply.generation, 2);
+	assert_int_equal(reply.result, -EPIPE);
+	assert_int_equal(next_reply(f, &reply), -EPIPE);
+	assert_int_equal(store_dispatch(f->store, &reply), 0);
 	f->sim->hang = false;
 	f->sim->open = -1;
 	write_state(f, 3); /* starts a new one */
 	store_events(f, 1);
 	assert_int_equal(store_fd(f->store), fd);
-	assert_int_equal(store_events_lost(f->store), 0);
+	assert_int_equal(store_count_lost_events(f->store), 0);
 	open_simulated(f);
 	assert_int_equal(f->state.generation, 3);
-	assert_non_null(store_event(f->store, RUN(1, 6)));
+	assert_non_null(store_event(f->store, EVENT_NUMBER(1, 6)));
 }
 
 /* Noticed by a write too, before anybody looks for answers; and it is not started for ever. */
-STORE_TEST(process_that_dies_again_and_again)
+STORE_TEST(store_process_restarts_are_limited)
 {
 	uint64_t generation = 1;
-	struct store_answer answer;
+	struct store_result reply;
 	int r = 0;
 
 	open_store(f);
@@ -654,21 +654,21 @@ STORE_TEST(process_that_dies_again_and_again)
 		pid_t child = f->store->child;
 
 		assert_int_equal(kill(child, SIGKILL), 0);
-		WAIT_FOR(gone(child));
-		r = hand_out(f, ++generation);
-		while (r == 0 && next_answer(f, &answer) != 1)
+		WAIT_FOR(has_exited(child));
+		r = submit_state(f, ++generation);
+		while (r == 0 && next_reply(f, &reply) != 1)
 			;
 	}
 	assert_int_equal(r, -EAGAIN);
 	assert_true(f->store->starts <= 5);
 	f->store->starts_since = HA_TIME_ZERO; /* as if time had passed */
-	append(f, 1);
-	assert_int_equal(next_answer(f, &answer), -EPIPE);
+	append_events(f, 1);
+	assert_int_equal(next_reply(f, &reply), -EPIPE);
 	write_state(f, generation + 1);
 	store_events(f, 1);
 }
 
-STORE_TEST(process_is_plain)
+STORE_TEST(store_process_inherits_nothing)
 {
 	const struct sched_param realtime = {.sched_priority = 1};
 	int pipe_fds[2];
@@ -681,7 +681,7 @@ STORE_TEST(process_is_plain)
 	child = f->store->child;
 	assert_int_equal(sched_setscheduler(0, SCHED_OTHER, &(struct sched_param){0}), 0);
 	assert_int_equal(sched_getscheduler(child), SCHED_OTHER);
-	assert_string_equal(content_of(text_of("/proc/%d/comm", child)), "holdfast-store\n");
+	assert_string_equal(read_text_file(format_text("/proc/%d/comm", child)), "holdfast-store\n");
 	shell("test $(ls /proc/%d/fd | grep -cvx '[012]') = 3",
 	      child); /* socket, directory, lock */
 	(void)close(pipe_fds[0]);
@@ -692,14 +692,14 @@ STORE_TEST(process_is_plain)
 }
 
 /* The agent of a process of its own: hands out a state and some events, and waits. */
-static void __attribute__((noreturn)) be_agent(struct fixture *f, int ready)
+static void __attribute__((noreturn)) run_fake_agent(struct fixture *f, int ready)
 {
-	if (open_with(f, &f->sim->io, RING / 2) < 0)
+	if (open_store_with(f, &f->sim->io, RING / 2) < 0)
 		_exit(1);
 	f->sim->hang = true;
-	if (hand_out(f, 2) < 0)
+	if (submit_state(f, 2) < 0)
 		_exit(1);
-	append(f, 3);
+	append_events(f, 3);
 	if (write(ready, &f->store->child, sizeof(pid_t)) != sizeof(pid_t))
 		_exit(1);
 	for (;;)
@@ -707,7 +707,7 @@ static void __attribute__((noreturn)) be_agent(struct fixture *f, int ready)
 }
 
 /* Killed without warning: the write on its way is finished, and only then may the next start. */
-STORE_TEST(death_of_the_agent)
+STORE_TEST(pending_write_survives_agent_death)
 {
 	pid_t agent, child = 0, releaser;
 	int ready[2];
@@ -718,10 +718,10 @@ STORE_TEST(death_of_the_agent)
 	assert_int_equal(pipe(ready), 0);
 	agent = fork();
 	if (agent == 0)
-		be_agent(f, ready[1]);
+		run_fake_agent(f, ready[1]);
 	assert_int_equal(read(ready[0], &child, sizeof child), sizeof child);
 	kill_child(agent);
-	assert_false(gone(child)); /* it hangs in its write */
+	assert_false(has_exited(child)); /* it hangs in its write */
 	releaser = fork();
 	if (releaser == 0) {
 		(void)usleep(200000);
@@ -731,9 +731,9 @@ STORE_TEST(death_of_the_agent)
 	open_simulated(f); /* waits for the lock */
 	assert_false(f->sim->hang);
 	assert_int_equal(f->state.generation, 2);
-	WAIT_FOR(gone(child));
+	WAIT_FOR(has_exited(child));
 	assert_int_equal(f->store->memory->next, 1); /* the one on its way */
-	exit_of(releaser);
+	wait_exit_code(releaser);
 	(void)close(ready[0]);
 	(void)close(ready[1]);
 }

@@ -11,81 +11,81 @@
 #include "util/log.h"
 
 #define VARIANTS   16 /* of run() */
-#define CUTS	   1  /* the one that loses all that was not synced */
-#define RESTARTS   14 /* the one with a restart after the fault, and a random cut later */
-#define LIVES	   4
+#define VARIANT_LOSE_UNSYNCED	   1  /* the one that loses all that was not synced */
+#define VARIANT_RESTART   14 /* the one with a restart after the fault, and a random cut later */
+#define INCARNATIONS	   4
 #define ROUNDS	   3
 #define RING	   STORE_RING_MIN
-#define HANDED_MAX 64
+#define SUBMITTED_MAX 64
 #define EVENTS_MAX 1024
 
 static struct sim *sim;
 static char error[STORE_ERROR_SIZE];
 
 /* In place of store/spawn.c: the store process is this one. */
-static struct store_child served = {.socket = -1};
+static struct store_child store_process = {.socket = -1};
 
-pid_t store_spawn(const struct store_child *child, int *ret_fd)
+pid_t store_spawn_child(const struct store_child *child, int *ret_fd)
 {
 	int fds[2];
 
-	if (served.socket >= 0)
-		(void)close(served.socket);
-	served = *child;
-	served.socket = -1;
+	if (store_process.socket >= 0)
+		(void)close(store_process.socket);
+	store_process = *child;
+	store_process.socket = -1;
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
 		return -errno;
-	served.socket = fds[1];
+	store_process.socket = fds[1];
 	*ret_fd = fds[0];
 	return 0;
 }
 
 /* What the outside world was told. */
-struct witness {
+struct oracle {
 	struct store *store;
 	struct durable_state state; /* scratch */
 	/* every state that was handed out, in order */
 	struct {
 		uint64_t generation, seed, incarnation;
-	} handed[HANDED_MAX];
-	unsigned int n_handed;
+	} submitted[SUBMITTED_MAX];
+	unsigned int n_submitted;
 	unsigned int confirmed; /* handed[confirmed - 1] was confirmed; 0: none yet */
 	/* every event, in order */
 	struct {
 		uint64_t number, seed;
 	} events[EVENTS_MAX];
 	unsigned int n_events;
-	uint64_t newest_told;	       /* number of an event that peers may have seen */
-	bool talks;		       /* this life's state is on disk: it sends (rule P1) */
+	uint64_t newest_published;	       /* number of an event that peers may have seen */
+	bool may_send;		       /* this life's state is on disk: it sends (rule P1) */
 	unsigned int events_confirmed; /* the first so many are surely on disk */
 	uint64_t seed;
 	uint64_t incarnation; /* of this life */
-	unsigned int refused; /* starts with another error than damage */
-	const char *story;
+	unsigned int failed_starts; /* starts with another error than damage */
+	const char *scenario;
 };
 
 #define check(witness, condition)                                                       \
 	do {                                                                            \
 		if (!(condition))                                                       \
 			fail_msg("%s: fault %d at call %u, seed %llu: not " #condition, \
-				 (witness)->story, (int)sim->fault, sim->fail_at,       \
+				 (witness)->scenario, (int)sim->fault, sim->fail_at,       \
 				 (unsigned long long)(witness)->seed);                  \
 	} while (0)
 
-static void make_state(const struct witness *w, unsigned int which, struct durable_state *state)
+static void make_state(const struct oracle *w, unsigned int which, struct durable_state *state)
 {
-	sample_state(w->handed[which].seed, state);
-	state->generation = w->handed[which].generation;
-	state->incarnation = w->handed[which].incarnation;
+	sample_state(w->submitted[which].seed, state);
+	state->generation = w->submitted[which].generation;
+	state->incarnation = w->submitted[which].incarnation;
 }
 
-static void check_state(struct witness *w, const struct durable_state *found)
+static void check_state(struct oracle *w, const struct durable_state *found)
 {
 	if (found->generation == 0) {
 		check(w, w->confirmed == 0);
 		return;
 	}
-	for (unsigned int i = w->n_handed; i-- > 0;) {
+	for (unsigned int i = w->n_submitted; i-- > 0;) {
 		make_state(w, i, &w->state);
 		if (!sample_same_state(&w->state, found))
 			continue;
@@ -109,14 +109,14 @@ static bool same_event(uint64_t seed, uint64_t number, const struct event_record
 }
 
 /* What is in memory after a start: the tail of a prefix of all events, with all confirmed ones. */
-static void check_events(struct witness *w)
+static void check_events(struct oracle *w)
 {
 	uint64_t first = w->store->memory->first;
 	uint64_t next = w->store->memory->next;
 	unsigned int at = w->n_events, kept = (unsigned int)(next - first);
 
 	if (kept) {
-		const struct event_record *last = event_memory_at(w->store->memory, next - 1);
+		const struct event_record *last = event_memory_get_record(w->store->memory, next - 1);
 
 		while (at > 0 && w->events[at - 1].number != last->number)
 			at--;
@@ -131,51 +131,51 @@ static void check_events(struct witness *w)
 		unsigned int k = at - kept + i;
 
 		check(w, same_event(w->events[k].seed, w->events[k].number,
-				    event_memory_at(w->store->memory, first + i)));
+				    event_memory_get_record(w->store->memory, first + i)));
 	}
 	w->n_events = at;
-	check(w, store_next_number(w->store) > w->newest_told);
+	check(w, store_next_event_number(w->store) > w->newest_published);
 }
 
-static bool events_waiting(const struct witness *w)
+static bool events_waiting(const struct oracle *w)
 {
 	return w->store->unconfirmed < w->store->memory->next;
 }
 
 /* Waits for the answers to what is on its way. */
-static void take_answers(struct witness *w)
+static void collect_replies(struct oracle *w)
 {
 	for (int i = 0; (w->store->sent_generation || w->store->in_flight) && i < 1000; i++) {
-		struct store_answer answer;
+		struct store_result reply;
 		uint64_t sent = w->store->sent_generation;
 
-		check(w, store_child_serve(&served));
-		if (store_dispatch(w->store, &answer) <= 0 || sim->crashed)
+		check(w, store_child_process_requests(&store_process));
+		if (store_dispatch(w->store, &reply) <= 0 || sim->crashed)
 			continue;
-		if (answer.generation && answer.result >= 0) {
-			check(w, answer.generation == sent);
-			w->confirmed = w->n_handed;
-			w->talks = true;
+		if (reply.generation && reply.result >= 0) {
+			check(w, reply.generation == sent);
+			w->confirmed = w->n_submitted;
+			w->may_send = true;
 		}
-		if (!answer.generation && answer.result >= 0 && !events_waiting(w))
+		if (!reply.generation && reply.result >= 0 && !events_waiting(w))
 			w->events_confirmed = w->n_events;
 	}
 	check(w, !w->store->sent_generation && !w->store->in_flight);
-	if (w->talks && w->n_events)
-		w->newest_told = w->events[w->n_events - 1].number;
+	if (w->may_send && w->n_events)
+		w->newest_published = w->events[w->n_events - 1].number;
 }
 
-static void write_state(struct witness *w)
+static void write_state(struct oracle *w)
 {
-	assert_true(w->n_handed < HANDED_MAX);
-	w->handed[w->n_handed].generation = w->store->newest_generation + 1;
-	w->handed[w->n_handed].incarnation = w->incarnation;
-	w->handed[w->n_handed].seed = ++w->seed;
-	make_state(w, w->n_handed++, &w->state);
+	assert_true(w->n_submitted < SUBMITTED_MAX);
+	w->submitted[w->n_submitted].generation = w->store->newest_generation + 1;
+	w->submitted[w->n_submitted].incarnation = w->incarnation;
+	w->submitted[w->n_submitted].seed = ++w->seed;
+	make_state(w, w->n_submitted++, &w->state);
 	check(w, store_write_state(w->store, &w->state) == 0);
 }
 
-static void append_events(struct witness *w, unsigned int n)
+static void append_events(struct oracle *w, unsigned int n)
 {
 	for (unsigned int i = 0; i < n; i++) {
 		uint64_t seed = ++w->seed;
@@ -189,7 +189,7 @@ static void append_events(struct witness *w, unsigned int n)
 }
 
 /* One run of the agent, from start to power cut or end. */
-static void live(struct witness *w, unsigned int rounds, bool states, unsigned int burst)
+static void run_incarnation(struct oracle *w, unsigned int rounds, bool states, unsigned int burst)
 {
 	const struct store_config config = {
 		.directory = scratch, .ring_records = RING, .io = &sim->io};
@@ -202,21 +202,21 @@ static void live(struct witness *w, unsigned int rounds, bool states, unsigned i
 			print_error("%s\n", error);
 		check(w, r != -EBADMSG);
 		check(w, strlen(error) > 10);
-		w->refused++;
+		w->failed_starts++;
 		w->store = NULL;
 		return;
 	}
 	check_state(w, &found);
 	check_events(w);
-	w->talks = false;
+	w->may_send = false;
 	w->incarnation = found.incarnation + 1;
 	for (unsigned int i = 0; i < rounds && !sim->crashed; i++) {
 		if (states || i == 0)
 			write_state(w);
 		append_events(w, burst);
-		take_answers(w);
+		collect_replies(w);
 	}
-	check(w, store_events_lost(w->store) == 0);
+	check(w, store_count_lost_events(w->store) == 0);
 	w->store = store_free(w->store, 0);
 }
 
@@ -225,34 +225,34 @@ static void live(struct witness *w, unsigned int rounds, bool states, unsigned i
  * false) only its process does; the second one is cut off, in half of the variants as soon as it
  * has started: what it has read, it may have told to others. Returns the number of calls.
  */
-static unsigned int run(struct witness *w, unsigned int fail_at, enum sim_fault fault,
+static unsigned int run_with_fault(struct oracle *w, unsigned int fail_at, enum sim_fault fault,
 			uint64_t variant, bool states)
 {
 	bool cuts = variant % 2;
 
 	memset(w, 0, sizeof *w);
-	w->story = states ? "states" : "events";
+	w->scenario = states ? "states" : "events";
 	w->seed = variant * 1000;
 	sim_reset(sim, variant * 1000 + fail_at);
 	sim->fail_at = fail_at;
 	sim->fault = fault;
 	if (fail_at && sample_next(&sim->random) % 2) /* and soon after it power goes, too */
 		sim->cut_syncs = 1 + (unsigned int)(sample_next(&sim->random) % 3);
-	for (unsigned int life = 0; life < LIVES; life++) {
+	for (unsigned int incarnation = 0; incarnation < INCARNATIONS; incarnation++) {
 		unsigned int burst = states ? 3 : (unsigned int)(5 + variant % 40);
 
-		live(w, life == 1 && variant < VARIANTS / 2 ? 0 : ROUNDS, states, burst);
-		if (sim->crashed || cuts || life > 0)
+		run_incarnation(w, incarnation == 1 && variant < VARIANTS / 2 ? 0 : ROUNDS, states, burst);
+		if (sim->crashed || cuts || incarnation > 0)
 			sim_power_cut(
 				sim, (enum sim_cut)(variant / 2 % SIM_CUTS),
 				(unsigned int)(sample_next(&sim->random) % (2 * STATE_SECTORS)));
 	}
-	check(w, fail_at || w->refused == 0);
+	check(w, fail_at || w->failed_starts == 0);
 	return sim->calls;
 }
 
 /* Any: neither calls nor faults with a period may always meet the same ones. */
-static unsigned int variant_of(unsigned int call, unsigned int fault)
+static unsigned int pick_variant(unsigned int call, unsigned int fault)
 {
 	struct sample_random random = sample_seed(call * SIM_FAULTS + fault + 1);
 
@@ -263,36 +263,36 @@ static unsigned int variant_of(unsigned int call, unsigned int fault)
  * Each call with each fault, in one of the ways to end (I/O errors: in three); HOLDFAST_LONG: in
  * all of them.
  */
-static void every_call_fails(bool states)
+static void inject_fault_at_every_call(bool states)
 {
-	static struct witness witness, *w = &witness;
+	static struct oracle witness, *w = &witness;
 	bool all = getenv("HOLDFAST_LONG") != NULL;
 	unsigned int runs = 0;
 
 	for (unsigned int variant = 0; variant < VARIANTS; variant++) {
-		unsigned int n = run(w, 0, SIM_EIO, variant, states);
+		unsigned int n = run_with_fault(w, 0, SIM_EIO, variant, states);
 
 		assert_true(n > 30);
 		for (unsigned int at = 1; at <= n; at++)
 			for (unsigned int fault = 0; fault < SIM_FAULTS; fault++)
-				if (all || variant_of(at, fault) == variant ||
-				    ((variant == CUTS || variant == RESTARTS) &&
+				if (all || pick_variant(at, fault) == variant ||
+				    ((variant == VARIANT_LOSE_UNSYNCED || variant == VARIANT_RESTART) &&
 				     fault == SIM_EIO)) {
-					(void)run(w, at, (enum sim_fault)fault, variant, states);
+					(void)run_with_fault(w, at, (enum sim_fault)fault, variant, states);
 					runs++;
 				}
 	}
-	print_message("%u runs of %d lives\n", runs, LIVES);
+	print_message("%u runs of %d lives\n", runs, INCARNATIONS);
 }
 
 TEST(states_when_every_call_fails)
 {
-	every_call_fails(true);
+	inject_fault_at_every_call(true);
 }
 
 TEST(events_when_every_call_fails)
 {
-	every_call_fails(false);
+	inject_fault_at_every_call(false);
 }
 
 /* ---- the files alone ---- */
@@ -301,7 +301,7 @@ TEST(events_when_every_call_fails)
 
 static struct state_position position;
 
-static struct sim_inode *file_of(const char *name)
+static struct sim_inode *sim_file(const char *name)
 {
 	return &sim->inode[sim_find(sim->cache, name)->inode];
 }
@@ -314,9 +314,9 @@ static int write_sample(uint64_t generation)
 	int r;
 
 	sample_state(generation, &s);
-	state_position_target(&position, &target);
+	state_choose_write_target(&position, &target);
 	r = state_file_write(&sim->io, &target, &s);
-	state_position_done(&position, &target, generation, r);
+	state_record_write_result(&position, &target, generation, r);
 	return r;
 }
 
@@ -343,9 +343,9 @@ static uint64_t load_sample(void)
 }
 
 /* Power is cut in the sync of this generation, when `sectors` of it are on the platter. */
-static void tear(uint64_t generation, unsigned int sectors)
+static void tear_state_write(uint64_t generation, unsigned int sectors)
 {
-	sim_fail(sim, SYNC, SIM_CRASH_BEFORE);
+	sim_inject_fault(sim, SYNC, SIM_CRASH_BEFORE);
 	assert_int_equal(write_sample(generation), -EIO);
 	assert_true(sim->crashed);
 	sim_power_cut(sim, SIM_CUT_PREFIX, sectors);
@@ -356,7 +356,7 @@ TEST(state_torn_at_each_sector)
 {
 	for (unsigned int prefix = 0; prefix <= STATE_SECTORS; prefix++) {
 		write_samples(prefix, 4);
-		tear(5, prefix);
+		tear_state_write(5, prefix);
 		assert_int_equal(load_sample(), prefix == STATE_SECTORS ? 5 : 4);
 	}
 }
@@ -365,7 +365,7 @@ TEST(state_torn_at_each_sector)
 static void fail_then_cut(enum sim_fault fault, unsigned int call, unsigned int prefix)
 {
 	write_samples(prefix, 3);
-	sim_fail(sim, call, fault);
+	sim_inject_fault(sim, call, fault);
 	sim->cut_syncs = 1;
 	assert_true(write_sample(4) < 0);
 	assert_true(write_sample(5) < 0 && sim->crashed);
@@ -383,23 +383,23 @@ TEST(write_after_a_failed_one_is_cut)
 }
 
 /* A promise that only the page cache has must not be built upon (state_file_settle). */
-TEST(unsynced_state_is_settled)
+TEST(unsynced_state_is_synced_at_start)
 {
 	struct state_target target;
 	uint8_t *platter;
 
 	write_samples(1, 1);
 	/* generation 2 reaches the cache; its sync fails and leaves clean pages */
-	state_position_target(&position, &target);
-	sim_fail(sim, SYNC, SIM_ENOSPC);
+	state_choose_write_target(&position, &target);
+	sim_inject_fault(sim, SYNC, SIM_ENOSPC);
 	assert_int_equal(write_sample(2), -ENOSPC);
-	platter = file_of(STATE_FILE)->platter;
+	platter = sim_file(STATE_FILE)->platter;
 	memcpy(platter + (size_t)target.slot * STATE_SLOT_BYTES,
 	       platter + (size_t)(target.slot ^ 1U) * STATE_SLOT_BYTES, STATE_SLOT_BYTES);
 	/* the next agent reads it, settles, and is cut off in its first write */
 	assert_int_equal(load_sample(), 2);
-	assert_int_equal(state_file_settle(&sim->io, &position), 0);
-	tear(3, 7);
+	assert_int_equal(state_file_resync_slot(&sim->io, &position), 0);
+	tear_state_write(3, 7);
 	assert_int_equal(load_sample(), 2);
 }
 
@@ -410,7 +410,7 @@ TEST(damage_of_state_is_noticed)
 	uint8_t *file;
 
 	write_samples(1, 3);
-	file = file_of(STATE_FILE)->cache;
+	file = sim_file(STATE_FILE)->cache;
 	for (unsigned int slot = 0; slot < STATE_SLOTS; slot++) {
 		struct slot_info info;
 
@@ -422,7 +422,7 @@ TEST(damage_of_state_is_noticed)
 		file[at] ^= 0x01;
 		error[0] = '\0';
 		assert_int_equal(state_file_load(&sim->io, &s, NULL, error), -EBADMSG);
-		assert_has(error, text_of("slot %u, sector %u ", at / STATE_SLOT_BYTES,
+		assert_has(error, format_text("slot %u, sector %u ", at / STATE_SLOT_BYTES,
 					  at % STATE_SLOT_BYTES / STATE_SECTOR_BYTES));
 		assert_has(error, "Do not delete it");
 		/* not cut off, and with room for the directory before it */
@@ -432,18 +432,18 @@ TEST(damage_of_state_is_noticed)
 	}
 	/* a disk that lost a confirmed write: an old slot beside a torn newer one */
 	sample_state(9, &s);
-	state_encode(&s, 8, file);
+	state_encode_slot(&s, 8, file);
 	memcpy(file + STATE_SECTOR_BYTES, file + STATE_SLOT_BYTES + STATE_SECTOR_BYTES,
 	       STATE_SECTOR_BYTES);
 	sample_state(3, &s);
-	state_encode(&s, 2, file + STATE_SLOT_BYTES);
+	state_encode_slot(&s, 2, file + STATE_SLOT_BYTES);
 	assert_int_equal(state_file_load(&sim->io, &s, NULL, error), -EBADMSG);
 	assert_has(error, "generation 8 is lost");
 	/* two states of one generation */
 	sample_state(4, &s);
-	state_encode(&s, 3, file);
+	state_encode_slot(&s, 3, file);
 	s.incarnation++;
-	state_encode(&s, 3, file + STATE_SLOT_BYTES);
+	state_encode_slot(&s, 3, file + STATE_SLOT_BYTES);
 	assert_int_equal(state_file_load(&sim->io, &s, NULL, error), -EBADMSG);
 }
 
@@ -458,7 +458,7 @@ static void fill_ring(uint64_t total, uint32_t size)
 		batch.n = size;
 		for (uint32_t i = 0; i < size; i++)
 			sample_record(batch.first + i, &batch.items[i]);
-		assert_int_equal(ring_file_write(&sim->io, &batch), 0);
+		assert_int_equal(ring_file_write_batch(&sim->io, &batch), 0);
 	}
 }
 
@@ -472,10 +472,10 @@ TEST(damage_of_events_is_noticed)
 		unsigned int refused = 0;
 
 		fill_ring(totals[i], 5);
-		for (uint32_t place = 0; place < RING; place++) {
-			uint8_t *byte = file_of(EVENTS_FILE)->cache + RING_HEADER_BYTES +
-					(size_t)place * EVENT_RECORD_BYTES + place;
-			uint64_t behind = (place + RING - confirmed % RING) % RING;
+		for (uint32_t slot = 0; slot < RING; slot++) {
+			uint8_t *byte = sim_file(EVENTS_FILE)->cache + RING_HEADER_BYTES +
+					(size_t)slot * EVENT_RECORD_BYTES + slot;
+			uint64_t behind = (slot + RING - confirmed % RING) % RING;
 			struct ring_image image;
 			int r;
 
@@ -485,11 +485,11 @@ TEST(damage_of_events_is_noticed)
 			if (behind < STORE_BATCH) { /* the last batch, or the oldest records */
 				assert_int_equal(r, 1);
 				assert_true(image.last >= confirmed);
-				ring_image_done(&image);
+				ring_image_free_items(&image);
 				continue;
 			}
 			assert_int_equal(r, -EBADMSG);
-			assert_has(error, text_of("record %u ", place));
+			assert_has(error, format_text("record %u ", slot));
 			assert_has(error, "Move it away");
 			refused++;
 		}
@@ -509,8 +509,8 @@ TEST(batch_torn_at_each_sector)
 			for (batch.n = 0; batch.n < STORE_BATCH; batch.n++)
 				sample_record(batch.first + batch.n, &batch.items[batch.n]);
 			/* open, size, one write or two if it wraps round, sync */
-			sim_fail(sim, total % RING + STORE_BATCH <= RING ? 4 : 5, SIM_CRASH_BEFORE);
-			assert_int_equal(ring_file_write(&sim->io, &batch), -EIO);
+			sim_inject_fault(sim, total % RING + STORE_BATCH <= RING ? 4 : 5, SIM_CRASH_BEFORE);
+			assert_int_equal(ring_file_write_batch(&sim->io, &batch), -EIO);
 			sim_power_cut(sim, SIM_CUT_PREFIX, prefix);
 			sim->fail_at = 0;
 			assert_int_equal(ring_file_load(&sim->io, &image, error), 1);
@@ -518,7 +518,7 @@ TEST(batch_torn_at_each_sector)
 					 total + (prefix > STORE_BATCH ? STORE_BATCH : prefix));
 			assert_int_equal(image.items[image.n - 1].number, image.last);
 			assert_true(image.n >= (total < RING ? total : RING - STORE_BATCH));
-			ring_image_done(&image);
+			ring_image_free_items(&image);
 		}
 	}
 }
@@ -528,15 +528,15 @@ TEST(damaged_ring_header)
 	struct ring_image image;
 
 	fill_ring(10, 5);
-	file_of(EVENTS_FILE)->cache[20] ^= 1;
+	sim_file(EVENTS_FILE)->cache[20] ^= 1;
 	assert_int_equal(ring_file_load(&sim->io, &image, error), -EBADMSG);
 	assert_has(error, "header");
-	file_of(EVENTS_FILE)->cache[20] ^= 1;
-	file_of(EVENTS_FILE)->cache_size -= 1;
+	sim_file(EVENTS_FILE)->cache[20] ^= 1;
+	sim_file(EVENTS_FILE)->cache_size -= 1;
 	assert_int_equal(ring_file_load(&sim->io, &image, error), -EBADMSG);
-	file_of(EVENTS_FILE)->cache_size = 100;
+	sim_file(EVENTS_FILE)->cache_size = 100;
 	assert_int_equal(ring_file_load(&sim->io, &image, error), -EBADMSG);
-	file_of(EVENTS_FILE)->cache_size = 0;
+	sim_file(EVENTS_FILE)->cache_size = 0;
 	assert_int_equal(ring_file_load(&sim->io, &image, error), -EBADMSG);
 }
 

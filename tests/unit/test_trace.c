@@ -10,7 +10,7 @@
 #define STEPS_MAX 4000
 
 static char path[64];
-static struct trace_start written, back; /* what a trace begins with, and what is read of that */
+static struct trace_start written, read_back; /* what a trace begins with, and what is read of that */
 static struct trace *trace;
 static struct trace_reader *reader;
 static struct trace_entry entry;
@@ -72,7 +72,7 @@ static void make_objects(struct core_config *c)
 
 static void make_durable(struct trace_start *start)
 {
-	start->leftovers[1] = true;
+	start->orphans[1] = true;
 	start->now = (ha_time){123456789};
 	start->has_durable = true;
 	start->durable =
@@ -88,20 +88,20 @@ static void make_durable(struct trace_start *start)
 				       .cluster = {.version = {3, 1}, .ratio = 2},
 				       .resource_names[0] = "ip",
 				       .monitor_names[0] = "cpu",
-				       .monitor_intents[0] = {.version = {3, 2}, .suspended = 1}};
+				       .desired_monitors[0] = {.version = {3, 2}, .suspended = 1}};
 	(void)strcpy(start->durable.group_names[0], "g");
 	(void)strcpy(start->durable.node_names[0], "alpha");
 	(void)strcpy(start->durable.node_names[1], "a-name-with-31-characters-in-it");
-	start->durable.group_intents[0] = (struct group_intent){.version = {3, 4},
+	start->durable.desired_groups[0] = (struct group_desired){.version = {3, 4},
 								.request = {6, 7, 1},
-								.wanted = WANTED_ONLINE,
+								.target_state = TARGET_ONLINE,
 								.owner = 1,
 								.target = NODE_NONE,
 								.cause = CAUSE_ADMIN,
 								.attempt = 9};
-	start->durable.node_intents[1] = (struct node_intent){
-		.version = {3, 5}, .request = {6, 8, 0}, .incarnation = 6, .wanted = WANTED_ONLINE};
-	start->durable.node_intents[0].request.node = NODE_NONE;
+	start->durable.desired_nodes[1] = (struct node_desired){
+		.version = {3, 5}, .request = {6, 8, 0}, .incarnation = 6, .target_state = TARGET_ONLINE};
+	start->durable.desired_nodes[0].request.node = NODE_NONE;
 }
 
 static void make_start(struct trace_start *start)
@@ -178,37 +178,37 @@ static void begin_trace(void)
 }
 
 /* Ends the trace, and returns what trace_open() says of it. */
-static int reopen(void)
+static int finish_and_reopen(void)
 {
 	trace_free(trace);
 	reader = trace_close(reader);
-	return trace_open(path, &back, &reader);
+	return trace_open(path, &read_back, &reader);
 }
 
-static void expect_start(void)
+static void check_start_round_trip(void)
 {
 	begin_trace();
-	assert_int_equal(reopen(), 0);
-	assert_memory_equal(&back.config, &written.config, sizeof back.config);
-	assert_memory_equal(back.leftovers, written.leftovers, sizeof back.leftovers);
-	assert_int_equal(back.now.us, written.now.us);
-	assert_int_equal(back.has_durable, written.has_durable);
-	assert_int_equal(trace_next(reader, &entry), 0);
+	assert_int_equal(finish_and_reopen(), 0);
+	assert_memory_equal(&read_back.config, &written.config, sizeof read_back.config);
+	assert_memory_equal(read_back.orphans, written.orphans, sizeof read_back.orphans);
+	assert_int_equal(read_back.now.us, written.now.us);
+	assert_int_equal(read_back.has_durable, written.has_durable);
+	assert_int_equal(trace_read_entry(reader, &entry), 0);
 }
 
-TEST(start, setup, teardown)
+TEST(start_entry_round_trip, setup, teardown)
 {
-	expect_start();
-	assert_memory_equal(&back.durable, &written.durable, sizeof back.durable);
+	check_start_round_trip();
+	assert_memory_equal(&read_back.durable, &written.durable, sizeof read_back.durable);
 	written.has_durable = false;
-	expect_start();
+	check_start_round_trip();
 	written.config.nodes[1].n_fence_levels = FENCE_LEVELS_MAX + 1;
 	begin_trace();
-	assert_int_equal(reopen(), -EBADMSG);
+	assert_int_equal(finish_and_reopen(), -EBADMSG);
 }
 
 /* The largest one there can be fits into an entry. */
-TEST(largest_config, setup, teardown)
+TEST(largest_config_fits, setup, teardown)
 {
 	struct core_config *c = &written.config;
 
@@ -237,37 +237,37 @@ TEST(largest_config, setup, teardown)
 		c->monitors[i] = c->monitors[0];
 		(void)strcpy(c->monitors[i].name, c->nodes[1].name);
 	}
-	expect_start();
+	check_start_round_trip();
 }
 
 /* The queue of the agent keeps the text of each event that has one. */
-TEST(texts)
+TEST(event_text_field_is_located)
 {
 	struct core_event event = {.type = CORE_EVENT_TICK};
 
-	assert_null(trace_event_text(&event));
-	event.type = CORE_EVENT_FOUND;
-	assert_ptr_equal(trace_event_text(&event), &event.found.text);
+	assert_null(trace_event_text_field(&event));
+	event.type = CORE_EVENT_UNMANAGED;
+	assert_ptr_equal(trace_event_text_field(&event), &event.unmanaged.text);
 	event.type = CORE_EVENT_SITE_RECORD;
-	assert_ptr_equal(trace_event_text(&event), &event.site_record.text);
+	assert_ptr_equal(trace_event_text_field(&event), &event.site_record.text);
 }
 
 /* Each field of its own value, so that none can stand for another. */
-#define ANSWER                                                                          \
+#define PROBE_REPLY_FIELDS                                                                          \
 	.incarnation = 1, .stamp = {2}, .from_incarnation = 3, .token = UINT64_MAX - 4, \
 	.lease_us = 5, .lease_epoch = 6, .progress = 7, .age_us = 8, .from = 1
-static const struct disk_beat beats[2] = {
+static const struct qdisk_heartbeat disk_heartbeats[2] = {
 	{.incarnation = 1,
 	 .number = 2,
 	 .claim = 3,
-	 .hold_us = 4,
+	 .lock_us = 4,
 	 .renewal = 5,
 	 .epoch = 6,
 	 .installed = 7,
-	 .heard = 8,
+	 .reachable = 8,
 	 .mode = NODE_MODE_ONLINE,
 	 .empty = true},
-	{.incarnation = 9, .fit = true},
+	{.incarnation = 9, .eligible = true},
 };
 static const struct core_event samples[] = {
 	{.type = CORE_EVENT_TICK},
@@ -291,32 +291,32 @@ static const struct core_event samples[] = {
 	{.type = CORE_EVENT_FENCED, .fenced = {1, 12, {990}}},
 	{.type = CORE_EVENT_LEAVE},
 	{.type = CORE_EVENT_STAY_STOPPED},
-	{.type = CORE_EVENT_WAS_ALONE},
+	{.type = CORE_EVENT_PEER_WAS_ABSENT},
 	{.type = CORE_EVENT_MACS, .macs = {2, {{2, 0, 0, 0, 0, 1}, {2, 3, 4, 5, 6, 7}}}},
 	{.type = CORE_EVENT_FENCE_DONE,
 	 .fence_done = {0xfffffff1, RESOURCE_RESULT_TIMEOUT, "still on"}},
 	{.type = CORE_EVENT_FENCE_CHECK, .fence_check = {1, FENCE_CHECK_ERROR, "wrong password"}},
 	{.type = CORE_EVENT_REQUEST, .request = {.kind = REQUEST_FENCE_CONFIRM, .target = 1}},
 	{.type = CORE_EVENT_STORAGE, .storage = {0, STORAGE_LOST, 9000000}},
-	{.type = CORE_EVENT_OBSTACLE, .obstacle = {0, OBSTACLE_LINK, 300000, "no carrier"}},
-	{.type = CORE_EVENT_FOUND, .found = {1, FOUND_RUNNING, "by hand"}},
+	{.type = CORE_EVENT_PREREQ, .prereq = {0, PREREQ_NO_LINK, 300000, "no carrier"}},
+	{.type = CORE_EVENT_UNMANAGED, .unmanaged = {1, UNMANAGED_RUNNING, "by hand"}},
 	{.type = CORE_EVENT_ARBITER, .arbiter = {{5}}},
-	{.type = CORE_EVENT_ASKED, .asked = {7, ASKED_ANSWERED, "02:00:00:00:00:01"}},
-	{.type = CORE_EVENT_PROBE_ANSWER, .probe = {{ANSWER, .grant = true}, 7}},
-	{.type = CORE_EVENT_PROBE_ANSWER, .probe = {{ANSWER, .gone = true}, 0}},
-	{.type = CORE_EVENT_PROBE_ANSWER, .probe = {{ANSWER, .leased = true}, 0}},
-	{.type = CORE_EVENT_KERNEL, .kernel = {9, {{10}, {UINT64_MAX}}, 11, 1}},
-	{.type = CORE_EVENT_KERNEL, .kernel = {12, {{13}, {14}}, 0, NODE_NONE}},
-	{.type = CORE_EVENT_TAKEN_BACK, .taken_back = {15, {{16}, {17}}}},
-	{.type = CORE_EVENT_DISK_ROWS, .disk_rows = {&written.durable}},
-	{.type = CORE_EVENT_DISK, .disk = {.round = 10, .beats = beats, .order = {11, 1}}},
+	{.type = CORE_EVENT_ADDRESS_PROBED, .asked = {7, ADDRESS_PROBE_REPLIED, "02:00:00:00:00:01"}},
+	{.type = CORE_EVENT_PROBE_REPLY, .probe = {{PROBE_REPLY_FIELDS, .grant = true}, 7}},
+	{.type = CORE_EVENT_PROBE_REPLY, .probe = {{PROBE_REPLY_FIELDS, .daemon_gone = true}, 0}},
+	{.type = CORE_EVENT_PROBE_REPLY, .probe = {{PROBE_REPLY_FIELDS, .lease_valid = true}, 0}},
+	{.type = CORE_EVENT_BPF_STATE, .kernel = {9, {{10}, {UINT64_MAX}}, 11, 1}},
+	{.type = CORE_EVENT_BPF_STATE, .kernel = {12, {{13}, {14}}, 0, NODE_NONE}},
+	{.type = CORE_EVENT_DELEGATION_REVOKED, .revoked = {15, {{16}, {17}}}},
+	{.type = CORE_EVENT_DISK_RECORDS, .disk_records = {&written.durable}},
+	{.type = CORE_EVENT_DISK, .disk = {.round = 10, .slots = disk_heartbeats, .poison_pill = {11, 1}}},
 	{.type = CORE_EVENT_DISK, .disk = {.round = 12, .result = -EIO, .text = "gone"}},
 	{.type = CORE_EVENT_VOLUME,
-	 .volume = {.copy = COPY_PARTIAL,
+	 .volume = {.state = REPLICA_PARTIAL,
 		    .percent = 40,
 		    .frozen = true,
-		    .change = 1,
-		    .clearance = 2,
+		    .seq = 1,
+		    .applied_directive = 2,
 		    .connected = 2,
 		    .in_sync = 2,
 		    .promoted = 1,
@@ -327,46 +327,46 @@ static const struct core_event samples[] = {
 /* What `got` points to is compared first, and the pointer is then that of `sample`. */
 static void assert_same_event(struct core_event *got, const struct core_event *sample)
 {
-	const char **text = trace_event_text(got);
+	const char **text = trace_event_text_field(got);
 
 	assert_int_equal(got->type, sample->type);
 	if (text) {
-		const char *own = *trace_event_text(codec_source(sample));
+		const char *expected = *trace_event_text_field(codec_unconst(sample));
 
-		assert_string_equal(*text, own ? own : "");
-		*text = own;
+		assert_string_equal(*text, expected ? expected : "");
+		*text = expected;
 	}
-	if (got->type == CORE_EVENT_DISK_ROWS) {
-		assert_memory_equal(got->disk_rows.state, &written.durable, sizeof written.durable);
-		got->disk_rows = sample->disk_rows;
+	if (got->type == CORE_EVENT_DISK_RECORDS) {
+		assert_memory_equal(got->disk_records.state, &written.durable, sizeof written.durable);
+		got->disk_records = sample->disk_records;
 	}
 	if (got->type == CORE_EVENT_DISK) {
-		if (sample->disk.beats)
-			assert_memory_equal(got->disk.beats, beats, sizeof beats);
-		got->disk.beats = sample->disk.beats;
+		if (sample->disk.slots)
+			assert_memory_equal(got->disk.slots, disk_heartbeats, sizeof disk_heartbeats);
+		got->disk.slots = sample->disk.slots;
 	}
 	assert_memory_equal(got, sample, sizeof *got);
 }
 
-TEST(events, setup, teardown)
+TEST(events_round_trip, setup, teardown)
 {
 	begin_trace();
 	for (size_t i = 0; i < SAMPLES; i++)
-		trace_event(trace, (ha_time){1000 + i}, &samples[i]);
-	assert_int_equal(reopen(), 0);
+		trace_record_event(trace, (ha_time){1000 + i}, &samples[i]);
+	assert_int_equal(finish_and_reopen(), 0);
 	for (size_t i = 0; i < SAMPLES; i++) {
-		assert_int_equal(trace_next(reader, &entry), 1);
+		assert_int_equal(trace_read_entry(reader, &entry), 1);
 		assert_int_equal(entry.now.us, 1000 + i);
 		assert_null(entry.config);
 		assert_same_event(&entry.event, &samples[i]);
 	}
-	assert_int_equal(trace_next(reader, &entry), 0);
+	assert_int_equal(trace_read_entry(reader, &entry), 0);
 }
 
 /* What no agent records is not let through. */
-TEST(events_out_of_range, setup, teardown)
+TEST(out_of_range_events_are_rejected, setup, teardown)
 {
-	static const struct disk_beat bad[2] = {{.mode = NODE_MODE_COUNT_}};
+	static const struct qdisk_heartbeat bad[2] = {{.mode = NODE_MODE_COUNT_}};
 	static const struct core_event events[] = {
 		{.type = CORE_EVENT_REQUEST, .request = {.kind = REQUEST_KIND_COUNT_}},
 		{.type = CORE_EVENT_REQUEST, .request = {.kind = REQUEST_GROUP_STOP, .group = 1}},
@@ -380,19 +380,19 @@ TEST(events_out_of_range, setup, teardown)
 		{.type = CORE_EVENT_MONITOR, .monitor = {2, MONITOR_ERROR, NULL}},
 		{.type = CORE_EVENT_MONITOR, .monitor = {0, MONITOR_SUSPENDED, NULL}},
 		{.type = CORE_EVENT_RESOURCE_LOST, .resource_lost = {2, NULL}},
-		{.type = CORE_EVENT_PROBE_ANSWER, .probe = {{.from = 2}, 0}},
-		{.type = CORE_EVENT_PROBE_ANSWER, .probe = {{.from = 1}, LINKS_MAX}},
-		{.type = CORE_EVENT_KERNEL, .kernel = {.refused_epoch = 1, .refused_by = 2}},
+		{.type = CORE_EVENT_PROBE_REPLY, .probe = {{.from = 2}, 0}},
+		{.type = CORE_EVENT_PROBE_REPLY, .probe = {{.from = 1}, LINKS_MAX}},
+		{.type = CORE_EVENT_BPF_STATE, .kernel = {.refused_epoch = 1, .refused_by = 2}},
 		{.type = CORE_EVENT_FENCE_CHECK, .fence_check = {2, FENCE_CHECK_NORMAL, NULL}},
 		{.type = CORE_EVENT_FENCE_CHECK, .fence_check = {0, FENCE_CHECK_COUNT_, NULL}},
-		{.type = CORE_EVENT_OBSTACLE, .obstacle = {GROUPS_MAX, OBSTACLE_LINK, 0, NULL}},
-		{.type = CORE_EVENT_OBSTACLE, .obstacle = {0, OBSTACLE_COUNT_, 0, NULL}},
-		{.type = CORE_EVENT_FOUND, .found = {RESOURCES_MAX, FOUND_RUNNING, NULL}},
-		{.type = CORE_EVENT_FOUND, .found = {0, FOUND_STANDBY + 1, NULL}},
-		{.type = CORE_EVENT_ASKED, .asked = {1, ASKED_RESULT_COUNT_, NULL}},
-		{.type = CORE_EVENT_DISK, .disk = {.round = 1, .beats = bad}},
+		{.type = CORE_EVENT_PREREQ, .prereq = {GROUPS_MAX, PREREQ_NO_LINK, 0, NULL}},
+		{.type = CORE_EVENT_PREREQ, .prereq = {0, PREREQ_COUNT_, 0, NULL}},
+		{.type = CORE_EVENT_UNMANAGED, .unmanaged = {RESOURCES_MAX, UNMANAGED_RUNNING, NULL}},
+		{.type = CORE_EVENT_UNMANAGED, .unmanaged = {0, UNMANAGED_STANDBY + 1, NULL}},
+		{.type = CORE_EVENT_ADDRESS_PROBED, .asked = {1, ADDRESS_PROBE_RESULT_COUNT_, NULL}},
+		{.type = CORE_EVENT_DISK, .disk = {.round = 1, .slots = bad}},
 		{.type = CORE_EVENT_VOLUME, .volume = {.volume = 1}},
-		{.type = CORE_EVENT_VOLUME, .volume = {.copy = COPY_STATE_COUNT_}},
+		{.type = CORE_EVENT_VOLUME, .volume = {.state = REPLICA_STATE_COUNT_}},
 		{.type = CORE_EVENT_REQUEST,
 		 .request = {.kind = REQUEST_FENCE_CONFIRM, .target = 2}},
 		{.type = CORE_EVENT_REQUEST,
@@ -401,37 +401,37 @@ TEST(events_out_of_range, setup, teardown)
 
 	for (size_t i = 0; i < sizeof events / sizeof events[0]; i++) {
 		begin_trace();
-		trace_event(trace, written.now, &events[i]);
-		assert_int_equal(reopen(), 0);
-		assert_int_equal(trace_next(reader, &entry), -EBADMSG);
+		trace_record_event(trace, written.now, &events[i]);
+		assert_int_equal(finish_and_reopen(), 0);
+		assert_int_equal(trace_read_entry(reader, &entry), -EBADMSG);
 	}
 }
 
 /* From there on indexes mean what the new configuration says. */
-TEST(reconfigured, setup, teardown)
+TEST(reconfiguration_changes_index_limits, setup, teardown)
 {
-	const struct core_event verdict = {.type = CORE_EVENT_MONITOR,
+	const struct core_event monitor_result = {.type = CORE_EVENT_MONITOR,
 					   .monitor = {2, MONITOR_NORMAL, NULL}};
 	struct core_config *c = &written.config;
 
 	begin_trace();
-	trace_event(trace, written.now, &(struct core_event){.type = CORE_EVENT_TICK});
+	trace_record_event(trace, written.now, &(struct core_event){.type = CORE_EVENT_TICK});
 	c->n_monitors = 3;
 	c->objects_hash++;
 	c->monitors[2] = c->monitors[1];
 	(void)strcpy(c->monitors[2].name, "newer");
-	trace_reconfigure(trace, (ha_time){99}, c);
-	trace_event(trace, (ha_time){100}, &verdict);
-	assert_int_equal(reopen(), 0);
-	assert_int_equal(trace_next(reader, &entry), 1);
-	assert_int_equal(trace_next(reader, &entry), 1);
+	trace_record_reconfigure(trace, (ha_time){99}, c);
+	trace_record_event(trace, (ha_time){100}, &monitor_result);
+	assert_int_equal(finish_and_reopen(), 0);
+	assert_int_equal(trace_read_entry(reader, &entry), 1);
+	assert_int_equal(trace_read_entry(reader, &entry), 1);
 	assert_int_equal(entry.now.us, 99);
 	assert_non_null(entry.config);
 	assert_memory_equal(entry.config, c, sizeof *c);
-	assert_int_equal(trace_next(reader, &entry), 1);
+	assert_int_equal(trace_read_entry(reader, &entry), 1);
 	assert_null(entry.config);
 	assert_int_equal(entry.event.monitor.monitor, 2);
-	assert_int_equal(trace_next(reader, &entry), 0);
+	assert_int_equal(trace_read_entry(reader, &entry), 0);
 }
 
 /* ---- replay: two cores that talk, one of them recorded ---- */
@@ -442,7 +442,7 @@ struct history {
 };
 
 /* Of what a step decided; pointers and padding do not take part. */
-static void note(struct history *h, const struct core_actions *actions)
+static void record_actions_hash(struct history *h, const struct core_actions *actions)
 {
 	uint64_t hash = 1469598103934665603ULL;
 
@@ -459,7 +459,7 @@ static void note(struct history *h, const struct core_actions *actions)
 	h->hash[h->n++] = hash;
 }
 
-struct side {
+struct sim_node {
 	struct core *core;
 	struct core_actions *actions;
 	struct trace *trace;	 /* NULL: not recorded */
@@ -469,13 +469,13 @@ struct side {
 	struct durable_state durable;
 };
 
-static void step(struct side *s, ha_time now, const struct core_event *event)
+static void step_node(struct sim_node *s, ha_time now, const struct core_event *event)
 {
 	if (s->trace)
-		trace_event(s->trace, now, event);
+		trace_record_event(s->trace, now, event);
 	core_step(s->core, event, now, s->actions);
 	if (s->history)
-		note(s->history, s->actions);
+		record_actions_hash(s->history, s->actions);
 	for (size_t i = 0; i < s->actions->n; i++) {
 		const struct core_action *a = &s->actions->action[i];
 
@@ -483,7 +483,7 @@ static void step(struct side *s, ha_time now, const struct core_event *event)
 			s->send = true;
 		if (a->type == CORE_ACTION_PERSIST) {
 			s->persist = true;
-			core_durable(s->core, &s->durable);
+			core_get_durable_state(s->core, &s->durable);
 		}
 		if (a->type == CORE_ACTION_RESOURCE_START || a->type == CORE_ACTION_RESOURCE_STOP)
 			s->operation = a->resource.operation;
@@ -492,11 +492,11 @@ static void step(struct side *s, ha_time now, const struct core_event *event)
 	}
 }
 
-static void serve(struct side *s, struct side *other, ha_time now)
+static void service_node(struct sim_node *s, struct sim_node *other, ha_time now)
 {
 	if (s->persist) {
 		s->persist = false;
-		step(s, now,
+		step_node(s, now,
 		     &(struct core_event){.type = CORE_EVENT_PERSISTED,
 					  .persisted = {s->durable.generation, 0}});
 	}
@@ -504,23 +504,23 @@ static void serve(struct side *s, struct side *other, ha_time now)
 		uint32_t operation = s->operation;
 
 		s->operation = 0;
-		step(s, now,
+		step_node(s, now,
 		     &(struct core_event){.type = CORE_EVENT_RESOURCE_DONE,
 					  .resource_done = {operation, RESOURCE_RESULT_OK, NULL}});
 	}
 	if (s->send) {
 		s->send = false;
 		if (s->trace)
-			trace_sent(s->trace, now);
-		step(other, now,
-		     &(struct core_event){.type = CORE_EVENT_VECTOR,
-					  .vector = {core_vector(s->core, now), 0}});
+			trace_record_heartbeat_sent(s->trace, now);
+		step_node(other, now,
+		     &(struct core_event){.type = CORE_EVENT_HEARTBEAT,
+					  .heartbeat = {core_build_heartbeat(s->core, now), 0}});
 	}
-	if (ha_time_reached(core_deadline(s->core), now))
-		step(s, now, &(struct core_event){.type = CORE_EVENT_TICK});
+	if (ha_time_reached(core_next_deadline(s->core), now))
+		step_node(s, now, &(struct core_event){.type = CORE_EVENT_TICK});
 }
 
-static void make_side(struct side *s, const struct trace_start *start, uint8_t self)
+static void init_node(struct sim_node *s, const struct trace_start *start, uint8_t self)
 {
 	struct core_config config = start->config;
 
@@ -529,52 +529,52 @@ static void make_side(struct side *s, const struct trace_start *start, uint8_t s
 	config.disk_timeout_us = 0;
 	s->actions = calloc(1, sizeof *s->actions);
 	assert_non_null(s->actions);
-	assert_int_equal(core_new(&config, &start->durable, start->leftovers, start->now, &s->core),
+	assert_int_equal(core_new(&config, &start->durable, start->orphans, start->now, &s->core),
 			 0);
 }
 
-static void free_side(struct side *s)
+static void free_node(struct sim_node *s)
 {
 	core_free(s->core);
 	free(s->actions);
 }
 
-TEST(replay, setup, teardown)
+TEST(replay_reproduces_actions, setup, teardown)
 {
 	static struct history history, again;
-	struct side a = {0}, b = {.history = &history}, copy = {0};
+	struct sim_node a = {0}, b = {.history = &history}, replayed = {0};
 	struct core_self_info info;
 	ha_time now = written.now;
 	int r;
 
-	make_side(&a, &written, 0);
-	make_side(&b, &written, 1);
+	init_node(&a, &written, 0);
+	init_node(&b, &written, 1);
 	begin_trace();
 	b.trace = trace;
 	for (int i = 0; i < 4000; i++) {
 		now = ha_time_add(now, 1000);
-		serve(&a, &b, now);
-		serve(&b, &a, now);
+		service_node(&a, &b, now);
+		service_node(&b, &a, now);
 	}
-	core_self_info(b.core, now, &info);
+	core_get_self_info(b.core, now, &info);
 	assert_int_equal(info.view.members, 3); /* something happened that is worth a replay */
 	assert_true(history.n > 50);
 
-	assert_int_equal(reopen(), 0);
-	make_side(&copy, &back, back.config.self);
-	while ((r = trace_next(reader, &entry)) > 0) {
+	assert_int_equal(finish_and_reopen(), 0);
+	init_node(&replayed, &read_back, read_back.config.self);
+	while ((r = trace_read_entry(reader, &entry)) > 0) {
 		if (entry.sent) {
-			(void)core_vector(copy.core, entry.now);
+			(void)core_build_heartbeat(replayed.core, entry.now);
 			continue;
 		}
-		core_step(copy.core, &entry.event, entry.now, copy.actions);
-		note(&again, copy.actions);
+		core_step(replayed.core, &entry.event, entry.now, replayed.actions);
+		record_actions_hash(&again, replayed.actions);
 	}
 	assert_int_equal(r, 0);
 	assert_memory_equal(&again, &history, sizeof history);
-	free_side(&a);
-	free_side(&b);
-	free_side(&copy);
+	free_node(&a);
+	free_node(&b);
+	free_node(&replayed);
 }
 
 /*
@@ -586,7 +586,7 @@ TEST(replay, setup, teardown)
 
 static void write_seed(struct trace_start *start)
 {
-	struct side a = {0}, b = {0};
+	struct sim_node a = {0}, b = {0};
 	ha_time now = start->now;
 
 	start->config.takeover = TAKEOVER_FENCE;
@@ -598,65 +598,65 @@ static void write_seed(struct trace_start *start)
 	start->config.nodes[1].votes = 1;
 	start->config.nodes[0].fence_delay_us = 0;
 	start->config.fence_priority_us = 0;
-	make_side(&a, start, 0);
-	make_side(&b, start, 1);
+	init_node(&a, start, 0);
+	init_node(&b, start, 1);
 	assert_int_equal(trace_new(SEED, start, &b.trace), 0);
-	step(&b, now,
+	step_node(&b, now,
 	     &(struct core_event){.type = CORE_EVENT_FENCE_CHECK,
 				  .fence_check = {0, FENCE_CHECK_NORMAL, "on"}});
 	for (int i = 0; i < 1600 && !b.fencing; i++) {
 		now = ha_time_add(now, 1000);
 		if (i < 700)
-			serve(&a, &b, now);
-		serve(&b, &a, now);
+			service_node(&a, &b, now);
+		service_node(&b, &a, now);
 	}
 	assert_true(b.fencing);
-	step(&b, now,
+	step_node(&b, now,
 	     &(struct core_event){.type = CORE_EVENT_FENCE_DONE,
 				  .fence_done = {b.fencing, RESOURCE_RESULT_OK, "off"}});
 	trace_free(b.trace);
-	free_side(&a);
-	free_side(&b);
+	free_node(&a);
+	free_node(&b);
 }
 
-TEST(seed, setup, teardown)
+TEST(fuzz_seed_is_readable, setup, teardown)
 {
 	unsigned int n[CORE_EVENT_TYPE_COUNT_] = {0};
 	int r;
 
 	if (getenv("HB_WRITE_SEEDS"))
 		write_seed(&written);
-	assert_int_equal(trace_open(SEED, &back, &reader), 0);
-	while ((r = trace_next(reader, &entry)) > 0)
+	assert_int_equal(trace_open(SEED, &read_back, &reader), 0);
+	while ((r = trace_read_entry(reader, &entry)) > 0)
 		n[entry.event.type]++;
 	assert_int_equal(r, 0);
-	assert_true(n[CORE_EVENT_VECTOR] > 5 && n[CORE_EVENT_PERSISTED] > 0);
+	assert_true(n[CORE_EVENT_HEARTBEAT] > 5 && n[CORE_EVENT_PERSISTED] > 0);
 	assert_true(n[CORE_EVENT_FENCE_CHECK] == 1 && n[CORE_EVENT_FENCE_DONE] == 1);
 }
 
-TEST(damage, setup, teardown)
+TEST(truncated_and_corrupt_traces, setup, teardown)
 {
 	static uint8_t bytes[16384];
 	size_t n;
 
 	begin_trace();
-	trace_event(trace, written.now, &(struct core_event){.type = CORE_EVENT_TICK});
-	assert_int_equal(reopen(), 0);
+	trace_record_event(trace, written.now, &(struct core_event){.type = CORE_EVENT_TICK});
+	assert_int_equal(finish_and_reopen(), 0);
 	n = reader->map_bytes;
 	assert_in_range(n, 100, sizeof bytes);
 	memcpy(bytes, reader->map, n);
 	reader = trace_close(reader);
 	for (size_t cut = 0; cut < n; cut++) {
-		if (trace_open_bytes(bytes, cut, &back, &reader) < 0)
+		if (trace_open_bytes(bytes, cut, &read_back, &reader) < 0)
 			continue;
-		assert_int_equal(trace_next(reader, &entry), 0); /* cut off: the end */
+		assert_int_equal(trace_read_entry(reader, &entry), 0); /* cut off: the end */
 		reader = trace_close(reader);
 	}
-	assert_int_equal(trace_open("/nonexistent/trace", &back, &reader), -ENOENT);
+	assert_int_equal(trace_open("/nonexistent/trace", &read_back, &reader), -ENOENT);
 	bytes[0] ^= 1;
-	assert_int_equal(trace_open_bytes(bytes, n, &back, &reader), -EBADMSG);
+	assert_int_equal(trace_open_bytes(bytes, n, &read_back, &reader), -EBADMSG);
 	bytes[0] ^= 1;
 	bytes[n - 1] = CORE_EVENT_TYPE_COUNT_;
-	assert_int_equal(trace_open_bytes(bytes, n, &back, &reader), 0);
-	assert_int_equal(trace_next(reader, &entry), -EBADMSG);
+	assert_int_equal(trace_open_bytes(bytes, n, &read_back, &reader), 0);
+	assert_int_equal(trace_read_entry(reader, &entry), -EBADMSG);
 }

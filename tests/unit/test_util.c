@@ -25,7 +25,7 @@ TEST(parse_u64)
 		const char *text;
 		int r;
 		uint64_t value;
-	} rows[] = {
+	} cases[] = {
 		{"0", 0, 0},
 		{"42", 0, 42},
 		{"100", 0, 100},
@@ -41,11 +41,11 @@ TEST(parse_u64)
 		{"99999999999999999999999", -ERANGE, 0},
 	};
 
-	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		uint64_t v = 7;
 
-		assert_int_equal(parse_u64(rows[i].text, 0, 100, &v), rows[i].r);
-		assert_int_equal(v, rows[i].r < 0 ? 7 : rows[i].value);
+		assert_int_equal(parse_u64(cases[i].text, 0, 100, &v), cases[i].r);
+		assert_int_equal(v, cases[i].r < 0 ? 7 : cases[i].value);
 	}
 }
 
@@ -55,7 +55,7 @@ TEST(parse_duration)
 		const char *text;
 		int r;
 		uint64_t us;
-	} rows[] = {
+	} cases[] = {
 		{"0", 0, 0},
 		{"1us", 0, 1},
 		{"30ms", 0, 30000},
@@ -79,11 +79,11 @@ TEST(parse_duration)
 		{"", -EINVAL, 0},
 	};
 
-	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		uint64_t v = 7;
 
-		assert_int_equal(parse_duration_us(rows[i].text, &v), rows[i].r);
-		assert_int_equal(v, rows[i].r < 0 ? 7 : rows[i].us);
+		assert_int_equal(parse_duration_us(cases[i].text, &v), cases[i].r);
+		assert_int_equal(v, cases[i].r < 0 ? 7 : cases[i].us);
 	}
 }
 
@@ -133,20 +133,20 @@ TEST(format_duration)
 	assert_string_equal(format_duration(text, 7200000000), "2h");
 }
 
-TEST(parse_name)
+TEST(parse_object_name)
 {
-	assert_int_equal(parse_name("web-1.example_A"), 0);
-	assert_int_equal(parse_name("1234567890123456789012345678901"), 0);
-	assert_int_equal(parse_name("12345678901234567890123456789012"), -EINVAL);
-	assert_int_equal(parse_name(""), -EINVAL);
-	assert_int_equal(parse_name("-x"), -EINVAL);
-	assert_int_equal(parse_name(".x"), -EINVAL);
-	assert_int_equal(parse_name("a b"), -EINVAL);
-	assert_int_equal(parse_name("a/b"), -EINVAL);
+	assert_int_equal(parse_object_name("web-1.example_A"), 0);
+	assert_int_equal(parse_object_name("1234567890123456789012345678901"), 0);
+	assert_int_equal(parse_object_name("12345678901234567890123456789012"), -EINVAL);
+	assert_int_equal(parse_object_name(""), -EINVAL);
+	assert_int_equal(parse_object_name("-x"), -EINVAL);
+	assert_int_equal(parse_object_name(".x"), -EINVAL);
+	assert_int_equal(parse_object_name("a b"), -EINVAL);
+	assert_int_equal(parse_object_name("a/b"), -EINVAL);
 }
 
 /* One description of a record, both ways. */
-struct thing {
+struct sample_record {
 	uint8_t one, low;
 	uint16_t two;
 	uint32_t four;
@@ -155,7 +155,7 @@ struct thing {
 	uint8_t bytes[3];
 };
 
-static void code_thing(struct codec *c, struct thing *t)
+static void code_sample_record(struct codec *c, struct sample_record *t)
 {
 	struct codec_bits bits;
 
@@ -165,7 +165,7 @@ static void code_thing(struct codec *c, struct thing *t)
 	codec_u32(c, &t->four);
 	codec_u64(c, &t->eight);
 	codec_bool(c, &t->yes);
-	bits = codec_bits(c);
+	bits = codec_bits_begin(c);
 	codec_bits_u8(c, &bits, 3, &t->low);
 	codec_bit(c, &bits, &t->bit);
 	codec_bits_end(c, &bits);
@@ -173,63 +173,63 @@ static void code_thing(struct codec *c, struct thing *t)
 	codec_bytes(c, t->bytes, sizeof t->bytes);
 }
 
-TEST(codec)
+TEST(codec_round_trip_and_truncation)
 {
 	static const uint8_t want[] = {'t', 'h', 1,  2,	 3,  4, 5,    6, 7, 8,	 9,   10,
 				       11,  12,	 13, 14, 15, 1, 0x0d, 0, 0, 'a', 'b', 'c'};
-	const struct thing thing = {1,	  5,	0x0203,		0x04050607, 0x08090a0b0c0d0e0f,
+	const struct sample_record record = {1,	  5,	0x0203,		0x04050607, 0x08090a0b0c0d0e0f,
 				    true, true, {'a', 'b', 'c'}};
 	uint8_t data[sizeof want + 1];
 
 	for (size_t n = 0; n <= sizeof want; n++) {
 		struct codec w = codec_writer(data, n), r = codec_reader(want, n);
-		struct thing back = {0};
+		struct sample_record decoded = {0};
 
 		memset(data, 0xee, sizeof data);
-		code_thing(&w, codec_source(&thing));
-		code_thing(&r, &back);
+		code_sample_record(&w, codec_unconst(&record));
+		code_sample_record(&r, &decoded);
 		assert_int_equal(data[n], 0xee); /* nothing beyond the end */
-		assert_int_equal(w.bad, n < sizeof want);
-		assert_int_equal(r.bad, n < sizeof want);
-		assert_int_equal(back.eight, n < 17 ? 0 : thing.eight);
+		assert_int_equal(w.failed, n < sizeof want);
+		assert_int_equal(r.failed, n < sizeof want);
+		assert_int_equal(decoded.eight, n < 17 ? 0 : record.eight);
 	}
 	assert_memory_equal(data, want, sizeof want);
 }
 
 /* What is not as it was written is refused. */
-TEST(codec_refuses)
+TEST(codec_rejects_invalid_bytes)
 {
-	const struct thing thing = {.one = 1};
+	const struct sample_record record = {.one = 1};
 	uint8_t data[24];
 
 	for (size_t at = 0; at < sizeof data; at++) {
 		struct codec w = codec_writer(data, sizeof data);
 		struct codec r = codec_reader(data, sizeof data);
-		struct thing back;
+		struct sample_record decoded;
 
-		code_thing(&w, codec_source(&thing));
+		code_sample_record(&w, codec_unconst(&record));
 		data[at] ^= 0x80;
-		code_thing(&r, &back);
-		assert_int_equal(r.bad, at < 2 || (at >= 17 && at < 21));
-		assert_int_equal(codec_left(&r), 0);
+		code_sample_record(&r, &decoded);
+		assert_int_equal(r.failed, at < 2 || (at >= 17 && at < 21));
+		assert_int_equal(codec_bytes_left(&r), 0);
 	}
 }
 
 /* A whole record that is looked for once. */
-TEST(codec_need)
+TEST(codec_reserve)
 {
 	uint8_t data[5] = {1, 2, 3, 4, 5}, one;
 	struct codec r = codec_reader(data, sizeof data);
-	struct codec part = codec_part(&r, 2);
+	struct codec part = codec_slice(&r, 2);
 	uint64_t eight;
 
-	assert_false(codec_need(&part, 3));
-	assert_true(part.bad);
-	assert_true(codec_need(&r, 2));
+	assert_false(codec_reserve(&part, 3));
+	assert_true(part.failed);
+	assert_true(codec_reserve(&r, 2));
 	codec_u8(&r, &one);
 	assert_int_equal(one, 3);
 	codec_u64(&r, &eight); /* more than that, and than there is */
-	assert_true(r.bad && eight == 0);
+	assert_true(r.failed && eight == 0);
 	assert_int_equal(codec_get_u8(&r), 0);
 }
 
@@ -241,7 +241,7 @@ TEST(hashes)
 	assert_int_not_equal(hash64_u64(HASH64_INIT, 1), hash64_u64(HASH64_INIT, 256));
 }
 
-TEST(masks)
+TEST(node_masks)
 {
 	unsigned int n, seen = 0;
 
@@ -252,7 +252,7 @@ TEST(masks)
 	assert_int_equal(node_mask_count(0xf0), 4);
 }
 
-TEST(time)
+TEST(time_arithmetic)
 {
 	ha_time a = {100}, b = {300};
 
@@ -261,11 +261,11 @@ TEST(time)
 	assert_int_equal(ha_time_add(a, UINT64_MAX).us, UINT64_MAX); /* never, not wrapped */
 	assert_true(ha_time_reached(a, a));
 	assert_false(ha_time_before(a, a));
-	assert_true(clock_boot().us <= clock_boot().us);
+	assert_true(clock_boottime().us <= clock_boottime().us);
 	assert_true(clock_wall_us() > 1600000000000000);
 }
 
-TEST(ratelimit)
+TEST(log_rate_limit)
 {
 	struct log_ratelimit limit = {0};
 	unsigned int suppressed = 99, let_through = 0;
@@ -277,32 +277,32 @@ TEST(ratelimit)
 	assert_int_equal(suppressed, 100 - LOG_RATELIMIT_BURST);
 }
 
-TEST(printable)
+TEST(utf8_is_printable)
 {
 	static const struct {
 		const char *text;
 		bool printable;
-	} rows[] = {
+	} cases[] = {
 		{"", true},	 {"abc \xc3\xa4", true}, {"a\nb", false},  {"a\x7f", false},
 		{"\xc3", false}, {"\x1b[1m", false},	 {"a\xff", false},
 	};
 
-	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-		assert_int_equal(utf8_is_printable(rows[i].text), rows[i].printable);
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+		assert_int_equal(utf8_is_printable(cases[i].text), cases[i].printable);
 }
 
-TEST(utf8_part)
+TEST(utf8_prefix_length)
 {
-	assert_int_equal(utf8_part("abc", 3, 5), 3);
-	assert_int_equal(utf8_part("abc", 3, 2), 2);
-	assert_int_equal(utf8_part("a\xc3\xa4z", 4, 2), 1); /* not within the second one */
-	assert_int_equal(utf8_part("a\xc3\xa4z", 4, 3), 3);
-	assert_int_equal(utf8_part("\xa4\xa4\xa4", 3, 2), 3); /* no character begins there */
-	assert_int_equal(utf8_part("", 0, 2), 0);
+	assert_int_equal(utf8_prefix_length("abc", 3, 5), 3);
+	assert_int_equal(utf8_prefix_length("abc", 3, 2), 2);
+	assert_int_equal(utf8_prefix_length("a\xc3\xa4z", 4, 2), 1); /* not within the second one */
+	assert_int_equal(utf8_prefix_length("a\xc3\xa4z", 4, 3), 3);
+	assert_int_equal(utf8_prefix_length("\xa4\xa4\xa4", 3, 2), 3); /* no character begins there */
+	assert_int_equal(utf8_prefix_length("", 0, 2), 0);
 }
 
 /* The line `name` of /proc/self/status, as a mask. */
-static uint64_t capabilities(const char *name)
+static uint64_t read_capability_mask(const char *name)
 {
 	FILE *f = fopen("/proc/self/status", "re");
 	size_t n = strlen(name);
@@ -324,15 +324,15 @@ static int drop_all_but(uint64_t kept)
 	pid_t pid = fork();
 
 	if (pid == 0)
-		_exit(capability_bound(kept) < 0 || capability_drop(kept) < 0 ||
-		      capabilities("CapEff") != kept || capabilities("CapPrm") != kept ||
-		      capabilities("CapInh") != 0 || capabilities("CapBnd") != kept);
+		_exit(capability_limit_bounding_set(kept) < 0 || capability_drop_except(kept) < 0 ||
+		      read_capability_mask("CapEff") != kept || read_capability_mask("CapPrm") != kept ||
+		      read_capability_mask("CapInh") != 0 || read_capability_mask("CapBnd") != kept);
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	return status;
 }
 
 /* pytest: root */
-TEST(capabilities)
+TEST(dropping_capabilities)
 {
 	if (geteuid() != 0)
 		skip(); /* there is nothing to give up */
@@ -351,7 +351,7 @@ TEST(edit_distance)
 }
 
 /* A name or a path that somebody sends is no line of its own. */
-TEST(log_lines)
+TEST(log_sanitizes_control_characters)
 {
 	char text[128] = "";
 	FILE *out = fmemopen(text, sizeof text, "w");

@@ -17,33 +17,33 @@ static bool rng_chance(struct rng *r, unsigned int permille)
 	return rng_below(r, 1000) < permille;
 }
 
-static void draw_node(struct rng *r, struct verdict_facts *f, unsigned int n)
+static void randomize_node(struct rng *r, struct health_input *f, unsigned int n)
 {
-	struct verdict_node *node = &f->nodes[n];
+	struct health_node *node = &f->nodes[n];
 
 	node->state = (uint8_t)rng_below(r, PEER_STATE_COUNT_);
 	node->member = f->quorate && rng_chance(r, 700);
 	node->usable = node->member && rng_chance(r, 800);
-	node->reached = rng_chance(r, 700);
-	node->unheard = rng_chance(r, 100);
+	node->reachable = rng_chance(r, 700);
+	node->one_way = rng_chance(r, 100);
 	node->on_disk = rng_chance(r, 200);
-	node->cut_off = node->on_disk && !node->reached;
-	node->refused = (uint8_t)(rng_chance(r, 100) ? rng_below(r, HB_REFUSAL_COUNT_) : HB_OK);
+	node->cut_off = node->on_disk && !node->reachable;
+	node->refused = (uint8_t)(rng_chance(r, 100) ? rng_below(r, HB_DROP_REASON_COUNT_) : HB_OK);
 	node->leaving = rng_chance(r, 100);
 	node->config_differs = rng_chance(r, 100);
-	node->forgetful = rng_chance(r, 100);
+	node->lost_state = rng_chance(r, 100);
 	node->keeps_us_out = rng_chance(r, 100);
-	node->stalled_us = rng_chance(r, 100) ? 5000 : 0;
-	node->hears = (node_mask)rng_below(r, 32);
+	node->unresponsive_us = rng_chance(r, 100) ? 5000 : 0;
+	node->receives_from = (node_mask)rng_below(r, 32);
 	node->fence_state = (uint8_t)rng_below(r, FENCE_STATE_COUNT_);
 	node->fence_check = (uint8_t)rng_below(r, FENCE_CHECK_COUNT_);
 	node->fence_executor = (uint8_t)rng_below(r, f->n_nodes);
-	node->with = rng_chance(r, 500);
+	node->shared_view = rng_chance(r, 500);
 }
 
-static void draw_group(struct rng *r, struct verdict_facts *f, unsigned int g)
+static void randomize_group(struct rng *r, struct health_input *f, unsigned int g)
 {
-	struct verdict_group *group = &f->groups[g];
+	struct health_group *group = &f->groups[g];
 
 	group->wanted = rng_chance(r, 800);
 	group->state =
@@ -51,14 +51,14 @@ static void draw_group(struct rng *r, struct verdict_facts *f, unsigned int g)
 	group->current =
 		(uint8_t)(group->state == GROUP_OFFLINE ? NODE_NONE : rng_below(r, f->n_nodes));
 	group->failed = group->state != GROUP_ONLINE && rng_chance(r, 200);
-	group->answered_by = "02:00:00:00:00:02";
+	group->address_holder = "02:00:00:00:00:02";
 	group->waits_for = rng_chance(r, 500) ? UINT16_MAX : 0;
 	if (group->state == GROUP_OFFLINE)
 		group->blocked = (uint8_t)rng_below(r, GROUP_BLOCK_COUNT_);
 	group->may_run_on = (uint8_t)(rng_chance(r, 700) ? NODE_NONE : rng_below(r, f->n_nodes));
 }
 
-static void draw_cluster(struct rng *r, struct verdict_facts *f)
+static void randomize_cluster(struct rng *r, struct health_input *f)
 {
 	f->quorate = rng_chance(r, 800);
 	f->lease_valid = f->quorate && rng_chance(r, 900);
@@ -67,7 +67,7 @@ static void draw_cluster(struct rng *r, struct verdict_facts *f)
 	f->startup_left_us = rng_chance(r, 500) ? 1000000 : 0;
 	f->takeover_fence = rng_chance(r, 300);
 	f->fence_tie = f->takeover_fence && rng_chance(r, 500);
-	f->disk.state = (uint8_t)(rng_chance(r, 300) ? rng_below(r, DISK_STATE_COUNT_) : 0);
+	f->disk.state = (uint8_t)(rng_chance(r, 300) ? rng_below(r, QDISK_STATE_COUNT_) : 0);
 	f->disk.holders = (node_mask)rng_below(r, 32);
 	f->disk.problem = "";
 	f->arbiter = rng_chance(r, 200);
@@ -76,56 +76,56 @@ static void draw_cluster(struct rng *r, struct verdict_facts *f)
 	f->votes_view = rng_below(r, 6);
 	f->elsewhere = f->quorate ? 0 : (node_mask)rng_below(r, 16) << 1;
 	for (unsigned int n = 0; n < f->n_nodes; n++)
-		draw_node(r, f, n);
+		randomize_node(r, f, n);
 }
 
-static void draw(struct rng *r, struct verdict_facts *f)
+static void randomize_input(struct rng *r, struct health_input *f)
 {
 	healthy(f);
 	if (rng_chance(r, 800))
-		draw_cluster(r, f);
+		randomize_cluster(r, f);
 	for (unsigned int g = 0; g < f->n_groups; g++)
-		draw_group(r, f, g);
+		randomize_group(r, f, g);
 }
 
-static void check_always(const struct verdict_facts *f, const struct verdict *v)
+static void check_health_invariants(const struct health_input *f, const struct health_report *v)
 {
-	bool good = v->level == VERDICT_HEALTHY || v->level == VERDICT_DEGRADED, all_up = true;
+	bool good = v->level == HEALTH_HEALTHY || v->level == HEALTH_DEGRADED, all_up = true;
 
 	for (unsigned int g = 0; g < f->n_groups; g++) {
-		const struct verdict_group *group = &f->groups[g];
+		const struct health_group *group = &f->groups[g];
 
 		if (!group->wanted ||
 		    (group->state == GROUP_ONLINE &&
 		     (group->current == f->self || !f->nodes[group->current].member ||
-		      f->nodes[group->current].state != PEER_SILENT)))
+		      f->nodes[group->current].state != PEER_UNREACHABLE)))
 			continue;
 		all_up = false;
-		if (f->quorate && group->blocked != GROUP_BLOCK_ANSWERED)
-			assert_int_equal(v->level, VERDICT_DOWN);
+		if (f->quorate && group->blocked != GROUP_BLOCK_ADDRESS_IN_USE)
+			assert_int_equal(v->level, HEALTH_DOWN);
 	}
 	assert_false(good && (!all_up || !f->quorate || !f->lease_valid || f->suspended));
 	if (f->quorate && all_up)
-		assert_int_not_equal(v->level, VERDICT_DOWN);
-	assert_true(v->level == VERDICT_HEALTHY || v->n_reasons > 0);
+		assert_int_not_equal(v->level, HEALTH_DOWN);
+	assert_true(v->level == HEALTH_HEALTHY || v->n_reasons > 0);
 }
 
 /* A service that is down is never said to be up, nor one that is served to be down. */
-TEST(always)
+TEST(health_invariants_hold_in_random_states)
 {
-	static struct verdict verdict;
-	unsigned int seen[VERDICT_LEVEL_COUNT_] = {0};
+	static struct health_report health;
+	unsigned int seen[HEALTH_LEVEL_COUNT_] = {0};
 
 	for (uint64_t seed = 1; seed <= 20000; seed++) {
 		struct rng r = {seed};
 
-		draw(&r, &facts);
-		verdict_judge(&facts, &verdict);
-		check_always(&facts, &verdict);
-		seen[verdict.level]++;
-		for (size_t i = 0; i < verdict.n_reasons; i++)
-			assert_true(strlen(verdict.reasons[i]) < VERDICT_TEXT_SIZE - 1);
+		randomize_input(&r, &facts);
+		health_evaluate(&facts, &health);
+		check_health_invariants(&facts, &health);
+		seen[health.level]++;
+		for (size_t i = 0; i < health.n_reasons; i++)
+			assert_true(strlen(health.reasons[i]) < HEALTH_TEXT_SIZE - 1);
 	}
-	for (unsigned int level = 0; level < VERDICT_LEVEL_COUNT_; level++)
+	for (unsigned int level = 0; level < HEALTH_LEVEL_COUNT_; level++)
 		assert_true(seen[level] > 10);
 }

@@ -7,13 +7,13 @@
 #include <stdio.h>
 #include <string.h>
 
-static struct drbd *find(uint32_t id, bool site, void *userdata)
+static struct drbd_state *find_drbd_device(uint32_t id, bool site, void *userdata)
 {
 	return id == 7 && !site ? userdata : NULL;
 }
 
 /* As the module 8.4.11 prints it. */
-TEST(file_84)
+TEST(parse_proc_drbd_of_8_4)
 {
 	static const char text[] =
 		"version: 8.4.11 (api:1/proto:86-101)\nsrcversion: 38031647EEF756E2E7AF5CF \n\n"
@@ -26,31 +26,31 @@ TEST(file_84)
 		"7203: cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C s-----\n"
 		"7204: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n"
 		"7205: cs:StartingSyncS ro:Secondary/Secondary ds:UpToDate/Outdated C r-----\n";
-	struct drbd d = {0}, none = {0};
+	struct drbd_state d = {0}, none = {0};
 
-	assert_false(events_take_file(text, "1", &d));
-	assert_false(events_take_file(text, "720", &d));
-	assert_false(events_take_file("version: 9.2.0\n", "7201", &d));
-	assert_false(events_take_file("\n7201: cs:StandAlone ro:Secondary", "7201", &d));
+	assert_false(drbd_parse_proc_entry(text, "1", &d));
+	assert_false(drbd_parse_proc_entry(text, "720", &d));
+	assert_false(drbd_parse_proc_entry("version: 9.2.0\n", "7201", &d));
+	assert_false(drbd_parse_proc_entry("\n7201: cs:StandAlone ro:Secondary", "7201", &d));
 	assert_memory_equal(&d, &none, sizeof d);
-	assert_true(events_take_file(text, "7201", &d));
-	assert_true(d.up && !d.promoted && d.there && !d.frozen && d.link == LINK_UP);
-	assert_true(d.disk == DISK_PARTIAL && d.other_disk == DISK_NEWEST);
-	assert_int_equal(d.resync, RESYNC_TO_HERE);
-	assert_true(events_take_file(text, "7202", &d));
-	assert_true(d.up && !d.promoted && !d.there && !d.frozen && d.link == LINK_NONE);
-	assert_true(d.disk == DISK_NEWEST && d.other_disk == DISK_UNKNOWN);
+	assert_true(drbd_parse_proc_entry(text, "7201", &d));
+	assert_true(d.up && !d.promoted && d.peer_promoted && !d.frozen && d.link == DRBD_CONNECTED);
+	assert_true(d.disk == DRBD_INCONSISTENT && d.peer_disk == DRBD_UP_TO_DATE);
+	assert_int_equal(d.resync, RESYNC_TARGET);
+	assert_true(drbd_parse_proc_entry(text, "7202", &d));
+	assert_true(d.up && !d.promoted && !d.peer_promoted && !d.frozen && d.link == DRBD_STANDALONE);
+	assert_true(d.disk == DRBD_UP_TO_DATE && d.peer_disk == DRBD_DISK_UNKNOWN);
 	assert_int_equal(d.resync, RESYNC_OFF);
-	assert_true(events_take_file(text, "7203", &d));
-	assert_true(d.promoted && d.frozen && d.link == LINK_TRIES);
-	assert_true(events_take_file(text, "7204", &d));
-	assert_true(d.promoted && !d.frozen && d.link == LINK_UP && d.resync == RESYNC_SAME);
-	assert_true(events_take_file(text, "7205", &d)); /* a start may come just then (U11c) */
-	assert_true(d.link == LINK_UP && d.resync == RESYNC_OTHER);
+	assert_true(drbd_parse_proc_entry(text, "7203", &d));
+	assert_true(d.promoted && d.frozen && d.link == DRBD_CONNECTING);
+	assert_true(drbd_parse_proc_entry(text, "7204", &d));
+	assert_true(d.promoted && !d.frozen && d.link == DRBD_CONNECTED && d.resync == RESYNC_ESTABLISHED);
+	assert_true(drbd_parse_proc_entry(text, "7205", &d)); /* a start may come just then (U11c) */
+	assert_true(d.link == DRBD_CONNECTED && d.resync == RESYNC_OTHER);
 }
 
 /* As `drbdsetup show` of 8.4 and 9 prints it. */
-TEST(path)
+TEST(parse_addresses_from_drbdsetup_show)
 {
 	char old[] = "resource hf-7 {\n    options {\n    }\n    net {\n        cram-hmac-alg   \t"
 		     "\"sha256\";\n        shared-secret   \t\"0123\";\n    }\n    _remote_host {\n"
@@ -64,21 +64,21 @@ TEST(path)
 	char none[] = "resource hf-7 {\n    _this_host {\n        volume 0 {\n    }\n}\n";
 	struct drbd_path path;
 
-	events_take_path(old, &path);
-	assert_string_equal(path.here, "ipv4:10.0.0.1:7507");
-	assert_string_equal(path.there, "ipv4:10.0.0.2:7507");
+	drbd_parse_show_addresses(old, &path);
+	assert_string_equal(path.local, "ipv4:10.0.0.1:7507");
+	assert_string_equal(path.remote, "ipv4:10.0.0.2:7507");
 	assert_string_equal(path.secret, "0123");
-	events_take_path(new, &path);
-	assert_string_equal(path.here, "ipv6:[fd00::1]:7507");
-	assert_string_equal(path.there, "ipv6:[fd00::2]:7507");
+	drbd_parse_show_addresses(new, &path);
+	assert_string_equal(path.local, "ipv6:[fd00::1]:7507");
+	assert_string_equal(path.remote, "ipv6:[fd00::2]:7507");
 	assert_string_equal(path.secret, "");
-	events_take_path(none, &path);
-	assert_true(!*path.here && !*path.there);
+	drbd_parse_show_addresses(none, &path);
+	assert_true(!*path.local && !*path.remote);
 }
 
 /* ---- as real machines said it ---- */
 
-static void describe(const struct drbd *d, char text[static 96])
+static void format_drbd_state(const struct drbd_state *d, char text[static 96])
 {
 	static const char *const links[] = {"cut", "connecting", "connected"};
 	static const char *const resyncs[] = {"off", "same", "to-here", "from-here", "other"};
@@ -90,31 +90,31 @@ static void describe(const struct drbd *d, char text[static 96])
 		return;
 	}
 	(void)snprintf(text, 96, "%s%s%s%s %s %s %s\n", d->promoted ? "promoted " : "",
-		       d->there ? "there " : "", d->frozen ? "frozen " : "", links[d->link],
-		       resyncs[d->resync], disks[d->disk], disks[d->other_disk]);
+		       d->peer_promoted ? "there " : "", d->frozen ? "frozen " : "", links[d->link],
+		       resyncs[d->resync], disks[d->disk], disks[d->peer_disk]);
 }
 
-static void replay(const char *path)
+static void replay_recording(const char *path)
 {
 	char line[512], text[96];
 	FILE *file = fopen(path, "re");
-	struct drbd d = {0};
+	struct drbd_state d = {0};
 
 	assert_non_null(file);
 	while (fgets(line, sizeof line, file)) {
 		if (*line == '?') {
-			describe(&d, text);
+			format_drbd_state(&d, text);
 			assert_string_equal(text, line + 2);
 		} else if (*line != '#') {
 			line[strcspn(line, "\n")] = '\0';
-			(void)events_take(line, find, &d);
+			(void)drbd_apply_event_line(line, find_drbd_device, &d);
 		}
 	}
 	(void)fclose(file);
 }
 
-TEST(recorded)
+TEST(recorded_events_give_expected_states)
 {
-	replay("tests/volume/recorded/owner");
-	replay("tests/volume/recorded/copy");
+	replay_recording("tests/volume/recorded/owner");
+	replay_recording("tests/volume/recorded/copy");
 }

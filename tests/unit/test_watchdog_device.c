@@ -11,9 +11,9 @@
 
 struct device {
 	int open_error;
-	bool none;     /* not a watchdog */
+	bool not_a_watchdog;     /* not a watchdog */
 	bool no_magic; /* cannot be stopped */
-	int most_s;    /* longest time it takes; 0: any */
+	int max_timeout_s;    /* longest time it takes; 0: any */
 	int set_error, feed_error;
 	/* what was done to it */
 	int timeout_s;
@@ -42,7 +42,7 @@ static int fake_ioctl(int fd, unsigned long request, void *argument)
 
 	assert_int_equal(fd, 42);
 	errno = ENOTTY;
-	if (device.none)
+	if (device.not_a_watchdog)
 		return -1;
 	if (!device.no_magic)
 		info.options |= WDIOF_MAGICCLOSE;
@@ -53,8 +53,8 @@ static int fake_ioctl(int fd, unsigned long request, void *argument)
 		if (device.set_error)
 			return -1;
 		memcpy(&device.timeout_s, argument, sizeof device.timeout_s);
-		if (device.most_s && device.timeout_s > device.most_s)
-			device.timeout_s = device.most_s;
+		if (device.max_timeout_s && device.timeout_s > device.max_timeout_s)
+			device.timeout_s = device.max_timeout_s;
 	} else if (request == WDIOC_GETTIMEOUT) {
 		memcpy(argument, &device.timeout_s, sizeof device.timeout_s);
 	} else if (request == WDIOC_KEEPALIVE) {
@@ -100,9 +100,9 @@ static const struct watchdog_io io = {.open = fake_open,
 				      .close = fake_close,
 				      .attribute = no_attribute};
 
-static int open_it(unsigned int timeout_s, unsigned int least_s, struct watchdog *ret, char *error)
+static int open_fake_watchdog(unsigned int timeout_s, unsigned int least_s, struct watchdog *ret, char *error)
 {
-	const struct watchdog_times times = {.timeout_s = timeout_s, .least_s = least_s};
+	const struct watchdog_times times = {.timeout_s = timeout_s, .min_s = least_s};
 
 	return watchdog_open(&io, "/dev/watchdog9", times, ret, error);
 }
@@ -114,12 +114,12 @@ static int setup(void **state)
 	return 0;
 }
 
-TEST(life, setup)
+TEST(open_feed_and_close, setup)
 {
 	struct watchdog w;
-	char error[WATCHDOG_WHY] = "";
+	char error[WATCHDOG_ERRMSG_SIZE] = "";
 
-	assert_int_equal(open_it(60, 4, &w, error), 0);
+	assert_int_equal(open_fake_watchdog(60, 4, &w, error), 0);
 	assert_int_equal(device.timeout_s, 60);
 	assert_int_equal(watchdog_feed(&w), 0);
 	assert_int_equal(device.fed, 1);
@@ -137,19 +137,19 @@ TEST(life, setup)
 	assert_true(device.opened == 1 && device.closed == 1);
 }
 
-TEST(refusals, setup)
+TEST(open_errors, setup)
 {
 	struct watchdog w = {.fd = 7};
-	char error[WATCHDOG_WHY] = "";
+	char error[WATCHDOG_ERRMSG_SIZE] = "";
 
 	device.open_error = EBUSY;
-	assert_int_equal(open_it(60, 4, &w, error), -EBUSY);
+	assert_int_equal(open_fake_watchdog(60, 4, &w, error), -EBUSY);
 	assert_string_equal(error, "/dev/watchdog9 is in use by another program");
 	device.open_error = ENOENT;
-	assert_int_equal(open_it(60, 4, &w, error), -ENOENT);
+	assert_int_equal(open_fake_watchdog(60, 4, &w, error), -ENOENT);
 	assert_string_equal(error, "cannot open /dev/watchdog9: No such file or directory");
-	device = (struct device){.none = true};
-	assert_int_equal(open_it(60, 4, &w, error), -ENOTTY);
+	device = (struct device){.not_a_watchdog = true};
+	assert_int_equal(open_fake_watchdog(60, 4, &w, error), -ENOTTY);
 	assert_string_equal(error, "/dev/watchdog9 is not a watchdog");
 	/* whatever it is, nothing was written to it */
 	assert_true(device.closed == 1 && device.n == 0);
@@ -158,37 +158,37 @@ TEST(refusals, setup)
 
 /* A device that cannot wait from one good check to the next would reset a machine that is well:
  * it is told to stop again. */
-TEST(time_that_it_does_not_take, setup)
+TEST(unsupported_timeout, setup)
 {
 	struct watchdog w;
-	char error[WATCHDOG_WHY] = "";
+	char error[WATCHDOG_ERRMSG_SIZE] = "";
 
-	device.most_s = 16;
-	assert_int_equal(open_it(300, 61, &w, error), -ERANGE);
+	device.max_timeout_s = 16;
+	assert_int_equal(open_fake_watchdog(300, 61, &w, error), -ERANGE);
 	assert_string_equal(error, "/dev/watchdog9 takes 16 s at most, 61 s are needed");
 	assert_string_equal(device.written, "V");
 	assert_int_equal(device.closed, 1);
 	/* shorter than asked for, but long enough */
-	device = (struct device){.most_s = 16};
-	assert_int_equal(open_it(300, 4, &w, error), 0);
+	device = (struct device){.max_timeout_s = 16};
+	assert_int_equal(open_fake_watchdog(300, 4, &w, error), 0);
 	assert_int_equal(w.timeout_s, 16);
 	device.set_error = EIO; /* not asked for again and again */
 	assert_int_equal(watchdog_set_timeout(&w, 300), 0);
 	device = (struct device){.set_error = EOPNOTSUPP};
-	assert_int_equal(open_it(300, 4, &w, error), -EOPNOTSUPP);
+	assert_int_equal(open_fake_watchdog(300, 4, &w, error), -EOPNOTSUPP);
 	assert_string_equal(
 		error, "/dev/watchdog9 does not take a time of 300 s: Operation not supported");
 	assert_string_equal(device.written, "V");
 }
 
-TEST(one_that_cannot_be_stopped_is_used, setup)
+TEST(device_without_magic_close_is_accepted, setup)
 {
 	struct watchdog w;
-	char error[WATCHDOG_WHY] = "";
+	char error[WATCHDOG_ERRMSG_SIZE] = "";
 
 	device.no_magic = true;
-	assert_int_equal(open_it(60, 4, &w, error), 0);
-	assert_false(w.closes);
+	assert_int_equal(open_fake_watchdog(60, 4, &w, error), 0);
+	assert_false(w.has_magic_close);
 	watchdog_close(&w);
 	assert_int_equal(device.closed, 1);
 }

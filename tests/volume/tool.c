@@ -13,15 +13,15 @@
 
 #define EXIT_BROKEN 120
 
-static int fail(const char *what)
+static int report_broken_fake(const char *message)
 {
-	perror(what);
+	perror(message);
 	return EXIT_BROKEN;
 }
 
 /* The node and each argument, with a NUL behind each; then a point: who is killed before has asked
  * for nothing. */
-static int ask(int fd, int argc, char **argv)
+static int send_arguments(int fd, int argc, char **argv)
 {
 	const char *node = getenv("STANDIN_NODE"), *name = strrchr(argv[0], '/');
 
@@ -45,23 +45,23 @@ int main(int argc, char **argv)
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	static char text[65536];
 	FILE *in;
-	int where;
+	int out_fd;
 
 	if (argc > 1 && strstr(argv[0], "/dd") && !strstr(argv[1], "=/dev/drbd"))
 		return execv("/usr/bin/dd", argv);
 	snprintf(address.sun_path, sizeof address.sun_path, "%s", path ? path : "");
 	if (fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof address) < 0)
-		return fail("no stand-in at $STANDIN");
-	if (ask(fd, argc, argv) < 0)
-		return fail("the stand-in does not listen");
+		return report_broken_fake("no stand-in at $STANDIN");
+	if (send_arguments(fd, argc, argv) < 0)
+		return report_broken_fake("the stand-in does not listen");
 	in = fdopen(fd, "r");
-	while (in && (where = fgetc(in)) != EOF) {
+	while (in && (out_fd = fgetc(in)) != EOF) {
 		uint16_t n;
 
-		if (where == 0)
+		if (out_fd == 0)
 			return fgetc(in);
 		if (fread(&n, sizeof n, 1, in) != 1 || fread(text, 1, n, in) != n ||
-		    write(where, text, n) < 0)
+		    write(out_fd, text, n) < 0)
 			break;
 	}
 	return EXIT_BROKEN;

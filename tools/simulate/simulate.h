@@ -22,10 +22,10 @@ struct simulate_times {
 };
 
 #define SIMULATE_FAILS_MAX  16
-#define SIMULATE_ORDERS_MAX 16
+#define SIMULATE_COMMANDS_MAX 16
 
 /* The question. */
-struct simulate_question {
+struct simulate_scenario {
 	struct simulate_times times;
 	uint64_t horizon_us;	  /* end at the latest after this time */
 	node_mask down;		  /* lose power at time 0 */
@@ -37,12 +37,12 @@ struct simulate_question {
 		uint16_t monitor;
 		uint8_t node;
 	} fail[SIMULATE_FAILS_MAX]; /* this monitor's target is broken on that node for good */
-	uint8_t n_orders;
+	uint8_t n_commands;
 	struct {
 		uint8_t kind; /* REQUEST_GROUP_START, _STOP or _MOVE */
 		uint8_t node; /* NODE_NONE: the best one */
 		uint16_t group;
-	} order[SIMULATE_ORDERS_MAX]; /* commands given at time 0 */
+	} command[SIMULATE_COMMANDS_MAX]; /* commands given at time 0 */
 };
 
 /* One event of one node. `at_us` counts from time 0. */
@@ -51,10 +51,10 @@ struct simulate_line {
 	struct event event;
 };
 
-struct simulate_answer {
+struct simulate_result {
 	size_t n;
 	struct simulate_line *lines; /* allocated */
-	bool quiet;		     /* all came to rest before the horizon */
+	bool settled;		     /* all came to rest before the horizon */
 	uint64_t end_us;
 	uint8_t before[GROUPS_MAX], after[GROUPS_MAX]; /* where each group is online; NODE_NONE */
 	/*
@@ -66,12 +66,12 @@ struct simulate_answer {
 };
 
 /* -EINVAL: the configuration does not fit the core. The lines are the caller's. */
-_must_check_ int simulate_run(const struct config *config, const struct core_seed *seed,
-			      const struct simulate_question *question,
-			      struct simulate_answer *ret);
+_must_check_ int simulate_run_scenario(const struct config *config, const struct core_sim_state *seed,
+			      const struct simulate_scenario *scenario,
+			      struct simulate_result *ret);
 
 /* What a status reply of the socket tells, for core_new_seeded(). NULL, or what is missing. */
-_must_check_ const char *simulate_seed(const struct config *config, const json_t *status,
-				       struct core_seed *ret);
+_must_check_ const char *simulate_load_status(const struct config *config, const json_t *status,
+				       struct core_sim_state *ret);
 
 #endif

@@ -10,19 +10,19 @@
 #include <string.h>
 #include <sys/resource.h>
 
-#define FUTURE_SIZE 256
-#define BRIEFLY_S   5 /* of processor time */
+#define PREDICTION_SIZE 256
+#define CPU_LIMIT_S   5 /* of processor time */
 
-struct play {
+struct simulation {
 	struct config *config;
-	struct core_seed *seed;
-	struct simulate_question question;
-	struct simulate_answer answer;
+	struct core_sim_state *seed;
+	struct simulate_scenario scenario;
+	struct simulate_result result;
 };
 
 /* ---- the question ---- */
 
-static uint8_t find_node(const struct play *p, const char *option, const char *name)
+static uint8_t find_node_or_exit(const struct simulation *p, const char *option, const char *name)
 {
 	int n = config_find_node(p->config, name);
 
@@ -31,41 +31,41 @@ static uint8_t find_node(const struct play *p, const char *option, const char *n
 	return (uint8_t)n;
 }
 
-static void ask_node(struct play *p, const char *option, char *name)
+static void parse_node_fault_option(struct simulation *p, const char *option, char *name)
 {
-	uint8_t node = find_node(p, option, name);
+	uint8_t node = find_node_or_exit(p, option, name);
 
 	if (!node_mask_has(p->seed->up, node))
 		errx(EX_DATAERR, "--%s: node %s is down already", option, name);
-	*(*option == 'd' ? &p->question.down : &p->question.leave) |= node_bit(node);
+	*(*option == 'd' ? &p->scenario.down : &p->scenario.leave) |= node_bit(node);
 }
 
 /* "A,B": these two do not hear each other; "A": nobody hears it. */
-static void ask_cut(struct play *p, const char *option, char *text)
+static void parse_cut_option(struct simulation *p, const char *option, char *text)
 {
 	char *second = text, *first = strsep(&second, ",");
-	uint8_t a = find_node(p, option, first);
+	uint8_t a = find_node_or_exit(p, option, first);
 	node_mask others = ~0U;
 	unsigned int other;
 
 	if (second) {
-		others = node_bit(find_node(p, option, second));
+		others = node_bit(find_node_or_exit(p, option, second));
 		if (others == node_bit(a))
 			errx(EX_DATAERR, "--%s: \"%s,%s\" names one node twice", option, first,
 			     second);
 	}
 	others &= ~node_bit(a);
-	p->question.cut_off |= second ? 0 : node_bit(a);
-	p->question.cut[a] |= others;
+	p->scenario.cut_off |= second ? 0 : node_bit(a);
+	p->scenario.cut[a] |= others;
 	node_mask_for_each (other, others)
-		p->question.cut[other] |= node_bit(a);
+		p->scenario.cut[other] |= node_bit(a);
 }
 
 /* Where a monitor works now: what it follows runs there, else the first server of its list. */
-static uint8_t place_of(const struct play *p, uint16_t monitor)
+static uint8_t find_monitor_node(const struct simulation *p, uint16_t monitor)
 {
 	for (uint8_t n = 0; n < p->config->n_nodes; n++) {
-		uint8_t s = p->seed->monitor_actuals[n][monitor].status;
+		uint8_t s = p->seed->observed_monitors[n][monitor].status;
 
 		if (node_mask_has(p->seed->up, n) && s != MONITOR_OFFLINE && s != MONITOR_UNUSED)
 			return n;
@@ -74,9 +74,9 @@ static uint8_t place_of(const struct play *p, uint16_t monitor)
 }
 
 /* "MONITOR" or "MONITOR@NODE" */
-static void ask_fail(struct play *p, const char *option, char *text)
+static void parse_fail_option(struct simulation *p, const char *option, char *text)
 {
-	struct simulate_question *q = &p->question;
+	struct simulate_scenario *q = &p->scenario;
 	char *node = text, *name = strsep(&node, "@");
 	int m = config_find_monitor(p->config, name);
 
@@ -85,47 +85,47 @@ static void ask_fail(struct play *p, const char *option, char *text)
 	if (q->n_fails == SIMULATE_FAILS_MAX)
 		errx(EX_DATAERR, "--%s names more than %d", option, SIMULATE_FAILS_MAX);
 	q->fail[q->n_fails].monitor = (uint16_t)m;
-	q->fail[q->n_fails++].node = node ? find_node(p, option, node) : place_of(p, (uint16_t)m);
+	q->fail[q->n_fails++].node = node ? find_node_or_exit(p, option, node) : find_monitor_node(p, (uint16_t)m);
 }
 
 /* "GROUP" or "GROUP@NODE" */
-static void ask_order(struct play *p, const char *option, char *text)
+static void parse_group_command_option(struct simulation *p, const char *option, char *text)
 {
-	struct simulate_question *q = &p->question;
+	struct simulate_scenario *q = &p->scenario;
 	char *node = text, *name = strsep(&node, "@");
 	int g = config_find_group(p->config, name);
 
 	if (g < 0)
 		errx(EX_DATAERR, "--%s: there is no group \"%s\"", option, name);
-	if (q->n_orders == SIMULATE_ORDERS_MAX)
-		errx(EX_DATAERR, "more than %d commands", SIMULATE_ORDERS_MAX);
-	q->order[q->n_orders].group = (uint16_t)g;
-	q->order[q->n_orders].kind = strcmp(option, "move") == 0   ? REQUEST_GROUP_MOVE
+	if (q->n_commands == SIMULATE_COMMANDS_MAX)
+		errx(EX_DATAERR, "more than %d commands", SIMULATE_COMMANDS_MAX);
+	q->command[q->n_commands].group = (uint16_t)g;
+	q->command[q->n_commands].kind = strcmp(option, "move") == 0   ? REQUEST_GROUP_MOVE
 				     : strcmp(option, "stop") == 0 ? REQUEST_GROUP_STOP
 								   : REQUEST_GROUP_START;
-	q->order[q->n_orders++].node = node ? find_node(p, option, node) : (uint8_t)NODE_NONE;
+	q->command[q->n_commands++].node = node ? find_node_or_exit(p, option, node) : (uint8_t)NODE_NONE;
 }
 
-static void ask_time(struct play *p, const char *option, char *text)
+static void parse_duration_option(struct simulation *p, const char *option, char *text)
 {
-	uint64_t *us = *option == 'f' ? &p->question.horizon_us : &p->question.times.program_us;
+	uint64_t *us = *option == 'f' ? &p->scenario.horizon_us : &p->scenario.times.program_us;
 
 	if (parse_duration_us(text, us) < 0)
 		errx(EX_USAGE, "--%s needs a duration such as \"2s\", not \"%s\"", option, text);
 }
 
-static void ask(struct play *p, char *argument)
+static void parse_scenario_option(struct simulation *p, char *argument)
 {
 	static const struct {
 		const char *option;
 		bool list; /* each of "A,B,C" by itself */
-		void (*take)(struct play *p, const char *option, char *value);
+		void (*take)(struct simulation *p, const char *option, char *value);
 	} rows[] = {
-		{"down", true, ask_node},   {"leave", true, ask_node},
-		{"cut", false, ask_cut},    {"fail", true, ask_fail},
-		{"move", true, ask_order},  {"stop", true, ask_order},
-		{"start", true, ask_order}, {"program-time", false, ask_time},
-		{"for", false, ask_time},
+		{"down", true, parse_node_fault_option},   {"leave", true, parse_node_fault_option},
+		{"cut", false, parse_cut_option},    {"fail", true, parse_fail_option},
+		{"move", true, parse_group_command_option},  {"stop", true, parse_group_command_option},
+		{"start", true, parse_group_command_option}, {"program-time", false, parse_duration_option},
+		{"for", false, parse_duration_option},
 	};
 	char *value = argument, *option = strsep(&value, "=");
 
@@ -140,7 +140,7 @@ static void ask(struct play *p, char *argument)
 
 /* ---- input ---- */
 
-static json_t *read_input(void)
+static json_t *read_state_from_stdin(void)
 {
 	json_error_t error;
 	json_t *root = json_loadf(stdin, JSON_REJECT_DUPLICATES | JSON_DISABLE_EOF_CHECK, &error);
@@ -162,7 +162,7 @@ static struct config *load_config(const char *path, const json_t *state)
 	struct config *config = NULL;
 	const char *name = path ? path : "the live configuration";
 	_cleanup_free_ char *text = NULL;
-	int r = path ? config_load_keep(path, &config, &report, &text)
+	int r = path ? config_load_with_text(path, &config, &report, &text)
 		     : config_load_text(name, json_string_value(json_object_get(state, "config")),
 					&config, &report);
 
@@ -178,43 +178,43 @@ static struct config *load_config(const char *path, const json_t *state)
 
 /* ---- the answer ---- */
 
-static const char *node_name(const struct play *p, uint8_t node)
+static const char *get_node_name(const struct simulation *p, uint8_t node)
 {
-	const char *name = names_node(p->config, node);
+	const char *name = config_node_name(p->config, node);
 
 	return name ? name : "nowhere";
 }
 
-static bool is_told_to_stop(const struct play *p, uint16_t group)
+static bool has_stop_command(const struct simulation *p, uint16_t group)
 {
-	const struct simulate_question *q = &p->question;
+	const struct simulate_scenario *q = &p->scenario;
 
-	for (uint8_t i = 0; i < q->n_orders; i++)
-		if (q->order[i].group == group && q->order[i].kind == REQUEST_GROUP_STOP)
+	for (uint8_t i = 0; i < q->n_commands; i++)
+		if (q->command[i].group == group && q->command[i].kind == REQUEST_GROUP_STOP)
 			return true;
 	return false;
 }
 
-static void foresee_end(const struct play *p, uint16_t group, char text[FUTURE_SIZE])
+static void describe_group_stop(const struct simulation *p, uint16_t group, char text[PREDICTION_SIZE])
 {
-	const struct simulate_question *q = &p->question;
+	const struct simulate_scenario *q = &p->scenario;
 	const char *name = p->config->groups[group].name;
-	uint8_t node = p->answer.before[group];
+	uint8_t node = p->result.before[group];
 
-	if (is_told_to_stop(p, group))
-		(void)snprintf(text, FUTURE_SIZE, "group %s will stop on %s", name,
-			       node_name(p, node));
+	if (has_stop_command(p, group))
+		(void)snprintf(text, PREDICTION_SIZE, "group %s will stop on %s", name,
+			       get_node_name(p, node));
 	else if (node_mask_has(q->down | q->leave | q->cut_off, node))
-		(void)snprintf(text, FUTURE_SIZE, "group %s will stop: no other node can run it",
+		(void)snprintf(text, PREDICTION_SIZE, "group %s will stop: no other node can run it",
 			       name);
 	else
-		(void)snprintf(text, FUTURE_SIZE, "group %s will stop on %s, too", name,
-			       node_name(p, node));
+		(void)snprintf(text, PREDICTION_SIZE, "group %s will stop on %s, too", name,
+			       get_node_name(p, node));
 }
 
 /* For how long it does not run, as far as that can be told: how long its programs take, nobody
  * knows. */
-static void foresee_outage(const struct play *p, uint16_t group, char *text, size_t size)
+static void describe_group_outage(const struct simulation *p, uint16_t group, char *text, size_t size)
 {
 	char time[DURATION_STRLEN];
 	bool programs = false;
@@ -222,61 +222,61 @@ static void foresee_outage(const struct play *p, uint16_t group, char *text, siz
 	for (uint16_t i = 0; i < p->config->n_resources; i++)
 		programs |= p->config->resources[i].group == group && !p->config->resources[i].fip;
 	(void)snprintf(text, size, ", out of service for %s%s",
-		       format_time_span(time, p->answer.outage_us[group]),
+		       format_time_span(time, p->result.outage_us[group]),
 		       programs ? " and the time that its programs take" : "");
 }
 
 /* What becomes of a group, for people who are about to cause it; "": nothing. */
-static const char *foresee(const struct play *p, uint16_t group, char text[FUTURE_SIZE])
+static const char *describe_group_outcome(const struct simulation *p, uint16_t group, char text[PREDICTION_SIZE])
 {
 	const char *name = p->config->groups[group].name;
-	uint8_t before = p->answer.before[group], after = p->answer.after[group];
+	uint8_t before = p->result.before[group], after = p->result.after[group];
 	size_t n;
 
 	*text = '\0';
-	if (before == after && (before == NODE_NONE || p->answer.outage_us[group] == 0 ||
-				p->answer.unreachable[group]))
+	if (before == after && (before == NODE_NONE || p->result.outage_us[group] == 0 ||
+				p->result.unreachable[group]))
 		return text;
-	if (p->answer.unreachable[group]) {
-		(void)snprintf(text, FUTURE_SIZE,
+	if (p->result.unreachable[group]) {
+		(void)snprintf(text, PREDICTION_SIZE,
 			       "group %s will start on %s, where clients cannot reach it", name,
-			       node_name(p, after));
+			       get_node_name(p, after));
 		return text;
 	}
 	if (after == NODE_NONE) {
-		foresee_end(p, group, text);
+		describe_group_stop(p, group, text);
 		return text;
 	}
-	(void)snprintf(text, FUTURE_SIZE, "group %s will %s %s", name,
+	(void)snprintf(text, PREDICTION_SIZE, "group %s will %s %s", name,
 		       before == NODE_NONE ? "start on"
 		       : before == after   ? "restart on"
 					   : "probably move to",
-		       node_name(p, after));
+		       get_node_name(p, after));
 	n = strlen(text);
 	if (before != NODE_NONE)
-		foresee_outage(p, group, text + n, FUTURE_SIZE - n);
+		describe_group_outage(p, group, text + n, PREDICTION_SIZE - n);
 	return text;
 }
 
-static void print_text(const struct play *p, const char *budget)
+static void print_result_text(const struct simulation *p, const char *budget)
 {
-	struct event_names names = names_of(p->config);
-	const struct simulate_answer *a = &p->answer;
+	struct event_names names = config_event_names(p->config);
+	const struct simulate_result *a = &p->result;
 	char message[512];
 
 	for (size_t i = 0; i < a->n; i++) {
 		const struct simulate_line *l = &a->lines[i];
 
 		(void)printf("%+10.3f s  %-12s %s\n", (double)l->at_us / 1e6,
-			     node_name(p, l->event.origin),
-			     event_format(&l->event, &names, message, sizeof message));
+			     get_node_name(p, l->event.origin),
+			     event_format_message(&l->event, &names, message, sizeof message));
 	}
 	if (!a->n)
 		(void)printf("Nothing would happen.\n");
 	(void)printf("\n%-16s %-12s %-12s %s\n", "GROUP", "BEFORE", "AFTER", "OUT OF SERVICE");
 	for (uint16_t g = 0; g < p->config->n_groups; g++) {
 		(void)printf("%-16s %-12s %-12s ", p->config->groups[g].name,
-			     node_name(p, a->before[g]), node_name(p, a->after[g]));
+			     get_node_name(p, a->before[g]), get_node_name(p, a->after[g]));
 		if (a->before[g] == NODE_NONE && a->after[g] == NODE_NONE)
 			(void)printf("-\n");
 		else if (a->outage_us[g] == UINT64_MAX)
@@ -284,43 +284,43 @@ static void print_text(const struct play *p, const char *budget)
 		else
 			(void)printf("%.3f s\n", (double)a->outage_us[g] / 1e6);
 	}
-	if (!a->quiet)
+	if (!a->settled)
 		(void)printf("\nStill changing after %.0f s. To simulate more: --for\n",
 			     (double)a->end_us / 1e6);
 	(void)printf("\n%s", budget);
 }
 
-static void print_json(const struct play *p, const char *budget)
+static void print_result_json(const struct simulation *p, const char *budget)
 {
 	json_t *decisions = json_array(), *groups = json_array(), *root;
-	struct event_names names = names_of(p->config);
-	const struct simulate_answer *a = &p->answer;
-	char message[512], future[FUTURE_SIZE];
+	struct event_names names = config_event_names(p->config);
+	const struct simulate_result *a = &p->result;
+	char message[512], prediction[PREDICTION_SIZE];
 
 	for (size_t i = 0; i < a->n; i++) {
 		const struct event *event = &a->lines[i].event;
-		const struct event_info *info = event_info(event->id);
+		const struct event_info *info = event_lookup_info(event->id);
 
 		(void)json_array_append_new(
 			decisions,
 			json_pack("{s:I,s:s,s:i,s:s,s:s}", "at_us", (json_int_t)a->lines[i].at_us,
-				  "origin", node_name(p, event->origin), "id", (int)event->id,
+				  "origin", get_node_name(p, event->origin), "id", (int)event->id,
 				  "name", info ? info->name : "", "message",
-				  event_format(event, &names, message, sizeof message)));
+				  event_format_message(event, &names, message, sizeof message)));
 	}
 	for (uint16_t g = 0; g < p->config->n_groups; g++)
 		(void)json_array_append_new(
 			groups,
 			json_pack("{s:s,s:s?,s:s?,s:o,s:s,s:o*}", "name", p->config->groups[g].name,
-				  "before", names_node(p->config, a->before[g]), "after",
-				  names_node(p->config, a->after[g]), "outage_us",
+				  "before", config_node_name(p->config, a->before[g]), "after",
+				  config_node_name(p->config, a->after[g]), "outage_us",
 				  a->outage_us[g] == UINT64_MAX
 					  ? json_null()
 					  : json_integer((json_int_t)a->outage_us[g]),
-				  "text", foresee(p, g, future), "unreachable",
+				  "text", describe_group_outcome(p, g, prediction), "unreachable",
 				  a->unreachable[g] ? json_true() : NULL));
-	root = need(json_pack("{s:i,s:o,s:o,s:b,s:I,s:s}", "schema", 1, "decisions", decisions,
-			      "groups", groups, "quiet", a->quiet, "end_us", (json_int_t)a->end_us,
+	root = check_alloc(json_pack("{s:i,s:o,s:o,s:b,s:I,s:s}", "schema", 1, "decisions", decisions,
+			      "groups", groups, "quiet", a->settled, "end_us", (json_int_t)a->end_us,
 			      "budget", budget));
 	(void)json_dumpf(root, stdout, JSON_INDENT(2));
 	(void)fputc('\n', stdout);
@@ -329,12 +329,12 @@ static void print_json(const struct play *p, const char *budget)
 
 int simulate_main(int argc, char **argv)
 {
-	static struct play p = {.question = {.horizon_us = 3600 * USEC_PER_SEC,
+	static struct simulation p = {.scenario = {.horizon_us = 3600 * USEC_PER_SEC,
 					     .times = {.network_us = 200,
 						       .disk_us = 2000,
 						       .address_us = 1000,
 						       .fence_us = USEC_PER_SEC}}};
-	const char *path = NULL, *why;
+	const char *path = NULL, *errmsg;
 	struct rlimit processor = {0};
 	bool json = false;
 	_cleanup_free_ char *budget = NULL;
@@ -346,22 +346,22 @@ int simulate_main(int argc, char **argv)
 		if (strncmp(argv[i], "config=", strlen("config=")) == 0)
 			path = argv[i] + strlen("config=");
 		if (strcmp(argv[i], "briefly") == 0) /* for who answers many, and cannot wait */
-			processor = (struct rlimit){BRIEFLY_S, BRIEFLY_S};
+			processor = (struct rlimit){CPU_LIMIT_S, CPU_LIMIT_S};
 	}
 	if (processor.rlim_max)
 		(void)setrlimit(RLIMIT_CPU, &processor);
-	state = read_input();
+	state = read_state_from_stdin();
 	p.config = load_config(path, state);
-	p.seed = need(calloc(1, sizeof *p.seed));
-	why = simulate_seed(p.config, json_object_get(state, "status"), p.seed);
-	if (why)
-		errx(EX_DATAERR, "%s", why);
+	p.seed = check_alloc(calloc(1, sizeof *p.seed));
+	errmsg = simulate_load_status(p.config, json_object_get(state, "status"), p.seed);
+	if (errmsg)
+		errx(EX_DATAERR, "%s", errmsg);
 	json_decref(state);
 	for (int i = 1; i < argc; i++)
-		ask(&p, argv[i]);
-	if (simulate_run(p.config, p.seed, &p.question, &p.answer) < 0)
+		parse_scenario_option(&p, argv[i]);
+	if (simulate_run_scenario(p.config, p.seed, &p.scenario, &p.result) < 0)
 		errx(EX_DATAERR, "the configuration and the state do not fit together");
-	budget = need(config_budget(p.config));
-	(json ? print_json : print_text)(&p, budget);
+	budget = check_alloc(config_format_failover_times(p.config));
+	(json ? print_result_json : print_result_text)(&p, budget);
 	return fflush(stdout) == 0 ? EX_OK : EX_IOERR;
 }

@@ -76,7 +76,7 @@ def table_width(panel):
 
 def find_misleading(board):
     """What Grafana makes of right answers."""
-    ranks = dict(re.findall(r'\[VERDICT_(\w+)\] = (\d)', read('report/verdict_reasons.c')))
+    ranks = dict(re.findall(r'\[HEALTH_(\w+)\] = (\d)', read('report/verdict_reasons.c')))
     text = json.dumps(board).replace('\\"', '"')
     numbers = re.findall(r'(?:(\d) \* )?holdfast_verdict{level="(\w+)"', text) + re.findall(r'"(\d)": {"text": "(\w+)"', text)
     numbers += re.findall(r'"(\d)"}, "properties": \[{"id": "displayName", "value": "(\w+)"', text)
