@@ -31,7 +31,7 @@ def pytest_configure(config):
     if not is_worker(config):
         directory = os.environ[SESSION_VARIABLE] = tempfile.mkdtemp(prefix='holdfast-session-')
         config.add_cleanup(lambda: shutil.rmtree(directory))
-        environment.level()  # the workers inherit the result of this probe
+        environment.privilege_level()  # the workers inherit the result of this probe
 
 
 def pytest_collect_file(file_path, parent):

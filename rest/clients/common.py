@@ -16,18 +16,18 @@ class Failure(Exception):
         self.kind, self.message, self.reason = kind, message, reason or ''
 
 
-def text(of, key):
+def get_str(of, key):
     """Of an object, which may be missing, too."""
     value = of.get(key) if isinstance(of, dict) else None
     return value if isinstance(value, str) else ''
 
 
-def number(of, key):
+def get_int(of, key):
     value = of.get(key) if isinstance(of, dict) else None
     return value if type(value) is int else 0
 
 
-def hashed(data, salt=None):
+def fnv1a_hash(data, salt=None):
     """64-bit FNV-1a, as in util/hash.c: the same name always becomes the same."""
     value = 0xcbf29ce484222325
     for byte in data.encode() + (salt.to_bytes(8, 'little') if salt is not None else b''):
@@ -35,16 +35,16 @@ def hashed(data, salt=None):
     return value
 
 
-def agent_name(wanted, salt=0):
+def make_valid_name(wanted, salt=0):
     """A name that the agent takes, for what a client calls `wanted`. `salt`: 0, or what tells it from another one of that name."""
     if salt == 0 and re.fullmatch(r'[A-Za-z0-9_][A-Za-z0-9_.-]{0,30}', wanted) and not wanted.isdigit():
         return wanted
-    value = hashed(wanted, salt)
+    value = fnv1a_hash(wanted, salt)
     plain = re.sub('[^A-Za-z0-9_.-]', '-', wanted.encode().decode('latin-1')).lstrip('-.')[:NAME_MAX - SALT_DIGITS - 1]
     return f'{plain or "v"}-{(value ^ value >> 32) % 2 ** 32:08x}'
 
 
-def shown_time(wall_us):
+def format_timestamp(wall_us):
     """"2016-06-24T15:21:59Z"; nothing for no time."""
     return time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(wall_us // 10 ** 6)) if wall_us and wall_us > 0 else ''
 
@@ -53,27 +53,27 @@ def now_us():
     return time.time_ns() // 1000
 
 
-def salt():
+def new_name_salt():
     return time.monotonic_ns() // 1000
 
 
-def bytes_of(size):
+def parse_size(size):
     """"10G", "1.5 T" or a number of bytes; 0: it is none of them."""
     found = re.fullmatch(r'(\d+(?:\.\d*)?) *([KMGTP]?)', size, re.ASCII)
     value = float(found[1]) * 1024 ** ' KMGTP'.index(found[2] or ' ') if found else 0
     return int(value) if value <= 2 ** 60 else 0
 
 
-def notes_of(thing):
+def decode_notes(thing):
     """What clients have attached to a volume, pair or site."""
     try:
-        notes = json.loads(text(thing, 'notes'))
+        notes = json.loads(get_str(thing, 'notes'))
     except ValueError:
         notes = None  # a person's own, or none
     return notes if isinstance(notes, dict) else {}
 
 
-def written(notes):
+def encode_notes(notes):
     """As a parameter of a call."""
     data = json.dumps(notes, separators=(',', ':'), ensure_ascii=False)
     n = len(data.encode())

@@ -4,31 +4,31 @@ import json
 import re
 
 import switch
-from common import Failure, agent_name, notes_of, now_us, number, salt, shown_time, text, written
+from common import Failure, make_valid_name, decode_notes, now_us, get_int, new_name_salt, format_timestamp, get_str, encode_notes
 
 PREFIX = '/json-rpc/'
 API_VERSION = '12.3'
 VERSIONS = ['1.0', '5.0', '6.0', '7.0', '8.0', '9.0', '9.6', '10.0', '11.0', '12.0', '12.2', API_VERSION]
 WAIT_S = 25  # for an order; clients give up after 30 s
-UNIT = 4 << 20  # the agent rounds sizes up to whole ones
+SIZE_UNIT = 4 << 20  # the agent rounds sizes up to whole ones
 ACCESS = ('readWrite', 'replicationTarget')
 MODES = ('Async', 'Sync', 'SnapshotsOnly')
-KEY = 'pairingKey'  # among the notes of a volume: of the pair that it becomes a part of as soon as it is a target
+PAIRING_KEY_NOTE = 'pairingKey'  # among the notes of a volume: of the pair that it becomes a part of as soon as it is a target
 
 # Element's limit for a second, by the bytes of a request; we have none, but clients read it.
-CURVE = {'4096': 100, '8192': 160, '16384': 270, '32768': 500, '65536': 1000, '131072': 1950, '262144': 3900, '524288': 7600, '1048576': 15000}
+QOS_CURVE = {'4096': 100, '8192': 160, '16384': 270, '32768': 500, '65536': 1000, '131072': 1950, '262144': 3900, '524288': 7600, '1048576': 15000}
 # Counters that we do not have are 0: clients calculate with them.
-ZERO = ('activeBlockSpace', 'activeSessions', 'averageIOPS', 'clusterRecentIOSize', 'compressionPercent', 'currentIOPS', 'deDuplicationPercent', 'maxIOPS',
+ZERO_COUNTERS = ('activeBlockSpace', 'activeSessions', 'averageIOPS', 'clusterRecentIOSize', 'compressionPercent', 'currentIOPS', 'deDuplicationPercent', 'maxIOPS',
         'maxUsedMetadataSpace', 'nonZeroBlocks', 'peakActiveSessions', 'peakIOPS', 'snapshotNonZeroBlocks', 'thinProvisioningPercent', 'totalOps', 'uniqueBlocks',
         'uniqueBlocksUsedSpace', 'usedMetadataSpace', 'usedMetadataSpaceInSnapshots', 'zeroBlocks')
-STATES = {'copying': 'ResumingDataTransfer', 'active': 'Active', 'idle': 'Idle', 'paused': 'PausedManual', 'cut': 'PausedDisconnected', 'slow': 'PausedSlowLink',
+PAIR_STATES = {'copying': 'ResumingDataTransfer', 'active': 'Active', 'idle': 'Idle', 'paused': 'PausedManual', 'cut': 'PausedDisconnected', 'slow': 'PausedSlowLink',
           'full': 'PausedClusterFull', 'taken-over': 'PausedDisconnected'}
 # Names that clients act on; they try again after those of a database.
-REASONS = {'no-method': 'xUnknownAPIMethod', 'missing': 'xMissingParameter', 'no-word': 'xUnrecognizedEnumString', 'no-volume': 'xVolumeIDDoesNotExist',
+ERRORS_BY_REASON = {'no-method': 'xUnknownAPIMethod', 'missing': 'xMissingParameter', 'no-word': 'xUnrecognizedEnumString', 'no-volume': 'xVolumeIDDoesNotExist',
            'no-snapshot': 'xSnapshotIDDoesNotExist', 'no-account': 'xUnknownAccount', 'same-account': 'xDuplicateUsername', 'no-site': 'xClusterPairIDDoesNotExist',
            'key-refused': 'xInvalidPairingKey', 'already-paired': 'xPairingAlreadyExists', 'too-many': 'xExceededLimit', 'busy': 'xDBVersionMismatch',
            'no-quorum': 'xDBConnectionLoss'}
-KINDS = {'url': 'xInvalidAPIParameter', 'body': 'xInvalidAPIParameter', 'right': 'xPermissionDenied', 'sending': 'xDBConnectionLoss', 'full': 'xDBConnectionLoss',
+ERRORS_BY_KIND = {'url': 'xInvalidAPIParameter', 'body': 'xInvalidAPIParameter', 'right': 'xPermissionDenied', 'sending': 'xDBConnectionLoss', 'full': 'xDBConnectionLoss',
          'processing': 'xDBConnectionLoss'}
 
 
@@ -46,7 +46,7 @@ class Parameters:
             raise Failure('url', f'"{name}" must be {what}', 'bad-value')
         return value
 
-    def number(self, name, default=None):
+    def get_number(self, name, default=None):
         """May come as text."""
         value = self.given.get(name, default)
         if isinstance(value, str) and re.fullmatch('[0-9]+', value):
@@ -55,7 +55,7 @@ class Parameters:
             raise Failure('url', f'"{name}" must be a number that is not negative', 'bad-value')
         return value
 
-    def word(self, name, words, default=None):
+    def get_enum(self, name, words, default=None):
         """One of them, in any case of letters."""
         if name not in self.given:
             return default
@@ -64,16 +64,16 @@ class Parameters:
                 return word
         raise Failure('url', f'"{name}" has none of its possible values', 'no-word')
 
-    def need(self, name):
+    def require_param(self, name):
         if name not in self.given:
             raise Failure('url', f'"{name}" is missing', 'missing')
 
-    def id(self, name):
-        self.need(name)
-        return self.number(name)
+    def require_id(self, name):
+        self.require_param(name)
+        return self.get_number(name)
 
-    def text(self, name):
-        self.need(name)
+    def require_string(self, name):
+        self.require_param(name)
         if not isinstance(self.given[name], str) or not self.given[name]:
             raise Failure('url', f'"{name}" must be a text', 'bad-value')
         return self.given[name]
@@ -81,43 +81,43 @@ class Parameters:
 
 # ---- the cluster ----
 
-def get_api(r, p):
+def get_api_versions(r, p):
     return {'currentVersion': API_VERSION, 'supportedVersions': VERSIONS}
 
 
-def get_cluster(r, p):
+def get_cluster_info(r, p):
     """Storage is not served to the network, so there is no svip; nor is there a uuid before the first order about volumes or sites."""
-    status, sites = r.ask('GetStatus')['status'], r.ask('SiteList')
-    uuid = text(sites, 'cluster_uuid')
-    return {'clusterInfo': {'name': text(status, 'cluster'), 'uuid': uuid or None, 'uniqueID': uuid[:4], 'mvip': text(sites, 'address'), 'svip': '', 'ensemble': [],
+    status, sites = r.query_daemon('GetStatus')['status'], r.query_daemon('SiteList')
+    uuid = get_str(sites, 'cluster_uuid')
+    return {'clusterInfo': {'name': get_str(status, 'cluster'), 'uuid': uuid or None, 'uniqueID': uuid[:4], 'mvip': get_str(sites, 'address'), 'svip': '', 'ensemble': [],
                             'repCount': 2, 'encryptionAtRestState': 'disabled', 'attributes': {}}}
 
 
-def get_version(r, p):
-    status = r.ask('GetStatus')['status']
-    version = text(status, 'version')
+def get_cluster_version_info(r, p):
+    status = r.query_daemon('GetStatus')['status']
+    version = get_str(status, 'version')
     nodes = [{'nodeID': s['id'] + 1, 'nodeVersion': version, 'nodeInternalRevision': version} for s in status['servers']]
     return {'clusterAPIVersion': API_VERSION, 'clusterVersion': version, 'clusterVersionInfo': nodes, 'pendingClusterVersion': None,
             'softwareVersionInfo': {'currentVersion': version, 'packageName': '', 'pendingVersion': version, 'startTime': ''}}
 
 
-def get_capacity(r, p):
-    reply = r.ask('VolumeList')
-    every = number(reply, 'pool_bytes')
-    return {'clusterCapacity': {'maxProvisionedSpace': every, 'maxOverProvisionableSpace': every, 'maxUsedSpace': every, 'usedSpace': every - number(reply, 'pool_free_bytes'),
-                                'provisionedSpace': sum(number(v, 'bytes') for v in reply['volumes']), 'timestamp': shown_time(now_us()), **dict.fromkeys(ZERO, 0)}}
+def get_cluster_capacity(r, p):
+    reply = r.query_daemon('VolumeList')
+    total = get_int(reply, 'pool_bytes')
+    return {'clusterCapacity': {'maxProvisionedSpace': total, 'maxOverProvisionableSpace': total, 'maxUsedSpace': total, 'usedSpace': total - get_int(reply, 'pool_free_bytes'),
+                                'provisionedSpace': sum(get_int(v, 'bytes') for v in reply['volumes']), 'timestamp': format_timestamp(now_us()), **dict.fromkeys(ZERO_COUNTERS, 0)}}
 
 
 # ---- accounts: names for owners of volumes, without a right of their own ----
 
-def show_account(number_, name, volumes):
-    own = [v['id'] for v in volumes if number(notes_of(v), 'accountID') == number_ and not v.get('deleted_wall_us')]
+def format_account(number_, name, volumes):
+    own = [v['id'] for v in volumes if get_int(decode_notes(v), 'accountID') == number_ and not v.get('deleted_wall_us')]
     return {'accountID': number_, 'username': name, 'status': 'active', 'volumes': own, 'initiatorSecret': '', 'targetSecret': '', 'attributes': {}}
 
 
 def list_accounts(r, p):
-    accounts, volumes = r.ask('AccountList')['accounts'], r.ask('VolumeList')['volumes']
-    return {'accounts': [show_account(a['id'], a['name'], volumes) for a in accounts]}
+    accounts, volumes = r.query_daemon('AccountList')['accounts'], r.query_daemon('VolumeList')['volumes']
+    return {'accounts': [format_account(a['id'], a['name'], volumes) for a in accounts]}
 
 
 def find_account(r, key, value):
@@ -128,21 +128,21 @@ def find_account(r, key, value):
 
 
 def get_account_by_name(r, p):
-    return find_account(r, 'username', p.text('username'))
+    return find_account(r, 'username', p.require_string('username'))
 
 
 def get_account_by_id(r, p):
-    return find_account(r, 'accountID', p.id('accountID'))
+    return find_account(r, 'accountID', p.require_id('accountID'))
 
 
 def add_account(r, p):
-    name = p.text('username')
+    name = p.require_string('username')
     try:
-        made = r.order('AccountAdd', name=name)['id']
+        account_id = r.send_command('AccountAdd', name=name)['id']
     except Failure as f:
         f.reason = {'exists': 'same-account'}.get(f.reason, f.reason)
         raise
-    return {'accountID': made, 'account': show_account(made, name, [])}
+    return {'accountID': account_id, 'account': format_account(account_id, name, [])}
 
 
 def modify_account(r, p):
@@ -157,51 +157,51 @@ def remove_account(r, p):
     account = get_account_by_id(r, p)['account']
     if account['volumes']:
         raise Failure('refused', 'the account has volumes: delete them first')
-    r.order('AccountRemove', id=account['accountID'])
+    r.send_command('AccountRemove', id=account['accountID'])
     return {}
 
 
 # ---- volumes, as such clients see them ----
 
-def show_pair(pair):
-    copying = text(pair, 'mode') == 'SnapshotsOnly' and text(pair, 'state') == 'copying'
-    state = STATES.get(text(pair, 'state'), 'PausedMisconfigured')
-    if text(pair, 'state') == 'paused' and text(pair, 'paused') == 'there':
+def format_volume_pair(pair):
+    copying = get_str(pair, 'mode') == 'SnapshotsOnly' and get_str(pair, 'state') == 'copying'
+    state = PAIR_STATES.get(get_str(pair, 'state'), 'PausedMisconfigured')
+    if get_str(pair, 'state') == 'paused' and get_str(pair, 'paused') == 'there':
         state = 'PausedManualRemote'
-    remote = number(pair, 'remote_id')
-    return {'clusterPairID': number(pair, 'site_id'),
-            'remoteReplication': {'mode': text(pair, 'mode'), 'pauseLimit': 3145728000, 'remoteServiceID': 0, 'resumeDetails': '',
+    remote = get_int(pair, 'remote_id')
+    return {'clusterPairID': get_int(pair, 'site_id'),
+            'remoteReplication': {'mode': get_str(pair, 'mode'), 'pauseLimit': 3145728000, 'remoteServiceID': 0, 'resumeDetails': '',
                                   'snapshotReplication': {'state': 'InProgress' if copying else 'Idle', 'stateDetails': ''}, 'state': state,
-                                  'stateDetails': text(pair, 'message')},
-            'remoteSliceID': remote, 'remoteVolumeID': remote, 'remoteVolumeName': text(pair, 'remote_name'), 'volumePairUUID': text(pair, 'uuid')}
+                                  'stateDetails': get_str(pair, 'message')},
+            'remoteSliceID': remote, 'remoteVolumeID': remote, 'remoteVolumeName': get_str(pair, 'remote_name'), 'volumePairUUID': get_str(pair, 'uuid')}
 
 
-def show_waiting(key):
+def format_pending_pair(key):
     """It has a key, but is no target yet; who is at the other end stands in the key."""
     try:
         fields = json.loads(bytes.fromhex(key))
     except ValueError:
         fields = {}
-    return show_pair({'remote_id': number(fields, 'volumeID'), 'remote_name': text(fields, 'volumeName'), 'uuid': text(fields, 'volumePairUUID'), 'mode': 'Async',
+    return format_volume_pair({'remote_id': get_int(fields, 'volumeID'), 'remote_name': get_str(fields, 'volumeName'), 'uuid': get_str(fields, 'volumePairUUID'), 'mode': 'Async',
                       'message': 'waiting for access replicationTarget'})
 
 
-def show(volume):
-    notes, pair = notes_of(volume), volume.get('pair')
-    pairs = [show_pair(pair)] if pair else [show_waiting(text(notes, KEY))] if KEY in notes else []
-    qos = {'minIOPS': 50, 'maxIOPS': 15000, 'burstIOPS': 15000, 'burstTime': 60, 'curve': CURVE}
+def format_volume(volume):
+    notes, pair = decode_notes(volume), volume.get('pair')
+    pairs = [format_volume_pair(pair)] if pair else [format_pending_pair(get_str(notes, PAIRING_KEY_NOTE))] if PAIRING_KEY_NOTE in notes else []
+    qos = {'minIOPS': 50, 'maxIOPS': 15000, 'burstIOPS': 15000, 'burstTime': 60, 'curve': QOS_CURVE}
     wanted = notes.get('qos')
     qos.update((k, v) for k, v in (wanted if isinstance(wanted, dict) else {}).items() if k in qos)
-    shown = {'volumeID': volume['id'], 'name': text(volume, 'name'), 'access': ACCESS[bool(volume.get('target'))], 'accountID': 0, 'attributes': {}, 'blockSize': 4096,
-             'createTime': shown_time(volume.get('created_wall_us')), 'deleteTime': shown_time(volume.get('deleted_wall_us')),
-             'purgeTime': shown_time(volume.get('purged_wall_us')), 'enable512e': True, 'iqn': '', 'qos': qos, 'scsiEUIDeviceID': '', 'scsiNAADeviceID': '',
+    formatted = {'volumeID': volume['id'], 'name': get_str(volume, 'name'), 'access': ACCESS[bool(volume.get('target'))], 'accountID': 0, 'attributes': {}, 'blockSize': 4096,
+             'createTime': format_timestamp(volume.get('created_wall_us')), 'deleteTime': format_timestamp(volume.get('deleted_wall_us')),
+             'purgeTime': format_timestamp(volume.get('purged_wall_us')), 'enable512e': True, 'iqn': '', 'qos': qos, 'scsiEUIDeviceID': '', 'scsiNAADeviceID': '',
              'sliceCount': 1, 'fifoSize': 5, 'minFifoSize': 0,
-             'status': 'deleted' if volume.get('deleted_wall_us') else 'active' if volume.get('copies') else 'init', 'totalSize': number(volume, 'bytes'),
+             'status': 'deleted' if volume.get('deleted_wall_us') else 'active' if volume.get('copies') else 'init', 'totalSize': get_int(volume, 'bytes'),
              'virtualVolumeID': None, 'volumeAccessGroups': [], 'volumePairs': pairs}
     for key in ('name', 'accountID', 'attributes'):  # who is told nothing else takes the name that the agent has
-        if type(notes.get(key)) is type(shown[key]):  # noqa: E721 (a bool is not an int here)
-            shown[key] = notes[key]
-    return shown
+        if type(notes.get(key)) is type(formatted[key]):  # noqa: E721 (a bool is not an int here)
+            formatted[key] = notes[key]
+    return formatted
 
 
 def list_volumes(r, p, account=None, status=('active', 'init', 'deleted'), paired=False):
@@ -214,126 +214,126 @@ def list_volumes(r, p, account=None, status=('active', 'init', 'deleted'), paire
         return (v['status'] in status and (v['volumePairs'] or not paired) and account in (None, v['accountID']) and listed('accounts', v['accountID']) and
                 listed('volumeIDs', v['volumeID']) and p.get('isPaired', bool, 'true or false', bool(v['volumePairs'])) == bool(v['volumePairs']) and
                 p.given.get('volumeName', v['name']) == v['name'] and p.given.get('volumeStatus', v['status']) == v['status'])
-    start, limit = p.number('startVolumeID', 0), p.number('limit')
+    start, limit = p.get_number('startVolumeID', 0), p.get_number('limit')
     for name, kind, what in (('volumeIDs', list, 'an array'), ('accounts', list, 'an array'), ('isPaired', bool, 'true or false')):
         p.get(name, kind, what)
-    volumes = sorted((v for v in r.ask('VolumeList')['volumes'] if v['id'] >= start), key=lambda v: v['id'])
-    return {'volumes': [v for v in map(show, volumes) if is_wanted(v)][:limit]}
+    volumes = sorted((v for v in r.query_daemon('VolumeList')['volumes'] if v['id'] >= start), key=lambda v: v['id'])
+    return {'volumes': [v for v in map(format_volume, volumes) if is_wanted(v)][:limit]}
 
 
-def list_active(r, p):
+def list_active_volumes(r, p):
     return list_volumes(r, p, status=('active', 'init'))
 
 
-def list_deleted(r, p):
+def list_deleted_volumes(r, p):
     return list_volumes(r, p, status=('deleted',))
 
 
-def list_paired(r, p):
+def list_paired_volumes(r, p):
     return list_volumes(r, p, status=('active', 'init'), paired=True)
 
 
-def list_account(r, p):
-    return list_volumes(r, p, account=p.id('accountID'))
+def list_account_volumes(r, p):
+    return list_volumes(r, p, account=p.require_id('accountID'))
 
 
 # ---- orders about volumes ----
 
-def do(r, method, **parameters):
+def run_job_with_empty_result(r, method, **parameters):
     """Of which nothing but its success is told."""
-    r.do(method, WAIT_S, **parameters)
+    r.run_job(method, WAIT_S, **parameters)
     return {}
 
 
-def result(r, volume):
+def make_volume_result(r, volume):
     """What clients get back from an order: the volume as it is now."""
-    return {'volume': show(r.volume(volume)), 'volumeID': volume, 'curve': CURVE}
+    return {'volume': format_volume(r.get_volume(volume)), 'volumeID': volume, 'curve': QOS_CURVE}
 
 
-def update(notes, p):
+def update_notes_from_params(notes, p):
     """What we keep for the client. True: something of it was given."""
     given = {key: p.get(key, kind, what) for key, kind, what in (('attributes', dict, 'an object'), ('qos', dict, 'an object'), ('accountID', int, 'a number')) if key in p.given}
     notes.update(given)
     return bool(given)
 
 
-def create(r, **parameters):
+def create_thin_or_thick_volume(r, **parameters):
     """Such clients expect snapshots; without a thin pool there are none."""
     try:
-        return r.do('VolumeCreate', WAIT_S, thin=True, **parameters)
+        return r.run_job('VolumeCreate', WAIT_S, thin=True, **parameters)
     except Failure as f:
         if f.reason != 'bad-value':
             raise
-        return r.do('VolumeCreate', WAIT_S, **parameters)
+        return r.run_job('VolumeCreate', WAIT_S, **parameters)
 
 
 def create_volume(r, p):
     """Element lets volumes share a name, so a second one has another name with us."""
-    name, size = p.text('name'), p.id('totalSize')
+    name, size = p.require_string('name'), p.require_id('totalSize')
     notes = {'name': name}
-    update(notes, p)
-    parameters = {'bytes': size, 'notes': written(notes)}
+    update_notes_from_params(notes, p)
+    parameters = {'bytes': size, 'notes': encode_notes(notes)}
     try:
-        reply = create(r, name=agent_name(name), **parameters)
+        reply = create_thin_or_thick_volume(r, name=make_valid_name(name), **parameters)
     except Failure as f:
         if f.reason != 'exists':
             raise
-        reply = create(r, name=agent_name(name, salt()), **parameters)
-    return result(r, reply['id'])
+        reply = create_thin_or_thick_volume(r, name=make_valid_name(name, new_name_salt()), **parameters)
+    return make_volume_result(r, reply['id'])
 
 
 def modify_volume(r, p):
     """All that the agent has one call for, and then, for a pair, who of the two is the copy."""
-    volume = r.volume(p.id('volumeID'))
-    target, notes, size, changes = bool(volume.get('target')), notes_of(volume), number(volume, 'bytes'), {}
-    turns = p.word('access', ACCESS, ACCESS[target]) != ACCESS[target]
-    waits = turns and not target and KEY in notes
-    if -(-p.number('totalSize', size) // UNIT) * UNIT != size and p.number('totalSize', size) != size:
-        changes['bytes'] = p.number('totalSize')
-    if update(notes, p):
-        changes['notes'] = written(notes)
-    if turns and not volume.get('pair') and not waits:
+    volume = r.get_volume(p.require_id('volumeID'))
+    target, notes, size, changes = bool(volume.get('target')), decode_notes(volume), get_int(volume, 'bytes'), {}
+    access_changes = p.get_enum('access', ACCESS, ACCESS[target]) != ACCESS[target]
+    pairing_deferred = access_changes and not target and PAIRING_KEY_NOTE in notes
+    if -(-p.get_number('totalSize', size) // SIZE_UNIT) * SIZE_UNIT != size and p.get_number('totalSize', size) != size:
+        changes['bytes'] = p.get_number('totalSize')
+    if update_notes_from_params(notes, p):
+        changes['notes'] = encode_notes(notes)
+    if access_changes and not volume.get('pair') and not pairing_deferred:
         changes['target'] = not target
     if changes:
-        do(r, 'VolumeModify', volume=str(volume['id']), **changes)
-    if turns and volume.get('pair'):
-        switch.switch(r, volume, not target)
-    elif waits:
-        join(r, volume['id'])
-    return result(r, volume['id'])
+        run_job_with_empty_result(r, 'VolumeModify', volume=str(volume['id']), **changes)
+    if access_changes and volume.get('pair'):
+        switch.switch_pair_source(r, volume, not target)
+    elif pairing_deferred:
+        complete_deferred_pairing(r, volume['id'])
+    return make_volume_result(r, volume['id'])
 
 
 def modify_volumes(r, p):
     """The same for each; none is changed if one is not there."""
-    p.need('volumeIDs')
+    p.require_param('volumeIDs')
     each = [Parameters({**p.given, 'volumeID': v}) for v in p.get('volumeIDs', list, 'an array')]
     for one in each:
-        r.volume(one.id('volumeID'))
+        r.get_volume(one.require_id('volumeID'))
     return {'volumes': [modify_volume(r, one)['volume'] for one in each]}
 
 
 def delete_volume(r, p):
     """Clients do not end its pair before."""
-    volume = str(p.id('volumeID'))
+    volume = str(p.require_id('volumeID'))
     try:
-        return do(r, 'VolumeDelete', volume=volume)
+        return run_job_with_empty_result(r, 'VolumeDelete', volume=volume)
     except Failure as f:
         if f.reason != 'paired':
             raise
-    do(r, 'PairRemove', volume=volume)
-    return do(r, 'VolumeDelete', volume=volume)
+    run_job_with_empty_result(r, 'PairRemove', volume=volume)
+    return run_job_with_empty_result(r, 'VolumeDelete', volume=volume)
 
 
 def restore_volume(r, p):
-    return do(r, 'VolumeRestore', volume=str(p.id('volumeID')))
+    return run_job_with_empty_result(r, 'VolumeRestore', volume=str(p.require_id('volumeID')))
 
 
 def purge_volume(r, p):
     """The agent would purge one that is in use, too."""
-    volume = r.volume(p.id('volumeID'))
+    volume = r.get_volume(p.require_id('volumeID'))
     if not volume.get('deleted_wall_us'):
         raise Failure('refused', f'volume {volume["name"]} is not deleted: delete it first')
-    return do(r, 'VolumeDelete', volume=str(volume['id']), purge=True)
+    return run_job_with_empty_result(r, 'VolumeDelete', volume=str(volume['id']), purge=True)
 
 
 # ---- snapshots, which have names with us, and no numbers ----
@@ -347,169 +347,169 @@ def crc32c(data):
     return crc ^ 0xffffffff
 
 
-def with_snapshots(r, **about):
+def list_volumes_with_snapshots(r, **about):
     """Volumes with the snapshots that any node has: the one that is asked may have no copy."""
-    snapshots, volumes = r.ask('VolumeSnapshots', **about)['snapshots'], r.ask('VolumeList', **about)['volumes']
+    snapshots, volumes = r.query_daemon('VolumeSnapshots', **about)['snapshots'], r.query_daemon('VolumeList', **about)['volumes']
     newest = {(s['id'], s['name']): s for s in sorted(snapshots, key=lambda s: s.get('created_wall_us') or 0)}  # two may have one name
     return [{**v, 'snapshots': [s for s in snapshots if s['id'] == v['id'] and s is newest[s['id'], s['name']]]} for v in volumes]
 
 
-def snapshot_id(volume, snapshot):
+def make_snapshot_id(volume, snapshot):
     return volume['id'] << 32 | crc32c(snapshot['name'].encode())
 
 
-def show_snapshot(volume, snapshot):
+def format_snapshot(volume, snapshot):
     name = snapshot['name']
-    return {'snapshotID': snapshot_id(volume, snapshot), 'volumeID': volume['id'], 'name': text(notes_of(volume).get('snapshots'), name) or name,
-            'createTime': shown_time(snapshot.get('created_wall_us')), 'totalSize': number(snapshot, 'bytes') or number(volume, 'bytes'), 'status': 'done', 'attributes': {},
+    return {'snapshotID': make_snapshot_id(volume, snapshot), 'volumeID': volume['id'], 'name': get_str(decode_notes(volume).get('snapshots'), name) or name,
+            'createTime': format_timestamp(snapshot.get('created_wall_us')), 'totalSize': get_int(snapshot, 'bytes') or get_int(volume, 'bytes'), 'status': 'done', 'attributes': {},
             'enableRemoteReplication': False, 'expirationReason': 'None', 'expirationTime': None, 'checksum': ''}
 
 
 def list_snapshots(r, p):
-    about = {'volume': str(p.id('volumeID'))} if 'volumeID' in p.given else {}
-    return {'snapshots': [show_snapshot(v, s) for v in with_snapshots(r, **about) for s in v['snapshots']]}
+    about = {'volume': str(p.require_id('volumeID'))} if 'volumeID' in p.given else {}
+    return {'snapshots': [format_snapshot(v, s) for v in list_volumes_with_snapshots(r, **about) for s in v['snapshots']]}
 
 
-def keep_name(r, volume, name, given):
+def store_snapshot_name(r, volume, name, given):
     """What the agent does not take is kept with the volume: clients look for it. Without room there it has only the other name."""
-    notes = notes_of(volume)
-    known = {s['name']: text(notes.get('snapshots'), s['name']) for s in volume['snapshots']}
+    notes = decode_notes(volume)
+    known = {s['name']: get_str(notes.get('snapshots'), s['name']) for s in volume['snapshots']}
     notes['snapshots'] = {k: v for k, v in {**known, name: given}.items() if v}
     try:
-        volume['notes'] = written(notes)
-        do(r, 'VolumeModify', volume=str(volume['id']), notes=volume['notes'])
+        volume['notes'] = encode_notes(notes)
+        run_job_with_empty_result(r, 'VolumeModify', volume=str(volume['id']), notes=volume['notes'])
     except Failure:
         pass
 
 
 def create_snapshot(r, p):
     """The name is the client's, or the time."""
-    volume, given = str(p.id('volumeID')), p.given.get('name')
-    name = agent_name(given if isinstance(given, str) else shown_time(now_us()))
-    do(r, 'VolumeSnapshot', volume=volume, name=name)
-    found = with_snapshots(r, volume=volume)[0]
+    volume, given = str(p.require_id('volumeID')), p.given.get('name')
+    name = make_valid_name(given if isinstance(given, str) else format_timestamp(now_us()))
+    run_job_with_empty_result(r, 'VolumeSnapshot', volume=volume, name=name)
+    found = list_volumes_with_snapshots(r, volume=volume)[0]
     if isinstance(given, str) and name != given:
-        keep_name(r, found, name, given)
+        store_snapshot_name(r, found, name, given)
     for snapshot in found['snapshots']:
         if snapshot['name'] == name:
-            return {'snapshotID': snapshot_id(found, snapshot), 'snapshot': show_snapshot(found, snapshot), 'checksum': ''}
+            return {'snapshotID': make_snapshot_id(found, snapshot), 'snapshot': format_snapshot(found, snapshot), 'checksum': ''}
     raise Failure('processing', f'the snapshot "{name}" is not there yet')
 
 
 def delete_snapshot(r, p):
-    wanted = p.id('snapshotID')
-    for volume in with_snapshots(r):
+    wanted = p.require_id('snapshotID')
+    for volume in list_volumes_with_snapshots(r):
         for snapshot in volume['snapshots']:
-            if snapshot_id(volume, snapshot) == wanted:
-                return do(r, 'VolumeSnapshot', volume=volume['name'], name=snapshot['name'], delete=True)
+            if make_snapshot_id(volume, snapshot) == wanted:
+                return run_job_with_empty_result(r, 'VolumeSnapshot', volume=volume['name'], name=snapshot['name'], delete=True)
     raise Failure('refused', 'there is no such snapshot', 'no-snapshot')
 
 
 # ---- pairs of clusters, which are sites here, and of volumes ----
 
-def start_site(r, p):
-    reply = r.order('SiteStart')
+def start_cluster_pairing(r, p):
+    reply = r.send_command('SiteStart')
     return {'clusterPairID': reply['id'], 'clusterPairingKey': reply['key']}
 
 
-def complete_site(r, p):
+def complete_cluster_pairing(r, p):
     try:
-        return {'clusterPairID': r.do('SiteComplete', WAIT_S, key=p.text('clusterPairingKey'))['id']}
+        return {'clusterPairID': r.run_job('SiteComplete', WAIT_S, key=p.require_string('clusterPairingKey'))['id']}
     except Failure as f:
         f.reason = {'exists': 'already-paired'}.get(f.reason, f.reason)
         raise
 
 
-def list_sites(r, p):
+def list_cluster_pairs(r, p):
     states = {'connected': 'Connected', 'disconnected': 'Disconnected'}
-    return {'clusterPairs': [{'clusterName': text(s, 'name'), 'clusterPairID': s['id'], 'clusterPairUUID': text(s, 'uuid'), 'clusterUUID': text(s, 'cluster_uuid'),
-                              'latency': number(s, 'latency_us') // 1000, 'mvip': text(s, 'address'), 'status': states.get(text(s, 'state'), 'Misconfigured'),
-                              'version': text(s, 'version')} for s in r.ask('SiteList')['sites']]}
+    return {'clusterPairs': [{'clusterName': get_str(s, 'name'), 'clusterPairID': s['id'], 'clusterPairUUID': get_str(s, 'uuid'), 'clusterUUID': get_str(s, 'cluster_uuid'),
+                              'latency': get_int(s, 'latency_us') // 1000, 'mvip': get_str(s, 'address'), 'status': states.get(get_str(s, 'state'), 'Misconfigured'),
+                              'version': get_str(s, 'version')} for s in r.query_daemon('SiteList')['sites']]}
 
 
-def remove_site(r, p):
-    return do(r, 'SiteRemove', site=str(p.id('clusterPairID')))
+def remove_cluster_pair(r, p):
+    return run_job_with_empty_result(r, 'SiteRemove', site=str(p.require_id('clusterPairID')))
 
 
-def start_pair(r, p):
-    mode = p.word('mode', MODES, MODES[0])
-    return {'volumePairingKey': r.order('PairStart', volume=str(p.id('volumeID')), mode=mode)['key']}
+def start_volume_pairing(r, p):
+    mode = p.get_enum('mode', MODES, MODES[0])
+    return {'volumePairingKey': r.send_command('PairStart', volume=str(p.require_id('volumeID')), mode=mode)['key']}
 
 
-def keep_key(r, volume, key):
+def store_pairing_key(r, volume, key):
     """None: it waits for no pair any more."""
-    notes = {**notes_of(volume), KEY: key}
-    return do(r, 'VolumeModify', volume=str(volume['id']), notes=written({k: v for k, v in notes.items() if v is not None}))
+    notes = {**decode_notes(volume), PAIRING_KEY_NOTE: key}
+    return run_job_with_empty_result(r, 'VolumeModify', volume=str(volume['id']), notes=encode_notes({k: v for k, v in notes.items() if v is not None}))
 
 
-def complete_pair(r, p):
+def complete_volume_pairing(r, p):
     """Who has made it a replicationTarget has agreed that its data are overwritten. Many clients do that only after this call: until then a key that is good
     waits with the volume."""
-    key, about = p.text('volumePairingKey'), str(p.id('volumeID'))
+    key, about = p.require_string('volumePairingKey'), str(p.require_id('volumeID'))
     try:
-        volume = r.volume(about)
+        volume = r.get_volume(about)
     except Failure:
         volume = {}  # a wrong key is told first
-    if text(notes_of(volume), KEY) == key:
+    if get_str(decode_notes(volume), PAIRING_KEY_NOTE) == key:
         raise Failure('refused', 'the volume has this key: set its access to replicationTarget, and the two are paired', 'already-paired')
     try:
-        return do(r, 'PairComplete', volume=about, key=key, overwrite=bool(volume.get('target')))
+        return run_job_with_empty_result(r, 'PairComplete', volume=about, key=key, overwrite=bool(volume.get('target')))
     except Failure as f:
         if f.reason != 'data-loss':
             raise
-    return keep_key(r, volume, key)
+    return store_pairing_key(r, volume, key)
 
 
-def join(r, about):
+def complete_deferred_pairing(r, about):
     """It waited for a pair, and now is a target."""
-    volume = r.volume(about)
-    do(r, 'PairComplete', volume=str(about), key=notes_of(volume)[KEY], overwrite=True)
-    keep_key(r, volume, None)
+    volume = r.get_volume(about)
+    run_job_with_empty_result(r, 'PairComplete', volume=str(about), key=decode_notes(volume)[PAIRING_KEY_NOTE], overwrite=True)
+    store_pairing_key(r, volume, None)
 
 
-def modify_pair(r, p):
-    changes = {'paused': p.get('pausedManual', bool, 'true or false'), 'mode': p.word('mode', MODES)}
-    return do(r, 'PairModify', volume=str(p.id('volumeID')), **{k: v for k, v in changes.items() if v is not None})
+def modify_volume_pair(r, p):
+    changes = {'paused': p.get('pausedManual', bool, 'true or false'), 'mode': p.get_enum('mode', MODES)}
+    return run_job_with_empty_result(r, 'PairModify', volume=str(p.require_id('volumeID')), **{k: v for k, v in changes.items() if v is not None})
 
 
-def remove_pair(r, p):
+def remove_volume_pair(r, p):
     """Clients do it to be sure, also where there is no pair."""
-    about = str(p.id('volumeID'))
+    about = str(p.require_id('volumeID'))
     try:
-        return do(r, 'PairRemove', volume=about)
+        return run_job_with_empty_result(r, 'PairRemove', volume=about)
     except Failure as f:
         if f.reason != 'not-paired':
             raise
-    volume = r.volume(about)
-    return keep_key(r, volume, None) if KEY in notes_of(volume) else {}
+    volume = r.get_volume(about)
+    return store_pairing_key(r, volume, None) if PAIRING_KEY_NOTE in decode_notes(volume) else {}
 
 
 # ---- the way of a request ----
 
-QUESTIONS = {'GetAPI': get_api, 'GetClusterInfo': get_cluster, 'GetClusterVersionInfo': get_version, 'GetClusterCapacity': get_capacity, 'ListAccounts': list_accounts,
-             'GetAccountByName': get_account_by_name, 'GetAccountByID': get_account_by_id, 'ListVolumes': list_volumes, 'ListActiveVolumes': list_active,
-             'ListDeletedVolumes': list_deleted, 'ListVolumesForAccount': list_account, 'ListSnapshots': list_snapshots, 'ListClusterPairs': list_sites,
-             'ListActivePairedVolumes': list_paired}
-ORDERS = {'AddAccount': add_account, 'ModifyAccount': modify_account, 'RemoveAccount': remove_account, 'CreateVolume': create_volume, 'ModifyVolume': modify_volume,
+QUERY_METHODS = {'GetAPI': get_api_versions, 'GetClusterInfo': get_cluster_info, 'GetClusterVersionInfo': get_cluster_version_info, 'GetClusterCapacity': get_cluster_capacity, 'ListAccounts': list_accounts,
+             'GetAccountByName': get_account_by_name, 'GetAccountByID': get_account_by_id, 'ListVolumes': list_volumes, 'ListActiveVolumes': list_active_volumes,
+             'ListDeletedVolumes': list_deleted_volumes, 'ListVolumesForAccount': list_account_volumes, 'ListSnapshots': list_snapshots, 'ListClusterPairs': list_cluster_pairs,
+             'ListActivePairedVolumes': list_paired_volumes}
+COMMAND_METHODS = {'AddAccount': add_account, 'ModifyAccount': modify_account, 'RemoveAccount': remove_account, 'CreateVolume': create_volume, 'ModifyVolume': modify_volume,
           'ModifyVolumes': modify_volumes, 'DeleteVolume': delete_volume, 'RestoreDeletedVolume': restore_volume, 'PurgeDeletedVolume': purge_volume,
-          'CreateSnapshot': create_snapshot, 'DeleteSnapshot': delete_snapshot, 'StartClusterPairing': start_site, 'CompleteClusterPairing': complete_site,
-          'RemoveClusterPair': remove_site, 'StartVolumePairing': start_pair, 'CompleteVolumePairing': complete_pair, 'ModifyVolumePair': modify_pair,
-          'RemoveVolumePair': remove_pair}
+          'CreateSnapshot': create_snapshot, 'DeleteSnapshot': delete_snapshot, 'StartClusterPairing': start_cluster_pairing, 'CompleteClusterPairing': complete_cluster_pairing,
+          'RemoveClusterPair': remove_cluster_pair, 'StartVolumePairing': start_volume_pairing, 'CompleteVolumePairing': complete_volume_pairing, 'ModifyVolumePair': modify_volume_pair,
+          'RemoveVolumePair': remove_volume_pair}
 
 
-def begin(r):
+def get_auth_requirements(r):
     """What a call needs stands in its body, so here it is the least."""
     return {'right': 'read'}
 
 
-def run(r, name, given):
-    function = QUESTIONS.get(name) or ORDERS.get(name)
+def dispatch_rpc_method(r, name, given):
+    function = QUERY_METHODS.get(name) or COMMAND_METHODS.get(name)
     unknown = Failure('url', f'xUnknownAPIMethod  method={name}', 'no-method')
     if not function:
         raise unknown
     if not isinstance(given, (dict, type(None))):
         raise Failure('url', '"params" must be an object')
-    if name in ORDERS and not r.operate:
+    if name in COMMAND_METHODS and not r.operate:
         raise Failure('right', 'this user is in none of the groups that may operate')
     try:
         return function(r, Parameters(given or {}))
@@ -517,35 +517,35 @@ def run(r, name, given):
         raise unknown if f.reason == 'no-method' else f  # nor has the agent
 
 
-def log_line(name, given):
+def format_log_line(name, given):
     """Which object it is about: keys and secrets stay out of it."""
-    ids = [number(given, key) for key in ('volumeID', 'clusterPairID', 'snapshotID')]
+    ids = [get_int(given, key) for key in ('volumeID', 'clusterPairID', 'snapshotID')]
     return ' '.join([PREFIX, name, *(str(i) for i in ids if i)][:3])
 
 
-def refuse(status, what):
+def make_http_error(status, what):
     """What is no JSON-RPC at all; clients look for this text."""
     return {'status': status, 'type': 'text/html', 'body': f'<html><body><h1>{status} {what}</h1></body></html>\n'}
 
 
-def answer(r):
+def handle_request(r):
     failure = Failure(**r.failure) if r.failure else None
     if failure and failure.kind == 'login':
-        return refuse(401, 'Unauthorized.')
+        return make_http_error(401, 'Unauthorized.')
     if failure and failure.kind == 'head':
-        return refuse(431, 'Request Header Fields Too Large')
+        return make_http_error(431, 'Request Header Fields Too Large')
     if not re.fullmatch(r'/json-rpc/[0-9.]+/?', r.path):
-        return refuse(404, 'Not Found')
+        return make_http_error(404, 'Not Found')
     if r.method != 'POST' or (failure and failure.kind == 'method'):
-        return {**refuse(405, 'Method Not Allowed'), 'allow': 'POST'}
-    name, given = text(r.body, 'method'), (r.body or {}).get('params')
+        return {**make_http_error(405, 'Method Not Allowed'), 'allow': 'POST'}
+    name, given = get_str(r.body, 'method'), (r.body or {}).get('params')
     try:
         if failure:
             raise failure
-        said = {'result': run(r, name, given)}
+        response = {'result': dispatch_rpc_method(r, name, given)}
     except Failure as f:
-        failure, error = f, REASONS.get(f.reason) or KINDS.get(f.kind, 'xAPINotPermitted')
-        said = {'error': {'code': 500, 'name': error, 'message': f.message or error}}
+        failure, error = f, ERRORS_BY_REASON.get(f.reason) or ERRORS_BY_KIND.get(f.kind, 'xAPINotPermitted')
+        response = {'error': {'code': 500, 'name': error, 'message': f.message or error}}
     if 'id' in (r.body or {}):
-        said['id'] = r.body['id']
-    return {'status': 200, 'type': 'application/json', 'reply': said, 'log': log_line(name, given) if name in ORDERS else None, 'refused': failure and failure.message}
+        response['id'] = r.body['id']
+    return {'status': 200, 'type': 'application/json', 'reply': response, 'log': format_log_line(name, given) if name in COMMAND_METHODS else None, 'refused': failure and failure.message}

@@ -12,10 +12,10 @@ import element
 import manager
 from common import Failure
 
-JOB_LOOK_S, JOB_LOOK_MAX_S = 0.1, 1.6
+JOB_POLL_S, JOB_POLL_MAX_S = 0.1, 1.6
 
 
-def write(value):
+def encode_json(value):
     return json.dumps(value, separators=(',', ':'), ensure_ascii=False)
 
 
@@ -24,56 +24,56 @@ class Request:
 
     def __init__(self, lines, out, gateway):
         self.lines, self.out, self.gateway = lines, out, gateway
-        self.__dict__.update(self.read())
+        self.__dict__.update(self.read_message())
         self.gone = False  # the client, or we are about to end
 
-    def read(self):
+    def read_message(self):
         line = self.lines.readline()
         if not line:
             raise EOFError  # nobody waits for it any more
         return json.loads(line)
 
-    def send(self, value):
-        self.out.sendall(write(value).encode('utf-8', 'replace') + b'\n')
+    def send_message(self, value):
+        self.out.sendall(encode_json(value).encode('utf-8', 'replace') + b'\n')
 
-    def call(self, method, order, parameters):
-        self.send({'call': method, 'order': order, 'parameters': parameters})
-        answer = self.read()
+    def call_daemon(self, method, order, parameters):
+        self.send_message({'call': method, 'order': order, 'parameters': parameters})
+        answer = self.read_message()
         self.gone = answer['gone']
         if 'failure' in answer:
             raise Failure(**answer['failure'])
         return answer['reply']
 
-    def ask(self, method, **parameters):
+    def query_daemon(self, method, **parameters):
         """A question to the agent: its reply."""
-        return self.call(method, False, parameters)
+        return self.call_daemon(method, False, parameters)
 
-    def order(self, method, **parameters):
-        return self.call(method, True, parameters)
+    def send_command(self, method, **parameters):
+        return self.call_daemon(method, True, parameters)
 
-    def volume(self, about):
+    def get_volume(self, about):
         """The one with this name or number."""
-        volumes = self.ask('VolumeList', volume=str(about))['volumes']
+        volumes = self.query_daemon('VolumeList', volume=str(about))['volumes']
         if not volumes:
             raise Failure('analyzing', 'the answer of holdfastd has no volume')
         return volumes[0]
 
-    def wait(self, job, seconds):
+    def wait_for_job(self, job, seconds):
         """The job once it has ended, so much time is over, or nobody waits for it any more."""
-        end, pause = time.monotonic() + seconds, JOB_LOOK_S
+        end, pause = time.monotonic() + seconds, JOB_POLL_S
         while True:
-            found = self.ask('JobGet', job=job)['job']
+            found = self.query_daemon('JobGet', job=job)['job']
             if found['state'] not in ('queued', 'running') or self.gone or time.monotonic() >= end:
                 return found
             time.sleep(pause)
-            pause = min(2 * pause, JOB_LOOK_MAX_S)
+            pause = min(2 * pause, JOB_POLL_MAX_S)
 
-    def do(self, method, seconds, **parameters):
+    def run_job(self, method, seconds, **parameters):
         """An order with a job: its reply, as soon as that has ended or so much time is over; then it goes on by itself."""
         end = time.monotonic() + seconds
-        reply = self.order(method, **parameters)
+        reply = self.send_command(method, **parameters)
         try:
-            job = self.wait(reply['job'], end - time.monotonic())
+            job = self.wait_for_job(reply['job'], end - time.monotonic())
         except Failure:
             return reply  # it was given, also if it cannot be asked for
         if job['state'] == 'failed':
@@ -81,12 +81,12 @@ class Request:
         return reply
 
 
-def answer(connection, constants):
+def serve_connection(connection, constants):
     with connection, connection.makefile('r', encoding='utf-8') as lines:
         try:
             request = Request(lines, connection, constants)
-            dialect = element if request.path.startswith(element.PREFIX) else manager
-            request.send(dialect.begin(request) if request.begins else dialect.answer(request))
+            api = element if request.path.startswith(element.PREFIX) else manager
+            request.send_message(api.get_auth_requirements(request) if request.begins else api.handle_request(request))
         except (EOFError, OSError):
             pass
 
@@ -97,4 +97,4 @@ def main():
         data, fds, _, _ = socket.recv_fds(control, 1, 1)
         if not data:
             return  # the gateway has ended
-        threading.Thread(target=answer, args=(socket.socket(fileno=fds[0]), constants), daemon=True).start()
+        threading.Thread(target=serve_connection, args=(socket.socket(fileno=fds[0]), constants), daemon=True).start()

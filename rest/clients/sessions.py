@@ -8,75 +8,75 @@ import time
 import uuid
 from types import SimpleNamespace
 
-from common import Failure, now_us, shown_time
+from common import Failure, now_us, format_timestamp
 
-MOST, MOST_OF_ONE = 64, 16  # user: one program that never ends its own leaves room for others
-ALIVE_S = 300  # since it was last used, at most
-END_S = 3600  # then all have to log in anew
+MAX_SESSIONS, MAX_SESSIONS_PER_USER = 64, 16  # user: one program that never ends its own leaves room for others
+IDLE_TIMEOUT_S = 300  # since it was last used, at most
+MAX_LIFETIME_S = 3600  # then all have to log in anew
 
-known, lock, last = {}, threading.Lock(), 0
+sessions_by_id, lock, last = {}, threading.Lock(), 0
 
 
-def alive():
+def list_live_sessions():
     """Forgets those that are over."""
     now = time.monotonic()
-    for key, s in list(known.items()):
+    for key, s in list(sessions_by_id.items()):
         if now >= min(s.end, s.used + s.alive):
-            known.pop(key, None)
-    return [known[key] for key in sorted(known)]
+            sessions_by_id.pop(key, None)
+    return [sessions_by_id[key] for key in sorted(sessions_by_id)]
 
 
-def use(token):
+def touch_session(token):
     with lock:
-        for s in alive():
+        for s in list_live_sessions():
             if hmac.compare_digest(s.token.encode(), token.encode()):
                 s.used, s.used_wall_us = time.monotonic(), now_us()
                 return s
     return None
 
 
-def show(s):
-    return {'sessionId': s.id, 'userId': s.user, 'createdTime': shown_time(s.created_wall_us), 'lastAccessedTime': shown_time(s.used_wall_us)}
+def format_session(s):
+    return {'sessionId': s.id, 'userId': s.user, 'createdTime': format_timestamp(s.created_wall_us), 'lastAccessedTime': format_timestamp(s.used_wall_us)}
 
 
-def get_all(c):
+def get_sessions(c):
     with lock:
-        return {'data': [show(s) for s in alive()]}
+        return {'data': [format_session(s) for s in list_live_sessions()]}
 
 
-def find(c):
+def find_session(c):
     with lock:
-        for s in alive():
+        for s in list_live_sessions():
             if str(s.id) == c.object:
                 return s
     raise Failure('refused', f'there is no session {c.object}', 'no-object')
 
 
-def get(c):
-    return show(find(c))
+def get_session(c):
+    return format_session(find_session(c))
 
 
-def post(c):
+def create_session(c):
     """With a name and a password: else who has got hold of a token had another one after it, and so on."""
     global last
-    wanted = c.body.get('aliveTime', ALIVE_S)
-    login = c.r.ask('Seal', until=int(time.time()) + END_S)['login']
-    if type(wanted) is not int or not 1 <= wanted <= ALIVE_S:
-        raise Failure('url', f'"aliveTime" must be 1 to {ALIVE_S} seconds')
+    wanted = c.body.get('aliveTime', IDLE_TIMEOUT_S)
+    login = c.r.query_daemon('Seal', until=int(time.time()) + MAX_LIFETIME_S)['login']
+    if type(wanted) is not int or not 1 <= wanted <= IDLE_TIMEOUT_S:
+        raise Failure('url', f'"aliveTime" must be 1 to {IDLE_TIMEOUT_S} seconds')
     with lock:
-        others = alive()
-        if len(others) >= MOST or sum(s.user == c.r.user for s in others) >= MOST_OF_ONE:
-            raise Failure('refused', f'there can be no more than {MOST} sessions, and {MOST_OF_ONE} of one user', 'too-many')
+        others = list_live_sessions()
+        if len(others) >= MAX_SESSIONS or sum(s.user == c.r.user for s in others) >= MAX_SESSIONS_PER_USER:
+            raise Failure('refused', f'there can be no more than {MAX_SESSIONS} sessions, and {MAX_SESSIONS_PER_USER} of one user', 'too-many')
         last, now = last + 1, time.monotonic()
-        s = known[last] = SimpleNamespace(id=last, token=str(uuid.uuid4()), login=login, user=c.r.user, alive=wanted, used=now, end=now + END_S,
+        s = sessions_by_id[last] = SimpleNamespace(id=last, token=str(uuid.uuid4()), login=login, user=c.r.user, alive=wanted, used=now, end=now + MAX_LIFETIME_S,
                                           created_wall_us=now_us(), used_wall_us=now_us())
     return {'token': s.token, 'sessionId': s.id}
 
 
-def delete(c):
+def delete_session(c):
     """One's own, or with the right to operate any."""
-    s = find(c)
+    s = find_session(c)
     if s.user != c.r.user and not c.r.operate:
         raise Failure('right', 'this session is of another user')
-    known.pop(s.id, None)
+    sessions_by_id.pop(s.id, None)
     return {}

@@ -4,7 +4,7 @@ from xml.sax.saxutils import escape
 
 WIDTH, LEFT, RIGHT = 760, 130, 620  # of all; of the bars: the widest ends where its figures begin
 BAR, ROW, HEAD, GAP = 12, 20, 24, 12  # heights
-RIVALS = ('keepalived', 'Node.js', 'fence_redfish')
+COMPETITORS = ('keepalived', 'Node.js', 'fence_redfish')
 STYLE = """
 text { font: 13px system-ui, sans-serif; fill: var(--text); stroke: var(--paper); stroke-width: 4; paint-order: stroke }
 .title { font-weight: 600; font-size: 15px }
@@ -20,32 +20,32 @@ svg { --paper: #fff; --text: #1f2328; --own: #0969da; --other: #818b98; --goal: 
 """
 
 
-def number(value):
+def format_number(value):
     """As short as it can be told apart."""
     digits = 0 if value >= 100 else 1 if value >= 10 else 2 if value >= 0.1 else 3
     return f'{value:,.{digits}f}'.rstrip('0').rstrip('.') if digits else f'{value:,.0f}'
 
 
-def figures(bar, unit):
+def format_bar_label(bar, unit):
     _, value, longest = bar
-    return f'{number(value)}{f" / {number(longest)}" if longest is not None else ""} {unit}'.strip()
+    return f'{format_number(value)}{f" / {format_number(longest)}" if longest is not None else ""} {unit}'.strip()
 
 
-def panel(top, what, unit, goal, bars):
+def draw_panel(top, what, unit, goal, bars):
     """One comparison to its own scale; `bars` are (name, figure, longest or None)."""
     widest = max([*(longest or value for _, value, longest in bars), goal or 0]) or 1
     x = lambda value: round(LEFT + (RIGHT - LEFT) * value / widest, 1)
-    aim = f' (goal: {number(goal)} {unit}'.rstrip() + ')' if goal is not None else ''
-    drawn, texts = [], [f'<text class="what" x="16" y="{top + 14}">{escape(what + aim)}</text>']
+    goal_text = f' (goal: {format_number(goal)} {unit}'.rstrip() + ')' if goal is not None else ''
+    drawn, texts = [], [f'<text class="what" x="16" y="{top + 14}">{escape(what + goal_text)}</text>']
     y = top + HEAD
     for bar in bars:
         name, value, longest = bar
-        kind, middle = 'other' if name in RIVALS else 'own', y + BAR // 2
+        kind, middle = 'other' if name in COMPETITORS else 'own', y + BAR // 2
         drawn.append(f'<rect class="{kind}" x="{LEFT}" y="{y}" width="{max(1, x(value) - LEFT):.1f}" height="{BAR}" stroke="none"/>')
         if longest is not None:
             drawn.append(f'<path class="{kind}" d="M{x(value)} {middle}H{x(longest)}m0 -4v8" stroke-width="2"/>')
         texts.append(f'<text x="16" y="{y + 11}">{escape(name)}</text>'
-                     f'<text x="{x(max(value, longest or 0)) + 8:.1f}" y="{y + 11}">{escape(figures(bar, unit))}</text>')
+                     f'<text x="{x(max(value, longest or 0)) + 8:.1f}" y="{y + 11}">{escape(format_bar_label(bar, unit))}</text>')
         y += ROW
     if goal is not None:
         drawn.append(f'<path class="goal" d="M{x(goal)} {top + HEAD - 4}V{y - ROW + BAR + 4}"/>')
@@ -56,11 +56,11 @@ def draw(title, panels):
     """`panels`: (what, unit, goal or None, bars)."""
     body, y = [], 44
     for p in panels:
-        lines, y = panel(y, *p)
+        lines, y = draw_panel(y, *p)
         body += lines
-    said = '. '.join(f'{what}: ' + ', '.join(f'{bar[0]} {figures(bar, unit)}' for bar in bars) for what, unit, _, bars in panels)
+    description = '. '.join(f'{what}: ' + ', '.join(f'{bar[0]} {format_bar_label(bar, unit)}' for bar in bars) for what, unit, _, bars in panels)
     return '\n'.join([
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {y}" width="{WIDTH}" height="{y}" role="img" '
         'aria-labelledby="title figures">',
-        f'<title id="title">{escape(title)}</title>', f'<desc id="figures">{escape(said)}.</desc>', f'<style>{STYLE}</style>',
+        f'<title id="title">{escape(title)}</title>', f'<desc id="figures">{escape(description)}.</desc>', f'<style>{STYLE}</style>',
         f'<rect class="paper" width="{WIDTH}" height="{y}"/>', f'<text class="title" x="16" y="26">{escape(title)}</text>', *body, '</svg>', ''])

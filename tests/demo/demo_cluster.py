@@ -109,12 +109,12 @@ class NamespaceCluster(DemoCluster):
         self.power_off(owner)
         successor = self.wait_owner([n for n in self.names if n != owner])
         self.wait('replies',
-                  lambda: successor in watch.answering(watch.now() - 100000, watch.now()))
+                  lambda: successor in watch.answering_nodes(watch.now() - 100000, watch.now()))
         self.wait_group(successor, 'web')
         time.sleep(0.3)  # let the client see undisturbed service
         until = watch.now()
         client.kill()  # its log would grow for as long as the cluster runs
-        return successor, watch.outage_ms(since, until), watch.both_ms(since, until) > 0
+        return successor, watch.outage_ms(since, until), watch.overlap_ms(since, until) > 0
 
 
 class LoopbackCluster(DemoCluster):
@@ -142,7 +142,7 @@ class LoopbackCluster(DemoCluster):
         return lib.sh(*command, check=False)
 
     def start(self, node, programs=None):
-        self.agents[node] = self.spawn_here([f'{lib.BIN}/holdfastd', '--config',
+        self.agents[node] = self.spawn_on_host([f'{lib.BIN}/holdfastd', '--config',
                                              f'{self.dir}/{node}/conf', '--node', node],
                                             f'{node}.log')
 

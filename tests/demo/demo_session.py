@@ -167,7 +167,7 @@ class Session:
                     'state_directory': f'{home}/rest', 'cluster_key': f'{home}/key'}
         write(f'{home}/rest.conf',
               ''.join(f'{key} = {json.dumps(value)};\n' for key, value in settings.items()))
-        server = cluster.spawn_here(['env', f'LD_PRELOAD={library}', f'DEMO_PAM_DIRECTORY={home}',
+        server = cluster.spawn_on_host(['env', f'LD_PRELOAD={library}', f'DEMO_PAM_DIRECTORY={home}',
                                      program, '--config', f'{home}/rest.conf'], 'rest.log')
         url = f'http://127.0.0.1:{port}/'
         passwords = urllib.request.HTTPPasswordMgrWithPriorAuth()

@@ -15,14 +15,14 @@ def record_path():
 
 
 @contextlib.contextmanager
-def recorded(program, source):
+def record_execs(program, source):
     """Logs to record_path(). `program` is built from execs.c, and `source` is execs.bpf.c."""
-    with open(record_path(), 'wb') as told, tempfile.NamedTemporaryFile(suffix='.o') as code:
+    with open(record_path(), 'wb') as log, tempfile.NamedTemporaryFile(suffix='.o') as code:
         subprocess.run(['clang', '-target', 'bpf', '-mcpu=v3', '-O2', '-g', f'-idirafter/usr/include/{os.uname().machine}-linux-gnu',
                         '-c', '-o', code.name, source], check=True)
         traced = 'mount -t tracefs none /sys/kernel/tracing; exec "$@"'  # for itself, where no systemd has done it
-        with subprocess.Popen(['unshare', '-m', 'sh', '-c', traced, 'sh', program, code.name], stdout=told, stderr=subprocess.DEVNULL) as recorder:
-            while not os.path.getsize(told.name) and recorder.poll() is None:
+        with subprocess.Popen(['unshare', '-m', 'sh', '-c', traced, 'sh', program, code.name], stdout=log, stderr=subprocess.DEVNULL) as recorder:
+            while not os.path.getsize(log.name) and recorder.poll() is None:
                 time.sleep(0.01)
             if recorder.poll() is not None:
                 print('e2e: this kernel does not tell which programs are started: secrets among their arguments are not looked for')
@@ -32,7 +32,7 @@ def recorded(program, source):
                 recorder.terminate()
 
 
-def size():
+def log_size():
     return os.path.getsize(record_path()) if os.path.exists(record_path()) else 0
 
 

@@ -24,8 +24,8 @@ import time
 MASK = (1 << 64) - 1
 MAGIC = 0x48466b70
 PROBE, ANSWER = 1, 2
-FORM = '>IBBBBQIBBH10Q'  # bytes 0 to 103
-NAMES = ('magic', 'version', 'type', 'from', 'to', 'cluster', 'key', 'link', 'flags', 'zero', 'incarnation', 'stamp',
+PROBE_FORMAT = '>IBBBBQIBBH10Q'  # bytes 0 to 103
+PROBE_FIELDS = ('magic', 'version', 'type', 'from', 'to', 'cluster', 'key', 'link', 'flags', 'zero', 'incarnation', 'stamp',
          'lease_epoch', 'accepted', 'to_incarnation', 'token', 'lease_us', 'to_lease_epoch', 'progress', 'age_us')
 
 
@@ -64,7 +64,7 @@ def siphash128(key, data):
     return struct.pack('<QQ', first, a ^ b ^ c ^ d)
 
 
-def derive(cluster_key):
+def derive_probe_key(cluster_key):
     return hmac.new(cluster_key, b'holdfast kernel path 1', hashlib.sha256).digest()[:16]
 
 
@@ -75,23 +75,23 @@ def cluster_id(name):
     return h
 
 
-def decode(data):
-    return dict(zip(NAMES, struct.unpack(FORM, data[:104])))
+def decode_probe(data):
+    return dict(zip(PROBE_FIELDS, struct.unpack(PROBE_FORMAT, data[:104])))
 
 
-def encode(fields, key):
-    body = struct.pack(FORM, *(fields[n] for n in NAMES))
+def encode_probe(fields, key):
+    body = struct.pack(PROBE_FORMAT, *(fields[n] for n in PROBE_FIELDS))
     return body + siphash128(key, body)
 
 
-def checksum(data):
+def ip_checksum(data):
     total = sum(struct.unpack(f'>{len(data) // 2}H', data))
     while total >> 16:
         total = (total & 0xffff) + (total >> 16)
     return ~total & 0xffff
 
 
-class Door:
+class SwitchPort:
     """The switch port of a node: sees what the node sends and gets, and can send it frames."""
 
     def __init__(self, interface, mac, port):
@@ -104,8 +104,8 @@ class Door:
     def hear(self, seconds):
         """Probes and answers as (to the node?, source address, destination, payload), for that time."""
         end = time.monotonic() + seconds
-        while (left := end - time.monotonic()) > 0:
-            self.sock.settimeout(left)
+        while (remaining := end - time.monotonic()) > 0:
+            self.sock.settimeout(remaining)
             try:
                 frame, address = self.sock.recvfrom(2048)
             except TimeoutError:
@@ -115,21 +115,21 @@ class Door:
 
     def frame(self, source, destination, payload, port=None):
         ports = struct.pack('>HHHH', port or self.port, self.port, 8 + len(payload), 0)
-        head = struct.pack('>BBHHHBBH', 0x45, 0, 28 + len(payload), 0, 0, 64, 17, 0) + source + destination
-        head = head[:10] + checksum(head).to_bytes(2, 'big') + head[12:]
-        return self.mac + b'\x02\x00\x00\x00\x00\x99' + b'\x08\x00' + head + ports + payload
+        header = struct.pack('>BBHHHBBH', 0x45, 0, 28 + len(payload), 0, 0, 64, 17, 0) + source + destination
+        header = header[:10] + ip_checksum(header).to_bytes(2, 'big') + header[12:]
+        return self.mac + b'\x02\x00\x00\x00\x00\x99' + b'\x08\x00' + header + ports + payload
 
 
 def bad_probes(seen, key, self_, peer, stranger):
     """(counter, source address or None for the peer's, payload), made of a genuine probe and a genuine answer."""
-    genuine, own, answer = decode(seen['probe']), seen['own'], seen['answer']
+    genuine, own, answer = decode_probe(seen['probe']), seen['own'], seen['answer']
 
     def changed(**fields):
-        return encode(dict(genuine, **fields), key)
+        return encode_probe(dict(genuine, **fields), key)
     future = genuine['stamp'] + 60_000_000
     return [
         ('mac', None, seen['probe'][:-1] + bytes([seen['probe'][-1] ^ 1])),
-        ('mac', None, encode(dict(genuine, stamp=future), bytes(16))),
+        ('mac', None, encode_probe(dict(genuine, stamp=future), bytes(16))),
         ('key', None, changed(key=genuine['key'] ^ 1, stamp=future)),
         ('version', None, changed(version=2, stamp=future)),
         ('cluster', None, changed(cluster=genuine['cluster'] ^ 1, stamp=future)),
@@ -152,52 +152,52 @@ def bad_probes(seen, key, self_, peer, stranger):
     ]
 
 
-def count(interface):
+def count_probes(interface):
     passed, done = {}, []
     threading.Thread(target=lambda: done.append(sys.stdin.read()), daemon=True).start()
-    door = Door(interface, '', 0)
+    switch_port = SwitchPort(interface, '', 0)
     print('listening', flush=True)
     while not done:
-        for _, source, destination, payload in door.hear(0.1):
+        for _, source, destination, payload in switch_port.hear(0.1):
             kind = f'{socket.inet_ntoa(source)} {socket.inet_ntoa(destination)} {payload[5]}'
             passed[kind] = passed.get(kind, 0) + 1
     print(json.dumps(passed))
 
 
-def send(interface, mac, key_file, cluster, port, self_, peer, stranger, times):
+def send_forged_probes(interface, mac, key_file, cluster, port, self_, peer, stranger, times):
     self_, peer = int(self_), int(peer)
     address = {n: bytes((10, 90, 0, n + 1)) for n in (self_, peer)}
     with open(key_file, encoding='ascii') as f:
-        key = derive(bytes.fromhex(next(w for w in f.read().split() if len(w) == 64)))
-    door = Door(interface, mac, int(port))
+        key = derive_probe_key(bytes.fromhex(next(w for w in f.read().split() if len(w) == 64)))
+    switch_port = SwitchPort(interface, mac, int(port))
     seen = {}
-    for inward, source, destination, payload in door.hear(20):
-        d = decode(payload)
+    for inbound, source, destination, payload in switch_port.hear(20):
+        d = decode_probe(payload)
         if d['cluster'] != cluster_id(cluster) or siphash128(key, payload[:104]) != payload[104:]:
             sys.exit(f'not what docs/kernel.md says: {payload.hex()}')
-        if inward and source == address[peer] and d['to'] == self_:
+        if inbound and source == address[peer] and d['to'] == self_:
             seen['probe' if d['type'] == PROBE else 'answer'] = payload
-        elif not inward and destination == address[peer] and d['type'] == PROBE:
+        elif not inbound and destination == address[peer] and d['type'] == PROBE:
             seen['own'] = payload
         if len(seen) == 3:
             break
     print('recorded', flush=True)
     sys.stdin.readline()
     sent = {}
-    frames = [(why, door.frame(source and socket.inet_aton(source) or address[peer], address[self_], payload))
-              for why, source, payload in bad_probes(seen, key, self_, peer, stranger)]
+    frames = [(counter, switch_port.frame(source and socket.inet_aton(source) or address[peer], address[self_], payload))
+              for counter, source, payload in bad_probes(seen, key, self_, peer, stranger)]
     for _ in range(int(times)):
-        for why, frame in frames:
-            door.sock.send(frame)
-            sent[why or 'answers'] = sent.get(why or 'answers', 0) + 1
+        for counter, frame in frames:
+            switch_port.sock.send(frame)
+            sent[counter or 'answers'] = sent.get(counter or 'answers', 0) + 1
     end, flood = time.monotonic() + 1, 0
-    spoofed = [f for why, f in frames if why in ('mac', 'sender', 'replay', 'size')]
+    spoofed = [f for counter, f in frames if counter in ('mac', 'sender', 'replay', 'size')]
     while time.monotonic() < end:
         for frame in spoofed:
-            door.sock.send(frame)
+            switch_port.sock.send(frame)
         flood += len(spoofed)
     print(json.dumps({'sent': sent, 'flood': flood}), flush=True)
 
 
 if __name__ == '__main__':
-    {'send': send, 'count': count}[sys.argv[1]](*sys.argv[2:])
+    {'send': send_forged_probes, 'count': count_probes}[sys.argv[1]](*sys.argv[2:])

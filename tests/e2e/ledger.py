@@ -11,11 +11,11 @@ import time
 CLONE_NEWNET = 0x40000000
 
 
-class Refused(OSError):
+class ServerError(OSError):
     """By the server, in words."""
 
 
-def enter(namespace):
+def enter_netns(namespace):
     """For the calling thread alone."""
     with open(f'/run/netns/{namespace}', 'rb') as f:
         if ctypes.CDLL(None, use_errno=True).setns(f.fileno(), CLONE_NEWNET):
@@ -40,17 +40,17 @@ class Session:
     def rows(self):
         rows, error = [], None
         while True:
-            head = self.stream.read(5)
-            if len(head) < 5:
-                raise Refused(error or 'the server has closed the connection')
-            body = self.stream.read(struct.unpack('!I', head[1:])[0] - 4)
-            if head[:1] == b'D':  # its first column
+            header = self.stream.read(5)
+            if len(header) < 5:
+                raise ServerError(error or 'the server has closed the connection')
+            body = self.stream.read(struct.unpack('!I', header[1:])[0] - 4)
+            if header[:1] == b'D':  # its first column
                 rows.append(body[6:6 + max(struct.unpack('!i', body[2:6])[0], 0)].decode())
-            elif head[:1] == b'E':
+            elif header[:1] == b'E':
                 error = next(field[1:] for field in body.split(b'\0') if field[:1] == b'M').decode()
-            elif head[:1] == b'Z':
+            elif header[:1] == b'Z':
                 if error:
-                    raise Refused(error)
+                    raise ServerError(error)
                 return rows
 
     def ask(self, text):
@@ -63,13 +63,13 @@ class Session:
         self.sock.close()
 
 
-def ask(namespace, address, text, patience=60):
+def run_query(namespace, address, text, patience=60):
     """The first column of what it answers."""
     result = []
 
     def work():
         try:
-            enter(namespace)
+            enter_netns(namespace)
             with contextlib.closing(Session(address, patience)) as session:
                 result.append(session.ask(text))
         except OSError as error:
@@ -99,7 +99,7 @@ class Ledger:
     def write(self, name, namespace, address, patience, pause):
         while not self.ended.wait(pause):
             with contextlib.suppress(OSError):
-                enter(namespace)  # anew, since a node that boots has another one
+                enter_netns(namespace)  # anew, since a node that boots has another one
                 with contextlib.closing(Session(address, patience)) as session:
                     while not self.ended.wait(pause):
                         n = next(self.numbers)
@@ -115,8 +115,8 @@ class Ledger:
 
     def lost(self, read):
         """Rows that were acknowledged before `read` gives all that are there."""
-        told = {row[0] for row in list(self.acknowledged)}
-        return sorted(told - set(map(int, read('SELECT n FROM ledger'))))
+        acked_rows = {row[0] for row in list(self.acknowledged)}
+        return sorted(acked_rows - set(map(int, read('SELECT n FROM ledger'))))
 
     def close(self):
         self.ended.set()

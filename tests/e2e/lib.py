@@ -25,7 +25,7 @@ import time
 
 import execs
 import loop_device
-from trouble import Trouble
+from trouble import ManagerFaultInjector
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.join(TOP, os.environ.get('BUILD', 'build'))
@@ -35,10 +35,10 @@ PORT = 7777
 VIP = '10.90.0.200'
 VIP6 = 'fd90::200'
 EXIT_HOT_RESTART = 79
-LOCKED = 113    # where the file `memory` says so: struct head of agent/resume.c
-SETTLE = 0.5  # seconds of undisturbed service to look at, where "nothing happens" is the point
-PATIENCE = 60  # seconds; a generous limit for every wait
-LAG = float(os.environ.get('E2E_LAG', '0'))  # seconds by which wait() may look too late: finds tests that wait for a mere moment
+STATE_LOCK_OFFSET = 113    # where the file `memory` says so: struct head of agent/resume.c
+SETTLE_TIME = 0.5  # seconds of undisturbed service to look at, where "nothing happens" is the point
+WAIT_TIMEOUT = 60  # seconds; a generous limit for every wait
+POLL_LAG = float(os.environ.get('E2E_LAG', '0'))  # seconds by which wait() may look too late: finds tests that wait for a mere moment
 
 
 SERVICE = """#!/bin/sh
@@ -77,18 +77,18 @@ class Skipped(Failure):
 
 
 @functools.lru_cache(None)
-def needs(part):
+def require_dependency(part):
     """Installs a part of packaging/install-deps, or raises Skipped."""
-    said = subprocess.run([f'{TOP}/packaging/install-deps', part], capture_output=True, text=True, check=False)
-    if said.returncode:
-        raise Skipped(said.stderr.strip().split('\n')[-1])
+    result = subprocess.run([f'{TOP}/packaging/install-deps', part], capture_output=True, text=True, check=False)
+    if result.returncode:
+        raise Skipped(result.stderr.strip().split('\n')[-1])
 
 
-def note_states(part):
+def record_states(part):
     """Every status of anything is one of the twelve; which of them were seen is asked at the end of a run."""
     if isinstance(part, list):
         for p in part:
-            note_states(p)
+            record_states(p)
     elif isinstance(part, dict):
         for key, value in part.items():
             if key in ('status', 'elsewhere') and isinstance(value, str):
@@ -96,7 +96,7 @@ def note_states(part):
                     raise Failure(f'"{value}" is no status: {part}')
                 seen_states.add(value)
             elif isinstance(value, (list, dict)):
-                note_states(value)
+                record_states(value)
 
 
 def sh(*args, check=True, **kw):
@@ -215,9 +215,9 @@ class Watch:
         if len(inside) < 2:
             raise Failure('the client asked nothing')
         (t0, n0), (t1, n1) = inside[0], inside[-1]
-        return n1 - n0 - len([t for t, who in self.replies(t0, t1) if who[0] != '=']), n1 - n0
+        return n1 - n0 - len([t for t, sender in self.replies(t0, t1) if sender[0] != '=']), n1 - n0
 
-    def stood_still(self):
+    def client_stalls(self):
         """Returns the periods in which the client could not run, as (end, microseconds)."""
         return [(t, int(n)) for t, n in self.read('!')]
 
@@ -227,38 +227,38 @@ class Watch:
 
     def outage_ms(self, since, until):
         """The longest time without a reply to the ordinary client, while it asked."""
-        times = [t for t, who in self.replies(since, until) if who[0] != '=']
+        times = [t for t, sender in self.replies(since, until) if sender[0] != '=']
         edges = [since] + times + [until]
-        still = [(t, us) for t, us in self.stood_still() if since < t <= until]
-        return max(b - a - sum(us for t, us in still if a < t <= b) for a, b in zip(edges, edges[1:])) / 1000
+        stalls = [(t, us) for t, us in self.client_stalls() if since < t <= until]
+        return max(b - a - sum(us for t, us in stalls if a < t <= b) for a, b in zip(edges, edges[1:])) / 1000
 
     def outage_span(self, since, until):
         """The same, as the least and the most that it can have been, in ms. What the client could not see counts only where
         the outage may have begun or ended meanwhile: it did not ask, or an answer was under way for long."""
-        times = sorted(t for t, who in self.replies(since, until) if who[0] != '=')
+        times = sorted(t for t, sender in self.replies(since, until) if sender[0] != '=')
         first, last = max(zip([since] + times, times + [until]), key=lambda pair: pair[1] - pair[0])
         near = 2500  # in microseconds: so soon it asks again, and is answered
-        unseen = sum(us for t, us in self.stood_still() if abs(t - last) < near or abs(t - us - first) < near)
+        unseen = sum(us for t, us in self.client_stalls() if abs(t - last) < near or abs(t - us - first) < near)
         unseen += max((int(what.partition(',')[2]) for t, what in self.late(first) if abs(t - last) < near), default=0)
         return (last - first - unseen) / 1000, (last - first) / 1000
 
-    def answering(self, since, until):
-        return sorted({who[1:] for _, who in self.replies(since, until) if who[0] == '='})
+    def answering_nodes(self, since, until):
+        return sorted({sender[1:] for _, sender in self.replies(since, until) if sender[0] == '='})
 
-    def both_ms(self, since, until, hole_us=12500):
+    def overlap_ms(self, since, until, hole_us=12500):
         """How long more than one node really answered. A node answers from one reply to its next, if that is not
         more than hole_us away (it is asked each 5 ms); a handover, one ending before the other begins, counts zero.
         So does one there and back, which takes 14 ms at least."""
         runs = {}  # who -> [[from, to], ...]
-        for t, who in self.replies(since, until):
-            if who[0] != '=':
+        for t, sender in self.replies(since, until):
+            if sender[0] != '=':
                 continue
-            mine = runs.setdefault(who, [])
-            if mine and t - mine[-1][1] <= hole_us:
-                mine[-1][1] = t
+            node_runs = runs.setdefault(sender, [])
+            if node_runs and t - node_runs[-1][1] <= hole_us:
+                node_runs[-1][1] = t
             else:
-                mine.append([t, t])
-        edges = sorted((t, step) for mine in runs.values() for run in mine for t, step in zip(run, (1, -1)))
+                node_runs.append([t, t])
+        edges = sorted((t, step) for node_runs in runs.values() for run in node_runs for t, step in zip(run, (1, -1)))
         both = answering = last = 0
         for t, step in edges:
             both += t - last if answering > 1 else 0
@@ -281,7 +281,7 @@ class Cluster:
         self.groups = groups
         self.more = more      # monitors, exclusions
         self.agent = agent    # more keys of `agent`
-        self.troublemaker, self.spares_managers = None, False
+        self.manager_killer, self.exempt_from_manager_faults = None, False
         self.agents = {}      # node -> Popen
         self.programs = {}  # nodes of another version, and where its programs are
         self.responders = {}  # node -> Popen
@@ -303,13 +303,13 @@ class Cluster:
         return sh('ip', 'netns', 'exec', self.ns(name), *args, check=check)
 
     def spawn(self, name, args, log, stdin='/dev/null'):
-        return self.spawn_here(['ip', 'netns', 'exec', self.ns(name), *args], log, stdin)
+        return self.spawn_on_host(['ip', 'netns', 'exec', self.ns(name), *args], log, stdin)
 
-    def spawn_here(self, args, log, stdin='/dev/null'):
+    def spawn_on_host(self, args, log, stdin='/dev/null'):
         """On this machine, outside of the cluster."""
         out = open(os.path.join(self.dir, log), 'ab')
-        with open(stdin, 'rb') as given:
-            p = subprocess.Popen(args, stdout=out, stderr=out, stdin=given, env=self.env, start_new_session=True)
+        with open(stdin, 'rb') as stdin_file:
+            p = subprocess.Popen(args, stdout=out, stderr=out, stdin=stdin_file, env=self.env, start_new_session=True)
         out.close()
         self.processes.append(p)
         return p
@@ -367,16 +367,16 @@ class Cluster:
   resources = ( {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }} ); }} )'''
 
     def config_text(self, node):
-        rows = []
+        entries = []
         for n in self.names:
             links = ', '.join(f'"{self.address(n, k)}"' for k in self.heartbeat)
-            rows.append(f'{{ name = "{n}"; links = [ {links} ];{" witness = true;" if n in self.witnesses else ""} '
+            entries.append(f'{{ name = "{n}"; links = [ {links} ];{" witness = true;" if n in self.witnesses else ""} '
                         f'{self.more_of_node(n)} }}')
         timing = f'detection_time = "{self.detection}";' if self.detection else ''  # else the default one
         return f'''cluster = {{ name = "e2e"; port = 7410; {timing} {self.extra} }};
 agent = {{ key_file = "{self.dir}/key"; state_directory = "{self.dir}/{node}/state";
   run_directory = "{self.dir}/{node}/run"; socket = "{self.socket(node)}"; {self.agent} }};
-nodes = ( {', '.join(rows)} );
+nodes = ( {', '.join(entries)} );
 groups = {self.groups or self.default_groups()};
 {self.more}
 '''
@@ -402,8 +402,8 @@ groups = {self.groups or self.default_groups()};
         for n in self.names:
             self.write_config(n)
             self.start_responder(n)
-        if os.environ.get('TROUBLE') and not self.spares_managers:
-            self.troublemaker = Trouble(self, int(os.environ['TROUBLE']))
+        if os.environ.get('TROUBLE') and not self.exempt_from_manager_faults:
+            self.manager_killer = ManagerFaultInjector(self, int(os.environ['TROUBLE']))
         if start:
             for n in self.names:
                 self.start(n)
@@ -436,8 +436,8 @@ groups = {self.groups or self.default_groups()};
             with contextlib.suppress(OSError):
                 run = os.stat(f'{self.dir}/{n}/run')
                 top = f'{self.cgroups()[0]}/resources-{run.st_dev:x}-{run.st_ino:x}'
-                for folder, _, _ in os.walk(top, topdown=False):
-                    os.rmdir(folder)
+                for directory, _, _ in os.walk(top, topdown=False):
+                    os.rmdir(directory)
 
     def for_all(self, *programs):
         """Copies of programs that any user can run, who goes through here to the socket, too: the tree may lie in root's home."""
@@ -499,14 +499,14 @@ groups = {self.groups or self.default_groups()};
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, sig)
 
-    def is_deciding(self, node):
+    def is_updating_state(self, node):
         """Then the next agent does not go on where this one was, which killed_in_a_decision() tries."""
         with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/{node}/run/memory', 'rb') as f:
-            f.seek(LOCKED)
+            f.seek(STATE_LOCK_OFFSET)
             return f.read(1) == b'\1'
         return False
 
-    def stop_between_decisions(self, node):
+    def stop_between_updates(self, node):
         """As about all that are killed are: it decides a thousandth of the time."""
         pid = self.agents[node].pid
 
@@ -517,13 +517,13 @@ groups = {self.groups or self.default_groups()};
         while state() not in 'TZ':
             os.kill(pid, signal.SIGSTOP)
             self.wait('it to stand still', lambda: state() in 'TZ')
-            if self.is_deciding(node):
+            if self.is_updating_state(node):
                 os.kill(pid, signal.SIGCONT)
                 self.wait('it to go on', lambda: state() != 'T')
 
     def kill_agent(self, node):
         """The agent and its helpers die at once; the kernel and the responder live on."""
-        self.stop_between_decisions(node)
+        self.stop_between_updates(node)
         self.signal(node, signal.SIGKILL)
         self.agents[node].wait()
 
@@ -609,7 +609,7 @@ groups = {self.groups or self.default_groups()};
         except FileNotFoundError:
             return []
 
-    def doubles(self):
+    def double_starts(self):
         return [f for f in os.listdir(self.dir) if f.endswith('.double')]
 
     def order(self, name, verb, node=None):
@@ -664,7 +664,7 @@ groups = {self.groups or self.default_groups()};
                 status = agent.call('GetStatus')['parameters']['status']
         except (OSError, KeyError, ValueError):
             return None  # no agent
-        note_states(status)
+        record_states(status)
         return status
 
     def events(self, node, name=None):
@@ -680,17 +680,17 @@ groups = {self.groups or self.default_groups()};
                 return 'host LOCAL' in leaf.partition('--')[0]
         return f' {VIP}/' in sh('ip', '-n', self.ns(node), '-4', '-o', 'addr', 'show', check=False).stdout
 
-    def holders(self):
+    def address_owners(self):
         """Nodes that have the floating IP configured."""
         return [n for n in self.names if self.has_address(n)]
 
-    def wait(self, what, condition, limit=PATIENCE):
+    def wait(self, what, condition, limit=WAIT_TIMEOUT):
         start = time.monotonic()
         while True:
             # The last attempt begins after the deadline, in case this process was descheduled.
             expired = time.monotonic() >= start + limit
-            if LAG:
-                time.sleep(random.choice((0, 0, LAG * random.random())))
+            if POLL_LAG:
+                time.sleep(random.choice((0, 0, POLL_LAG * random.random())))
             value = condition()
             if value:
                 return value
@@ -699,7 +699,7 @@ groups = {self.groups or self.default_groups()};
             # Long waits poll less often, to leave the processors to other tests.
             time.sleep(min(0.1, max(0.02, (time.monotonic() - start) / 10)))
 
-    def wait_channels(self):
+    def wait_forwarding(self):
         """Waits until every node can forward commands to every node."""
         for a, b in itertools.product(self.names, repeat=2):
             self.wait(f'{a} to reach {b}', lambda a=a, b=b: self.cli(
@@ -708,10 +708,10 @@ groups = {self.groups or self.default_groups()};
     def wait_agreed(self):
         """What a command did is carried out where it is, but others are told only by the next beats."""
         def same():
-            told = [s for s in map(self.status, self.names) if s and s.get('view')]
+            statuses = [s for s in map(self.status, self.names) if s and s.get('view')]
             return len({json.dumps([s['view']['epoch'], s['ratio'], s['mode'], *(
                 [[o['name'], o['status'], o.get('current')] for o in s[kind]]
-                for kind in ('groups', 'resources', 'monitors'))]) for s in told}) <= 1
+                for kind in ('groups', 'resources', 'monitors'))]) for s in statuses}) <= 1
         self.wait('all to tell the same', same)
 
     def wait_members(self, node, members):
@@ -722,7 +722,7 @@ groups = {self.groups or self.default_groups()};
 
     def wait_owner(self, among=None):
         def one():  # a dead node may have it configured for ever: its kernel lets it answer nobody
-            h = [n for n in self.holders() if among is None or n in among]
+            h = [n for n in self.address_owners() if among is None or n in among]
             return h[0] if len(h) == 1 else None
         return self.wait(f'one of {among or self.names} alone to hold {VIP}', one)
 
@@ -763,9 +763,9 @@ groups = {self.groups or self.default_groups()};
                 with open(path, encoding='utf-8', errors='replace') as f:
                     lines = f.readlines()[-25:]
                 print(f'--- {n}.log\n' + ''.join(lines), file=sys.stderr)
-        print(f'agents had no processor for {self.starved()} ms', file=sys.stderr)  # harness/stalls.py reads this
+        print(f'agents had no processor for {self.starvation_ms()} ms', file=sys.stderr)  # harness/stalls.py reads this
 
-    def starved(self):
+    def starvation_ms(self):
         """The longest time for which an agent could not run, in ms, though no test has stopped it. Where memory is taken back from a virtual
         machine that comes to a second, and the stall detector of harness/stalls.py, which is small and in use, does not notice."""
         longest = 0
@@ -775,7 +775,7 @@ groups = {self.groups or self.default_groups()};
                     longest = max(longest, int(float(time_) * (1000 if unit == 's' else 1)))
         return longest
 
-    def end_all(self):
+    def kill_all_processes(self):
         """Processes of the agents, and whatever these left in the namespaces that were made here."""
         for n in list(self.agents):
             with contextlib.suppress(Exception):
@@ -801,16 +801,16 @@ groups = {self.groups or self.default_groups()};
         out += loop_device.attached_below(self.dir)
         with open('/proc/mounts', encoding='utf-8') as f:
             out += [line for line in f if self.dir in line]
-        return out + [f'process {pid}' for pid, words in read_all_processes('cmdline')
-                      if self.dir.encode() in words]
+        return out + [f'process {pid}' for pid, cmdline in read_all_processes('cmdline')
+                      if self.dir.encode() in cmdline]
 
     def close(self):
         if self not in open_clusters:
             return
         open_clusters.remove(self)
-        if self.troublemaker:
-            self.troublemaker.end()
-        self.end_all()
+        if self.manager_killer:
+            self.manager_killer.end()
+        self.kill_all_processes()
         self.in_each_namespace('del')
         if left := self.leftovers():
             self.wait(f'nothing to be left: {left}', lambda: not self.leftovers())
@@ -841,8 +841,8 @@ def check(condition, what):
         raise Failure(what)
 
 
-def never_two(w, since, until):
-    both = w.both_ms(since, until)
+def check_single_owner(w, since, until):
+    both = w.overlap_ms(since, until)
     check(both == 0, f'two nodes answered at once for {both} ms')
 
 
@@ -879,7 +879,7 @@ def realtime_priority():
         os.sched_setscheduler(0, policy, parameters)
 
 
-def failover(c, fault, **kw):
+def trigger_failover(c, fault, **kw):
     """Injects `fault(owner)` and waits until another node alone serves. Returns owner, heir, outage, since."""
     owner = c.wait_stable()
     w = c.watch or c.start_watch()
@@ -889,16 +889,16 @@ def failover(c, fault, **kw):
     others = [n for n in c.names if n != owner]
 
     def heir():
-        h = [n for n in c.holders() if n in others]
-        seen = w.answering(w.now() - 200000, w.now())
+        h = [n for n in c.address_owners() if n in others]
+        seen = w.answering_nodes(w.now() - 200000, w.now())
         return h[0] if len(h) == 1 and h[0] in seen else None
     new = c.wait('another node to answer', heir)
     return owner, new, w.outage_ms(since, w.now()), since
 
 
-def other(c, node):
+def other_node(c, node):
     return next(n for n in c.names if n != node)
 
 
-def state_of(c, at, node):
+def node_state(c, at, node):
     return next(s['state'] for s in c.status(at)['servers'] if s['name'] == node)

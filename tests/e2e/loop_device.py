@@ -21,7 +21,7 @@ LOOP_CTL_ADD, LOOP_CTL_REMOVE = 0x4C80, 0x4C81
 NUMBERS = range(20000, 60000)
 
 
-def control(request, number):
+def loop_control(request, number):
     with open('/dev/loop-control', 'rb') as file:
         fcntl.ioctl(file, request, number)
 
@@ -31,7 +31,7 @@ def attach(path, *options):
     while True:
         number = random.SystemRandom().choice(NUMBERS)
         with contextlib.suppress(FileExistsError):
-            control(LOOP_CTL_ADD, number)
+            loop_control(LOOP_CTL_ADD, number)
             break
     subprocess.run(['losetup', *options, f'/dev/loop{number}', path], check=True)
     return f'/dev/loop{number}'
@@ -53,7 +53,7 @@ def remove_unused():
         number = int(os.path.basename(path).removeprefix('loop'))
         if number in NUMBERS:
             with contextlib.suppress(OSError):  # the kernel refuses a device that is in use
-                control(LOOP_CTL_REMOVE, number)
+                loop_control(LOOP_CTL_REMOVE, number)
 
 
 if __name__ == '__main__':

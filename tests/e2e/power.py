@@ -21,7 +21,7 @@ sys.path.insert(0, os.path.join(TOP, 'tests/fence'))
 import peers  # noqa: E402
 import redfish_emulator  # noqa: E402
 
-MACHINE = """#!/bin/sh
+MACHINE_SCRIPT = """#!/bin/sh
 # machine 0|1|crash: takes the power of NODE away, or gives it back; crash: it halts, with the power on
 exec 9>DIR/NODE.lock
 flock 9
@@ -51,7 +51,7 @@ read -r up idle </proc/uptime
 update_bmc 0
 """
 
-STRIP = """#!/bin/sh
+PDU_SCRIPT = """#!/bin/sh
 # strip OUTLET VALUE: what fence_pdu switched; a node has two outlets, and power while one of them is on
 node=n$(($1 / 2 + 1))
 echo "$2" >DIR/outlet.$1
@@ -77,7 +77,7 @@ class Bmc:
                                                              guid=self.uuid.bytes_le.hex()))
         peers.write(self.dir + '/bmc.emu', peers.EMU)
         peers.write(self.dir + '/power', '1\n')
-        self.behave('honest')
+        self.set_behaviour('honest')
 
     def start(self):
         self.process = self.cluster.spawn('bmc', ['ipmi_sim', '-n', '-c', self.dir + '/lan.conf', '-f', self.dir + '/bmc.emu',
@@ -90,7 +90,7 @@ class Bmc:
         self.cluster.wait(f'the Redfish service of {self.node}',
                           lambda: os.path.exists(self.dir + '/listening'))
 
-    def behave(self, how):
+    def set_behaviour(self, how):
         peers.write(self.dir + '/behaviour.new', how + '\n')
         os.replace(self.dir + '/behaviour.new', self.dir + '/behaviour')
 
@@ -108,7 +108,7 @@ class Bmc:
             return f.read().strip()
 
 
-class Powered(Cluster):
+class PoweredCluster(Cluster):
     """A cluster whose link 0 is the clients' network, link 1 the interconnect; takeover = "fence"."""
 
     def __init__(self, nodes=2, fencing='', boot_delay=0.5, extra='', **kw):
@@ -124,7 +124,7 @@ class Powered(Cluster):
         self.with_redfish = set()  # nodes whose BMC also serves Redfish
         self.trouble = []     # what went wrong in the thread
         self.ended = threading.Event()
-        self.powerhouse = threading.Thread(target=self.boot_who_is_switched_on, daemon=True)
+        self.boot_thread = threading.Thread(target=self.boot_powered_nodes, daemon=True)
         peers.write(f'{self.dir}/bmc.secret', 'secret\n')
         os.chmod(f'{self.dir}/bmc.secret', 0o600)
         for n in self.names:
@@ -175,19 +175,19 @@ class Powered(Cluster):
         sh('ip', '-n', self.ns('sw'), 'link', 'set', 'brm', 'up')
         sh('ip', 'netns', 'add', self.ns('bmc'))
         sh('ip', '-n', self.ns('bmc'), 'link', 'set', 'lo', 'up')
-        self.plug_in('bmc', '10.80.0.100')
+        self.connect_management('bmc', '10.80.0.100')
         for n in self.names:
             sh('ip', '-n', self.ns('bmc'), 'addr', 'add', f'10.80.0.{100 + int(n[1:])}/24', 'dev', 'mgmt')
-            self.plug_in(n, f'10.80.0.{int(n[1:])}')
+            self.connect_management(n, f'10.80.0.{int(n[1:])}')
             self.make_machine(n)
-        self.start_strip()
+        self.start_pdu()
         for b in self.bmc.values():
             b.start()
         for n in self.with_redfish:
             self.bmc[n].start_redfish()
-        self.powerhouse.start()
+        self.boot_thread.start()
 
-    def plug_in(self, name, address):
+    def connect_management(self, name, address):
         """An interface in the network of BMCs and power strip."""
         sh('ip', '-n', self.ns('sw'), 'link', 'add', f'p{name}-m', 'type', 'veth', 'peer', 'name', 'mgmt', 'netns', self.ns(name))
         sh('ip', '-n', self.ns('sw'), 'link', 'set', f'p{name}-m', 'master', 'brm', 'up')
@@ -203,16 +203,16 @@ class Powered(Cluster):
     def make_machine(self, node):
         self.bmc[node] = Bmc(self, node)
         ports = ' '.join(f'p{node}-{k}' for k in (1, 'm', 0))  # the interconnect first: it must not hand over in order
-        self.program(f'{self.bmc[node].dir}/machine', MACHINE, node=node, ports=ports)
+        self.program(f'{self.bmc[node].dir}/machine', MACHINE_SCRIPT, node=node, ports=ports)
 
     def program(self, path, text, node='', ports=''):
-        for word, value in (('DIR', self.dir), ('NODE', node), ('PREFIX', self.prefix), ('PORTS', ports)):
-            text = text.replace(word, value)
+        for placeholder, value in (('DIR', self.dir), ('NODE', node), ('PREFIX', self.prefix), ('PORTS', ports)):
+            text = text.replace(placeholder, value)
         peers.write(path, text)
         os.chmod(path, 0o755)
 
-    def start_strip(self):
-        self.program(f'{self.dir}/strip', STRIP)
+    def start_pdu(self):
+        self.program(f'{self.dir}/strip', PDU_SCRIPT)
         self.pdu = self.spawn('bmc', [f'{BUILD}/test/fence_pdu', 'tcp', '10.80.0.100', '502', f'{self.dir}/strip'], 'pdu.log')
 
     # ---- power ----
@@ -223,16 +223,16 @@ class Powered(Cluster):
             fcntl.flock(f, fcntl.LOCK_EX)
             yield
 
-    def boot_who_is_switched_on(self):
+    def boot_powered_nodes(self):
         while not self.ended.wait(0.02):
             for node in self.names:
                 try:
                     if os.path.exists(f'{self.dir}/{node}.boot'):
-                        self.come_up(node)
+                        self.boot_after_delay(node)
                 except (Failure, OSError) as error:
                     self.trouble.append(f'{node} did not boot: {error}')
 
-    def come_up(self, node):
+    def boot_after_delay(self, node):
         flag = f'{self.dir}/{node}.boot'
         try:
             if time.time() - os.stat(flag).st_mtime < self.boot_delay:
@@ -248,7 +248,7 @@ class Powered(Cluster):
             shutil.rmtree(f'{self.dir}/{node}/run', ignore_errors=True)
             os.makedirs(f'{self.dir}/{node}/run')
             self.make_host(node)
-            self.plug_in(node, f'10.80.0.{int(node[1:])}')
+            self.connect_management(node, f'10.80.0.{int(node[1:])}')
             self.start_responder(node)
             self.start(node)
 
@@ -259,18 +259,18 @@ class Powered(Cluster):
         return []
 
     def offs(self, node):
-        return [t for t, what in self.power_log(node) if what == 'off']
+        return [t for t, action in self.power_log(node) if action == 'off']
 
     def power_cuts(self, node):
         """Like offs(), without the repetitions of a command that a slow device did not answer."""
         runs = itertools.groupby(self.power_log(node), key=lambda entry: entry[1])
-        return [next(entries)[0] for what, entries in runs if what == 'off']
+        return [next(entries)[0] for action, entries in runs if action == 'off']
 
     def die(self, node):
         """Its mains fail: off as by its BMC, which still answers, and says so if it is asked."""
         self.switch_mains(node, '0')
 
-    def come_up_now(self, node):
+    def press_power_button(self, node):
         """Somebody presses its button."""
         self.switch_mains(node, '1')
 
@@ -291,8 +291,8 @@ class Powered(Cluster):
 
     def close(self):
         self.ended.set()
-        if self.powerhouse.is_alive():
-            self.powerhouse.join()
+        if self.boot_thread.is_alive():
+            self.boot_thread.join()
         super().close()
 
     def __exit__(self, kind, value, trace):

@@ -11,15 +11,15 @@ import socket
 import struct
 import sys
 
-NUMBER = {'x86_64': 321, 'aarch64': 280}[platform.machine()]  # of bpf()
-QUERY = 16
-WAYS = {'ingress': 46, 'egress': 47}
+SYS_BPF = {'x86_64': 321, 'aarch64': 280}[platform.machine()]  # of bpf()
+BPF_PROG_QUERY = 16
+ATTACH_TYPES = {'ingress': 46, 'egress': 47}
 
 
-def query(index, way):
+def query_program_ids(index, way):
     ids = (ctypes.c_uint32 * 64)()
-    attr = ctypes.create_string_buffer(struct.pack('=IIIIQII4Q', index, WAYS[way], 0, 0, ctypes.addressof(ids), 64, 0, 0, 0, 0, 0))
-    if ctypes.CDLL(None, use_errno=True).syscall(NUMBER, QUERY, attr, 64) < 0:
+    attr = ctypes.create_string_buffer(struct.pack('=IIIIQII4Q', index, ATTACH_TYPES[way], 0, 0, ctypes.addressof(ids), 64, 0, 0, 0, 0, 0))
+    if ctypes.CDLL(None, use_errno=True).syscall(SYS_BPF, BPF_PROG_QUERY, attr, 64) < 0:
         if ctypes.get_errno() == 22:  # EINVAL
             return None
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
@@ -27,4 +27,4 @@ def query(index, way):
 
 
 if __name__ == '__main__':
-    print(json.dumps({way: query(socket.if_nametoindex(sys.argv[1]), way) for way in WAYS}))
+    print(json.dumps({way: query_program_ids(socket.if_nametoindex(sys.argv[1]), way) for way in ATTACH_TYPES}))

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from lib import VIP, VIP6, Cluster, check, failover, report, sh
+from lib import VIP, VIP6, Cluster, check, trigger_failover, report, sh
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
@@ -15,7 +15,7 @@ GROUPS = '''( {{ name = "web"; nodes = [ {nodes} ]; accept_split_brain_risk = tr
       nodes='"n1", "n2", "n3"', vip=VIP, vip6=VIP6)
 
 
-class Served(Cluster):
+class Eth0Cluster(Cluster):
     """The address is looked for where clients reach it."""
 
     def has_address(self, node):
@@ -26,9 +26,9 @@ class Served(Cluster):
         return [f' {VIP}/32 ' in s and f' {VIP6}/128 ' in s for s in shown]
 
 
-def test_address_on_lo(use_cluster):
+def test_address_on_loopback_is_kept(use_cluster):
     """LVS with direct routing: every node has the address on `lo`, before its agent starts, and keeps it there."""
-    c = Served(nodes=4, witnesses=('n4',), groups=GROUPS)
+    c = Eth0Cluster(nodes=4, witnesses=('n4',), groups=GROUPS)
     use_cluster(c.up(start=False))
     for n in c.names:
         c.run_in(n, 'sysctl', '-qw', 'net.ipv4.conf.all.arp_ignore=1', 'net.ipv4.conf.all.arp_announce=2')
@@ -40,90 +40,90 @@ def test_address_on_lo(use_cluster):
     since = w.now()
     for n in [n for n in ('n1', 'n2', 'n3') if n != owner] + [owner]:
         c.cli(owner, 'group', 'move', 'web', n, '--wait')
-        check(c.holders() == [n], f'served by {c.holders()}, not by {n}')
+        check(c.address_owners() == [n], f'served by {c.address_owners()}, not by {n}')
         check(all(c.on_lo()), f'on lo: {c.on_lo()}')
     moved = w.outage_ms(since, w.now())
     c.wait('a quiet status', lambda: c.status(owner)['verdict']['level'] == 'healthy')
     other = 'n4'  # it never runs the group
     c.run_in(other, 'sysctl', '-qw', 'net.ipv4.conf.all.arp_ignore=0')
     for n in c.names:  # without that it answers its neighbours for the address on lo
-        c.wait('all to name the setting', lambda: reason(c, n, f'on {other}', f'{VIP} on lo', 'net.ipv4.conf.all.arp_ignore=1'))
-    said = c.wait('the event', lambda: sum(
+        c.wait('all to name the setting', lambda: find_status_reason(c, n, f'on {other}', f'{VIP} on lo', 'net.ipv4.conf.all.arp_ignore=1'))
+    event_count = c.wait('the event', lambda: sum(
         e['origin'] == other for e in c.events(other, 'group-obstacle')))
-    check(said == 1, f'told {said} times')
+    check(event_count == 1, f'told {event_count} times')
     c.run_in(other, 'sysctl', '-qw', 'net.ipv4.conf.all.arp_ignore=1')
     c.wait('a quiet status', lambda: c.status(owner)['verdict']['level'] == 'healthy')
-    outage = failover(c, c.power_off)[2]
+    outage = trigger_failover(c, c.power_off)[2]
     report(f'moved with {moved:.0f} ms of silence at most, failover {outage:.0f} ms')
 
 
-def missed(c, owner, since):
+def count_missed_requests(c, owner, since):
     """Of the client's questions, one each millisecond, how many did not reach the owner, whoever else answered."""
     now = c.watch.now()
     return max(0, c.watch.lost(since, now)[0]) + len([w for _, w in c.watch.replies(since, now) if w[0] != '=' and w != owner])
 
 
-def quiet_cluster(c):
+def start_stable_watch(c):
     owner, w = c.wait_stable(), c.start_watch()
     c.wait('replies', lambda: w.replies(w.now() - 200000))
     return owner, w.now()
 
 
-def add(c, node, address, check_it=True):
+def add_address(c, node, address, check_it=True):
     nodad = ['nodad'] if ':' in address else []
     sh('ip', '-n', c.ns(node), 'addr', 'add', address, 'dev', 'eth0', *nodad, check=check_it)
 
 
-def has(c, node, address):
+def node_has_address(c, node, address):
     return f' {address}/' in sh('ip', '-n', c.ns(node), '-o', 'addr', 'show', 'dev', 'eth0').stdout
 
 
-def reason(c, node, *words):
+def find_status_reason(c, node, *words):
     """A reason of its status in which all of them are."""
     s = c.status(node) or {'verdict': {'level': '', 'reasons': []}}
     return s['verdict']['level'] not in ('', 'healthy') and next(
         (r for r in s['verdict']['reasons'] if all(w in r for w in words)), None)
 
 
-def test_address_added_manually(use_cluster):
+def test_manually_added_duplicate_is_removed(use_cluster):
     """Somebody types `ip addr add` on another node, which announces it: ended there at once."""
-    c = use_cluster(Served(groups=GROUPS).up())
-    owner, since = quiet_cluster(c)
+    c = use_cluster(Eth0Cluster(groups=GROUPS).up())
+    owner, since = start_stable_watch(c)
     for n in [n for n in c.names if n != owner]:
         c.run_in(n, 'sysctl', '-qw', 'net.ipv4.conf.all.arp_notify=1')
         for address in (VIP, VIP6):
-            add(c, n, f'{address}/24' if address == VIP else f'{address}/64')
-            c.wait(f'{address} to be gone from {n}', lambda: not has(c, n, address), 10)
+            add_address(c, n, f'{address}/24' if address == VIP else f'{address}/64')
+            c.wait(f'{address} to be gone from {n}', lambda: not node_has_address(c, n, address), 10)
         c.wait('an event that names the node, the interface and the address', lambda: any(
             all(word in e['message'] for word in (n, 'eth0', VIP))
             for e in c.events(n, 'resource-found')))
-    lost = missed(c, owner, since)
+    lost = count_missed_requests(c, owner, since)
     check(lost <= 50, f'the client did not reach the owner for {lost} ms')
     c.wait('a healthy status', lambda: c.status(owner)['verdict']['level'] == 'healthy')
     other = next(n for n in c.names if n != owner)
     c.cli(owner, 'cluster', 'suspend', '--wait')
     c.wait_agreed()
-    add(c, other, f'{VIP}/24')
+    add_address(c, other, f'{VIP}/24')
     for n in c.names:
-        c.wait('all to say so', lambda: reason(c, n, f'on {other}', VIP, 'eth0'))
-    check(has(c, other, VIP), 'nothing is done in maintenance mode')
+        c.wait('all to say so', lambda: find_status_reason(c, n, f'on {other}', VIP, 'eth0'))
+    check(node_has_address(c, other, VIP), 'nothing is done in maintenance mode')
     c.cli(owner, 'cluster', 'resume', '--wait')
-    c.wait('it to be gone', lambda: not has(c, other, VIP))
+    c.wait('it to be gone', lambda: not node_has_address(c, other, VIP))
     c.wait('a healthy status', lambda: c.status(owner)['verdict']['level'] == 'healthy')
 
     def insist():  # as keepalived does, which tells the whole network each time
-        add(c, other, f'{VIP}/24', False)
-        return reason(c, owner, f'on {other}', 'another program keeps adding it. It is blocked')
+        add_address(c, other, f'{VIP}/24', False)
+        return find_status_reason(c, owner, f'on {other}', 'another program keeps adding it. It is blocked')
     since = c.watch.now()
     c.wait('the end of the fight', insist)
     time.sleep(2)
-    insisted = missed(c, owner, since)
+    insisted = count_missed_requests(c, owner, since)
     check(insisted <= 50, f'the client did not reach the owner for {insisted} ms')
-    check(has(c, owner, VIP) and has(c, other, VIP), 'it is left to people')
+    check(node_has_address(c, owner, VIP) and node_has_address(c, other, VIP), 'it is left to people')
     report(f'ended on both other nodes; the client missed the owner for {lost} ms')
 
 
-class WithStranger(Served):
+class ClusterWithForeignHost(Eth0Cluster):
     """`s` is a host of the network, and no node."""
 
     def number(self, name):
@@ -135,32 +135,32 @@ class WithStranger(Served):
         self.make_host('s')
 
 
-def test_address_on_other_host(use_cluster):
+def test_duplicate_on_other_host_is_reported(use_cluster):
     """Another machine has the address, and says nothing: found within a second, named, and nothing moves."""
-    c = use_cluster(WithStranger(groups=GROUPS).up())
-    owner, since = quiet_cluster(c)
+    c = use_cluster(ClusterWithForeignHost(groups=GROUPS).up())
+    owner, since = start_stable_watch(c)
     found = 0
     for address in (f'{VIP}/24', f'{VIP6}/64'):
         start = time.time_ns() // 1000
-        add(c, 's', address)
+        add_address(c, 's', address)
         added = time.time_ns() // 1000  # starting ip(8) is not part of the detection time
-        c.wait('the owner to name it', lambda: reason(c, owner, f'on {owner}', c.macs['s'], address.partition('/')[0]))
-        told = c.wait('its event', lambda: next((e['wall_us'] for e in c.events(owner, 'fip-conflict') if e['wall_us'] > start), 0))
-        found = max(found, (told - added) / 1000)
+        c.wait('the owner to name it', lambda: find_status_reason(c, owner, f'on {owner}', c.macs['s'], address.partition('/')[0]))
+        reported_at = c.wait('its event', lambda: next((e['wall_us'] for e in c.events(owner, 'fip-conflict') if e['wall_us'] > start), 0))
+        found = max(found, (reported_at - added) / 1000)
         for n in c.names:
-            c.wait('all to say so', lambda: reason(c, n, f'on {owner}', c.macs['s']))
+            c.wait('all to say so', lambda: find_status_reason(c, n, f'on {owner}', c.macs['s']))
         sh('ip', '-n', c.ns('s'), 'addr', 'del', address, 'dev', 'eth0')
         c.wait('a healthy status', lambda: c.status(owner)['verdict']['level'] == 'healthy')
     check(found < 1000, f'found after {found:.0f} ms')
     c.wait('the event group-clear', lambda: c.events(owner, 'group-clear'))
-    check(c.holders() == [owner] and not c.events(owner, 'group-offline'), 'the group must not notice')
+    check(c.address_owners() == [owner] and not c.events(owner, 'group-offline'), 'the group must not notice')
     # one of our nodes, whose agent is stopped: it is left alone there, and named
     other = next(n for n in c.names if n != owner)
     c.signal(other, signal.SIGTERM, tree=False)
     c.agents[other].wait()
-    add(c, other, f'{VIP}/24')
-    c.wait('the node to be named', lambda: reason(c, owner, f'on {owner}', f'node {other}', c.macs[other]))
-    check(has(c, other, VIP), 'without an agent it is left alone')
-    lost = missed(c, owner, since)
+    add_address(c, other, f'{VIP}/24')
+    c.wait('the node to be named', lambda: find_status_reason(c, owner, f'on {owner}', f'node {other}', c.macs[other]))
+    check(node_has_address(c, other, VIP), 'without an agent it is left alone')
+    lost = count_missed_requests(c, owner, since)
     check(lost <= 50, f'the client did not reach the owner for {lost} ms')
     report(f'named after {found:.0f} ms at most; the client missed the owner for {lost} ms')

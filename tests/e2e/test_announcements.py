@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from lib import VIP, VIP6, Cluster, Failure, Skipped, check, failover, sh
+from lib import VIP, VIP6, Cluster, Failure, Skipped, check, trigger_failover, sh
 from test_arbiter import Pair
 
 pytestmark = pytest.mark.netns
@@ -15,7 +15,7 @@ EARLY_SERIES_S = 1.5  # the first four announcements of a series have been sent 
 
 def wait_for_direct_reply(c, node):
     since = c.watch.now()
-    c.wait(f'{node} to answer at its MAC address', lambda: node in c.watch.answering(since, None))
+    c.wait(f'{node} to answer at its MAC address', lambda: node in c.watch.answering_nodes(since, None))
 
 
 def client_is_served_by(c, node, limit):
@@ -33,11 +33,11 @@ def test_router_client_needs_an_announcement(cluster):
     c.start_watch()
     c.run_in('sw', 'nft', 'table bridge lossy { chain f { type filter hook forward priority 0; '
              f'arp saddr ip {VIP} arp daddr ip {VIP} drop; }}; }}')
-    _, heir, _, _ = failover(c, c.power_off)
-    wait_for_direct_reply(c, heir)
-    check(not client_is_served_by(c, heir, 1), 'the client has learned without an announcement')
+    _, new_owner, _, _ = trigger_failover(c, c.power_off)
+    wait_for_direct_reply(c, new_owner)
+    check(not client_is_served_by(c, new_owner, 1), 'the client has learned without an announcement')
     c.start_watch(arp='host')
-    check(client_is_served_by(c, heir, 60), 'a client with a default ARP cache is not served')
+    check(client_is_served_by(c, new_owner, 60), 'a client with a default ARP cache is not served')
 
 
 def end_early_announcements(c, node):
@@ -85,17 +85,17 @@ def test_client_is_served_after_partition_heals(use_cluster, kind):
     c.wait('replies', w.replies)
     c.ip('sw', 'link add island up type bridge', f'link set p{owner}-0 master island',
          'link set pc-0 master island')
-    heir = c.wait_owner([n for n in c.names if n != owner])
-    before = end_early_announcements(c, heir)
+    new_owner = c.wait_owner([n for n in c.names if n != owner])
+    before = end_early_announcements(c, new_owner)
     drop_all_but_new_series(c)
     c.seed_client(VIP6, owner)
     c.ip('sw', f'link set p{owner}-0 master br0', 'link set pc-0 master br0')
-    check(c.wait_stable() == heir, 'the group has moved again')
-    check(client_is_served_by(c, heir, RECOVERY_S), 'no reply after the partition has healed')
-    c.wait('the IPv6 entry to change', lambda: c.macs[heir] in c.client_entry(VIP6), RECOVERY_S)
+    check(c.wait_stable() == new_owner, 'the group has moved again')
+    check(client_is_served_by(c, new_owner, RECOVERY_S), 'no reply after the partition has healed')
+    c.wait('the IPv6 entry to change', lambda: c.macs[new_owner] in c.client_entry(VIP6), RECOVERY_S)
     c.wait('an event with the reason and both addresses', lambda: any(
         owner in e['message'] and '2 floating IPs' in e['message']
-        for e in c.events(heir, 'fips-reannounced')[before:]))
+        for e in c.events(new_owner, 'fips-reannounced')[before:]))
 
 
 @pytest.mark.slow
@@ -112,13 +112,13 @@ def test_switch_forwards_long_after_carrier(use_cluster):
     c.run_in('sw', 'nft', 'table bridge stp { chain f { type filter hook forward priority 0; '
              'iifname { pn1-0, pn2-0, pn3-0 } drop; }; }')
     c.cut(owner, 0)
-    heir = c.wait_owner([n for n in c.names if n != owner])
-    end_early_announcements(c, heir)
+    new_owner = c.wait_owner([n for n in c.names if n != owner])
+    end_early_announcements(c, new_owner)
     drop_all_but_new_series(c)
     c.run_in('sw', 'nft', 'delete table bridge stp')
-    check(client_is_served_by(c, heir, RECOVERY_S), 'no reply after the ports began to forward')
+    check(client_is_served_by(c, new_owner, RECOVERY_S), 'no reply after the ports began to forward')
     c.wait('explain to mention the gateway',
-           lambda: 'the gateway answered' in c.cli(heir, 'explain', 'web').stdout)
+           lambda: 'the gateway answered' in c.cli(new_owner, 'explain', 'web').stdout)
 
 
 class Overlay(DualStack):
@@ -144,18 +144,18 @@ class Overlay(DualStack):
 def test_client_behind_neigh_suppress(use_cluster):
     c = use_cluster(Overlay()).up()
     owner = c.wait_stable()
-    heir, third = (n for n in c.names if n != owner)
+    new_owner, third = (n for n in c.names if n != owner)
 
     # The new owner has never talked to the client: only IPv4 can reach it.
     c.seed_client(VIP, owner)
-    c.cli(owner, 'group', 'move', 'web', heir, '--wait')
-    c.wait('the ARP entry to change', lambda: c.macs[heir] in c.client_entry(VIP), RECOVERY_S)
+    c.cli(owner, 'group', 'move', 'web', new_owner, '--wait')
+    c.wait('the ARP entry to change', lambda: c.macs[new_owner] in c.client_entry(VIP), RECOVERY_S)
 
     # A known neighbour gets the gratuitous ARP and the advertisement by unicast.
     w = c.start_watch()
-    c.wait('replies', lambda: heir in (who for _, who in w.replies()))
+    c.wait('replies', lambda: new_owner in (who for _, who in w.replies()))
     c.run_in(third, 'ping', '-c1', '-W10', c.address('c', 0))
-    c.seed_client(VIP6, heir)
-    c.cli(heir, 'group', 'move', 'web', third, '--wait')
+    c.seed_client(VIP6, new_owner)
+    c.cli(new_owner, 'group', 'move', 'web', third, '--wait')
     check(client_is_served_by(c, third, RECOVERY_S), 'the router has not learned the new owner')
     c.wait('the IPv6 entry to change', lambda: c.macs[third] in c.client_entry(VIP6), RECOVERY_S)

@@ -16,7 +16,7 @@ import time
 
 import pytest
 
-from lib import BIN, SETTLE, TOP, VIP, Cluster, build_helper, check, other, report, sh
+from lib import BIN, SETTLE_TIME, TOP, VIP, Cluster, build_helper, check, other_node, report, sh
 from test_configuration import kill_during_apply
 
 pytestmark = pytest.mark.netns
@@ -50,7 +50,7 @@ class Pair(Cluster):
     def peer(self, node):
         return next(n for n in self.names if n != node)
 
-    def between(self, rule=None, to=None):
+    def filter_between_nodes(self, rule=None, to=None):
         """What the switch does with frames between the two nodes, or only with those to one of them."""
         rules = ''.join(f'iifname "p{self.peer(n)}-0" oifname "p{n}-0" {rule}\n' for n in self.names if rule and to in (None, n))
         sh('ip', 'netns', 'exec', self.ns('sw'), 'nft', '-f', '-', input=f'''table bridge apart
@@ -62,7 +62,7 @@ type filter hook forward priority 0
 }}
 ''')
 
-    def where(self):
+    def group_locations(self):
         """Group -> nodes that have its address."""
         out = {g: [] for g in VIPS}
         for node in self.names:
@@ -78,16 +78,16 @@ type filter hook forward priority 0
 
     def budget(self):
         """What config check promises, in ms, and the lease."""
-        told = json.loads(sh(os.path.join(BIN, 'holdfast'), 'config', 'check', '--json', f'{self.dir}/n1/conf').stdout)
-        return told['budget']
+        result = json.loads(sh(os.path.join(BIN, 'holdfast'), 'config', 'check', '--json', f'{self.dir}/n1/conf').stdout)
+        return result['budget']
 
     def whole(self):
         """Group -> node, if all is well."""
-        told = [self.status(n) for n in self.names]
-        if any(not s or not s.get('view') or len(s['view']['members']) != 2 for s in told):
+        result = [self.status(n) for n in self.names]
+        if any(not s or not s.get('view') or len(s['view']['members']) != 2 for s in result):
             return None
-        where = {g: n[0] for g, n in self.where().items() if len(n) == 1}
-        agreed = all(g['status'] == 'Online' and g['current'] == where.get(g['name']) for s in told for g in s['groups'])
+        where = {g: n[0] for g, n in self.group_locations().items() if len(n) == 1}
+        agreed = all(g['status'] == 'Online' and g['current'] == where.get(g['name']) for s in result for g in s['groups'])
         return where if agreed and len(where) == len(VIPS) else None
 
     def watch_anew(self):
@@ -107,7 +107,7 @@ type filter hook forward priority 0
 # Where the groups are while it lasts.
 STAY = 'stay'        # nothing moves
 PEER = 'peer'        # all of them on the other node
-NOBODY = 'nobody'
+NOWHERE = 'nobody'
 ANY = 'any'          # each on one node
 BOTH = 'both'        # each on both nodes: the network is two, and no rule can help
 
@@ -119,30 +119,30 @@ FAULTS = {
     'power': Fault(Pair.power_off, Pair.boot, PEER, 'takeover'),
     'killed': Fault(Pair.kill_agent, Pair.start, PEER, 'stalled'),
     'frozen': Fault(Pair.freeze, Pair.thaw, PEER, 'stalled'),
-    'heartbeats': Fault(lambda c, _: c.between(HEARTBEATS), lambda c, _: c.between(), STAY, None),
-    'deaf': Fault(lambda c, n: c.between(HEARTBEATS, to=n), lambda c, _: c.between(), STAY, None),
+    'heartbeats': Fault(lambda c, _: c.filter_between_nodes(HEARTBEATS), lambda c, _: c.filter_between_nodes(), STAY, None),
+    'deaf': Fault(lambda c, n: c.filter_between_nodes(HEARTBEATS, to=n), lambda c, _: c.filter_between_nodes(), STAY, None),
     'gateway': Fault(lambda c, _: c.cut('g'), lambda c, _: c.mend('g'), STAY, None),
-    'gateway-and-heartbeats': Fault(lambda c, _: (c.cut('g'), c.between(HEARTBEATS)),
-                                    lambda c, _: (c.mend('g'), c.between()), NOBODY, None),
-    'gateway-and-power': Fault(lambda c, n: (c.cut('g'), c.power_off(n)), lambda c, n: (c.mend('g'), c.boot(n)), NOBODY, None),
+    'gateway-and-heartbeats': Fault(lambda c, _: (c.cut('g'), c.filter_between_nodes(HEARTBEATS)),
+                                    lambda c, _: (c.mend('g'), c.filter_between_nodes()), NOWHERE, None),
+    'gateway-and-power': Fault(lambda c, n: (c.cut('g'), c.power_off(n)), lambda c, n: (c.mend('g'), c.boot(n)), NOWHERE, None),
     'stopped': Fault(Pair.leave, lambda c, n: c.cli(c.peer(n), 'server', 'start', n, '--wait'), PEER, 'left'),
     'stopped-without-gateway': Fault(lambda c, n: (c.cut('g'), c.leave(n)),
                                      lambda c, n: (c.cli(c.peer(n), 'server', 'start', n, '--wait'), c.mend('g')), PEER, 'left'),
     'one-boots': Fault(lambda c, n: (c.off(), c.boot(c.peer(n))), Pair.boot, PEER, 'alone'),
     'both-boot': Fault(lambda c, _: (c.off(), c.boot('n1'), c.boot('n2')), lambda c, _: None, ANY, 'alone'),
-    'isolated': Fault(lambda c, _: c.between(EVERYTHING), lambda c, _: c.between(), BOTH, None),
+    'isolated': Fault(lambda c, _: c.filter_between_nodes(EVERYTHING), lambda c, _: c.filter_between_nodes(), BOTH, None),
 }
 
 
-def limits(c):
+def outage_limits(c):
     """The longest outage of each kind, in ms."""
-    told = c.budget()
-    takeover = told['takeover']['worst_us'] / 1000
-    return {'takeover': takeover, 'stalled': takeover + 1000, 'alone': told['alone_us'] / 1000 + 1000, 'left': 500, None: 200}
+    result = c.budget()
+    takeover = result['takeover']['worst_us'] / 1000
+    return {'takeover': takeover, 'stalled': takeover + 1000, 'alone': result['alone_us'] / 1000 + 1000, 'left': 500, None: 200}
 
 
-def is_so(c, wanted, before, victim):
-    where = c.where()
+def is_placed_as_expected(c, wanted, before, victim):
+    where = c.group_locations()
     if wanted == STAY:
         return where == {g: [n] for g, n in before.items()}
     if wanted == PEER:
@@ -152,18 +152,18 @@ def is_so(c, wanted, before, victim):
     return all(len(n) == (2 if wanted == BOTH else 0) for n in where.values())
 
 
-def answers(c, w, wanted, before, victim):
+def expected_nodes_answer(c, w, wanted, before, victim):
     """Who answers the client's group is who should."""
-    seen = w.answering(w.now() - 200000, w.now())
-    if wanted in (NOBODY, BOTH):
-        return len(seen) == (0 if wanted == NOBODY else 2)
+    seen = w.answering_nodes(w.now() - 200000, w.now())
+    if wanted in (NOWHERE, BOTH):
+        return len(seen) == (0 if wanted == NOWHERE else 2)
     return len(seen) == 1 and (wanted == ANY or seen == [before['web'] if wanted == STAY else c.peer(victim)])
 
 
-def play(c, name):
+def run_fault_case(c, name):
     """Returns the longest outage of the client and the longest time with two answering nodes, in ms, and what was allowed."""
     kind, victim = name.split(':')
-    fault, allowed = FAULTS[kind], limits(c)
+    fault, allowed = FAULTS[kind], outage_limits(c)
     before = c.wait('all to be well', c.whole)
     w = c.watch_anew()
     since = w.now()
@@ -176,104 +176,104 @@ def play(c, name):
     if fault.wanted == STAY:  # long enough for whoever would take something
         end = time.monotonic() + allowed['takeover'] / 1000 + 0.3
         while time.monotonic() < end:
-            check(is_so(c, STAY, before, victim), f'{name}: groups moved: {before}, {c.where()}')
+            check(is_placed_as_expected(c, STAY, before, victim), f'{name}: groups moved: {before}, {c.group_locations()}')
             time.sleep(0.05)
-    c.wait(f'{name}: the groups: {fault.wanted}', lambda: is_so(c, fault.wanted, before, victim) and
-           answers(c, w, fault.wanted, before, victim))
-    mended = w.now()
-    outage = w.outage_ms(since, mended)
-    both = 0 if fault.wanted == BOTH else w.both_ms(since, mended)
+    c.wait(f'{name}: the groups: {fault.wanted}', lambda: is_placed_as_expected(c, fault.wanted, before, victim) and
+           expected_nodes_answer(c, w, fault.wanted, before, victim))
+    repaired_at = w.now()
+    outage = w.outage_ms(since, repaired_at)
+    overlap = 0 if fault.wanted == BOTH else w.overlap_ms(since, repaired_at)
     fault.end(c, victim)
     if fault.wanted == BOTH:
-        mended = w.now()  # until then it is what must be
+        repaired_at = w.now()  # until then it is what must be
     c.wait(f'{name}: all to be well again', c.whole)
-    c.wait('one node to answer', lambda: len(w.answering(w.now() - 200000, w.now())) == 1)
+    c.wait('one node to answer', lambda: len(w.answering_nodes(w.now() - 200000, w.now())) == 1)
     time.sleep(0.2)
-    both = max(both, w.both_ms(mended, w.now()))
-    if fault.wanted != NOBODY:
-        outage = max(outage, w.outage_ms(mended, w.now()))
-    return outage, both, allowed[fault.limit]
+    overlap = max(overlap, w.overlap_ms(repaired_at, w.now()))
+    if fault.wanted != NOWHERE:
+        outage = max(outage, w.outage_ms(repaired_at, w.now()))
+    return outage, overlap, allowed[fault.limit]
 
 
-def judge(c, name):
-    outage, both, allowed = play(c, name)
+def check_fault_case(c, name):
+    outage, overlap, allowed = run_fault_case(c, name)
     lease = c.status('n1')['lease_us'] / 1000
-    check(both <= lease, f'{name}: two nodes answered for {both:.0f} ms, longer than a lease ({lease:.0f} ms)')
-    check(FAULTS[name.split(':')[0]].wanted == NOBODY or outage <= allowed + SLACK_MS,
+    check(overlap <= lease, f'{name}: two nodes answered for {overlap:.0f} ms, longer than a lease ({lease:.0f} ms)')
+    check(FAULTS[name.split(':')[0]].wanted == NOWHERE or outage <= allowed + SLACK_MS,
           f'{name}: {outage:.0f} ms without service, {allowed:.0f} are allowed')
-    return outage, both
+    return outage, overlap
 
 
-def several(*names):
+def check_fault_cases(*names):
     with Pair().up() as c:
-        return ', '.join(f'{n} {judge(c, n)[0]:.0f} ms' for n in names)
+        return ', '.join(f'{n} {check_fault_case(c, n)[0]:.0f} ms' for n in names)
 
 
 @pytest.mark.root
 @pytest.mark.slow
 @pytest.mark.serial
-def test_pair_cut_off():
-    report(several('cut:n1', 'blocked:n2', 'power:n1'))
+def test_pair_fails_over_on_link_or_power_loss():
+    report(check_fault_cases('cut:n1', 'blocked:n2', 'power:n1'))
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_pair_daemons_hang():
-    report(several('killed:n1', 'frozen:n2'))
+def test_pair_fails_over_on_dead_or_hung_daemon():
+    report(check_fault_cases('killed:n1', 'frozen:n2'))
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_pair_partition():
+def test_pair_keeps_groups_on_heartbeat_loss():
     """They cannot hear each other, and nothing else is wrong."""
-    report(several('heartbeats:n1', 'deaf:n1', 'deaf:n2'))
+    report(check_fault_cases('heartbeats:n1', 'deaf:n1', 'deaf:n2'))
 
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_pair_without_gateway():
-    report(several('gateway:n1', 'gateway-and-heartbeats:n1', 'gateway-and-power:n2'))
+    report(check_fault_cases('gateway:n1', 'gateway-and-heartbeats:n1', 'gateway-and-power:n2'))
 
 
 def test_pair_graceful_shutdown():
-    report(several('stopped:n1', 'stopped:n2', 'stopped-without-gateway:n1'))
+    report(check_fault_cases('stopped:n1', 'stopped:n2', 'stopped-without-gateway:n1'))
 
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_pair_boot():
-    report(several('both-boot:n1', 'one-boots:n1', 'one-boots:n2'))
+    report(check_fault_cases('both-boot:n1', 'one-boots:n1', 'one-boots:n2'))
 
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_pair_split_with_gateway_on_both_sides():
     """Not prevented, and over as soon as they meet."""
-    report(several('isolated:n1'))
+    report(check_fault_cases('isolated:n1'))
 
 
-def test_pair_simulated(use_cluster):
+def test_pair_simulation_predicts_failover(use_cluster):
     """`holdfast simulate` foretells what the other scenarios see."""
     c = use_cluster(Pair().up())
     if c.wait('all to be well', c.whole)['web'] != 'n1':  # n1 started later than startup_wait
         c.cli('n1', 'group', 'move', 'web', 'n1', '--wait')
         c.wait('all to be well', c.whole)
-    for option, node, heir in (('--down', 'n1', 'n2'), ('--cut', 'n1', 'n2'), ('--cut', 'n1,n2', 'n1'), ('--leave', 'n1', 'n2')):
-        told = c.cli('n2', 'simulate', option, node, check=False).stdout
-        row = next(line.split() for line in told.splitlines() if line.startswith('web '))
-        check(row[1:3] == ['n1', heir], f'{option} {node}: {row}')
+    for option, node, new_owner in (('--down', 'n1', 'n2'), ('--cut', 'n1', 'n2'), ('--cut', 'n1,n2', 'n1'), ('--leave', 'n1', 'n2')):
+        result = c.cli('n2', 'simulate', option, node, check=False).stdout
+        row = next(line.split() for line in result.splitlines() if line.startswith('web '))
+        check(row[1:3] == ['n1', new_owner], f'{option} {node}: {row}')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_pair_arbiter_unreachable(use_cluster):
+def test_pair_reports_unreachable_arbiter(use_cluster):
     """Said in the status, as an event, and by the check of a configuration, each time with the command that helps."""
     c = use_cluster(Pair().up())
     c.wait('all to be well', c.whole)
     c.cut('g')
     c.wait('an event', lambda: any(e['origin'] == 'n1' for e in c.events('n1', 'arbiter-silent')))
-    told = c.cli('n1', 'status', check=False)
-    check(told.returncode == 3 and f'Test it: ping {GATEWAY}' in told.stdout, f'exit {told.returncode}: {told.stdout}')
+    result = c.cli('n1', 'status', check=False)
+    check(result.returncode == 3 and f'Test it: ping {GATEWAY}' in result.stdout, f'exit {result.returncode}: {result.stdout}')
     checked = c.run_in('n1', os.path.join(BIN, 'holdfast'), 'config', 'check', f'{c.dir}/n1/conf').stderr
     check(f'arbiter = "{GATEWAY}" does not answer this machine' in checked, checked)
     c.mend('g')
@@ -292,7 +292,7 @@ def irregular_loss():
 @pytest.mark.parametrize('detection, drops', [('300ms', 'limit rate over 8/second burst 2 packets'),
                                               ('1s', irregular_loss())],
                          ids=['rate-limit', 'random-loss'])
-def test_pair_busy_gateway(use_cluster, detection, drops):
+def test_pair_tolerates_lossy_gateway(use_cluster, detection, drops):
     """The gateway answers a third of the pings: status reports it, and the last node serves without
     a break. At 25 pings a second, random loss needs the longer detection time (rule A20)."""
     c = Pair(detection)
@@ -309,7 +309,7 @@ def test_pair_busy_gateway(use_cluster, detection, drops):
     c.wait('the status to tell it', lambda: f'arbiter {GATEWAY} answers only' in c.cli('n2', 'status', check=False).stdout)
     w = c.watch_anew()
     c.power_off('n1')
-    c.wait('the other node to serve', lambda: w.answering(w.now() - 100000, w.now()) == ['n2'])
+    c.wait('the other node to serve', lambda: w.answering_nodes(w.now() - 100000, w.now()) == ['n2'])
     since = w.now()
     time.sleep(4)  # several leases, any of which random loss could end
     outage = w.outage_ms(since, w.now())
@@ -317,7 +317,7 @@ def test_pair_busy_gateway(use_cluster, detection, drops):
     report(f'no break over {outage:.0f} ms')
 
 
-class Fresh(Cluster):
+class FreshMachines(Cluster):
     """Two machines as the manual has them: each with its own /etc, /var/lib, /run and host name. The client is the gateway."""
     NET = 0
     ADDRESS = '10.0.0.100'
@@ -344,7 +344,7 @@ class Fresh(Cluster):
         return f' {self.ADDRESS}/' in self.on(node, 'ip', '-4', '-o', 'addr').stdout
 
 
-def examples():
+def manual_examples():
     """The commands and files of the page, in their order."""
     with open(os.path.join(TOP, 'docs/man/holdfast-two-nodes.7'), encoding='utf-8') as f:
         text = f.read().replace('\\-', '-')
@@ -352,20 +352,20 @@ def examples():
 
 
 @pytest.mark.root
-def test_pair_from_manual(use_cluster):
+def test_pair_setup_from_manual(use_cluster):
     """holdfast-two-nodes(7) to the letter, but for the package, scp and systemd."""
-    page = examples()
+    page = manual_examples()
     config = next(e for e in page if e.startswith('cluster'))
     check(len(config.splitlines()) <= 12, 'too long')
-    c = use_cluster(Fresh(nodes=2))
+    c = use_cluster(FreshMachines(nodes=2))
     c.make_net()
     start = time.monotonic()
     with open(f'{c.dir}/n1.root/etc/holdfast/holdfast.conf', 'w', encoding='utf-8') as f:
         f.write(config)
     for step in ('holdfast keygen', 'holdfast config check'):
         command = next(line for e in page for line in e.splitlines() if line.startswith(step)).split()
-        told = c.on('n1', os.path.join(BIN, command[0]), *command[1:])
-    check('does not answer' not in told.stderr and 'if an arbiter answers' in told.stdout, f'{told.stderr}{told.stdout}')
+        result = c.on('n1', os.path.join(BIN, command[0]), *command[1:])
+    check('does not answer' not in result.stderr and 'if an arbiter answers' in result.stdout, f'{result.stderr}{result.stdout}')
     for name in ('key', 'holdfast.conf'):
         shutil.copy2(f'{c.dir}/n1.root/etc/holdfast/{name}', f'{c.dir}/n2.root/etc/holdfast/{name}')
     for n in c.names:
@@ -376,24 +376,24 @@ def test_pair_from_manual(use_cluster):
         return c.on(node, os.path.join(BIN, 'holdfast'), 'status', check=False).stdout.startswith('healthy: all groups are online')
     c.wait('both to be healthy', lambda: all(healthy(n) for n in c.names))
     owner = next(n for n in c.names if c.has(n))
-    heir = next(n for n in c.names if n != owner)
+    new_owner = next(n for n in c.names if n != owner)
     c.run_in('c', 'ping', '-c', '1', '-W', '5', c.ADDRESS)
     c.cut(owner)
     cut = time.monotonic()
-    c.wait('the other node to answer', lambda: c.has(heir) and
+    c.wait('the other node to answer', lambda: c.has(new_owner) and
            c.run_in('c', 'ping', '-c', '1', '-W', '1', c.ADDRESS, check=False).returncode == 0)
     outage = time.monotonic() - cut
-    told = c.on(heir, os.path.join(BIN, 'holdfast'), 'explain', 'web').stdout
-    check('failed over' in told or heir in told, told)
+    result = c.on(new_owner, os.path.join(BIN, 'holdfast'), 'explain', 'web').stdout
+    check('failed over' in result or new_owner in result, result)
     c.mend(owner)
     c.wait('all to be well', lambda: all(healthy(n) for n in c.names))
-    check(c.has(heir) and not c.has(owner), 'it must stay where it is')
+    check(c.has(new_owner) and not c.has(owner), 'it must stay where it is')
     report(f'{len(config.splitlines())} lines of configuration, a failover after {cut - start:.0f} s, in {outage:.1f} s')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_pair_config_killed():
+def test_pair_completes_interrupted_config_apply():
     """The one that is left ends what the other one had begun."""
     kill_during_apply(Pair())
 
@@ -417,16 +417,16 @@ def test_pair_arbiter_replaced(use_cluster):
         return c.cli('n1', 'config', 'apply', path, '--yes', check=False)
 
     c.power_off('n2')
-    c.wait('n1 to serve both', lambda: c.where() == {'web': ['n1'], 'db': ['n1']})
+    c.wait('n1 to serve both', lambda: c.group_locations() == {'web': ['n1'], 'db': ['n1']})
     r = apply('10.90.0.99')
     check(r.returncode == 1 and 'no arbiter answers the pings of this node' in r.stderr, f'a wrong arbiter: {r}')
     r = apply(other)
     check(r.returncode == 1 and 'holdfast fence confirm n2' in r.stderr, f'n2 may go by the former one: {r}')
-    check(c.where() == {'web': ['n1'], 'db': ['n1']}, 'all goes on')
+    check(c.group_locations() == {'web': ['n1'], 'db': ['n1']}, 'all goes on')
     sh('ip', '-n', c.ns('g'), 'addr', 'del', f'{GATEWAY}/24', 'dev', 'eth0')
-    c.wait('n1 to stop', lambda: c.where() == {'web': [], 'db': []})
+    c.wait('n1 to stop', lambda: c.group_locations() == {'web': [], 'db': []})
     c.cli('n1', 'fence', 'confirm', 'n2', '--i-checked-that-it-is-off')
-    c.wait('n1 to serve by that word', lambda: c.where() == {'web': ['n1'], 'db': ['n1']})
+    c.wait('n1 to serve by that word', lambda: c.group_locations() == {'web': ['n1'], 'db': ['n1']})
     r = apply(other)
     check(r.returncode == 0, f'the way out: {r}')
     c.boot('n2')
@@ -438,31 +438,31 @@ def deliver_delayed_heartbeat(c):
     """The owner forms a view of itself and then loses its link. Its kernel queues a heartbeat for
     ARP, and sends it when the link returns, after the other node has taken over."""
     owner = c.wait('both nodes to agree', c.whole)['web']
-    heir = other(c, owner)
+    new_owner = other_node(c, owner)
     c.run_in(owner, 'sysctl', '-qw', 'net.ipv4.neigh.eth0.mcast_solicit=100')  # keeps the queue
 
     def is_resolving():
-        return 'INCOMPLETE' in c.ip(owner, f'neigh show {c.address(heir, 0)}').stdout
-    c.between(HEARTBEATS)
+        return 'INCOMPLETE' in c.ip(owner, f'neigh show {c.address(new_owner, 0)}').stdout
+    c.filter_between_nodes(HEARTBEATS)
     for node in c.names:
         c.wait_members(node, [node])
     c.cut(owner)
-    c.between()
+    c.filter_between_nodes()
     c.wait('a heartbeat to be queued', is_resolving)
     # Newer heartbeats normally follow within microseconds. Dropping them widens that window.
     c.run_in(owner, 'nft', 'table inet mute { chain out { type filter hook output priority 0; '
              'udp dport 7410 drop; }; }')
-    c.wait_owner([heir])
+    c.wait_owner([new_owner])
     c.mend(owner)
     c.wait('the queue to be sent', lambda: not is_resolving())
-    time.sleep(SETTLE)
-    check(all(event['origin'] != heir for event in c.events(heir, 'group-offline')),
-          f'{heir} has stopped a group that ran nowhere else')
+    time.sleep(SETTLE_TIME)
+    check(all(event['origin'] != new_owner for event in c.events(new_owner, 'group-offline')),
+          f'{new_owner} has stopped a group that ran nowhere else')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_pair_ignores_heartbeats_from_before_the_failover(use_cluster):
+def test_pair_ignores_heartbeat_from_before_failover(use_cluster):
     deliver_delayed_heartbeat(use_cluster(Pair().up()))
 
 
@@ -477,7 +477,7 @@ def test_random_faults_under_load(use_cluster, share):
     names = os.environ.get('CASES', '').split() or random.Random(seed).choices(every, k=int(os.environ.get('RUNS') or 200))
     report(f'SEED={seed}')
     c = use_cluster(Pair().up())
-    c.spawn_here([build_helper('load'), '1', '16', '86400'], 'load.log')
+    c.spawn_on_host([build_helper('load'), '1', '16', '86400'], 'load.log')
     for name in names[share::STRESS_CLUSTERS]:
-        outage, both = judge(c, name)
-        report(f'{name:28} outage {outage:5.0f} ms, two nodes answered for {both:3.0f} ms')
+        outage, overlap = check_fault_case(c, name)
+        report(f'{name:28} outage {outage:5.0f} ms, two nodes answered for {overlap:3.0f} ms')

@@ -16,11 +16,11 @@ from lib import check, report
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 
-class Site(rig.Served, test_site_failover.Site):
+class Site(rig.ApiServerMixin, test_site_failover.Site):
     """With a gateway on each node."""
 
 
-class World(test_site_failover.World):
+class SitesWithApi(test_site_failover.SitesWithEtcd):
     SITE = Site
 
     def __enter__(self):
@@ -32,7 +32,7 @@ class World(test_site_failover.World):
         self.here.enter()
         for c in (self.here, self.there):
             for n in c.names:
-                self.gateways[n] = rig.Gateway(c, n, rig.PORT, scheme='https').start()
+                self.gateways[n] = rig.ApiServer(c, n, rig.PORT, scheme='https').start()
         return self
 
     def ask(self, node, path, method='GET', user=None):
@@ -44,68 +44,68 @@ class World(test_site_failover.World):
         """At each node, as a load balancer does."""
         return {n: self.ask(n, 'is_active')[1] for n in self.gateways}
 
-    def wait_heard(self, **wanted):
+    def wait_is_active(self, **wanted):
         return self.here.wait(f'load balancers to hear {wanted}', lambda: self.heard() == wanted)
 
 
-def watch(w, ends, seen):
+def poll_for_two_active(w, ends, seen):
     """Both sites, one right after the other: a switch may lie between two questions, but not two of them."""
     while not ends.is_set():
         first, there, again = (w.ask(n, 'is_active')[1] for n in ('n2', 'm2', 'n2'))
         seen.append((first, there, again) == (200, 200, 200))
 
 
-def roles(text):
+def site_roles(text):
     return [site['status'] for site in json.loads(text)]
 
 
-def try_examples(w):
+def run_documented_examples(w):
     """Each example of the document of TCF-worker as it is printed, at the active site."""
     rig.lib.sh('ip', '-n', w.here.ns('n1'), 'addr', 'add', f'{document.ADDRESS}/32', 'dev', 'lo')
     rig.lib.sh('ip', '-n', w.here.ns('c'), 'route', 'add', document.ADDRESS, 'via', w.here.address('n1', 0))
-    with rig.Gateway(w.here, 'n1', 8080, anonymous_role='admin'):
+    with rig.ApiServer(w.here, 'n1', 8080, anonymous_role='admin'):
         for command, text, status in document.EXAMPLES:
             if text[0] == '[':  # names and identities are those of the clusters; one may just be stopping
-                w.here.wait(f'{command} to say what the document says', lambda c=command, t=text: roles(document.ask(c)[0]) == roles(t))
+                w.here.wait(f'{command} to say what the document says', lambda c=command, t=text: site_roles(document.run_curl(c)[0]) == site_roles(t))
                 continue
-            said, got = document.ask(command)
-            check((said, got) == (text, status), f'{command}: {said} {got}, not {text} {status}')
+            reply_body, got = document.run_curl(command)
+            check((reply_body, got) == (text, status), f'{command}: {reply_body} {got}, not {text} {status}')
 
 
-def test_federation(use_cluster):
+def test_is_active_follows_site_role(use_cluster):
     """Orders by HTTP switch the sites, and what load balancers hear follows: also of a site without etcd, and of a frozen agent."""
-    w = use_cluster(World('lease = "8s";'))  # etcd may take a tenth of that to answer, also while other tests take processor time
+    w = use_cluster(SitesWithApi('lease = "8s";'))  # etcd may take a tenth of that to answer, also while other tests take processor time
     check(200 not in w.heard().values(), 'a site is active that nobody has promoted')
     check(w.ask('n1', 'promote', 'POST')[1] == 401, 'anybody may promote')
     check(w.ask('n1', 'promote', 'POST', 'user') == ('active', 200), 'not promoted')
-    w.wait_heard(n1=200, n2=200, m1=418, m2=418)
+    w.wait_is_active(n1=200, n2=200, m1=418, m2=418)
     ends, seen = threading.Event(), []
-    watcher = threading.Thread(target=watch, args=(w, ends, seen), daemon=True)
+    watcher = threading.Thread(target=poll_for_two_active, args=(w, ends, seen), daemon=True)
     watcher.start()
     begin = time.monotonic()
     toggled = w.ask('m2', 'toggle', 'POST', 'user')
     check(toggled == ('active', 200), f'not toggled: {toggled}')
     took = time.monotonic() - begin
-    w.wait_heard(n1=418, n2=418, m1=200, m2=200)
+    w.wait_is_active(n1=418, n2=418, m1=200, m2=200)
     check(w.ask('m1', 'promote', 'POST', 'user') == ('active', 200), 'it was active already')
-    w.here.wait('the other one to have finished', lambda: roles(w.ask('m1', 'clusters')[0]) == ['active', 'passive'])
+    w.here.wait('the other one to have finished', lambda: site_roles(w.ask('m1', 'clusters')[0]) == ['active', 'passive'])
     check(w.ask('m1', 'demote', 'POST', 'user') == ('passive', 200), 'not demoted')
-    w.wait_heard(n1=200, n2=200, m1=418, m2=418)
+    w.wait_is_active(n1=200, n2=200, m1=418, m2=418)
 
     w.here.signal('n1', signal.SIGSTOP, tree=False)
     w.here.wait('nobody to be sent to a frozen agent', lambda: w.ask('n1', 'is_active')[1] == 500)
     w.here.signal('n1', signal.SIGCONT, tree=False)
-    w.wait_heard(n1=200, n2=200, m1=418, m2=418)
+    w.wait_is_active(n1=200, n2=200, m1=418, m2=418)
     w.freeze_etcd(['here', 'third'])
     w.here.wait('the site to go on without etcd', lambda: 'without etcd' in w.here.cli('n1', 'status', check=False).stdout)
-    w.wait_heard(n1=200, n2=200, m1=418, m2=418)
+    w.wait_is_active(n1=200, n2=200, m1=418, m2=418)
     w.freeze_etcd(['here', 'third'], False)
-    w.wait_heard(n1=200, n2=200, m1=418, m2=418)
-    try_examples(w)
+    w.wait_is_active(n1=200, n2=200, m1=418, m2=418)
+    run_documented_examples(w)
     ends.set()
     watcher.join()
     check(not any(seen), 'load balancers heard of two that are active')
-    w.never_both()
+    w.check_single_active()
     report(f'switched in {took:.1f} s')
 
 
@@ -140,16 +140,16 @@ backend sites
 """
 
 
-def test_haproxy(use_cluster):
+def test_haproxy_routes_to_active_site(use_cluster):
     """HAProxy with is_active as its check sends clients to the active site, whichever that is, and to nobody if none can know."""
-    w = use_cluster(World())
+    w = use_cluster(SitesWithApi())
     for c in (w.here, w.there):
         for n in c.names:
             c.spawn(n, ['python3', '-c', SERVICE, n[0]], f'{n}.http')
     with open(f'{w.dir}/haproxy.cfg', 'w', encoding='ascii') as f:
         f.write(BALANCER.format(port=rig.PORT, here=w.here.vip, there=w.there.vip, here_gateway=w.gateways['n2'].address,
                                 there_gateway=w.gateways['m2'].address))
-    w.here.spawn('c', [test_site_failover.find('haproxy'), '-db', '-f', f'{w.dir}/haproxy.cfg'], 'haproxy.log')
+    w.here.spawn('c', [test_site_failover.find_test_tool('haproxy'), '-db', '-f', f'{w.dir}/haproxy.cfg'], 'haproxy.log')
 
     def served():
         return w.here.run_in('c', 'curl', '-s', '-m', '2', '-o', '-', '-w', '%{http_code}', 'http://127.0.0.1:8000/', check=False).stdout[-4:]
@@ -169,5 +169,5 @@ def test_haproxy(use_cluster):
     w.here.wait('clients to reach it again', lambda: served() == 'n200')
     w.here.wait('explain to name the promotion', lambda: 'this site became the active one' in
                 w.here.cli('n1', 'explain', 'web').stdout)
-    w.never_both()
+    w.check_single_active()
     report(f'clients follow a switch within {max(times[1:]):.1f} s')

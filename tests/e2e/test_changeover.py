@@ -13,12 +13,12 @@ import time
 import pytest
 
 import loop_device
-from lib import BIN, PORT, TOP, VIP, Failure, Skipped, build_helper, check, needs, report, sh
-from test_network_managers import Shared
+from lib import BIN, PORT, TOP, VIP, Failure, Skipped, build_helper, check, require_dependency, report, sh
+from test_network_managers import NetworkManagerCluster
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-LONGEST = 1000  # ms without service, each way
+MAX_OUTAGE_MS = 1000  # ms without service, each way
 TRIES = 4
 SYSTEMCTL = """#!/bin/sh
 # is-active, enable, disable, start or stop, in this order of arguments: who obeys is the test
@@ -97,7 +97,7 @@ CIB = """<cib crm_feature_set="3.0.14" validate-with="pacemaker-3.0" epoch="5" n
 """
 
 
-class Old(Shared):
+class Old(NetworkManagerCluster):
     """A pair of keepalived, and the cluster of ours that is made of its configuration. In the place of systemd stands a thread."""
     PRIORITIES = {'n1': '200', 'n2': '100'}
 
@@ -106,35 +106,35 @@ class Old(Shared):
         self.names, self.unit, self.ended = ['n1', 'n2'], {}, False
         self.kill_when = None  # while this condition holds, systemctl does not return
 
-    def unit_folder(self, node):
+    def unit_directory(self, node):
         return f'{self.dir}/{node}/unit'
 
     def own_mounts(self, node):
-        return f'mount -t overlay -o lowerdir={self.unit_folder(node)}/usr:/usr none /usr || exit;'
+        return f'mount -t overlay -o lowerdir={self.unit_directory(node)}/usr:/usr none /usr || exit;'
 
     def set_up(self):
         shutil.copytree(f'{TOP}/tools/import/scripts', f'{self.dir}/scripts')
         self.make_net()
         for node, peer in (('n1', 'n2'), ('n2', 'n1')):
-            os.makedirs(f'{self.unit_folder(node)}/etc')
-            os.makedirs(f'{self.unit_folder(node)}/usr/bin')
-            with open(f'{self.unit_folder(node)}/usr/bin/systemctl', 'w', encoding='ascii') as f:
-                f.write(SYSTEMCTL.replace('HERE', self.unit_folder(node)))
-            os.chmod(f'{self.unit_folder(node)}/usr/bin/systemctl', 0o755)
+            os.makedirs(f'{self.unit_directory(node)}/etc')
+            os.makedirs(f'{self.unit_directory(node)}/usr/bin')
+            with open(f'{self.unit_directory(node)}/usr/bin/systemctl', 'w', encoding='ascii') as f:
+                f.write(SYSTEMCTL.replace('HERE', self.unit_directory(node)))
+            os.chmod(f'{self.unit_directory(node)}/usr/bin/systemctl', 0o755)
             text = VRRP.replace('NODE', node).replace('PRIORITY', self.PRIORITIES[node]).replace('ADDRESS', VIP)
             text = text.replace('OWN', self.address(node, 0)).replace('PEER', self.address(peer, 0))
             self.write('keepalived.conf', text, node)
-            shutil.copy(f'{self.here(node)}/run/keepalived.conf', f'{self.unit_folder(node)}/etc')
+            shutil.copy(f'{self.here(node)}/run/keepalived.conf', f'{self.unit_directory(node)}/etc')
             self.start_unit(node)
             self.start_responder(node)
-        threading.Thread(target=self.obey, daemon=True).start()
+        threading.Thread(target=self.serve_systemctl, daemon=True).start()
         self.wait('keepalived', lambda: VIP in self.addresses('n1') and VIP not in self.addresses('n2'))
 
     def imported(self):
-        files = [f'{self.unit_folder(node)}/etc/keepalived.conf' for node in self.names]
+        files = [f'{self.unit_directory(node)}/etc/keepalived.conf' for node in self.names]
         return sh(f'{BIN}/holdfast', 'import', '--stopped', *files, check=False).stdout.replace('192.0.2.254', '10.90.0.254')
 
-    def move_in(self):
+    def install_holdfast(self):
         """As the manual says: imported, completed, and started on all nodes, where nothing changes by it."""
         text = self.imported()
         sh(f'{BIN}/holdfast', 'keygen', f'{self.dir}/key')
@@ -148,23 +148,23 @@ agent = {{ key_file = "{self.dir}/key"; state_directory = "{self.dir}/{node}/sta
 
     def start_unit(self, node):
         self.unit[node] = self.daemon('keepalived', '-P', '-n', '-l', '-D', '-f', '/run/keepalived.conf', node=node)
-        open(f'{self.unit_folder(node)}/active', 'w', encoding='ascii').close()
+        open(f'{self.unit_directory(node)}/active', 'w', encoding='ascii').close()
 
-    def obey(self):
+    def serve_systemctl(self):
         while not self.ended:
             time.sleep(0.005)
             for node in self.names:
-                path = f'{self.unit_folder(node)}/order'
+                path = f'{self.unit_directory(node)}/order'
                 if not os.path.exists(path):
                     continue
                 with open(path, encoding='ascii') as f:
-                    order = f.read().strip()
-                active = os.path.exists(f'{self.unit_folder(node)}/active')
-                if order == 'start' and not active:
+                    command = f.read().strip()
+                active = os.path.exists(f'{self.unit_directory(node)}/active')
+                if command == 'start' and not active:
                     self.start_unit(node)
-                elif order == 'stop' and active:
+                elif command == 'stop' and active:
                     self.end(self.unit[node])
-                    os.unlink(f'{self.unit_folder(node)}/active')
+                    os.unlink(f'{self.unit_directory(node)}/active')
                 while not self.ended and (moment := self.kill_when) and moment():
                     time.sleep(0.005)
                 os.unlink(path)
@@ -181,12 +181,12 @@ agent = {{ key_file = "{self.dir}/key"; state_directory = "{self.dir}/{node}/sta
         super().close()
 
     def active(self):
-        return [node for node in self.names if os.path.exists(f'{self.unit_folder(node)}/active')]
+        return [node for node in self.names if os.path.exists(f'{self.unit_directory(node)}/active')]
 
     def begin(self, node, *options):
         """The command, as root types it on a node."""
-        mounts = (f'mount --bind {self.unit_folder(node)}/etc /etc/keepalived && hostname {node} && '
-                  f'mount --bind {self.unit_folder(node)}/usr/bin/systemctl /usr/bin/systemctl && exec "$@"')
+        mounts = (f'mount --bind {self.unit_directory(node)}/etc /etc/keepalived && hostname {node} && '
+                  f'mount --bind {self.unit_directory(node)}/usr/bin/systemctl /usr/bin/systemctl && exec "$@"')
         return self.spawn(node, self.inside('sh', '-c', mounts, 'sh', f'{BIN}/holdfast', '--socket', self.socket(node), *options, node=node),
                           f'{node}.changeover')
 
@@ -203,9 +203,9 @@ agent = {{ key_file = "{self.dir}/key"; state_directory = "{self.dir}/{node}/sta
         open(path, 'w', encoding='ascii').close()
         code = self.begin('n1', 'changeover', '--yes', '--json', *options).wait(180)
         with open(path, encoding='utf-8') as f:
-            said = f.read()
-        check(code == 0, f'changeover {options} ended with {code}: {said}')
-        return json.loads(said)
+            output = f.read()
+        check(code == 0, f'changeover {options} ended with {code}: {output}')
+        return json.loads(output)
 
 
 class OldPacemaker(Old):
@@ -215,7 +215,7 @@ class OldPacemaker(Old):
 
     def __init__(self):
         super().__init__()
-        self.loop, self.doubled = None, []
+        self.loop, self.duplicates = None, []
 
     def put(self, node, path, text):
         path = f'{self.here(node)}/{path}'
@@ -233,8 +233,8 @@ class OldPacemaker(Old):
     def prepare(self, node):
         self.put(node, 'etc/corosync/corosync.conf', COROSYNC)
         self.put(node, 'lib/pacemaker/cib/cib.xml', CIB.replace('ADDRESS', VIP).replace('DEVICE', self.loop))
-        for folder in ('usr', 'lib/web', 'etc/corosync/uidgid.d', 'run/resource-agents', 'lib/corosync', *(f'lib/pacemaker/{d}' for d in ('cores', 'blackbox', 'pengine'))):
-            os.makedirs(f'{self.here(node)}/{folder}', exist_ok=True)
+        for directory in ('usr', 'lib/web', 'etc/corosync/uidgid.d', 'run/resource-agents', 'lib/corosync', *(f'lib/pacemaker/{d}' for d in ('cores', 'blackbox', 'pengine'))):
+            os.makedirs(f'{self.here(node)}/{directory}', exist_ok=True)
         for name, line in (('passwd', 'hacluster:x:990:990::/:/bin/false\n'), ('group', 'haclient:x:990:\n')):
             with open(f'/etc/{name}', encoding='utf-8') as f:
                 text = f.read()
@@ -251,26 +251,26 @@ class OldPacemaker(Old):
         units = build_helper('units', '-lsystemd', '-lbpf')
         for node in self.names:
             self.prepare(node)
-            self.spawn_here(self.enter(node, units, '/run/dbus/system_bus_socket', '-', '/sys/fs/bpf', '/run/systemd', self.probe, 'respond', node,
+            self.spawn_on_host(self.enter(node, units, '/run/dbus/system_bus_socket', '-', '/sys/fs/bpf', '/run/systemd', self.probe, 'respond', node,
                                        str(PORT)), f'{node}.units')
             self.wait('its socket', lambda n=node: os.path.exists(f'{self.here(n)}/run/dbus/system_bus_socket'))
-            self.spawn_here(self.enter(node, 'corosync', '-f'), f'{node}.corosync')
+            self.spawn_on_host(self.enter(node, 'corosync', '-f'), f'{node}.corosync')
         try:
             for node in self.names:
                 self.wait('Corosync', lambda n=node: self.ask(n, 'corosync-cfgtool', '-s').returncode == 0, 20)
-                self.spawn_here(self.enter(node, 'pacemakerd', '-f'), f'{node}.pacemaker')
+                self.spawn_on_host(self.enter(node, 'pacemakerd', '-f'), f'{node}.pacemaker')
             self.wait('Pacemaker', lambda: self.ask('n1', 'crm_resource', '--list').stdout.count('Started') == 4)
         except Failure as error:
             raise Skipped(f'Pacemaker does not start here: {error}') from None
-        threading.Thread(target=self.guard, daemon=True).start()
+        threading.Thread(target=self.watch_for_duplicates, daemon=True).start()
 
     def start(self, node, programs=None):
         mount = f'mount -t cgroup2 -o {self.cgroups()[1]} cgroup2 /sys/fs/cgroup; exec "$@"'
-        self.agents[node] = self.spawn_here(self.enter(node, 'sh', '-c', mount, 'sh', f'{BIN}/holdfastd', '--config', f'{self.dir}/{node}/conf',
+        self.agents[node] = self.spawn_on_host(self.enter(node, 'sh', '-c', mount, 'sh', f'{BIN}/holdfastd', '--config', f'{self.dir}/{node}/conf',
                                                        '--node', node), f'{node}.log')
 
     def begin(self, node, *options):
-        return self.spawn_here(self.enter(node, f'{BIN}/holdfast', '--socket', self.socket(node), *options), f'{node}.changeover')
+        return self.spawn_on_host(self.enter(node, f'{BIN}/holdfast', '--socket', self.socket(node), *options), f'{node}.changeover')
 
     def imported(self):
         """That a program may run twice is accepted here: there is no watchdog and no shared disk."""
@@ -290,17 +290,17 @@ class OldPacemaker(Old):
 
     def served(self):
         """Where the unit runs, and how often it was started there."""
-        said = {}
+        output = {}
         for node in self.names:
             with open(f'{self.dir}/{node}.units', encoding='utf-8') as f:
-                said[node] = f.read().split()
-        return {node: words.count('started') for node, words in said.items() if words[-1:] == ['started']}
+                output[node] = f.read().split()
+        return {node: words.count('started') for node, words in output.items() if words[-1:] == ['started']}
 
-    def guard(self):
+    def watch_for_duplicates(self):
         """Notes when two have the disk or the unit, twice in a row: it may have moved between a look at one node and at the other."""
         while not self.ended:
             with contextlib.suppress(OSError):  # of a cluster that is cleared away
-                self.doubled += [look.__name__ for look in (self.mounted, self.served) if len(look()) > 1 and len(look()) > 1]
+                self.duplicates += [sample.__name__ for sample in (self.mounted, self.served) if len(sample()) > 1 and len(sample()) > 1]
             time.sleep(0.01)
 
     def close(self):
@@ -317,30 +317,30 @@ class OldPacemaker(Old):
 
 def follow(c, owner):
     """`holdfast beside` tells what Pacemaker does, why, and what Holdfast would have done."""
-    def told():
+    def result():
         with open(f'{c.dir}/n1.beside', encoding='utf-8') as f:
             return f.read()
-    follower = c.spawn_here(c.enter('n1', f'{BIN}/holdfast', 'beside'), 'n1.beside')
-    c.wait('it to see the group', lambda: f'group web: {owner} has it' in told() and re.search(f'{VIP}: .* has it', told()))
+    observer = c.spawn_on_host(c.enter('n1', f'{BIN}/holdfast', 'beside'), 'n1.beside')
+    c.wait('it to see the group', lambda: f'group web: {owner} has it' in result() and re.search(f'{VIP}: .* has it', result()))
     c.ask('n1', 'crm_standby', '-N', owner, '-v', 'on')
-    c.wait('it to see the failover', lambda: re.search(f'group web: moved from {owner} to .* Reason: {owner} is on standby', told()) and
-           f'{VIP}: moved from ' in told())
+    c.wait('it to see the failover', lambda: re.search(f'group web: moved from {owner} to .* Reason: {owner} is on standby', result()) and
+           f'{VIP}: moved from ' in result())
     c.ask('n1', 'crm_standby', '-N', owner, '-D')
-    follower.send_signal(signal.SIGINT)
-    check(follower.wait(60) == 1, 'the exit status is not 1')
-    check(re.search(r'group web: it would run on n\d after .* and the time that its programs take', told()), f'it tells {told()}')
+    observer.send_signal(signal.SIGINT)
+    check(observer.wait(60) == 1, 'the exit status is not 1')
+    check(re.search(r'group web: it would run on n\d after .* and the time that its programs take', result()), f'it tells {result()}')
 
 
 @pytest.mark.serial
 def test_cutover_from_keepalived(use_cluster):
     """Each way it is killed half done, and run again."""
-    needs('daemons')
+    require_dependency('daemons')
     c = use_cluster(Old())
     c.set_up()
     watch = c.start_watch()
     c.wait('the client', lambda: watch.replies())
     since, outages = watch.now(), []
-    c.move_in()
+    c.install_holdfast()
     with open(f'{c.dir}/n1.keepalived', encoding='utf-8') as f:
         check(f.read().count('Entering MASTER') == 1 and c.active() == c.names, 'keepalived has lost its address to Holdfast')
     for options, moment, active, by in (
@@ -348,37 +348,37 @@ def test_cutover_from_keepalived(use_cluster):
             (('--back',), lambda: c.active() == ['n1'], c.names, 'old')):
         outages.append(watch.outage_ms(since, watch.now()))
         since = watch.now()
-        told = c.change(*options, kill_when=moment)
-        check(told['done'] and told['groups'] == [{'group': 'web', 'by': by, 'node': 'n1'}], f'it tells {told}')
+        result = c.change(*options, kill_when=moment)
+        check(result['done'] and result['groups'] == [{'group': 'web', 'by': by, 'node': 'n1'}], f'it tells {result}')
         check(c.active() == active, f'keepalived runs on {c.active()}')
-        check(told['addresses'][0]['measured'] and not told['addresses'][0]['two'], f'it tells {told}')
+        check(result['addresses'][0]['measured'] and not result['addresses'][0]['two'], f'it tells {result}')
         check(bool(c.group('n2', 'web')['current']) == (by == 'holdfast'), 'Holdfast has the group' if by == 'old' else 'Holdfast has no group')
     c.signal('n1', signal.SIGTERM)  # the address is not its own any more
     c.agents['n1'].wait(20)
     c.start('n1')
     c.wait_members('n1', c.names)
     outages.append(watch.outage_ms(since, watch.now()))
-    check(max(outages) <= LONGEST, f'without service for {outages} ms')
-    check(not watch.both_ms(0, watch.now()), f'two had the address for {watch.both_ms(0, watch.now())} ms')
+    check(max(outages) <= MAX_OUTAGE_MS, f'without service for {outages} ms')
+    check(not watch.overlap_ms(0, watch.now()), f'two had the address for {watch.overlap_ms(0, watch.now())} ms')
     report('without service: beside keepalived {:.0f} ms, to Holdfast {:.0f} ms, back {:.0f} ms'.format(*outages))
 
 
 @pytest.mark.serial
 def test_cutover_from_pacemaker(use_cluster):
     """The program goes on when Holdfast takes over. On the way back, where nobody has the group for a moment, the command is killed."""
-    needs('pacemaker')
+    require_dependency('pacemaker')
     c = use_cluster(OldPacemaker())
     c.set_up()
     watch = c.start_watch()
     c.wait('the client', lambda: watch.replies())
     follow(c, c.owners()[0])
     since, outages = watch.now(), []
-    c.move_in()
+    c.install_holdfast()
     owner = c.owners()
     state = os.stat(f'{c.here(owner[0])}/run/resource-agents/Dummy-app.state').st_ctime_ns
     unit = c.served()
-    told = c.change()
-    check(told['done'] and told['groups'] == [{'group': 'web', 'by': 'holdfast', 'node': owner[0]}], f'it tells {told}')
+    result = c.change()
+    check(result['done'] and result['groups'] == [{'group': 'web', 'by': 'holdfast', 'node': owner[0]}], f'it tells {result}')
     check(c.owners() == owner and c.served() == unit, f'the unit has started anew: {c.served()}, before {unit}')
     check(os.stat(f'{c.here(owner[0])}/run/resource-agents/Dummy-app.state').st_ctime_ns == state, 'the program has started anew')
     outages.append(watch.outage_ms(since, watch.now()))
@@ -387,21 +387,21 @@ def test_cutover_from_pacemaker(use_cluster):
     check(c.owners() != owner and len(c.owners()) == 1, f'the program runs on {c.owners()}')
     moved = watch.outage_ms(since, watch.now())
     since = watch.now()
-    told = c.change('--back', kill_when=lambda: not c.group('n1', 'web')['current'])
-    check(told['done'] and told['groups'][0]['by'] == 'old', f'it tells {told}')
+    result = c.change('--back', kill_when=lambda: not c.group('n1', 'web')['current'])
+    check(result['done'] and result['groups'][0]['by'] == 'old', f'it tells {result}')
     check(len(c.owners()) == 1 and not c.group('n1', 'web')['current'], f'the program runs on {c.owners()}')
     outages.append(watch.outage_ms(since, watch.now()))
-    check(outages[0] <= LONGEST and outages[1] <= 4 * LONGEST, f'without service for {outages} ms')  # back, Pacemaker alone takes 5 s
+    check(outages[0] <= MAX_OUTAGE_MS and outages[1] <= 4 * MAX_OUTAGE_MS, f'without service for {outages} ms')  # back, Pacemaker alone takes 5 s
     for _ in range(TRIES):  # its agents are scripts that a busy machine slows down: the best of some has to keep the limit
-        if outages[1] > LONGEST:
+        if outages[1] > MAX_OUTAGE_MS:
             check(c.change()['done'], 'Holdfast does not take it again')
             since = watch.now()
             check(c.change('--back')['done'] and len(c.owners()) == 1, f'the program runs on {c.owners()}')
             outages[1] = watch.outage_ms(since, watch.now())
-    check(outages[1] <= LONGEST, f'back: without service for {outages[1]} ms')
+    check(outages[1] <= MAX_OUTAGE_MS, f'back: without service for {outages[1]} ms')
     # It must not have learnt from a failed check that the group is its own again.
     seen = c.ask('n1', 'crm_mon', '-1').stdout
     check('Failed' not in seen, f'Pacemaker took the way back for a failure: {seen}')
-    check(not watch.both_ms(0, watch.now()), f'two had the address for {watch.both_ms(0, watch.now())} ms')
-    check(not c.doubled, f'two had the disk or the unit: {c.doubled[:3]}')
+    check(not watch.overlap_ms(0, watch.now()), f'two had the address for {watch.overlap_ms(0, watch.now())} ms')
+    check(not c.duplicates, f'two had the disk or the unit: {c.duplicates[:3]}')
     report(f'without service: to Holdfast {outages[0]:.0f} ms, moved by it {moved:.0f} ms, back {outages[1]:.0f} ms')

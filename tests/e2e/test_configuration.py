@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lib import BIN, VIP, Cluster, Failure, never_two, report, sh
+from lib import BIN, VIP, Cluster, Failure, check_single_owner, report, sh
 
 pytestmark = pytest.mark.netns
 
@@ -22,7 +22,7 @@ def check(condition, what):
         raise Failure(what)
 
 
-class Agent:
+class DaemonConnection:
     """A connection to an agent's socket that speaks Varlink."""
 
     def __init__(self, cluster, node):
@@ -50,7 +50,7 @@ class Agent:
         return self.call('ConfigPrepare', id='test')
 
 
-class Configured(Cluster):
+class ConfigCluster(Cluster):
     def __init__(self, **kw):
         super().__init__(detection='1s', **kw)
 
@@ -58,7 +58,7 @@ class Configured(Cluster):
         super().up(start)
         if start:
             self.wait_stable()
-            self.wait_channels()
+            self.wait_forwarding()
         return self
 
     def apply(self, text, node='n1', *args, code=0):
@@ -72,7 +72,7 @@ class Configured(Cluster):
     def hashes(self, nodes=None):
         return {s['config_hash'] if s else None for s in map(self.status, nodes or self.names)}
 
-    def settled(self, generation, nodes=None):
+    def wait_config_applied(self, generation, nodes=None):
         """All work by the same configuration, of this generation, and have it in their files."""
         def done():
             for n in nodes or self.names:
@@ -111,38 +111,38 @@ def with_group(text, name='extra', more=''):
   resources = ( {{ type = "exec"; name = "{name}-p"; start = [ "/bin/true" ]; stop = [ "/bin/true" ]; }} ); }},''', 1)
 
 
-def test_config_apply(use_cluster):
+def test_apply_keeps_unchanged_groups_running(use_cluster):
     """What does not change goes on running, though every index does."""
-    c = use_cluster(Configured().up())
+    c = use_cluster(ConfigCluster().up())
     base = c.config_text('n1')
     w = c.start_watch()
     c.wait('replies', lambda: w.replies(w.now() - 200000))
-    since, owner = w.now(), c.holders()
+    since, owner = w.now(), c.address_owners()
     pids = {n: c.pid(n) for n in c.names}
     check(all(c.applied(n) == c.written(n) for n in c.names), 'what was never applied has the date of its file')
     check('nothing to change' in c.apply(base), 'the same text changes nothing')
     before = time.time_ns() // 1000
     out = c.apply(base.replace('name = "web";', 'name = "web"; failback = "auto"; comment = "x";'))
     check('group web: failback: "manual" -> "auto"' in out, out)
-    c.settled(1)
+    c.wait_config_applied(1)
     dates = {n: c.applied(n) for n in c.names}
     check(all(before <= d <= time.time_ns() // 1000 for d in dates.values()), f'not {before} or later: {dates}')
     text = with_group(base, 'aaa') + '''monitors = ( { name = "m"; type = "script"; command = [ "/bin/true" ]; interval = "1s"; } );'''
     out = c.apply(text, 'n2')
     check('group aaa added' in out and 'monitor m added' in out, out)
-    c.settled(2)
+    c.wait_config_applied(2)
     c.wait('the new group', lambda: all(g['status'] == 'Online' for g in c.status('n3')['groups']))
     c.wait('the new monitor', lambda: [m['status'] for m in c.status('n3')['monitors']] == ['Normal'])
     c.apply(text.replace('detection_time = "1s"', 'detection_time = "800ms"').replace('check = "100ms"', 'check = "200ms"; refresh = "30s"'), 'n3')
-    c.settled(3)
-    check(c.holders() == owner, 'the address has moved')
+    c.wait_config_applied(3)
+    check(c.address_owners() == owner, 'the address has moved')
     # and the old group can still be moved, stopped and started by its new numbers
     target = next(n for n in c.names if n != owner[0])
     until = w.now()
     c.cli('n1', 'group', 'move', 'web', target, '--wait')
-    c.wait('the move', lambda: c.holders() == [target])
+    c.wait('the move', lambda: c.address_owners() == [target])
     check({n: c.pid(n) for n in c.names} == pids, 'an agent was restarted')
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     gap = w.outage_ms(since, until)
     check(gap < 300, f'{gap} ms without an answer')
     with open(f'{c.dir}/n1/conf.previous', encoding='utf-8') as f:
@@ -152,35 +152,35 @@ def test_config_apply(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_config_stop_groups(use_cluster):
+def test_apply_restarts_changed_groups(use_cluster):
     """A resource that changes is stopped before, and started after."""
-    c = use_cluster(Configured().up())
+    c = use_cluster(ConfigCluster().up())
     base = c.config_text('n1')
     text = base.replace(VIP, '10.90.0.201')
     out = c.apply(text, code=64)
     check('groups that must be restarted: web' in out and '--stop-groups' in out, out)
-    check(c.holders() != [], 'it goes on')
+    check(c.address_owners() != [], 'it goes on')
     wait_nothing_pending(c)
     c.cli('n1', 'group', 'move', 'web', 'n3', '--wait')
     c.apply(text, 'n1', '--stop-groups')
-    c.settled(1)
+    c.wait_config_applied(1)
     c.wait_group('n1', 'web', current=['n3'])
-    check(c.holders() == [], 'the old address has gone')
+    check(c.address_owners() == [], 'the old address has gone')
     has = [n for n in c.names if '10.90.0.201/' in sh('ip', '-n', c.ns(n), '-4', '-o', 'addr').stdout]
     check(len(has) == 1, f'{has} have the new address')
     # a group that goes away: stopped, and gone
     c.apply(with_group(text), 'n1')
     c.wait('both groups', lambda: [g['status'] for g in c.status('n1')['groups']] == ['Online', 'Online'])
     c.apply(text, 'n2', '--stop-groups')
-    c.settled(3)
+    c.wait_config_applied(3)
     check([g['name'] for g in c.status('n3')['groups']] == ['web'], 'one group is left')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_config_node_unreachable(use_cluster):
+def test_apply_retries_after_lost_heartbeat(use_cluster):
     """A node has it ready, but the heartbeat that says so is lost: it is asked again, not refused."""
-    c = Configured()
+    c = ConfigCluster()
     c.detection = '8s'
     use_cluster(c.up())
     before = c.config_text('n1')
@@ -192,14 +192,14 @@ def test_config_node_unreachable(use_cluster):
         for n in ('n1', 'n3'):
             c.hear(n)
         done.result()
-    c.settled(1)
+    c.wait_config_applied(1)
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_config_restarted(use_cluster):
+def test_apply_waits_for_restarting_proxy(use_cluster):
     """A node takes part, but does not listen for commands yet, as just after a start of its agent: it is waited for, not refused."""
-    c = use_cluster(Configured().up())
+    c = use_cluster(ConfigCluster().up())
     c.wait('n1 to reach n3', lambda: c.cli('n1', '-h', 'n3', 'group', 'list', check=False).returncode == 0)
     for pid in c.tree('n3'):  # the next one comes a second later
         with contextlib.suppress(OSError), open(f'/proc/{pid}/cmdline', 'rb') as f:
@@ -207,32 +207,32 @@ def test_config_restarted(use_cluster):
                 os.kill(pid, signal.SIGKILL)
     c.wait('n3 to notice it', lambda: c.events('n3', 'channel-ended'))
     c.apply(with_group(c.config_text('n1')))
-    c.settled(1)
+    c.wait_config_applied(1)
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_config_read_only(use_cluster):
+def test_apply_with_read_only_config_file(use_cluster):
     """A node that cannot write its configuration file uses the new configuration all the same, says so, and does after a restart."""
-    c = use_cluster(Configured().up())
+    c = use_cluster(ConfigCluster().up())
     home = f'{c.dir}/n2'
     parts = ''.join(f'mount --bind {d} {d} && ' for d in (home, f'{home}/state', f'{home}/run'))
     sh('nsenter', '-t', str(c.tree('n2')[0]), '-m', 'sh', '-c', f'{parts} mount -o remount,ro,bind {home}')
     c.apply(c.config_text('n1').replace('detection_time = "1s"', 'detection_time = "800ms"'))
-    c.settled(1, ['n1', 'n3'])
+    c.wait_config_applied(1, ['n1', 'n3'])
     c.wait('n2 to say so', lambda: c.events('n1', 'config-unwritten'))
     check(not c.events('n1', 'config-failed'), 'it is in force')
     c.kill_agent('n2')
     c.start('n2')
     c.wait_members('n1', c.names)
-    c.settled(1)
+    c.wait_config_applied(1)
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_config_aborted(use_cluster):
+def test_aborted_apply_restarts_groups(use_cluster):
     """Who gives up while groups stop for his configuration has them back."""
-    c = Configured()
+    c = ConfigCluster()
     c.make_service()
     c.groups = c.default_groups().replace('resources = (', f'resources = ( {c.service("svc")},', 1)
     use_cluster(c.up())
@@ -244,15 +244,15 @@ def test_config_aborted(use_cluster):
                            '--stop-groups'], stderr=subprocess.PIPE, text=True) as p:
         c.wait_group('n1', 'web', 'Offline Pending')
         p.terminate()
-        said = p.stderr.read()
-    check(p.returncode == 1 and 'start again' in said, f'exit {p.returncode}: {said}')
+        outcome = p.stderr.read()
+    check(p.returncode == 1 and 'start again' in outcome, f'exit {p.returncode}: {outcome}')
     c.repair('svc', 'slow-stop')
     c.wait_group('n1', 'web')
     check(c.wait_owner() and c.running('svc'), 'with its address')
     wait_nothing_pending(c)
 
 
-def stop_for_change(c, at, address):
+def start_slow_apply(c, at, address):
     """`config apply` from this node, while the group it has to stop takes its time; the process."""
     with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n1').replace(VIP, address))
@@ -263,8 +263,8 @@ def stop_for_change(c, at, address):
     return p
 
 
-def test_config_killed():
-    kill_during_apply(Configured())
+def test_killed_apply_restarts_groups():
+    kill_during_apply(ConfigCluster())
 
 
 def kill_during_apply(c):
@@ -280,7 +280,7 @@ def kill_during_apply(c):
         c.cli('n1', 'group', 'stop', 'idle', '--wait')
         c.cli('n1', 'group', 'move', 'web', 'n2', '--wait')
         for end in ('the tool', 'the node'):
-            p = stop_for_change(c, 'n1', '10.90.0.201')
+            p = start_slow_apply(c, 'n1', '10.90.0.201')
             if end == 'the node':
                 c.power_off('n1')
             p.kill()
@@ -289,14 +289,14 @@ def kill_during_apply(c):
             c.wait_group('n2', 'web', current=['n2'])
             check(c.running('svc') == ['n2'] and c.has_address('n2'), f'after the end of {end}')
         check(c.group('n2', 'idle')['status'] == 'Offline' and not c.running('idle'), 'what a person has stopped stays so')
-        check(not c.doubles(), f'{c.doubles()}')
+        check(not c.double_starts(), f'{c.double_starts()}')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_config_concurrent():
+def test_concurrent_apply_is_rejected():
     """Of two that are applied at once one is refused before any group is stopped for it."""
-    c = Configured()
+    c = ConfigCluster()
     c.make_service()
     c.groups = c.default_groups().replace('resources = (', f'resources = ( {c.service("svc")},', 1)
     with c.up(), ThreadPoolExecutor(2) as pool:
@@ -311,18 +311,18 @@ def test_config_concurrent():
                                 check=False) for n in wanted]
             c.wait('one of them to be refused', lambda both=both: any(f.done() for f in both))
             c.repair('svc', 'slow-stop')
-            said = [f.result() for f in both]
-            check(sorted(r.returncode for r in said) == [0, 1], f'one of two: {said}')
-            check("another 'config apply' is under way, on node n" in max(said, key=lambda r: r.returncode).stderr, f'{said}')
-            c.settled(i + 1)
+            outcome = [f.result() for f in both]
+            check(sorted(r.returncode for r in outcome) == [0, 1], f'one of two: {outcome}')
+            check("another 'config apply' is under way, on node n" in max(outcome, key=lambda r: r.returncode).stderr, f'{outcome}')
+            c.wait_config_applied(i + 1)
             c.wait_group('n1', 'web')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_config_bad_node(use_cluster):
+def test_apply_fails_if_one_node_rejects(use_cluster):
     """What one server cannot accept is applied nowhere."""
-    c = use_cluster(Configured().up())
+    c = use_cluster(ConfigCluster().up())
     base = c.config_text('n1')
     before = c.hashes()
     sh('ip', '-n', c.ns('n1'), 'link', 'add', 'extra0', 'type', 'veth', 'peer', 'name', 'extra1')
@@ -347,20 +347,20 @@ def apply_bytes(self, data):
     return r.stderr
 
 
-Configured.apply_bytes = apply_bytes
+ConfigCluster.apply_bytes = apply_bytes
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_config_command_rejected(use_cluster):
+def test_rejected_config_command_is_not_retried(use_cluster):
     """An order that agents write into the configuration: what a node has against it is said at once."""
-    c = use_cluster(Configured().up())
+    c = use_cluster(ConfigCluster().up())
     for n in c.names:
         sh('ip', '-n', c.ns(n), 'link', 'add', 'extra0', 'type', 'veth', 'peer', 'name', 'extra1')
     c.apply(with_group(c.config_text('n1')).replace('name = "fip1";', 'name = "fip1"; interface = "extra0";'), 'n1', '--stop-groups')
-    c.settled(1)
-    Agent(c, 'n1').call('AccountAdd', name='anna')
-    c.settled(2)
+    c.wait_config_applied(1)
+    DaemonConnection(c, 'n1').call('AccountAdd', name='anna')
+    c.wait_config_applied(2)
     sh('ip', '-n', c.ns('n3'), 'link', 'del', 'extra0')
 
     def asked():
@@ -368,7 +368,7 @@ def test_config_command_rejected(use_cluster):
             return f.read().count('command ConfigPrepare')
     before = asked()
     try:
-        Agent(c, 'n1').call('AccountAdd', name='otto')
+        DaemonConnection(c, 'n1').call('AccountAdd', name='otto')
         raise Failure('n3 should refuse it')
     except Failure as error:
         check('no interface "extra0"' in str(error) and 'n3' in str(error), str(error))
@@ -378,9 +378,9 @@ def test_config_command_rejected(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_config_edited(use_cluster):
+def test_manual_edit_causes_warning(use_cluster):
     """A file that was changed by hand, and an old copy of it, are told of before they do harm."""
-    c = use_cluster(Configured().up())
+    c = use_cluster(ConfigCluster().up())
 
     def warned(node):
         return [w for w in c.status(node)['warnings'] if 'changed by hand' in w]
@@ -396,7 +396,7 @@ def test_config_edited(use_cluster):
     c.wait('a warning', lambda: warned('n2'))
     out = c.apply(base.replace('name = "web";', 'name = "web"; failback = "auto";'), 'n1')
     check('n2: ' in out and 'was changed by hand on this node' in out, out)
-    c.settled(1)
+    c.wait_config_applied(1)
     c.wait('its end', lambda: not warned('n2'))
     out = c.apply(with_group(base), 'n3')  # by somebody who has not seen that
     check('takes back what configuration 1 changed' in out and 'failback: "auto" -> "manual"' in out, out)
@@ -406,9 +406,9 @@ def test_config_edited(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_config_warned(use_cluster):
+def test_config_warnings_appear_in_status(use_cluster):
     """What is hardly meant, and what a machine lacks, is said when it is applied, and in the status for as long as it is so."""
-    c = use_cluster(Configured().up())
+    c = use_cluster(ConfigCluster().up())
 
     def warned():
         return [w for w in c.status('n2')['warnings'] if any(part in w for part in parts)]
@@ -418,31 +418,31 @@ def test_config_warned(use_cluster):
                   .replace('groups = (', 'groups = ( { name = "empty"; },', 1))
     check(all(part in out for part in (*parts, 'group empty added')), out)
     c.wait('both warnings', lambda: len(warned()) == 2)
-    c.settled(1)
+    c.wait_config_applied(1)
     c.for_all('holdfast')  # which has no holdfast-tool beside it
     with open(f'{c.dir}/base.conf', 'w', encoding='utf-8') as f:
         f.write(base)
-    said = sh(f'{c.dir}/holdfast', '--socket', c.socket('n1'), 'config', 'apply', f.name, '--yes')
-    check('cannot show the differences' in said.stderr, said)
+    outcome = sh(f'{c.dir}/holdfast', '--socket', c.socket('n1'), 'config', 'apply', f.name, '--yes')
+    check('cannot show the differences' in outcome.stderr, outcome)
     c.wait('their end', lambda: not warned())
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_config_node_absent(use_cluster):
+def test_returning_node_fetches_config(use_cluster):
     """A server that was away gets what it missed; one whose file was changed by hand is only shown."""
-    c = use_cluster(Configured().up())
+    c = use_cluster(ConfigCluster().up())
     base = c.config_text('n1')
-    Agent(c, 'n3').prepare(with_group(base, 'never'))  # by somebody who did not go on: it must not be in the way
+    DaemonConnection(c, 'n3').prepare(with_group(base, 'never'))  # by somebody who did not go on: it must not be in the way
     c.kill_agent('n3')
     c.wait_members('n1', ['n1', 'n2'])
     out = c.apply(with_group(base, 'aaa'))
     check('n3 is unreachable: it will get the new configuration' in out, out)
-    c.settled(1, ['n1', 'n2'])
+    c.wait_config_applied(1, ['n1', 'n2'])
     c.apply(with_group(with_group(base, 'aaa'), 'bbb'))
-    c.settled(2, ['n1', 'n2'])
+    c.wait_config_applied(2, ['n1', 'n2'])
     c.start('n3')
-    c.settled(2)
+    c.wait_config_applied(2)
     c.wait_members('n1', c.names)
     with open(f'{c.dir}/n3/conf', encoding='utf-8') as f:
         check('name = "bbb"' in f.read(), 'the file of n3')
@@ -464,26 +464,26 @@ def test_config_node_absent(use_cluster):
     time.sleep(3)  # a moment in which it could be replaced
     check(len(c.hashes()) == 2, 'a file that was changed by hand must not be replaced')
     c.apply(base, 'n1', '--stop-groups')
-    c.settled(3)
+    c.wait_config_applied(3)
     check(c.cli('n1', 'config', 'diff', check=False).returncode == 0, 'no difference is left')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_config_invalid_on_one_node(use_cluster):
+def test_returning_node_rejects_invalid_config(use_cluster):
     """A node that was away does not take what is an error only with its own watchdog."""
-    c = use_cluster(Configured().up(start=False))
+    c = use_cluster(ConfigCluster().up(start=False))
     own = 'watchdog = {{ device = "{}"; timeout = "60s"; }}; key_file'
     texts = {n: c.config_text(n).replace('key_file', own.format('/dev/none' if n != 'n3' else '/dev/none3')) for n in c.names}
     for n in c.names:
         c.write_config(n, texts[n])
         c.start(n)
     c.wait_stable()
-    c.wait_channels()
+    c.wait_forwarding()
     c.kill_agent('n3')
     c.wait_members('n1', ['n1', 'n2'])
     c.apply(texts['n1'] + 'monitors = ( { name = "own"; type = "userspace"; interval = "1s"; timeout = "60s"; watchdog = "/dev/none3"; } );')
-    c.settled(1, ['n1', 'n2'])
+    c.wait_config_applied(1, ['n1', 'n2'])
     c.start('n3')
     c.wait('n3 to say why not', lambda: 'already used by holdfastd' in ((c.status('n3') or {}).get('config_problem') or ''))
     with open(f'{c.dir}/n3/conf', encoding='utf-8') as f:
@@ -492,12 +492,12 @@ def test_config_invalid_on_one_node(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_config_interrupted(use_cluster):
+def test_node_dies_between_prepare_and_commit(use_cluster):
     """A server that dies between the two steps has it when it comes back; two operators cannot mix theirs."""
-    c = use_cluster(Configured().up())
+    c = use_cluster(ConfigCluster().up())
     base = c.config_text('n1')
     first, second = with_group(base, 'aaa'), with_group(base, 'bbb')
-    agents = {n: Agent(c, n) for n in c.names}
+    agents = {n: DaemonConnection(c, n) for n in c.names}
     replies = {n: a.prepare(first) for n, a in agents.items()}
     check(len({r['hash'] for r in replies.values()}) == 1, 'one hash')
     agents['n2'].prepare(second)
@@ -514,10 +514,10 @@ def test_config_interrupted(use_cluster):
         check('not-ready' in str(error) or 'timeout' in str(error), str(error))
         c.wait_members('n1', ['n1', 'n3'])
         agents['n1'].call('ConfigCommit', hash=replies['n1']['hash'])
-    c.settled(1, ['n1', 'n3'])
+    c.wait_config_applied(1, ['n1', 'n3'])
     check(os.path.exists(f'{c.dir}/n2/state/config.pending'), 'n2 has kept it')
     c.start('n2')
-    c.settled(1)
+    c.wait_config_applied(1)
     c.wait_members('n1', c.names)
     c.wait('n2 to remove the pending configuration',
            lambda: not os.path.exists(f'{c.dir}/n2/state/config.pending'))
@@ -525,9 +525,9 @@ def test_config_interrupted(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_config_stopped_cluster(use_cluster):
+def test_vote_change_requires_stopped_cluster(use_cluster):
     """Votes change only while all are stopped; the agents start again by themselves, in the same processes."""
-    c = use_cluster(Configured().up())
+    c = use_cluster(ConfigCluster().up())
     base = c.config_text('n1')
     text = base.replace('{ name = "n1";', '{ name = "n1"; votes = 2;')
     out = c.apply(text, code=1)
@@ -547,7 +547,7 @@ def test_config_stopped_cluster(use_cluster):
         with open(f'{c.dir}/{n}/state/config.applied', encoding='ascii') as f:
             check(f'\nwall_us {c.applied(n)}\n' in f.read(), 'the date stays after a start')
     c.wait_stable()
-    c.wait_channels()
+    c.wait_forwarding()
     # without an agent
     c.cli('n1', 'config', 'export', f'{c.dir}/exported')
     with open(f'{c.dir}/exported', encoding='utf-8') as f:
@@ -570,9 +570,9 @@ def test_config_stopped_cluster(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_other_hosts(use_cluster):
+def test_commands_are_forwarded_between_nodes(use_cluster):
     """-h: every agent from every other one; a channel that dies is started again; a cut link costs a try."""
-    c = use_cluster(Configured(links=2).up())
+    c = use_cluster(ConfigCluster(links=2).up())
     for a in c.names:
         for b in c.names:
             s = json.loads(c.cli(a, '-h', b, 'status', '--json', check=False).stdout)
@@ -599,14 +599,14 @@ def test_other_hosts(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_commands_cut(use_cluster):
+def test_forwarding_with_mtu_mismatch_and_firewall(use_cluster):
     """Nodes with jumbo frames at a switch without: commands pass. A closed port is told before somebody needs it."""
-    c = use_cluster(Configured().up())
+    c = use_cluster(ConfigCluster().up())
     for n in c.names:  # nor does the kernel cut long segments for its neighbour
         sh('ip', '-n', c.ns(n), 'link', 'set', 'eth0', 'mtu', '9000', 'gso_max_segs', '1')
     for n in c.names[1:]:
-        told = json.loads(c.cli('n1', '-h', n, 'status', '--json', check=False).stdout)
-        check(told['self'] == n and len(json.dumps(told)) > 2000, f'{n} answers through the switch')
+        remote_status = json.loads(c.cli('n1', '-h', n, 'status', '--json', check=False).stdout)
+        check(remote_status['self'] == n and len(json.dumps(remote_status)) > 2000, f'{n} answers through the switch')
     c.run_in('n2', 'nft', 'table inet closed { chain in { type filter hook input priority 0; tcp dport 7411 drop; }; }')
     c.wait('the status to tell it', lambda: 'commands do not reach node n2: ' in c.cli('n1', 'status', check=False).stdout)
     c.run_in('n2', 'nft', 'flush ruleset')

@@ -12,7 +12,7 @@ import signal
 
 import pytest
 
-from lib import BIN, TOP, VIP, Cluster, Failure, check, never_two, other, report, sh
+from lib import BIN, TOP, VIP, Cluster, Failure, check, check_single_owner, other_node, report, sh
 
 pytestmark = pytest.mark.netns
 
@@ -32,7 +32,7 @@ oifname eth1 ip saddr 10.90.0.254 meta l4proto tcp snat to {OUTSIDE}:20000-29999
 }}
 '''
 # Says a number, and waits until it comes back. After each it notes the time.
-TALK = f'''import socket, time
+ECHO_CLIENT = f'''import socket, time
 s = socket.create_connection(('{SERVER}', 7), 20)
 n = 0
 while True:
@@ -42,7 +42,7 @@ while True:
     print(time.monotonic_ns() // 1000, flush=True)
     time.sleep(0.005)
 '''
-LOAD = '''import hashlib, os, socket, time
+DOWNLOAD_SERVER = '''import hashlib, os, socket, time
 total = hashlib.sha256()
 with socket.create_server(('', 80)) as s:
     c = s.accept()[0]
@@ -56,7 +56,7 @@ with socket.create_server(('', 80)) as s:
     c.close()
 print(total.hexdigest())
 '''
-ECHO = '''import socket
+ECHO_SERVER = '''import socket
 with socket.create_server(('', 7)) as s:
     c = s.accept()[0]
     while True:
@@ -65,14 +65,14 @@ with socket.create_server(('', 7)) as s:
 
 
 # The check keeps a file in /run. /run/lock is read-only, so that the check fails if it writes there.
-OWN_RUN = 'mount -t tmpfs tmpfs /run; mkdir /run/lock; mount -t tmpfs -o ro tmpfs /run/lock;'
+PRIVATE_RUN_MOUNTS = 'mount -t tmpfs tmpfs /run; mkdir /run/lock; mount -t tmpfs -o ro tmpfs /run/lock;'
 
 
-class Pair(Cluster):
+class FirewallPair(Cluster):
     def __init__(self, wait='1s'):
         super().__init__(nodes=3, links=2, witnesses=['n3'], detection=None)
         self.others.append('s')
-        self.copiers = {}
+        self.conntrackd_processes = {}
         self.groups = f'''( {{ name = "wall"; resources = (
   {{ type = "connections"; name = "flows"; wait = "{wait}"; }},
   {{ type = "fip"; name = "inside"; address = "{VIP}/24"; depends = "flows"; }},
@@ -101,7 +101,7 @@ monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n
         """By the configuration of the manual page, with addresses and paths of our own."""
         with open(f'{TOP}/docs/man/holdfast-connections.7', encoding='utf-8') as f:
             text = 'Sync {' + f.read().partition('\nSync {')[2].partition('\n.EE')[0]
-        here, there = self.address(node, 0), self.address(other(self, node), 0)
+        here, there = self.address(node, 0), self.address(other_node(self, node), 0)
         outside = ''.join(f'\nIPv4_address {self.address(n, 1)}' for n in self.names)
         for old, new in (('Address Ignore {', 'Address Ignore {' + outside), ('10.0.0.1\n', f'{here}\n'), ('10.0.0.2\n', f'{there}\n'),
                          ('/run/', f'{self.dir}/{node}/'), ('General {', 'General {\n    Systemd no')):
@@ -111,19 +111,19 @@ monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n
             f.write(text)
         with contextlib.suppress(FileNotFoundError):
             os.unlink(f'{self.dir}/{node}/conntrackd.lock')  # as the page has systemd do it
-        self.copiers[node] = self.spawn(node, ['conntrackd', '-C', f'{self.dir}/{node}/conntrackd'], f'{node}.conntrackd')
+        self.conntrackd_processes[node] = self.spawn(node, ['conntrackd', '-C', f'{self.dir}/{node}/conntrackd'], f'{node}.conntrackd')
 
     def own_mounts(self, node):
         if node in self.witnesses:
             return ''
-        return f'mount --bind {self.dir}/{node}/conntrackd /etc/conntrackd/conntrackd.conf; {OWN_RUN}'
+        return f'mount --bind {self.dir}/{node}/conntrackd /etc/conntrackd/conntrackd.conf; {PRIVATE_RUN_MOUNTS}'
 
     def power_off(self, node):
         super().power_off(node)
-        self.copiers[node].kill()
-        self.copiers[node].wait()
+        self.conntrackd_processes[node].kill()
+        self.conntrackd_processes[node].wait()
 
-    def wait_copied(self, node, n):
+    def wait_replicated(self, node, n):
         """It could carry on so many connections to the server."""
         def ask(*what):
             return sh('conntrackd', '-C', f'{self.dir}/{node}/conntrackd', *what, check=False).stdout
@@ -137,21 +137,21 @@ monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n
             return [int(t) for t in f.read().split('\n')[:-1]]
 
 
-def said_last(c, node, what):
+def last_online_event_contains(c, node, what):
     """Of the connections, when it took the addresses over."""
     return what in [json.dumps(e) for e in c.events(node, 'resource-online') if '"flows"' in json.dumps(e)][-1]
 
 
-def test_connections(use_cluster):
+def test_connections_survive_failover(use_cluster):
     """A talk and a download go on while their firewall is cut off, the next one dies, and the first one is back and left again."""
-    c = use_cluster(Pair(wait='10s'))  # a commit takes more than the default 1 s on a busy host
+    c = use_cluster(FirewallPair(wait='10s'))  # a commit takes more than the default 1 s on a busy host
     c.up()
     owner = c.wait_owner()
     w = c.start_watch()
-    c.spawn('s', ['python3', '-c', ECHO], 'echo')
-    served = c.spawn('s', ['env', '-C', c.dir, 'python3', '-c', LOAD], 'served')
+    c.spawn('s', ['python3', '-c', ECHO_SERVER], 'echo')
+    served = c.spawn('s', ['env', '-C', c.dir, 'python3', '-c', DOWNLOAD_SERVER], 'served')
     c.wait('both servers', lambda: all(f':{p} ' in c.run_in('s', 'ss', '-Hltn').stdout for p in (7, 80)))
-    talk = c.spawn('c', ['python3', '-c', TALK], 'talk')
+    talk = c.spawn('c', ['python3', '-c', ECHO_CLIENT], 'talk')
     load = c.spawn('c', ['curl', '-sSf', '-o', f'{c.dir}/got', f'http://{SERVER}/'], 'curl')
     c.wait('the talk to begin', lambda: c.times())
 
@@ -163,38 +163,38 @@ def test_connections(use_cluster):
         times = [since] + [t for t in c.times() if t > since]
         return f'{max(b - a for a, b in zip(times, times[1:])) / 1000:.0f} ms {what}'
 
-    heir, told = other(c, owner), []
+    standby, gaps = other_node(c, owner), []
     for fault, what in ((c.cut, 'cut off'), (c.power_off, 'dead'), (None, 'moved')):
-        c.wait_copied(heir, 2)
+        c.wait_replicated(standby, 2)
         since = w.now()
         if fault:
             fault(owner)
         else:
-            c.cli(owner, 'group', 'move', 'wall', heir, '--wait')
-        c.wait_owner([heir])
-        told.append(goes_on(what, since))
-        check(said_last(c, heir, ' connections are known'), f'{heir} does not say how many it knows')
+            c.cli(owner, 'group', 'move', 'wall', standby, '--wait')
+        c.wait_owner([standby])
+        gaps.append(goes_on(what, since))
+        check(last_online_event_contains(c, standby, ' connections are known'), f'{standby} does not say how many it knows')
         if fault == c.cut:
             c.mend(owner)
         elif fault:
             c.boot(owner)
         c.wait_stable()
-        owner, heir = heir, owner
+        owner, standby = standby, owner
     with open(f'{c.dir}/enough', 'w', encoding='ascii'):
         pass
     check(served.wait(60) == load.wait(60) == 0, 'the download did not end')
     with open(f'{c.dir}/got', 'rb') as f, open(f'{c.dir}/served', encoding='ascii') as told_by:
         check(hashlib.sha256(f.read()).hexdigest() == told_by.read().strip(), 'the download has gaps')
-    never_two(w, 0, w.now())
+    check_single_owner(w, 0, w.now())
 
     c.wait_group(owner, 'wall')
-    c.copiers[heir].kill()  # without it the service moves all the same, and everybody is told
-    c.copiers[heir].wait()
-    said = sh('ip', 'netns', 'exec', c.ns(heir), 'sh', '-c', f'{c.own_mounts(heir)} {BIN}/holdfast-connections check', check=False)
-    check(said.returncode == 1 and 'does not run' in said.stdout, f'check: {said.stdout}')
-    c.cli(owner, 'group', 'move', 'wall', heir, '--wait')
-    check(said_last(c, heir, 'open connections are lost: conntrackd does not run'), f'{heir} does not say that they are lost')
-    report(f'longest silence of a connection: {", ".join(told)}')
+    c.conntrackd_processes[standby].kill()  # without it the service moves all the same, and everybody is told
+    c.conntrackd_processes[standby].wait()
+    result = sh('ip', 'netns', 'exec', c.ns(standby), 'sh', '-c', f'{c.own_mounts(standby)} {BIN}/holdfast-connections check', check=False)
+    check(result.returncode == 1 and 'does not run' in result.stdout, f'check: {result.stdout}')
+    c.cli(owner, 'group', 'move', 'wall', standby, '--wait')
+    check(last_online_event_contains(c, standby, 'open connections are lost: conntrackd does not run'), f'{standby} does not say that they are lost')
+    report(f'longest silence of a connection: {", ".join(gaps)}')
 
 
 def run_check(c, node):
@@ -204,27 +204,27 @@ def run_check(c, node):
 
 @pytest.mark.slow
 def test_conntrackd_is_cut_off_or_hangs(use_cluster):
-    c = use_cluster(Pair())
+    c = use_cluster(FirewallPair())
     c.up()
     owner = c.wait_stable()
-    heir = other(c, owner)
-    c.wait('the check to pass', lambda: run_check(c, heir).returncode == 0)
+    standby = other_node(c, owner)
+    c.wait('the check to pass', lambda: run_check(c, standby).returncode == 0)
 
     # The kernel of the new owner tracks its heartbeats, but nothing was replicated to it.
-    c.run_in(heir, 'nft', 'table ip cut { chain c { type filter hook input priority 0; '
+    c.run_in(standby, 'nft', 'table ip cut { chain c { type filter hook input priority 0; '
              'udp dport 3780 drop; }; }')
-    c.wait_monitor(owner, 'copying', 'Error', heir)
-    check('hears no other node' in run_check(c, heir).stdout, 'the check does not say why')
-    sh('conntrackd', '-C', f'{c.dir}/{heir}/conntrackd', '-f', 'external')
-    c.cli(owner, 'group', 'move', 'wall', heir, '--wait')
-    check(said_last(c, heir, ': 0 connections are known') or said_last(c, heir, 'did not commit'),
-          f'a wrong count: {c.events(heir, "resource-online")}')
+    c.wait_monitor(owner, 'copying', 'Error', standby)
+    check('hears no other node' in run_check(c, standby).stdout, 'the check does not say why')
+    sh('conntrackd', '-C', f'{c.dir}/{standby}/conntrackd', '-f', 'external')
+    c.cli(owner, 'group', 'move', 'wall', standby, '--wait')
+    check(last_online_event_contains(c, standby, ': 0 connections are known') or last_online_event_contains(c, standby, 'did not commit'),
+          f'a wrong count: {c.events(standby, "resource-online")}')
 
-    for node in (owner, heir):
-        c.copiers[node].send_signal(signal.SIGSTOP)
-    c.cli(heir, 'group', 'move', 'wall', owner, '--wait')
-    check(c.holders() == [owner], 'the floating IP has not moved')
-    check(said_last(c, owner, 'did not commit within 1.000 s'), 'the event does not name the cause')
-    for node in (owner, heir):
+    for node in (owner, standby):
+        c.conntrackd_processes[node].send_signal(signal.SIGSTOP)
+    c.cli(standby, 'group', 'move', 'wall', owner, '--wait')
+    check(c.address_owners() == [owner], 'the floating IP has not moved')
+    check(last_online_event_contains(c, owner, 'did not commit within 1.000 s'), 'the event does not name the cause')
+    for node in (owner, standby):
         check(not c.events(node, 'resource-timeout'), f'a resource has timed out on {node}')
-    check('does not respond' in run_check(c, heir).stdout, 'the check does not say why')
+    check('does not respond' in run_check(c, standby).stdout, 'the check does not say why')

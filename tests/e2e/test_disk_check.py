@@ -6,14 +6,14 @@ import re
 import pytest
 
 from lib import BIN, check, sh
-from test_disks import Disk
+from test_disks import DiskCluster
 
 pytestmark = pytest.mark.root
 
 
 def test_missing_device_is_refused(use_cluster):
     """A missing device stops no group, and is an error only on a node."""
-    c = use_cluster(Disk())
+    c = use_cluster(DiskCluster())
     c.up()
     c.ready('db')
     owner = c.group('n1', 'db')['current']

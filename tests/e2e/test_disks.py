@@ -9,13 +9,13 @@ import time
 import pytest
 
 import loop_device
-from lib import BIN, TOP, check, other, sh
-from test_groups import Services, group
+from lib import BIN, TOP, check, other_node, sh
+from test_groups import ServiceCluster, group_config
 
 pytestmark = pytest.mark.root
 
 
-class Disk(Services):
+class DiskCluster(ServiceCluster):
     """One file system, mounted at DIR/data of the node that has it."""
 
     MORE = ''
@@ -29,7 +29,7 @@ class Disk(Services):
         sh('mkfs.ext4', '-q', '-F', f'{self.dir}/disk')
         self.loop = loop_device.attach(f'{self.dir}/disk')
         disk = f'{{ type = "disk"; name = "data"; device = "{self.loop}"; mount_point = "{self.dir}/data"; {self.MORE} }}'
-        return [group('db', [disk, self.service('sdb', 'depends = [ "data" ];')])]
+        return [group_config('db', [disk, self.service('sdb', 'depends = [ "data" ];')])]
 
     def close(self):
         if self.loop:  # it ends with its last mount
@@ -57,9 +57,9 @@ class Disk(Services):
 
 
 @pytest.mark.slow
-def test_disk(use_cluster):
+def test_file_system_moves_with_group(use_cluster):
     """Goes with its group, also if a shell stands in it; is mounted again when a person unmounts it."""
-    c = use_cluster(Disk())
+    c = use_cluster(DiskCluster())
     c.up()
     c.ready('db')
     owner = c.group('n1', 'db')['current']
@@ -71,7 +71,7 @@ def test_disk(use_cluster):
     c.wait_group(owner, 'db', current=[owner])
     shell = c.within(owner, f'cd {c.dir}/data; echo; exec sleep 1000')
     shell.stdout.readline()
-    target = other(c, owner)
+    target = other_node(c, owner)
     c.cli('n1', 'group', 'move', 'db', target, '--wait')
     shell.wait()
     c.wait('who used it to be named', lambda: any('which still used it' in e['text'] for e in c.events('n1', 'resource-offline')))
@@ -86,9 +86,9 @@ def test_disk(use_cluster):
 
 
 @pytest.mark.slow
-def test_disk_full(use_cluster):
+def test_full_disk_is_reported(use_cluster):
     """There is no room left where a service writes: the first line says so on every node, as long as it is so."""
-    c = use_cluster(Disk())
+    c = use_cluster(DiskCluster())
     c.up()
     c.ready('db')
     owner = c.group('n1', 'db')['current']
@@ -104,9 +104,9 @@ def test_disk_full(use_cluster):
 
 
 @pytest.mark.slow
-def test_disk_mounted_elsewhere(use_cluster):
+def test_mount_on_standby_blocks_takeover(use_cluster):
     """Mounted on a standby as well: told at once, and nobody takes the group over before it is gone there."""
-    c = use_cluster(Disk())
+    c = use_cluster(DiskCluster())
     c.up()
     c.ready('db')
     owner = c.group('n1', 'db')['current']
@@ -135,7 +135,7 @@ def test_disk_mounted_elsewhere(use_cluster):
     c.power_off(borrower)  # all nodes have one kernel here, so that it finds its disk in use for ever
 
 
-class Nested(Disk):
+class NestedDiskCluster(DiskCluster):
     """One disk mounted within another one; the inner one stands first, and nothing says on what it depends."""
 
     def make_groups(self, _):
@@ -143,7 +143,7 @@ class Nested(Disk):
         sh('truncate', '-s', '16M', f'{self.dir}/inner')
         sh('mkfs.ext4', '-q', '-F', f'{self.dir}/inner')
         self.inner = loop_device.attach(f'{self.dir}/inner')
-        return [group('db', [f'{{ type = "disk"; name = "log"; device = "{self.inner}"; mount_point = "{self.dir}/data/log"; }}',
+        return [group_config('db', [f'{{ type = "disk"; name = "log"; device = "{self.inner}"; mount_point = "{self.dir}/data/log"; }}',
                              f'{{ type = "disk"; name = "data"; device = "{self.loop}"; mount_point = "{self.dir}/data/"; }}'])]
 
     def close(self):
@@ -157,20 +157,20 @@ class Nested(Disk):
 
 def test_nested_mounts(use_cluster):
     """The outer one first, without a word about it; and the inner one is found again when the outer one hides it."""
-    c = use_cluster(Nested())
+    c = use_cluster(NestedDiskCluster())
     c.up()
     c.ready('db')
     owner = c.group('n1', 'db')['current']
     check(c.disks(owner) == [c.loop, c.inner], f'mounted in the wrong order: {c.disks(owner)}')
     c.within(owner, f'cd {c.dir}; umount data/log data; mkdir data/log; mount {c.inner} data/log; mount {c.loop} data').wait()
-    target = other(c, owner)
+    target = other_node(c, owner)
     c.cli('n1', 'group', 'move', 'db', target, '--wait')
     check(c.disks(target) == [c.loop, c.inner], f'moved, and mounted in the wrong order: {c.disks(target)}')
     left = c.within(owner, f'grep {c.dir}/data /proc/self/mountinfo').communicate()[0]
     check(not left, f'still mounted on {owner}: {left}')
 
 
-class Reserved(Disk):
+class ReservedDiskCluster(DiskCluster):
     """The same, and the disk refuses what others write: a stand-in for libsgutils2 is the target."""
     MORE = 'reservation = true;'
 
@@ -207,12 +207,12 @@ class Reserved(Disk):
 
 def test_scsi_reservation(use_cluster):
     """Only the owner can write. Who loses the disk ends its group at once, and says to whom."""
-    c = use_cluster(Reserved())
+    c = use_cluster(ReservedDiskCluster())
     c.up()
     c.ready('db')
     owner = c.group('n1', 'db')['current']
     check(c.writers() == [owner], f'{owner} has the group, and {c.writers()} can write')
-    target = other(c, owner)
+    target = other_node(c, owner)
     c.cli('n1', 'group', 'move', 'db', target, '--wait')
     check(c.writers() == [target], f'{target} has the group, and {c.writers()} can write')
     check(c.fence(owner, 'off', target) == 0, 'it is not cut off')
@@ -224,7 +224,7 @@ def test_scsi_reservation(use_cluster):
     check(c.writers() == c.names, 'the reservation outlives the group')
 
 
-class SlowToStop(Reserved):
+class SlowToStop(ReservedDiskCluster):
     """The calls of holdfast-disk are logged, and the service stops only while no file holds it."""
 
     def service(self, name, extra=''):
@@ -250,7 +250,7 @@ def test_incomplete_stop(use_cluster):
     c.up()
     c.ready('db')
     owner = c.group('n1', 'db')['current']
-    target = other(c, owner)
+    target = other_node(c, owner)
 
     # E14: queued I/O is failed while the service still hangs, before the disk's own stop. The
     # service hangs already when the group is stopped, so that command begins no operation.
@@ -293,14 +293,14 @@ def test_incomplete_stop(use_cluster):
 
     # E8: the reservation outlasts a stop while the former owner is not known to be off.
     lost = c.group(target, 'db')['current']
-    left = other(c, lost)
+    left = other_node(c, lost)
     c.power_off(lost)
     c.wait_group(left, 'db', current=[n for n in c.names if n != lost])
     c.cli(left, 'group', 'stop', 'db', '--wait')
     check(c.fence(left, 'status', lost) == 2, f'{lost} can write again')
 
 
-class CutOff(Reserved):
+class StorageFencedCluster(ReservedDiskCluster):
     """Nodes that can only be cut off from the disk, not from power."""
 
     def __init__(self):
@@ -317,18 +317,18 @@ class CutOff(Reserved):
 
 
 @pytest.mark.slow
-def test_disk_owner_cut_off(use_cluster):
+def test_takeover_after_storage_fencing(use_cluster):
     """Who is cut off from its disk, and whose lease is over, is taken over without power being cut."""
-    c = use_cluster(CutOff())
+    c = use_cluster(StorageFencedCluster())
     c.up()
     c.ready('db')
     owner = c.group('n1', 'db')['current']
-    left = other(c, owner)
+    left = other_node(c, owner)
     for n in c.names:  # also of the standby nodes, which the reservation keeps out
         c.wait(f'{n} to verify the fencing of the other nodes', lambda n=n: {
             d['verification'] for d in c.fence_devices(n) or []} == {'seen-on'})
     c.power_off(owner)
     c.wait_group(left, 'db', current=[n for n in c.names if n != owner])
-    said = c.wait('the event', lambda: [e['text'] for e in c.events(left, 'fence-confirmed')])
-    check(any('the node itself runs on' in t for t in said), f'fencing said: {said}')
+    messages = c.wait('the event', lambda: [e['text'] for e in c.events(left, 'fence-confirmed')])
+    check(any('the node itself runs on' in t for t in messages), f'fencing said: {messages}')
     check(c.mounted() == [c.group(left, 'db')['current']], f'mounted on {c.mounted()}')

@@ -8,17 +8,17 @@ import subprocess
 import pytest
 
 from lib import BIN, TOP, check, report
-from test_groups import Services, group, script
+from test_groups import ServiceCluster, group_config, script_monitor
 
 pytestmark = pytest.mark.netns
 
 
-def begin(c, at, way):
+def start_drill(c, at, way):
     """Starts a drill. A node that has just joined is "Online" before it has a lease or accepts
     commands, and a drill refuses to begin then. --force excuses a late heartbeat after that."""
     c.wait('all nodes to be healthy',
            lambda: all(c.status(n)['verdict']['level'] == 'healthy' for n in c.names))
-    c.wait_channels()
+    c.wait_forwarding()
     with open(f'{c.dir}/drill.log', 'w', encoding='utf-8') as log:
         return subprocess.Popen([os.path.join(BIN, 'holdfast'), '--socket', c.socket(at), 'drill',
                                  'app', '--by', way, '--yes', '--force'], stdout=log, stderr=log)
@@ -32,35 +32,35 @@ def goes_on(c, drill):
     return True
 
 
-def all_well(c, names):
+def is_cluster_healthy(c, names):
     """Everybody takes part, no monitor fails, and the group is online."""
     seen = [c.status(n) for n in names]
     return all(s and all(x['status'] == 'Online' for x in s['servers'] if x['name'] in names) and
                all(m['status'] == 'Normal' for m in s['monitors']) and s['groups'][0]['status'] == 'Online' for s in seen)
 
 
-def mode(c, node):
+def node_mode(c, node):
     return next(s['mode'] for s in c.status(node)['servers'] if s['name'] == node)
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_drill_killed(use_cluster):
+def test_killed_drill_leaves_no_fault(use_cluster):
     """Killed at any point, it leaves no node stopped and no monitor failing; likewise if its node loses its power, or the node that it has
     stopped gets another agent. What a person stops meanwhile stays so."""
     def monitors(_):
-        return [script('watch', ['/bin/true'], 'target = "sapp"; restarts = 0; failovers = "nodes"; recovery = "app";')]
+        return [script_monitor('watch', ['/bin/true'], 'target = "sapp"; restarts = 0; failovers = "nodes"; recovery = "app";')]
     done = []
-    c = use_cluster(Services(lambda c: [group('app', [c.service('sapp')])], monitors=monitors).up().ready('app'))
+    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])], monitors=monitors).up().ready('app'))
 
     def play(what, way, point, here=False, before=None, after=None, left=None):
-        c.wait(f'all to be well before {what}', lambda: all_well(c, c.names))
+        c.wait(f'all to be well before {what}', lambda: is_cluster_healthy(c, c.names))
         owner = c.group('n1', 'app')['current']
         at = owner if here else next(n for n in c.names if n != owner)
         if before:
             before()
         c.order('sapp', 'slow-start')  # until then the drill has not ended
-        p = begin(c, at, way)
+        p = start_drill(c, at, way)
         c.wait(what, lambda: point(owner) or not goes_on(c, p))
         if left:
             left(at, owner)
@@ -69,11 +69,11 @@ def test_drill_killed(use_cluster):
         c.repair('sapp', 'slow-start')
         if after:
             after(at, owner)
-        c.wait(f'all to be well after: {what}', lambda: all_well(c, c.names))
+        c.wait(f'all to be well after: {what}', lambda: is_cluster_healthy(c, c.names))
         done.append(what)
 
     def stopped(owner):
-        return mode(c, owner) == 'stopped'
+        return node_mode(c, owner) == 'stopped'
 
     def killed(_, owner):
         c.kill_agent(owner)
@@ -81,7 +81,7 @@ def test_drill_killed(use_cluster):
         c.wait('the next agent', lambda: c.status(owner))
 
     play('the order', 'server', lambda owner: c.events(owner, 'request-received'))
-    play('a stop that takes its time', 'server', lambda owner: mode(c, owner) == 'stopping',
+    play('a stop that takes its time', 'server', lambda owner: node_mode(c, owner) == 'stopping',
          before=lambda: c.order('sapp', 'slow-stop'), after=lambda *_: c.repair('sapp', 'slow-stop'))
     play('a node that has stopped', 'server', stopped)
     play('one that stopped itself', 'server', stopped, here=True)
@@ -91,22 +91,22 @@ def test_drill_killed(use_cluster):
     owner = c.group('n1', 'app')['current']
     at = next(n for n in c.names if n != owner)
     c.order('sapp', 'slow-start')
-    p = begin(c, at, 'server')
+    p = start_drill(c, at, 'server')
     c.wait('it to have stopped', lambda: stopped(owner) or not goes_on(c, p))
     p.send_signal(signal.SIGSTOP)  # it orders no more
     c.repair('sapp', 'slow-start')
     c.cli(at, 'server', 'start', owner, '--wait')
-    c.wait('it to be back', lambda: all_well(c, c.names))
+    c.wait('it to be back', lambda: is_cluster_healthy(c, c.names))
     c.cli(at, 'server', 'stop', owner, '--yes', '--wait')
     p.kill()
     p.wait()
     c.cli(at, 'group', 'move', 'app', '--wait')  # longer than a node needs to come back
     check(stopped(owner), 'a node that a person has stopped was started')
-    check(not c.doubles(), f'{c.doubles()}')
+    check(not c.double_starts(), f'{c.double_starts()}')
     report(f'ended by itself {len(done)} times')
 
 
-def calendar(c, *names):
+def run_scheduled_drill(c, *names):
     """What holdfast-drill.timer starts, on these nodes. Returns the exit statuses."""
     program, ends = os.path.join(TOP, 'packaging/holdfast-drill'), []
     for n in names:
@@ -116,9 +116,9 @@ def calendar(c, *names):
     return ends
 
 
-def test_drill_calendar(use_cluster):
+def test_scheduled_drill_reports_regressions(use_cluster):
     """Every group moves and comes back, by one of the nodes, and only what is worse than before is told."""
-    c = use_cluster(Services(lambda c: [group('app', [c.service('sapp')])]).up().ready('app'))
+    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app'))
 
     def told():
         with open(f'{c.dir}/told', encoding='utf-8') as f:
@@ -131,22 +131,22 @@ def test_drill_calendar(use_cluster):
         c.wait('all to be well', lambda: all(c.status(n)['verdict']['level'] == 'healthy' for n in c.names))
     well()
     home, moves = c.group('n1', 'app')['current'], len(c.told('sapp'))
-    check(calendar(c, *c.names) == [0, 0, 0], 'a drill must succeed')
+    check(run_scheduled_drill(c, *c.names) == [0, 0, 0], 'a drill must succeed')
     c.wait_group('n1', 'app', current=[home])
     check([what for _, what in c.told('sapp')[moves:]] == ['stop', 'start'] * 2, f'{c.told("sapp")[moves:]}')
     check(not os.path.exists(f'{c.dir}/told'), 'nothing was to be told')
     with open(f'{c.dir}/drills/app', encoding='ascii') as f:
         took = int(f.read().split()[1])
     # what the nodes have measured, not what a look now and then has seen
-    who = c.status('n1')['view']['coordinator']
-    known = [(f['outage_us'] or 0) // 1000 for f in json.loads(c.cli(who, 'explain', '--list', '--json').stdout)['failovers']]
+    coordinator = c.status('n1')['view']['coordinator']
+    known = [(f['outage_us'] or 0) // 1000 for f in json.loads(c.cli(coordinator, 'explain', '--list', '--json').stdout)['failovers']]
     # The two figures are computed at different times and rounded down separately.
     check(took > 0 and any(abs(took - ms) <= 1 for ms in known), f'{took} ms were kept, of {known}')
     well()
     with open(f'{c.dir}/drills/app', 'w', encoding='ascii') as f:
         f.write('2026-01-01T04:30:00 -9000\n' * 3)  # by which any drill is slow
-    check(sorted(calendar(c, *c.names)) == [0, 0, 1], 'it took longer')
+    check(sorted(run_scheduled_drill(c, *c.names)) == [0, 0, 1], 'it took longer')
     check(len(told()) == 1 and 'group app took ' in told()[0], f'{told()}')
     c.cli('n1', 'cluster', 'suspend', '--wait')
-    check(calendar(c, *c.names) == [0, 0, 0] and len(told()) == 1, 'nothing in maintenance mode')
+    check(run_scheduled_drill(c, *c.names) == [0, 0, 0] and len(told()) == 1, 'nothing in maintenance mode')
     report(told()[0])

@@ -5,13 +5,13 @@ import os
 
 import pytest
 
-from lib import check, never_two, report, sh
-from test_configuration import Configured, with_group
+from lib import check, check_single_owner, report, sh
+from test_configuration import ConfigCluster, with_group
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 
-class Clocked(Configured):
+class ClockSkewCluster(ConfigCluster):
     """Each node has a wall clock of its own, which can be set, and a boot-time clock that begins anew when it boots."""
 
     def __init__(self, **kw):
@@ -40,25 +40,25 @@ class Clocked(Configured):
         return json.loads(self.cli(node, 'explain', *args, '--json').stdout)
 
 
-NEEDED = ['node-silent', 'proof', 'group-placed', 'group-starting', 'group-online']
+REQUIRED_EVENTS = ['node-silent', 'proof', 'group-placed', 'group-starting', 'group-online']
 
 
 def complete_timeline(c, node, owner, heir):
     """Waits until the events that other nodes recorded for this failover have reached `node`."""
     def complete():
-        told = c.explain(node, 'web')
-        names = {step['event']['name'] for step in told['steps']}
-        return f'from {owner} to {heir}' in told['title'] and names >= set(NEEDED) and told
-    return c.wait(f'{node} to have all of {NEEDED}', complete)
+        timeline = c.explain(node, 'web')
+        names = {step['event']['name'] for step in timeline['steps']}
+        return f'from {owner} to {heir}' in timeline['title'] and names >= set(REQUIRED_EVENTS) and timeline
+    return c.wait(f'{node} to have all of {REQUIRED_EVENTS}', complete)
 
 
-def in_order(told, owner, heir):
+def check_timeline_order(told, owner, heir):
     """The story of a node that lost its power: what must come in it, in this order, and nothing of another one."""
     title, steps = told['title'], told['steps']
     check(title.startswith(f'group web failed over from {owner} to {heir} in '), title)
     names = [s['event']['name'] for s in steps]
-    at = [names.index(n) for n in NEEDED]
-    check(at == sorted(at), f'{NEEDED} are in the order {names}')
+    at = [names.index(n) for n in REQUIRED_EVENTS]
+    check(at == sorted(at), f'{REQUIRED_EVENTS} are in the order {names}')
     check(names.count('group-online') == 1 and names.count('group-placed') == 1, f'more than one story: {names}')
     check(steps[-1]['at_ms'] < 30000, f'it took {steps[-1]["at_ms"]} ms')
     for n in {s['origin'] for s in steps}:
@@ -68,7 +68,7 @@ def in_order(told, owner, heir):
 
 def test_timeline_order(use_cluster):
     """Reboots, wrong clocks and other groups lie between two failovers."""
-    c = Clocked()
+    c = ClockSkewCluster()
     for n, hours in zip(c.names, (0, 3, -20)):
         c.set_clock(n, hours)
     use_cluster(c.up())
@@ -80,12 +80,12 @@ def test_timeline_order(use_cluster):
     c.power_off(first)
     second = c.wait_owner([n for n in c.names if n != first])
     c.wait_group(second, 'web')
-    in_order(complete_timeline(c, second, first, second), first, second)
+    check_timeline_order(complete_timeline(c, second, first, second), first, second)
     c.boot(first)
     c.wait_stable()
-    c.wait_channels()
+    c.wait_forwarding()
     c.apply(with_group(base, 'aaa'))  # all groups have other numbers now
-    c.settled(1)
+    c.wait_config_applied(1)
     c.set_clock(second, -1000)
     c.wait('the group aaa', lambda: c.group('n1', 'aaa')['status'] == 'Online')
     c.power_off(second)
@@ -94,15 +94,15 @@ def test_timeline_order(use_cluster):
     c.boot(second)
     c.wait_stable()
     for n in c.names:
-        in_order(complete_timeline(c, n, second, third), second, third)
+        check_timeline_order(complete_timeline(c, n, second, third), second, third)
         placed = [e for e in c.events(n, 'group-placed') if e['group'] == 'web']
         check({e['node'] for e in placed} >= {second, third}, f'{n} tells of other groups: {placed}')
     c.apply(base, 'n1', '--stop-groups')
-    c.settled(2)
+    c.wait_config_applied(2)
     for n in c.names:
         check('aaa' in c.explain(n, 'aaa')['title'], 'a group that has gone has its story')
         check(not [e for e in c.events(n) if '#' in e['message']], 'an event without a name')
     r = c.cli('n1', 'explain', 'nope', check=False)
     check(r.returncode and "there is no group 'nope'" in r.stderr, f'{r.stdout}{r.stderr}')
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     report(f'{first} to {second} to {third}, told alike by all')

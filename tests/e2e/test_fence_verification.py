@@ -9,13 +9,13 @@ import pathlib
 import pytest
 
 from lib import BUILD, Varlink, check
-from power import Powered, peers
-from test_fencing import failed_order, fencing, not_taken_over, other, watched
+from power import PoweredCluster, peers
+from test_fencing import wait_fencing_failed, fencing_entry, check_no_takeover, other_node, start_served_watch
 
 pytestmark = [pytest.mark.netns, pytest.mark.root]
 
 
-class Identified(Powered):
+class ClusterWithDmi(PoweredCluster):
     """Each node has DMI data of its own, with the UUID that its BMC reports."""
 
     def start(self, node, programs=None):
@@ -29,7 +29,7 @@ class Identified(Powered):
 def wait_verification(c, target, state, nodes=None):
     for n in nodes or c.names:
         c.wait(f'{n} to show the fencing of {target} as {state}',
-               lambda n=n: (fencing(c, n, target) or {}).get('verification') == state)
+               lambda n=n: (fencing_entry(c, n, target) or {}).get('verification') == state)
 
 
 def wait_verdict(c, node, text):
@@ -53,7 +53,7 @@ def has_tried_on(c, node):
         return any(o['order'] == 'on' for o in agent.call('FenceHistory')['parameters']['orders'])
 
 
-def apply(c):
+def apply_config(c):
     path = f'{c.dir}/new.conf'
     peers.write(path, c.config_text('n1'))
     c.cli('n1', 'config', 'apply', '--yes', path)
@@ -61,13 +61,13 @@ def apply(c):
 
 def test_device_reads_off(use_cluster):
     """The BMC of the owner begins to read off. That is reported, and nothing is taken over."""
-    c = use_cluster(Powered().up())
+    c = use_cluster(PoweredCluster().up())
     owner = c.wait_stable()
-    standby = other(c, owner)
+    standby = other_node(c, owner)
     wait_verification(c, owner, 'seen-on')
-    watched(c)
+    start_served_watch(c)
     peers.write(f'{c.bmc[owner].dir}/power', '0\n')
-    c.bmc[owner].behave('lie')
+    c.bmc[owner].set_behaviour('lie')
     message = f'reads off although node {owner} is running'
     result = c.cli(standby, 'fence', 'test', check=False)
     check(result.returncode == 1 and message in result.stderr, f'{result}')
@@ -77,20 +77,20 @@ def test_device_reads_off(use_cluster):
     check(c.cli(standby, 'fence', 'off', owner, '--yes', check=False).returncode != 0,
           'fence off succeeds')
 
-    c.bmc[standby].behave('lie')  # the standby must survive to draw the wrong conclusion
+    c.bmc[standby].set_behaviour('lie')  # the standby must survive to draw the wrong conclusion
     c.cut_interconnect()
-    failed_order(c, standby, owner)
-    not_taken_over(c, owner, 0.3)
+    wait_fencing_failed(c, standby, owner)
+    check_no_takeover(c, owner, 0.3)
     check(not c.bmc[owner].orders(), 'a device that is not trusted was used')
 
 
 def test_swapped_bmcs(use_cluster):
     """Both machines are named. Corrected settings are verified, and pass a power-cycle test."""
-    c = Identified()
+    c = ClusterWithDmi()
     c.devices = {'bmc-n1': c.ipmi('n2'), 'bmc-n2': c.ipmi('n1')}
     use_cluster(c.up())
     owner = c.wait_stable()
-    standby = other(c, owner)
+    standby = other_node(c, owner)
     for n in c.names:
         wait_verdict(c, n, 'controls node n2, not node n1')
         wait_verdict(c, n, 'controls node n1, not node n2')
@@ -98,7 +98,7 @@ def test_swapped_bmcs(use_cluster):
     check(result.returncode != 0 and 'not verified' in result.stderr, f'{result}')
 
     c.devices = {f'bmc-{n}': c.ipmi(n) for n in c.names}
-    apply(c)
+    apply_config(c)
     for n in c.names:
         wait_verification(c, n, 'identified')
     result = c.cli(standby, 'fence', 'test', owner, '--power-cycle', '--yes', check=False)
@@ -113,7 +113,7 @@ def test_swapped_bmcs(use_cluster):
 @pytest.mark.slow
 def test_node_survives_its_fencing(use_cluster):
     """A script that reports success without effect is not trusted until it passes the test."""
-    c = Powered()
+    c = PoweredCluster()
     for n in c.names:
         c.program(f'{c.dir}/stop-{n}', '#!/bin/sh\n[ "$CLP_FORCESTOP_MODE" = 0 ] || '
                   '[ ! -e DIR/repaired ] || DIR/NODE.bmc/machine 0\n', node=n)
@@ -121,7 +121,7 @@ def test_node_survives_its_fencing(use_cluster):
                                  f'parameters = {{ script = "{c.dir}/stop-{n}"; }};')
     use_cluster(c.up())
     owner = c.wait_stable()
-    standby = other(c, owner)
+    standby = other_node(c, owner)
     c.cli(owner, 'fence', 'off', standby, '--yes')
     wait_verification(c, standby, 'test-failed')
     wait_verdict(c, owner, f'node {standby} was confirmed off but is still a member')
@@ -133,7 +133,7 @@ def test_node_survives_its_fencing(use_cluster):
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         test = pool.submit(c.cli, owner, 'fence', 'test', standby, '--power-cycle', '--yes')
         c.wait('the test to try "on"', lambda: test.done() or has_tried_on(c, owner))
-        c.come_up_now(standby)
+        c.press_power_button(standby)
         test.result()
     wait_verification(c, standby, 'power-cycled')
     c.wait('the warning to end', lambda: 'confirmed off but' not in json.dumps(c.status(owner)))
@@ -142,7 +142,7 @@ def test_node_survives_its_fencing(use_cluster):
 @pytest.mark.slow
 def test_swapped_outlets_and_cold_start(use_cluster):
     """Only the power-cycle test finds swapped outlets. What is known survives a cold start."""
-    c = Powered(nodes=3, extra='startup_wait = "1s";')
+    c = PoweredCluster(nodes=3, extra='startup_wait = "1s";')
     c.devices['pdu'] = c.strip()
     c.levels.update(n2=[['pdu:4,5'], ['bmc-n2']], n3=[['pdu:2,3'], ['bmc-n3']])
     use_cluster(c.up())
@@ -164,7 +164,7 @@ def test_swapped_outlets_and_cold_start(use_cluster):
     for n in c.names:
         c.crash(n)
     for n in ('n1', 'n3'):
-        c.come_up_now(n)
+        c.press_power_button(n)
     c.wait_owner(['n1', 'n3'])
     check('power 0' in c.bmc['n2'].orders(), 'n2 was not fenced by its second level')
     check(len(c.power_cuts('n3')) == 1, f'the failed level was used again: {c.power_log("n3")}')

@@ -10,16 +10,16 @@ import time
 
 import pytest
 
-from lib import BIN, TOP, check, never_two, report, sh
-from power import Powered
+from lib import BIN, TOP, check, check_single_owner, report, sh
+from power import PoweredCluster
 
 pytestmark = pytest.mark.netns
 
-BENCH = int(os.environ.get('REPS', '0'))
-QUICK = 'login_timeout = "1"; power_timeout = "2"; workaround_flags = "opensesspriv";'  # of a BMC that may be dead
+BENCHMARK_REPS = int(os.environ.get('REPS', '0'))
+SHORT_BMC_TIMEOUTS = 'login_timeout = "1"; power_timeout = "2"; workaround_flags = "opensesspriv";'  # of a BMC that may be dead
 
 
-def ready(c, nodes=None):
+def wait_fencing_ready(c, nodes=None):
     """In one view, the group online, all devices checked. The owner."""
     owner = c.wait_stable()
     for n in nodes or c.names:
@@ -27,17 +27,17 @@ def ready(c, nodes=None):
     return owner
 
 
-def watched(c):
+def start_served_watch(c):
     w = c.watch or c.start_watch()
     c.wait('replies', lambda: w.replies(w.now() - 200000))
     return w
 
 
-def other(c, node):
+def other_node(c, node):
     return next(n for n in c.names if n != node)
 
 
-def fencing(c, node, target):
+def fencing_entry(c, node, target):
     """The order's row as `holdfast status` has it."""
     return next((f for f in (c.status(node) or {'fencing': []})['fencing'] if f['server'] == target), None)
 
@@ -46,7 +46,7 @@ def first_reply(c, node, since):
     return next((t for t, who in c.watch.replies(since) if who == '=' + node), None)
 
 
-def taken_over(c, owner, since, among=None):
+def check_fenced_takeover(c, owner, since, among=None):
     """Waits until another node serves, and checks that it had the proof. The heir, and the outage in ms."""
     heir = c.wait_owner(among or [n for n in c.names if n != owner])
     c.wait('the heir to answer', lambda: first_reply(c, heir, since))
@@ -54,60 +54,60 @@ def taken_over(c, owner, since, among=None):
     check(off, f'{heir} took over, but {owner} was never off: {c.power_log(owner)}')
     check(first_reply(c, heir, since) > off[0] - 10000, f'{heir} answered before {owner} was off')  # 10 ms: of /proc/uptime
     outage = c.watch.outage_ms(since, c.watch.now())
-    never_two(c.watch, since, c.watch.now())
+    check_single_owner(c.watch, since, c.watch.now())
     return heir, outage
 
 
-def come_back(c, owner, heir, since):
+def check_rejoin(c, owner, heir, since):
     """Switched on again, it joins, and nobody notices."""
     c.wait(f'{owner} to be switched on', lambda: [x for x in c.power_log(owner) if x[1] == 'on' and x[0] > since])
     before = c.watch.now()
-    ready(c)
-    check(c.holders() == [heir], 'the group must stay where it is')
+    wait_fencing_ready(c)
+    check(c.address_owners() == [heir], 'the group must stay where it is')
     outage = c.watch.outage_ms(before, c.watch.now())
     check(outage < 150, f'an outage of {outage} ms when {owner} joined')
-    never_two(c.watch, since, c.watch.now())
+    check_single_owner(c.watch, since, c.watch.now())
 
 
-def not_taken_over(c, owner, seconds):
+def check_no_takeover(c, owner, seconds):
     """Looks on for a while. Nobody else has or announces the address."""
     since, end = c.watch.now(), time.monotonic() + seconds
     while time.monotonic() < end:
-        check(not [n for n in c.holders() if n != owner], f'taken over without a proof: {c.holders()}')
+        check(not [n for n in c.address_owners() if n != owner], f'taken over without a proof: {c.address_owners()}')
         time.sleep(0.02)
-    check(set(c.watch.answering(since, c.watch.now())) <= {owner}, 'another node answered')
+    check(set(c.watch.answering_nodes(since, c.watch.now())) <= {owner}, 'another node answered')
 
 
-def failed_order(c, node, target):
+def wait_fencing_failed(c, node, target):
     return c.wait(f'{node} to say that {target} cannot be fenced',
-                  lambda: (fencing(c, node, target) or {}).get('state') == 'failed')
+                  lambda: (fencing_entry(c, node, target) or {}).get('state') == 'failed')
 
 
 # ---- two nodes, the interconnect is cut ----
 
-def race_once(c):
+def run_fence_race(c):
     """Exactly one survives, and it is the owner. How long nobody answered, the time to off, and what went wrong."""
-    w, owner = c.watch, c.holders()[0]
-    loser = other(c, owner)
+    w, owner = c.watch, c.address_owners()[0]
+    loser = other_node(c, owner)
     time.sleep(random.random() * 0.1)  # any phase of the beats
     since = w.now()
     c.cut_interconnect()
     c.wait('a node to be fenced', lambda: [n for n in c.names for t in c.offs(n) if t > since])
     c.wait('the survivor to know it', lambda: all([t for t in c.offs(n) if t > since] for n in c.names) or  # there is none
-           any((fencing(c, n, other(c, n)) or {}).get('off') for n in c.names))
+           any((fencing_entry(c, n, other_node(c, n)) or {}).get('off') for n in c.names))
     offs = {n: [t for t in c.offs(n) if t > since] for n in c.names}
     if all(offs.values()):  # nobody is left to switch the other on
         for n in c.names:
-            c.come_up_now(n)
+            c.press_power_button(n)
     elif not offs[owner]:  # the one that was shot must not shoot back when it boots alone: X4
         c.wait(f'{loser} to boot', lambda: c.agents[loser].poll() is None and c.status(loser))
     c.cut_interconnect(up=True)
-    ready(c)
+    wait_fencing_ready(c)
     now = w.now()
     offs = {n: [t for t in c.power_cuts(n) if t > since] for n in c.names}
     return {'owner': owner, 'outage': w.outage_ms(since, now), 'off': (min(min(o) for o in offs.values() if o) - since) / 1000,
-            'survived': not offs[owner] and len(offs[loser]) == 1, 'mutual': all(offs.values()), 'both': w.both_ms(since, now),
-            'owns': c.holders() == [owner]}
+            'survived': not offs[owner] and len(offs[loser]) == 1, 'mutual': all(offs.values()), 'both': w.overlap_ms(since, now),
+            'owns': c.address_owners() == [owner]}
 
 
 @pytest.mark.root
@@ -115,24 +115,24 @@ def race_once(c):
 def test_fence_race():
     """Two nodes and fencing only: exactly one survives, and owns the group."""
     # The owner does not wait. Its fence agent must finish within the delay of the other node.
-    with Powered(fencing=f'priority_delay = "{2 if BENCH else 30}s";').up() as c:
-        ready(c)
+    with PoweredCluster(fencing=f'priority_delay = "{2 if BENCHMARK_REPS else 30}s";').up() as c:
+        wait_fencing_ready(c)
         rows = []
-        watched(c)
-        for k in range(BENCH or 2):
+        start_served_watch(c)
+        for k in range(BENCHMARK_REPS or 2):
             if k % 2:  # the higher of the two owns it: what it does is not only a matter of order
-                c.cli('n1', 'group', 'move', 'web', other(c, c.holders()[0]), '--wait')
-                ready(c)
-            rows.append(race_once(c))
+                c.cli('n1', 'group', 'move', 'web', other_node(c, c.address_owners()[0]), '--wait')
+                wait_fencing_ready(c)
+            rows.append(run_fence_race(c))
             r = rows[-1]
-            if BENCH:
+            if BENCHMARK_REPS:
                 print(f'{k + 1}: {r}', flush=True)
             else:
                 check(r['survived'] and r['owns'] and not r['mutual'] and r['both'] == 0, f'{r}; {c.power_log("n1")}, {c.power_log("n2")}')
-        report(summary(rows))
+        report(summarize_races(rows))
 
 
-def summary(rows):
+def summarize_races(rows):
     def most(key):
         values = sorted(r[key] for r in rows)
         return f'{values[len(values) // 2]:.0f} ms (most {values[-1]:.0f})'
@@ -143,7 +143,7 @@ def summary(rows):
 
 # ---- an owner that is gone ----
 
-def ask_for_drbd(c, node, peer):
+def start_drbd_fence_handler(c, node, peer):
     """The handler of a DRBD that has lost the other node; the tools of DRBD are played."""
     tools = f'{c.dir}/tools'
     os.mkdir(tools)
@@ -155,25 +155,25 @@ def ask_for_drbd(c, node, peer):
                           f'{TOP}/resource/holdfast-fence-peer', '--socket', c.socket(node)], f'{node}.drbd')
 
 
-def test_fence_test(use_cluster):
+def test_fence_test_does_not_switch_power(use_cluster):
     """`holdfast fence test` queries the devices, and switches nothing."""
-    c = use_cluster(Powered().up())
-    ready(c)
+    c = use_cluster(PoweredCluster().up())
+    wait_fencing_ready(c)
     result = c.run_in('n1', f'{BIN}/holdfast', '--socket', c.socket('n1'), 'fence', 'test')
     check('bmc-n2' in result.stdout, result.stdout)
     check(not any(c.bmc[n].orders() for n in c.names), 'a device has received a power command')
 
 
-def test_owner_dies(use_cluster):
+def test_crashed_owner_is_fenced(use_cluster):
     """Two nodes; the owner halts with its power on: fenced, taken over, switched on again, joins."""
-    c = use_cluster(Powered().up())
-    owner = ready(c)
-    w = watched(c)
+    c = use_cluster(PoweredCluster().up())
+    owner = wait_fencing_ready(c)
+    w = start_served_watch(c)
     since = w.now()
-    drbd = ask_for_drbd(c, other(c, owner), owner)
+    drbd = start_drbd_fence_handler(c, other_node(c, owner), owner)
     c.crash(owner)
-    heir, outage = taken_over(c, owner, since)
-    come_back(c, owner, heir, since)
+    heir, outage = check_fenced_takeover(c, owner, since)
+    check_rejoin(c, owner, heir, since)
     check(drbd.wait(60) == 7, f'DRBD is told {drbd.returncode}')
     orders = c.bmc[owner].orders()  # one that was not answered in time is repeated
     check([order for order, _ in itertools.groupby(orders)] == ['power 0', 'power 1'], f'{orders}')
@@ -181,119 +181,119 @@ def test_owner_dies(use_cluster):
     report(f'outage {outage:.0f} ms, joined again')
 
 
-def without_power(fail):
+def check_power_loss_takeover(fail):
     """Two nodes; the owner loses its power by `fail`. It is taken over without the wait that a fight of two would need."""
-    with Powered(fencing='priority_delay = "20s";').up() as c:
-        owner = ready(c)
-        w = watched(c)
+    with PoweredCluster(fencing='priority_delay = "20s";').up() as c:
+        owner = wait_fencing_ready(c)
+        w = start_served_watch(c)
         since = w.now()
         fail(c, owner)
-        heir, outage = taken_over(c, owner, since)
+        heir, outage = check_fenced_takeover(c, owner, since)
         check(outage < 10000, f'an outage of {outage} ms')
-        come_back(c, owner, heir, since)
+        check_rejoin(c, owner, heir, since)
         check('power 0' not in c.bmc[owner].orders(), 'it was switched off, too')
         return f'outage {outage:.0f} ms, joined again'
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_owner_is_off():
+def test_powered_off_owner_needs_no_delay():
     """Its BMC has power, and says so."""
-    report(without_power(Powered.die))
+    report(check_power_loss_takeover(PoweredCluster.die))
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_bmc_is_late():
+def test_delayed_off_reading_ends_fence_delay():
     """Its BMC notices only a while later: it is read again."""
     def fail(c, owner):
         c.crash(owner)
         other = next(n for n in c.names if n != owner)
         c.wait('the order that waits', lambda: c.events(other, 'fence-delayed'))
         c.die(owner)
-    report(without_power(fail))
+    report(check_power_loss_takeover(fail))
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_owner_frozen(use_cluster):
+def test_hung_owner_is_fenced(use_cluster):
     """Of the agent, then of all processes: fenced first, then taken over."""
-    c = use_cluster(Powered(extra='stall_timeout = "1s";', fencing='priority_delay = "1s";').up())
-    ready(c)
-    w, outages = watched(c), []
+    c = use_cluster(PoweredCluster(extra='stall_timeout = "1s";', fencing='priority_delay = "1s";').up())
+    wait_fencing_ready(c)
+    w, outages = start_served_watch(c), []
     for whole in (False, True):
-        owner, since = c.holders()[0], w.now()
+        owner, since = c.address_owners()[0], w.now()
         if whole:
             for pid in sh('ip', 'netns', 'pids', c.ns(owner)).stdout.split():
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(int(pid), signal.SIGSTOP)
         else:
             c.freeze(owner)
-        heir, outage = taken_over(c, owner, since)
+        heir, outage = check_fenced_takeover(c, owner, since)
         outages.append(f'{outage:.0f}')
-        come_back(c, owner, heir, since)
+        check_rejoin(c, owner, heir, since)
     report(f'agent, all processes: outage {", ".join(outages)} ms')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_majority_fences(use_cluster):
+def test_majority_fences_without_delay(use_cluster):
     """Three nodes, the owner alone is cut off: the others fence it at once."""
-    c = use_cluster(Powered(nodes=3, fencing='priority_delay = "20s";').up())
-    owner = ready(c)
-    w = watched(c)
+    c = use_cluster(PoweredCluster(nodes=3, fencing='priority_delay = "20s";').up())
+    owner = wait_fencing_ready(c)
+    w = start_served_watch(c)
     since = w.now()
     c.port(owner, 1, False)
-    heir, outage = taken_over(c, owner, since)
+    heir, outage = check_fenced_takeover(c, owner, since)
     off = (c.offs(owner)[0] - since) / 1000
     check(off < 15000, f'{owner} was fenced only after {off} ms: a majority needs no delay')
     check(not any(c.offs(n) for n in c.names if n != owner), 'and nobody else was fenced')
     c.wait(f'{owner} to boot', lambda: c.agents[owner].poll() is None and c.status(owner))
-    come_back(c, owner, heir, since)
+    check_rejoin(c, owner, heir, since)
     report(f'off after {off:.0f} ms, outage {outage:.0f} ms')
 
 
 # ---- devices that fail ----
 
-def with_strip(c):
+def add_pdu_level(c):
     c.devices['pdu'] = c.strip()
     for n in c.names:
         k = 2 * int(n[1:]) - 2
-        c.devices[f'bmc-{n}'] = c.ipmi(n, timeout='3s', more=QUICK)
+        c.devices[f'bmc-{n}'] = c.ipmi(n, timeout='3s', more=SHORT_BMC_TIMEOUTS)
         c.levels[n] = [[f'bmc-{n}'], [f'pdu:{k}', f'pdu:{k + 1}']]
     return c
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_second_level(use_cluster):
+def test_pdu_is_used_when_bmc_is_dead(use_cluster):
     """The BMC died with its server: both outlets of the power strip are switched off, then it is taken over."""
-    c = use_cluster(with_strip(Powered(fencing='retries = 0;')).up())
-    owner = ready(c)
-    w = watched(c)
+    c = use_cluster(add_pdu_level(PoweredCluster(fencing='retries = 0;')).up())
+    owner = wait_fencing_ready(c)
+    w = start_served_watch(c)
     c.bmc[owner].die()
     since = w.now()
     c.crash(owner)
-    heir, outage = taken_over(c, owner, since)
-    come_back(c, owner, heir, since)  # with both outlets on again
+    heir, outage = check_fenced_takeover(c, owner, since)
+    check_rejoin(c, owner, heir, since)  # with both outlets on again
     report(f'outage {outage:.0f} ms with a dead BMC')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_all_fails(use_cluster):
+def test_failed_fencing_needs_confirmation(use_cluster):
     """Nothing answers: no takeover, everybody is told so, and a person's word ends it."""
-    c = Powered(fencing='retries = 0; retry_wait = "30s";')
+    c = PoweredCluster(fencing='retries = 0; retry_wait = "30s";')
     for n in c.names:
-        c.devices[f'bmc-{n}'] = c.ipmi(n, timeout='3s', more=QUICK)
+        c.devices[f'bmc-{n}'] = c.ipmi(n, timeout='3s', more=SHORT_BMC_TIMEOUTS)
     use_cluster(c.up())
-    owner = ready(c)
-    heir = other(c, owner)
-    watched(c)
+    owner = wait_fencing_ready(c)
+    heir = other_node(c, owner)
+    start_served_watch(c)
     c.bmc[owner].die()
     c.crash(owner)
-    failed_order(c, heir, owner)
-    not_taken_over(c, owner, 1)
+    wait_fencing_failed(c, heir, owner)
+    check_no_takeover(c, owner, 1)
     r = c.cli(heir, 'fence', 'status', check=False)
     check(r.returncode == 1 and 'failed' in r.stdout and owner in r.stdout, f'fence status: {r}')
     r = c.cli(heir, 'status', check=False)
@@ -314,40 +314,40 @@ def test_all_fails(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_lying_device(use_cluster):
+def test_false_bmc_success_prevents_takeover(use_cluster):
     """A BMC that says ok while its server stays on: no takeover by it. Once it is honest again it is tried again."""
-    c = Powered(fencing='retries = 0; retry_wait = "1s";')
+    c = PoweredCluster(fencing='retries = 0; retry_wait = "1s";')
     for n in c.names:  # only the wait for "off" is short: this BMC answers, if slowly under load
         c.devices[f'bmc-{n}'] = c.ipmi(
             n, timeout='20s', more='power_timeout = "2"; workaround_flags = "opensesspriv";')
     use_cluster(c.up())
-    owner = ready(c)
-    w = watched(c)
-    c.bmc[owner].behave('lie')
+    owner = wait_fencing_ready(c)
+    w = start_served_watch(c)
+    c.bmc[owner].set_behaviour('lie')
     since = w.now()
     c.crash(owner)
     c.wait('a power-off command', lambda: 'power 0' in c.bmc[owner].orders())
-    failed_order(c, other(c, owner), owner)
-    not_taken_over(c, owner, 1)
-    c.bmc[owner].behave('honest')
-    heir, outage = taken_over(c, owner, since)
-    come_back(c, owner, heir, since)
+    wait_fencing_failed(c, other_node(c, owner), owner)
+    check_no_takeover(c, owner, 1)
+    c.bmc[owner].set_behaviour('honest')
+    heir, outage = check_fenced_takeover(c, owner, since)
+    check_rejoin(c, owner, heir, since)
     report(f'no takeover by a lie; outage {outage:.0f} ms until it was true')
 
 
 @pytest.mark.root
-def test_ipmilan(use_cluster):
+def test_fencing_with_fence_ipmilan(use_cluster):
     """The fence-agents package's fence_ipmilan as a device."""
-    c = Powered()
+    c = PoweredCluster()
     for n in c.names:
         c.devices[f'bmc-{n}'] = c.ipmi(n, timeout='20s', agent='fence_ipmilan', more='lanplus = "1"; power_wait = "0";')
     use_cluster(c.up())
-    owner = ready(c)
-    w = watched(c)
+    owner = wait_fencing_ready(c)
+    w = start_served_watch(c)
     since = w.now()
     c.crash(owner)
-    heir, outage = taken_over(c, owner, since)
-    come_back(c, owner, heir, since)
+    heir, outage = check_fenced_takeover(c, owner, since)
+    check_rejoin(c, owner, heir, since)
     report(f'outage {outage:.0f} ms')
 
 
@@ -355,11 +355,11 @@ def test_ipmilan(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_graceful_shutdown(use_cluster):
+def test_graceful_shutdown_is_not_fenced(use_cluster):
     """One of two stops in good order, then the owner: no answer is lost, and nobody is fenced."""
-    c = use_cluster(Powered().up())
-    owner = ready(c)
-    heir, w = other(c, owner), watched(c)
+    c = use_cluster(PoweredCluster().up())
+    owner = wait_fencing_ready(c)
+    heir, w = other_node(c, owner), start_served_watch(c)
     since = w.now()
     c.agents[heir].send_signal(signal.SIGTERM)
     c.agents[heir].wait(30)
@@ -368,36 +368,36 @@ def test_graceful_shutdown(use_cluster):
     lost, asked = w.lost(since, w.now())
     check(lost <= 2, f'{lost} of {asked} answers were lost')  # those under way at the edges
     c.start(heir)
-    ready(c)
+    wait_fencing_ready(c)
     since = w.now()
     c.agents[owner].send_signal(signal.SIGTERM)
     c.agents[owner].wait(30)
     c.wait_owner([heir])
     c.wait('the heir to answer', lambda: first_reply(c, heir, since))
     outage = w.outage_ms(since, w.now())
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     check(not c.offs('n1') + c.offs('n2') and not any(b.orders() for b in c.bmc.values()), 'somebody was fenced')
     report(f'{asked - lost} of {asked} answered; the owner left: outage {outage:.0f} ms')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_boots_alone(use_cluster):
+def test_node_booting_alone_does_not_fence(use_cluster):
     """Both are off, one is switched on: it fences nobody and waits, until a person says that the other is off."""
-    c = use_cluster(Powered().up())
-    ready(c)
-    watched(c)
+    c = use_cluster(PoweredCluster().up())
+    wait_fencing_ready(c)
+    start_served_watch(c)
     for n in c.names:
         c.freeze(n)  # or the last one would fence the first
     for n in c.names:
         c.die(n)
-    c.come_up_now('n1')
+    c.press_power_button('n1')
     c.wait('n1 to be up', lambda: c.status('n1'))
-    not_taken_over(c, None, 2)
+    check_no_takeover(c, None, 2)
     check(not c.bmc['n2'].orders(), 'it fenced on boot')
     c.cli('n1', 'fence', 'confirm', 'n2', '--i-checked-that-it-is-off')
     c.wait_owner(['n1'])
-    c.come_up_now('n2')
-    ready(c)
-    check(c.holders() == ['n1'], 'the group must stay where it is')
+    c.press_power_button('n2')
+    wait_fencing_ready(c)
+    check(c.address_owners() == ['n1'], 'the group must stay where it is')
     check(not any(b.orders() for b in c.bmc.values()), 'somebody was fenced')

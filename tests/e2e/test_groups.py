@@ -10,7 +10,7 @@ import time
 import pytest
 
 import loop_device
-from lib import BIN, VIP, Cluster, check, other, report, sh
+from lib import BIN, VIP, Cluster, check, other_node, report, sh
 
 pytestmark = pytest.mark.netns
 
@@ -23,19 +23,19 @@ while True:
 """
 
 
-def group(name, resources, nodes=('n1', 'n2', 'n3'), extra=''):
+def group_config(name, resources, nodes=('n1', 'n2', 'n3'), extra=''):
     hosts = ', '.join(f'"{n}"' for n in nodes)
     return (f'{{ name = "{name}"; nodes = [ {hosts} ]; accept_split_brain_risk = true; {extra} '
             f'resources = ( {", ".join(resources)} ); }}')
 
 
-def script(name, command, extra='', timeout='5s'):
+def script_monitor(name, command, extra='', timeout='5s'):
     argv = ', '.join(f'"{a}"' for a in command)
     return (f'{{ name = "{name}"; type = "script"; command = [ {argv} ]; interval = "200ms"; timeout = "{timeout}"; '
             f'first_wait = "0"; {extra} }}')
 
 
-class Services(Cluster):
+class ServiceCluster(Cluster):
     """A cluster whose groups are made of services; `make` gets the cluster and returns their text."""
 
     def __init__(self, make, monitors=None, exclusions=None, power=True, **kw):
@@ -90,11 +90,11 @@ class Services(Cluster):
         except FileNotFoundError:
             return []
 
-    def check_single(self):
-        check(not self.doubles(), f'started while it ran elsewhere: {self.doubles()}')
+    def check_no_double_start(self):
+        check(not self.double_starts(), f'started while it ran elsewhere: {self.double_starts()}')
 
 
-def refused(c, node, *args, code=None, says=''):
+def check_rejected(c, node, *args, code=None, says=''):
     r = c.cli(node, *args, check=False)
     check(r.returncode != 0 and (code is None or r.returncode == code), f'{args}: exit {r.returncode}')
     check(says in r.stderr, f'{args}: "{r.stderr.strip()}" does not say "{says}"')
@@ -102,22 +102,22 @@ def refused(c, node, *args, code=None, says=''):
 
 # ---- groups ----
 
-def test_exclusion(use_cluster):
+def test_exclusion_rules(use_cluster):
     """An absolute rule holds a group back while its only place is taken; a normal one gives way."""
     rules = ['{ name = "apart"; kind = "absolute"; groups = [ "a", "b" ]; }',
              '{ name = "rather"; kind = "normal"; groups = [ "a", "d" ]; }']
-    c = use_cluster(Services(lambda c: [group(g, [c.service(f's{g}')], nodes=('n1', 'n2')) for g in ('a', 'b', 'd')],
+    c = use_cluster(ServiceCluster(lambda c: [group_config(g, [c.service(f's{g}')], nodes=('n1', 'n2')) for g in ('a', 'b', 'd')],
                              exclusions=rules).up().ready('a', 'b', 'd'))
     a, b = (c.group('n3', g)['current'] for g in ('a', 'b'))
     check(a != b, f'a and b are both on {a}')
     check(c.group('n3', 'd')['current'] == b, 'd rather keeps away from a')
-    refused(c, 'n3', 'group', 'move', 'b', a, says='an exclusion rule forbids it')
+    check_rejected(c, 'n3', 'group', 'move', 'b', a, says='an exclusion rule forbids it')
     c.power_off(a)
     c.wait('a to be blocked', lambda: (c.group('n3', 'a').get('blocked') or {}).get('word') == 'excluded')
     check(c.group('n3', 'b')['current'] == b and not c.running('sa'), 'the rule holds while a node is away')
     c.boot(a)
     c.wait_group('n3', 'a', current=[a])
-    c.check_single()
+    c.check_no_double_start()
 
 
 @pytest.mark.root
@@ -127,9 +127,9 @@ def test_group_ordering(use_cluster):
     def make(c):
         app = 'start_after = [ "db" ]; start_after_same_node = true; start_wait = "60s";'
         db = 'stop_after = [ "app" ]; stop_wait_on = [ "cluster", "group" ]; stop_wait = "60s";'
-        return [group('db', [c.service('sdb')], extra=db), group('app', [c.service('sapp')], extra=app),
-                group('three', [c.service('base'), c.service('top', depends='base'), c.service('side')])]
-    c = use_cluster(Services(make).up().ready('db', 'app', 'three'))
+        return [group_config('db', [c.service('sdb')], extra=db), group_config('app', [c.service('sapp')], extra=app),
+                group_config('three', [c.service('base'), c.service('top', depends='base'), c.service('side')])]
+    c = use_cluster(ServiceCluster(make).up().ready('db', 'app', 'three'))
     check(c.group('n1', 'db')['current'] == c.group('n1', 'app')['current'], 'on the same server')
     c.cli('n1', 'group', 'stop', 'app', '--wait')
     c.cli('n1', 'group', 'stop', 'db', '--wait')
@@ -147,13 +147,13 @@ def test_group_ordering(use_cluster):
     c.repair('sapp', 'slow-stop')
     c.wait_group('n1', 'db', 'Offline')
     check(not c.running('sapp') and not c.running('sdb'), 'both stopped')
-    single_resources(c)
-    told = two_at_once(c)
-    c.check_single()
-    report(f'started in order, stopped in reverse; of two moves one won, the other: {told}')
+    check_single_resource_commands(c)
+    output = check_concurrent_moves(c)
+    c.check_no_double_start()
+    report(f'started in order, stopped in reverse; of two moves one won, the other: {output}')
 
 
-def single_resources(c):
+def check_single_resource_commands(c):
     at = c.group('n2', 'three')['current']
     c.cli('n2', 'resource', 'stop', 'base', '--wait')
     check(not c.running('base') and not c.running('top') and c.running('side') == [at], 'what depends on it stops, no more')
@@ -164,19 +164,19 @@ def single_resources(c):
     check(c.running('side'), 'all of it')
 
 
-def two_at_once(c):
+def check_concurrent_moves(c):
     """Two servers are told to move one group to different places."""
     c.cli('n1', 'group', 'move', 'three', 'n1', '--wait', check=False)
     c.wait_group('n1', 'three', current=['n1'])
     c.order('base', 'slow-stop')
-    orders = {'n2': 'n3', 'n3': 'n2'}  # told at -> moves to
+    moves = {'n2': 'n3', 'n3': 'n2'}  # told at -> moves to
 
     def answers(node):
         return sum(e['origin'] == node for e in c.events(node, 'request-answered'))
-    earlier = {n: answers(n) for n in orders}
+    earlier = {n: answers(n) for n in moves}
     both = {n: subprocess.Popen([os.path.join(BIN, 'holdfast'), '--socket', c.socket(n), 'group', 'move', 'three', to,
                                  '--wait', '--timeout', '60'], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-            for n, to in orders.items()}
+            for n, to in moves.items()}
     c.wait('the stop', lambda: c.told('base')[-1] == ('n1', 'stop'))
     c.wait('both orders to be taken in', lambda: all(
         p.poll() is not None or answers(n) > earlier[n] for n, p in both.items()))
@@ -184,20 +184,20 @@ def two_at_once(c):
     ends = {n: (p.communicate(timeout=60), p.returncode) for n, p in both.items()}
     c.wait_group('n1', 'three', current=['n2', 'n3'])
     where = c.group('n1', 'three')['current']
-    winners = [n for n in orders if ends[n][1] == 0]
+    winners = [n for n in moves if ends[n][1] == 0]
     check(len(winners) == 1, f'one of two orders must win: {ends}')
-    check(orders[winners[0]] == where, f'the winner is not obeyed: it is on {where}: {ends}')
-    loser = next(n for n in orders if n not in winners)
-    told = ends[loser][0][1].strip()
-    check(ends[loser][1] and winners[0] in told, f'the other is not told of it: {ends}')
-    return told
+    check(moves[winners[0]] == where, f'the winner is not obeyed: it is on {where}: {ends}')
+    loser = next(n for n in moves if n not in winners)
+    output = ends[loser][0][1].strip()
+    check(ends[loser][1] and winners[0] in output, f'the other is not told of it: {ends}')
+    return output
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_manual_and_failback(use_cluster):
-    c = use_cluster(Services(lambda c: [group('man', [c.service('sman')], extra='failover = "manual";'),
-                                        group('back', [c.service('sback')], extra='failback = "auto";')]).up())
+def test_manual_failover_and_auto_failback(use_cluster):
+    c = use_cluster(ServiceCluster(lambda c: [group_config('man', [c.service('sman')], extra='failover = "manual";'),
+                                        group_config('back', [c.service('sback')], extra='failback = "auto";')]).up())
     c.ready('man', 'back')
     check(c.group('n2', 'back')['current'] == 'n1', 'by policy')
     c.power_off('n1')
@@ -209,39 +209,39 @@ def test_manual_and_failback(use_cluster):
     c.boot('n1')
     c.wait_group('n2', 'back', current=['n1'])
     check(c.group('n2', 'man')['current'] != 'n1', 'no failback where none was asked for')
-    c.check_single()
+    c.check_no_double_start()
 
 
 # ---- failures ----
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_failures(use_cluster):
+def test_start_and_stop_failures(use_cluster):
     """Limit of failovers, a start that hangs, final actions by the stand-in, a stop that fails or hangs."""
     def make(c):
-        return [group('bad', [c.service('sbad')], extra='failover_limit = 1;'),
-                group('slow', [c.service('sslow', start_timeout='4s')]),
-                group('app', [c.service('sapp', extra='stop_retries = 1;', stop_timeout='2s')]),
-                group('fin', [c.service('sfin', extra='failovers = 0; on_start_failure = "reboot";')], extra='autostart = false;')]
+        return [group_config('bad', [c.service('sbad')], extra='failover_limit = 1;'),
+                group_config('slow', [c.service('sslow', start_timeout='4s')]),
+                group_config('app', [c.service('sapp', extra='stop_retries = 1;', stop_timeout='2s')]),
+                group_config('fin', [c.service('sfin', extra='failovers = 0; on_start_failure = "reboot";')], extra='autostart = false;')]
 
     def monitors(c):
-        return [script('watch', [f'{c.dir}/svc', 'sbad', 'check'], 'target = "sbad"; restarts = 0; failovers = "nodes";')]
-    c = use_cluster(Services(make, monitors=monitors))
+        return [script_monitor('watch', [f'{c.dir}/svc', 'sbad', 'check'], 'target = "sbad"; restarts = 0; failovers = "nodes";')]
+    c = use_cluster(ServiceCluster(make, monitors=monitors))
     c.order('sslow', 'hang-start', 'n1')
     c.up().ready('bad', 'slow', 'app')
     check(c.group('n1', 'slow')['current'] == 'n2', 'a start that hangs is ended by its timeout, and it goes on')
     check(c.told('sslow')[0] == ('n1', 'start') and not c.running('sslow')[1:], c.told('sslow'))
-    limit_reached(c)
-    hopeless_stop(c)
+    check_failover_limit(c)
+    check_hung_stop(c)
     c.order('sfin', 'start')
     c.cli('n3', 'group', 'start', 'fin', check=False)
     c.wait('a reboot', lambda: c.powered())
     c.wait('it to be suppressed where nobody else is left', lambda: any(c.events(n, 'final-suppressed') for n in c.names[1:]))
     check(c.powered() == [('n1', 'reboot')], f'{c.powered()}')
-    c.check_single()
+    c.check_no_double_start()
 
 
-def limit_reached(c):
+def check_failover_limit(c):
     first = c.group('n1', 'bad')['current']
     c.order('sbad', 'check')  # on every node
     c.wait('the end of the recovery', lambda: any(c.events(n, 'final-action') for n in c.names if n != first))
@@ -261,7 +261,7 @@ def limit_reached(c):
     check(c.running('sbad'), 'a command starts it again')
 
 
-def hopeless_stop(c):
+def check_hung_stop(c):
     """A stop that fails or hangs is tried again, and never followed by a start elsewhere."""
     at = c.group('n1', 'app')['current']
     starts = [e for e in c.told('sapp') if e[1] == 'start']
@@ -275,7 +275,7 @@ def hopeless_stop(c):
     check(c.running('sapp') == [at], f'it runs on {c.running("sapp")}')
     check([e for e in c.told('sapp') if e[1] == 'start'] == starts, 'started elsewhere although it may run')
     c.repair('sapp', 'hang-stop')
-    c.cli('n1', 'group', 'move', 'app', other(c, at))
+    c.cli('n1', 'group', 'move', 'app', other_node(c, at))
     c.wait_group('n1', 'app', current=[n for n in c.names if n != at])
 
 
@@ -303,7 +303,7 @@ Require local
 """
 
 
-def httpd_config(c):
+def write_httpd_config(c):
     """One for all nodes: it never runs on two of them."""
     os.makedirs(f'{c.dir}/httpd/run')
     os.chmod(c.dir, 0o755)  # the server's children have another user
@@ -318,14 +318,14 @@ def httpd_config(c):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_real_agents(use_cluster, request, tmp_path):
+def test_real_ocf_agents(use_cluster, request, tmp_path):
     """Dummy, Filesystem on a loop device, a real web server with its pages there, and IPaddr2, all from resource-agents."""
     def make(c):
         def ocf(name, agent, depends, **parameters):
             d = f' depends = [ "{depends}" ];' if depends else ''
             p = ' '.join(f'{k} = "{v}";' for k, v in parameters.items())
             return f'{{ type = "ocf"; name = "{name}"; agent = "{agent}";{d} parameters = {{ {p} }}; }}'
-        return [group('web', [
+        return [group_config('web', [
             ocf('dummy', 'heartbeat:Dummy', None, state=f'{c.dir}/dummy.state'),
             ocf('disk', 'ocf:heartbeat:Filesystem', 'dummy', device=device, directory=f'{c.dir}/mnt', fstype='ext4',
                 run_fsck='no'),
@@ -339,9 +339,9 @@ def test_real_agents(use_cluster, request, tmp_path):
     sh('truncate', '-s', '16M', f'{tmp_path}/disk')
     device = loop_device.attach(f'{tmp_path}/disk')
     request.addfinalizer(lambda: sh('losetup', '-d', device))
-    c = use_cluster(Services(make, monitors=monitors))
+    c = use_cluster(ServiceCluster(make, monitors=monitors))
     os.makedirs(f'{c.dir}/mnt')
-    httpd_config(c)
+    write_httpd_config(c)
     os.makedirs(f'{c.dir}/pages')  # on the disk before anybody asks for it
     with open(f'{c.dir}/pages/page', 'w', encoding='ascii') as f:
         f.write('the page\n')
@@ -350,12 +350,12 @@ def test_real_agents(use_cluster, request, tmp_path):
     sh('mkfs.ext4', '-q', '-d', f'{c.dir}/pages', device)
     c.up().ready('web')
     at = c.group('n1', 'web')['current']
-    check(c.holders() == [at] and os.path.exists(f'{c.dir}/dummy.state'), 'the agents did their work')
-    check(mounted(c) == [at], f'mounted on {mounted(c)}')
+    check(c.address_owners() == [at] and os.path.exists(f'{c.dir}/dummy.state'), 'the agents did their work')
+    check(mounted_nodes(c) == [at], f'mounted on {mounted_nodes(c)}')
     c.wait_monitor('n1', 'pages', 'Normal')
     c.cli('n1', 'group', 'move', 'web', '--wait')
     to = c.group('n1', 'web')['current']
-    check(to != at and c.holders() == [to] and mounted(c) == [to], f'it moved to {to}, mounted on {mounted(c)}')
+    check(to != at and c.address_owners() == [to] and mounted_nodes(c) == [to], f'it moved to {to}, mounted on {mounted_nodes(c)}')
     page = c.run_in('c', 'curl', '-sS', '--max-time', '10', f'http://{VIP}:8080/page').stdout
     check(page == 'the page\n', f'the page moved along: {page!r}')
     with open(f'{c.dir}/httpd/run/pid', encoding='ascii') as f:
@@ -367,16 +367,16 @@ def test_real_agents(use_cluster, request, tmp_path):
     c.wait_group('n1', 'web', current=[to])
     c.wait_monitor('n1', 'pages', 'Normal')
     c.cli('n1', 'group', 'stop', 'web', '--wait')
-    check(not c.holders() and not mounted(c) and not os.path.exists(f'{c.dir}/dummy.state'), 'stopped')
+    check(not c.address_owners() and not mounted_nodes(c) and not os.path.exists(f'{c.dir}/dummy.state'), 'stopped')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_watched_agents(use_cluster):
+def test_failed_ocf_resource_is_recovered(use_cluster):
     """An OCF resource ends by itself: started again in place, then elsewhere, without a monitor in the configuration."""
     def make(c):
-        return [group('web', [f'{{ type = "ocf"; name = "dummy"; agent = "heartbeat:Dummy"; parameters = {{ state = "{c.dir}/dummy.state"; }}; }}'])]
-    c = use_cluster(Services(make))
+        return [group_config('web', [f'{{ type = "ocf"; name = "dummy"; agent = "heartbeat:Dummy"; parameters = {{ state = "{c.dir}/dummy.state"; }}; }}'])]
+    c = use_cluster(ServiceCluster(make))
     c.up().ready('web')
     at = c.group('n1', 'web')['current']
     for n in range(2):
@@ -395,11 +395,11 @@ def test_watched_agents(use_cluster):
 @pytest.mark.slow
 def test_blind_ocf_monitor(use_cluster):
     """Both services are found running on every node, but only one monitor notices the stop."""
-    class OwnAgents(Services):
+    class OwnAgents(ServiceCluster):
         def own_mounts(self, node):
             return f'mount --bind {self.dir}/agents /usr/lib/ocf/resource.d;'
 
-    c = use_cluster(OwnAgents(lambda _: [group('web', [
+    c = use_cluster(OwnAgents(lambda _: [group_config('web', [
         f'{{ type = "ocf"; name = "{name}"; agent = "test:agent"; }}'
         for name in ('honest', 'blind')], nodes=('n1', 'n2'))]))
     os.makedirs(f'{c.dir}/agents/test')
@@ -423,12 +423,12 @@ esac
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_maintenance(use_cluster):
+def test_maintenance_mode_allows_manual_changes(use_cluster):
     """In maintenance mode a person stops and starts a resource by hand: it goes on, with its address. One that he leaves stopped is started again after it."""
     def make(c):
-        return [group(f'g{i}', [f'{{ type = "fip"; name = "ip{i}"; address = "10.90.0.20{i}/24"; }}',
+        return [group_config(f'g{i}', [f'{{ type = "fip"; name = "ip{i}"; address = "10.90.0.20{i}/24"; }}',
                                 f'{{ type = "ocf"; name = "d{i}"; agent = "heartbeat:Dummy"; parameters = {{ state = "{c.dir}/d{i}.state"; }}; }}']) for i in '12']
-    c = use_cluster(Services(make))
+    c = use_cluster(ServiceCluster(make))
     c.up().ready('g1', 'g2')
     at = [c.group('n1', f'g{i}')['current'] for i in '12']
     c.cli('n1', 'cluster', 'suspend', '--wait')
@@ -447,7 +447,7 @@ def test_maintenance(use_cluster):
         check(not stopped & {'d1', 'ip1'}, f'what ran was stopped on {n}: {stopped}')
 
 
-def mounted(c):
+def mounted_nodes(c):
     """Each agent has a mount namespace of its own."""
     out = []
     for n in c.names:
@@ -459,17 +459,17 @@ def mounted(c):
 
 # ---- monitors ----
 
-def test_recovery(use_cluster):
+def test_recovery_escalation(use_cluster):
     """Restart, failover, final action, with a program before each."""
     def monitors(c):
         before = ' '.join(f'before_{s} = [ "{c.dir}/note", "{s}" ];' for s in ('restart', 'failover', 'final'))
-        return [script('watch', [f'{c.dir}/svc', 'sapp', 'check'], 'target = "sapp"; restarts = 1; failovers = 1; '
+        return [script_monitor('watch', [f'{c.dir}/svc', 'sapp', 'check'], 'target = "sapp"; restarts = 1; failovers = 1; '
                        f'final_action = "stop-group"; final_action_on_last_node = true; {before}')]
 
     def make(c):
-        return [group('app', [c.service('sapp')]),
-                group('alone', [c.service('sal', extra='failovers = 0; on_start_failure = "bmc-reset";')])]
-    c = use_cluster(Services(make, monitors=monitors, power=False))
+        return [group_config('app', [c.service('sapp')]),
+                group_config('alone', [c.service('sal', extra='failovers = 0; on_start_failure = "bmc-reset";')])]
+    c = use_cluster(ServiceCluster(make, monitors=monitors, power=False))
     c.order('sal', 'start')
     with open(f'{c.dir}/note', 'w', encoding='ascii') as f:
         f.write(f'#!/bin/sh\necho "$1" >> {c.dir}/notes\n')
@@ -483,7 +483,7 @@ def test_recovery(use_cluster):
     c.wait_group('n1', 'app', current=[at])
     c.wait_monitor('n1', 'watch', 'Normal')
     c.order('sapp', 'check')  # broken for good, everywhere
-    heir = c.wait('a failover', lambda: next((n for n, verb in c.told('sapp') if verb == 'start' and n != at), None))
+    new_owner = c.wait('a failover', lambda: next((n for n, verb in c.told('sapp') if verb == 'start' and n != at), None))
     c.wait('the final action', lambda: any(c.events(n, 'final-action') for n in c.names))
     g = c.wait_group('n1', 'app', 'Error')
     check(g['blocked']['word'] == 'halted' and not c.running('sapp'), f'it is to be stopped everywhere: {g}')
@@ -493,16 +493,16 @@ def test_recovery(use_cluster):
     check(notes == ['restart', 'failover'] * 2 + ['restart', 'final'], f'programs {notes}')
     c.wait('the event final-impossible', lambda: c.events('n1', 'final-impossible'))
     check(not c.events('n1', 'power-action'), 'a fencing device out of nothing')
-    c.check_single()
-    report(f'{at}: restart in place, then {heir}, then stopped; programs {" ".join(notes)}')
+    c.check_no_double_start()
+    report(f'{at}: restart in place, then {new_owner}, then stopped; programs {" ".join(notes)}')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_critical_monitor(use_cluster):
+def test_critical_monitor_bans_node(use_cluster):
     """A node on which a critical monitor fails is given nothing."""
-    c = use_cluster(Services(lambda c: [group('app', [c.service('sapp')], extra='autostart = false;')],
-                             monitors=lambda c: [script('crit', [f'{c.dir}/svc', 'node', 'look'], 'critical = true; recovery = "none";')]))
+    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')], extra='autostart = false;')],
+                             monitors=lambda c: [script_monitor('crit', [f'{c.dir}/svc', 'node', 'look'], 'critical = true; recovery = "none";')]))
     c.order('node', 'look', 'n1')
     c.order('node', 'look', 'n2')
     c.up()
@@ -522,14 +522,14 @@ def test_critical_monitor(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_bad_monitors(use_cluster):
+def test_misbehaving_monitors_are_isolated(use_cluster):
     """One hangs, one floods, a suspended one fails: the others and the heartbeat do not notice."""
     def monitors(c):
-        return [script('hangs', ['/bin/sleep', '600'], timeout='1s'),
-                script('floods', ['/bin/sh', '-c', 'yes holdfast | head -c 20000000; exit 1']),
-                script('quiet', [f'{c.dir}/svc', 'node', 'look'], 'target = "sapp"; restarts = 0; failovers = "nodes";'),
-                script('fine', ['/bin/true'])]
-    c = use_cluster(Services(lambda c: [group('app', [c.service('sapp')])], monitors=monitors).up().ready('app'))
+        return [script_monitor('hangs', ['/bin/sleep', '600'], timeout='1s'),
+                script_monitor('floods', ['/bin/sh', '-c', 'yes holdfast | head -c 20000000; exit 1']),
+                script_monitor('quiet', [f'{c.dir}/svc', 'node', 'look'], 'target = "sapp"; restarts = 0; failovers = "nodes";'),
+                script_monitor('fine', ['/bin/true'])]
+    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])], monitors=monitors).up().ready('app'))
     at = c.group('n1', 'app')['current']
     epoch = c.status('n1')['view']['epoch']
     c.cli('n1', 'monitor', 'suspend', 'quiet', '--wait')
@@ -551,7 +551,7 @@ def test_bad_monitors(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 @pytest.mark.serial
-def test_many_monitors(count=512):
+def test_many_monitors_do_not_delay_heartbeats(count=512):
     """512 monitors on one node at 1 s intervals beside none: the heartbeat does not notice."""
     def monitors(c):
         return ['{ name = "m%d"; nodes = [ "n1" ]; interval = "1s"; timeout = "20s"; recovery = "server"; %s }' % (i, (
@@ -559,7 +559,7 @@ def test_many_monitors(count=512):
             'type = "process"; process = "holdfastd";', 'type = "disk"; path = "/"; limit = "100%";')[i % 4]) for i in range(count)]
     figures = []
     for load in (None, monitors):
-        with Services(lambda c: [group('app', [c.service('sapp')])], monitors=load) as c:
+        with ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])], monitors=load) as c:
             c.up(start=False)
             listener = c.spawn('n1', [sys.executable, '-c', LISTENER], 'listener')
             c.wait('the listener', lambda c=c: ':2345 ' in c.run_in('n1', 'ss', '-Hltn').stdout)
@@ -569,7 +569,7 @@ def test_many_monitors(count=512):
             if load:
                 c.wait('every monitor to have checked', lambda: all(
                     (m['statistics'] or {}).get('checks', 0) >= 2 for m in c.status('n1')['monitors']))
-            figures.append(beats(c, 6))
+            figures.append(measure_heartbeats(c, 6))
             if load:
                 wrong = [(m['name'], m['status'], m['statistics']['text']) for m in c.status('n1')['monitors'] if m['status'] != 'Normal']
                 check(not wrong, f'{len(wrong)} are not normal: {wrong[:4]}')
@@ -579,7 +579,7 @@ def test_many_monitors(count=512):
     report(f'without: {figures[0]}; with {count}: {figures[1]}')
 
 
-def beats(c, seconds):
+def measure_heartbeats(c, seconds):
     """What the counters say over a while in which nothing else happens (the while is the point)."""
     def links(s):
         return [link for server in s['servers'] for link in server['links'] if server['name'] != 'n1']
@@ -602,46 +602,46 @@ def beats(c, seconds):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_predictions(use_cluster):
+def test_simulate_and_drill_match_reality(use_cluster):
     """`simulate` says beforehand where each group goes when a node dies, a monitor fails, a node leaves; `drill` does it."""
     def make(c):
-        return [group('a', [c.service('sa')]), group('b', [c.service('sb')], nodes=('n2', 'n3', 'n1')),
-                group('d', [c.service('sd')], nodes=('n1', 'n3', 'n2')), group('pinned', [c.service('sp')], nodes=('n3',))]
+        return [group_config('a', [c.service('sa')]), group_config('b', [c.service('sb')], nodes=('n2', 'n3', 'n1')),
+                group_config('d', [c.service('sd')], nodes=('n1', 'n3', 'n2')), group_config('pinned', [c.service('sp')], nodes=('n3',))]
 
     def monitors(c):
-        return [script('watch', ['/bin/true'], 'target = "sa"; restarts = 0; failovers = "nodes"; recovery = "a";')]
-    c = use_cluster(Services(make, monitors=monitors).up().ready('a', 'b', 'd', 'pinned'))
+        return [script_monitor('watch', ['/bin/true'], 'target = "sa"; restarts = 0; failovers = "nodes"; recovery = "a";')]
+    c = use_cluster(ServiceCluster(make, monitors=monitors).up().ready('a', 'b', 'd', 'pinned'))
     c.wait_monitor('n2', 'watch', 'Normal')
-    said = simulated(c, 'n2', '--fail', 'watch@n1')
+    result = simulate_fault(c, 'n2', '--fail', 'watch@n1')
     c.cli('n2', 'simulate', '--save', f'{c.dir}/state.json')
     check(os.stat(f'{c.dir}/state.json').st_mode & 0o077 == 0, 'others can read what was saved')
     c.cli('n2', 'monitor', 'fail', 'watch', '--server', 'n1')
-    come_true(c, 'n2', said)
+    check_prediction(c, 'n2', result)
     c.cli('n2', 'monitor', 'unfail', 'watch', '--server', 'n1')
     c.wait_monitor('n1', 'watch', 'Normal')
-    said = simulated(c, 'n3', '--down', 'n2')
+    result = simulate_fault(c, 'n3', '--down', 'n2')
     c.power_off('n2')
-    come_true(c, 'n3', said)
+    check_prediction(c, 'n3', result)
     c.boot('n2')
     c.ready()
-    said = simulated(c, 'n2', '--leave', 'n1')
+    result = simulate_fault(c, 'n2', '--leave', 'n1')
     c.cli('n2', 'server', 'stop', 'n1', '--yes', '--wait')
-    come_true(c, 'n2', said)
+    check_prediction(c, 'n2', result)
     c.cli('n2', 'server', 'start', 'n1', '--wait')
     for g in 'abd':
         c.wait_group('n2', g)
-    took = [drill(c, 'a', way) for way in ('move', 'monitor', 'server')]
+    took = [run_drill(c, 'a', way) for way in ('move', 'monitor', 'server')]
     c.wait('a healthy cluster', lambda: c.status('n1')['verdict']['level'] == 'healthy')
     r = c.cli('n1', 'drill', 'pinned', '--by', 'move', '--yes', check=False)
     check(r.returncode == 1 and 'another node can run the group' in r.stdout, f'a group that cannot move: {r}')
     check(c.running('sp') == ['n3'] and len(c.told('sp')) == 1, 'and nothing was tried')
     r = c.cli('n1', 'drill', 'a', c.group('n1', 'a')['current'], '--yes', check=False)
     check(r.returncode == 1 and 'online there already' in r.stdout, f'to where it is: {r}')
-    c.check_single()
+    c.check_no_double_start()
     report(f'all came true; drills by move, monitor, server: {", ".join(took)}')
 
 
-def simulated(c, node, *fault):
+def simulate_fault(c, node, *fault):
     c.wait_agreed()
     answer = json.loads(c.cli(node, 'simulate', *fault, '--json').stdout)
     for g in answer['groups']:
@@ -652,14 +652,14 @@ def simulated(c, node, *fault):
     return {g['name']: g['after'] for g in answer['groups']}
 
 
-def come_true(c, node, said):
+def check_prediction(c, node, said):
     for name, where in said.items():
         c.wait_group(node, name, current=[where])
     now = {g['name']: g['current'] for g in c.status(node)['groups']}
     check(now == said, f'predicted {said}, but {now} came')
 
 
-def drill(c, name, way):
+def run_drill(c, name, way):
     c.wait_agreed()
     at = c.group('n2', name)['current']
     node = next(n for n in c.names if n != at)
@@ -667,18 +667,18 @@ def drill(c, name, way):
     c.wait('a healthy cluster', lambda: c.status(node)['verdict']['level'] == 'healthy')
     r = c.cli(node, 'drill', name, '--by', way, '--yes', '--json', check=False)
     check(r.returncode == 0, f'drill by {way}: {r.returncode} {r.stdout[-2000:]} {r.stderr[-2000:]}')
-    said = json.loads(r.stdout)
-    check(said['passed'] and said['from'] == at and said['to'] == c.group(node, name)['current'] != at, f'{said}')
-    return f'{said["outage_us"] / 1e6:.1f} s'
+    result = json.loads(r.stdout)
+    check(result['passed'] and result['from'] == at and result['to'] == c.group(node, name)['current'] != at, f'{result}')
+    return f'{result["outage_us"] / 1e6:.1f} s'
 
 
 # ---- the cluster ----
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_ratio_over_restart(use_cluster):
+def test_timeout_ratio_survives_restart(use_cluster):
     """A restarted agent knows the ratio; a cut that would have been a death is none; shrinking costs nobody."""
-    c = use_cluster(Services(lambda c: [group('app', [c.service('sapp')])]).up().ready('app'))
+    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app'))
     at = c.group('n1', 'app')['current']
     rest = [n for n in c.names if n != at]
     c.cli(rest[0], 'toratio', 'set', '20', '10m', '--wait')
@@ -699,20 +699,20 @@ def test_ratio_over_restart(use_cluster):
     check(c.status(rest[0])['view']['epoch'] == before, 'the shrinking ratio cost a member')
     c.power_off(at)
     c.wait_group(rest[0], 'app', current=rest)
-    c.check_single()
+    c.check_no_double_start()
 
 
-def as_member(c, group, node, *args):
+def run_as_group_member(c, group, node, *args):
     """As a user who is in this group only."""
     return sh('setpriv', '--reuid', '65534', '--regid', group, '--clear-groups', os.path.join(BIN, 'holdfast'), '--socket',
               c.socket(node), *args, check=False)
 
 
-def as_viewer(c, node, *args):
-    return as_member(c, 'nogroup', node, *args)
+def run_as_viewer(c, node, *args):
+    return run_as_group_member(c, 'nogroup', node, *args)
 
 
-def script_logs(c):
+def check_script_logs(c):
     """Who may change may run a script and name its log, in no place that is root's."""
     with open(f'{c.dir}/scripts/hello', 'w', encoding='ascii') as f:
         f.write('#!/bin/sh\necho "hello from $(id -un)"; exit 3\n')
@@ -720,19 +720,19 @@ def script_logs(c):
     os.mkdir(f'{c.dir}/logs')
     os.chmod(f'{c.dir}/logs', 0o1777)
     for way in ([], ['-h', 'n2']):
-        r = as_member(c, 'daemon', 'n1', *way, 'script', 'run', 'hello', '--log', f'{c.dir}/logs/hello')
+        r = run_as_group_member(c, 'daemon', 'n1', *way, 'script', 'run', 'hello', '--log', f'{c.dir}/logs/hello')
         check(r.returncode == 3, f'the script ends with 3: {r}')
     with open(f'{c.dir}/logs/hello', encoding='ascii') as f:
         check(f.read() == 'hello from root\n' * 2, 'both outputs are in the log')
     check(os.stat(f'{c.dir}/logs/hello').st_uid == 65534, 'the log is of nobody')
-    r = as_member(c, 'daemon', 'n1', 'script', 'run', 'hello', '--log', f'{c.dir}/hello')
+    r = run_as_group_member(c, 'daemon', 'n1', 'script', 'run', 'hello', '--log', f'{c.dir}/hello')
     check(r.returncode == 1 and 'the log file cannot be opened' in r.stderr, f'a folder of root: {r}')
     check(not os.path.exists(f'{c.dir}/hello'), 'nothing was made there')
     c.cli('n1', 'script', 'run', 'hello', '--log', f'{c.dir}/hello', check=False)
     check(os.stat(f'{c.dir}/hello').st_uid == 0, 'root may')
 
 
-def may_not_become_root(c):
+def check_no_privilege_escalation(c):
     """Who may operate cannot bring a configuration: it names programs that run as root on every node."""
     proof = f'{c.dir}/became-root'
     theirs = f'{c.dir}/theirs.conf'
@@ -743,38 +743,38 @@ def may_not_become_root(c):
     os.chmod(theirs, 0o644)
     for way in ([], ['-h', 'n2']):
         for args in (('config', 'apply', '--yes', theirs), ('config', 'export', '--yes', f'{c.dir}/logs/out')):
-            r = as_member(c, 'daemon', 'n1', *way, *args)
+            r = run_as_group_member(c, 'daemon', 'n1', *way, *args)
             check(r.returncode == 77 and 'configuration' in r.stderr, f'{args} is refused: {r}')
     check(not os.path.exists(proof), 'nothing ran')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_remote(use_cluster):
+def test_remote_commands_keep_permissions(use_cluster):
     """Any agent is asked from any server; who may only read here may only read there."""
-    c = use_cluster(Services(lambda c: [group('app', [c.service('sapp')])], agent='operate_group = "daemon"; view_group = "nogroup";'))
+    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])], agent='operate_group = "daemon"; view_group = "nogroup";'))
     os.chmod(c.dir, 0o755)
     c.up().ready('app')
-    c.wait_channels()
+    c.wait_forwarding()
     for n in c.names:
         for at in c.names:
-            told = json.loads(c.cli(at, '--host', n, 'status', '--json').stdout)
-            check(told['self'] == n, f'{told["self"]} answered for {n}')
+            output = json.loads(c.cli(at, '--host', n, 'status', '--json').stdout)
+            check(output['self'] == n, f'{output["self"]} answered for {n}')
     check(json.loads(c.cli('n1', '-h', c.address('n2', 0), 'status', '--json').stdout)['self'] == 'n2', 'by its address')
     c.cli('n1', '-h', 'n3', 'group', 'stop', 'app', '--wait')
     check(not c.running('sapp'), 'it obeys from afar')
-    r = as_viewer(c, 'n1', '-h', 'n2', 'status', '--json')
+    r = run_as_viewer(c, 'n1', '-h', 'n2', 'status', '--json')
     check(json.loads(r.stdout).get('self') == 'n2', f'a viewer may look: {r}')
     for way in ([], ['-h', 'n2'], ['-h', 'n1']):
-        r = as_viewer(c, 'n1', *way, 'group', 'start', 'app')
+        r = run_as_viewer(c, 'n1', *way, 'group', 'start', 'app')
         check(r.returncode not in (0, 4) and 'ermission' in r.stderr + r.stdout, f'a viewer may not change: {way}, {r}')
     check(c.group('n1', 'app')['status'] == 'Offline' and not c.running('sapp'), 'and nothing was done')
-    script_logs(c)
-    may_not_become_root(c)
-    refused(c, 'n1', '-h', 'nowhere', 'status', says='nowhere')
+    check_script_logs(c)
+    check_no_privilege_escalation(c)
+    check_rejected(c, 'n1', '-h', 'nowhere', 'status', says='nowhere')
     c.cli('n2', '-h', 'n1', 'group', 'start', 'app', '--wait')
     c.power_off('n3')
     since = time.monotonic()
-    refused(c, 'n1', '-h', 'n3', 'status', says='n3')
+    check_rejected(c, 'n1', '-h', 'n3', 'status', says='n3')
     took = time.monotonic() - since
     report(f'nine ways, view-only rights hold; a dead server is told after {took:.1f} s')

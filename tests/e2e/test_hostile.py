@@ -14,12 +14,12 @@ import time
 
 import pytest
 
-from lib import BIN, SETTLE, VIP, Cluster, Failure, Varlink, build_helper, check, never_two, other, report, sh, state_of
+from lib import BIN, SETTLE_TIME, VIP, Cluster, Failure, Varlink, build_helper, check, check_single_owner, other_node, report, sh, node_state
 
 pytestmark = pytest.mark.netns
 
 FLOOD_SECONDS = 3
-KINDS = ['junk', 'truncated', 'oversized', 'replayed', 'reflected', 'flipped', 'version', 'key', 'stranger', 'length']
+FLOOD_KINDS = ['junk', 'truncated', 'oversized', 'replayed', 'reflected', 'flipped', 'version', 'key', 'stranger', 'length']
 
 
 # ---- what they share ----
@@ -35,17 +35,17 @@ def start_flood(c, node, peer, kinds, seconds=FLOOD_SECONDS):
     return p
 
 
-def begin(flood):
+def release_flood(flood):
     flood.stdin.write('go\n')
     flood.stdin.flush()
 
 
-def sent(flood):
+def flood_counts(flood):
     words = flood.communicate(timeout=60)[0].split()
     return {k: int(n) for k, n in zip(words[::2], words[1::2])}
 
 
-def watched(c):
+def start_served_watch(c):
     w = c.watch or c.start_watch()
     c.wait('replies', lambda: w.replies(w.now() - 200000))
     return w
@@ -56,7 +56,7 @@ def log_lines(c, node):
         return f.read().splitlines()
 
 
-def text_of(c, log):
+def read_log(c, log):
     with open(f'{c.dir}/{log}', encoding='utf-8', errors='replace') as f:
         return f.read()
 
@@ -66,23 +66,23 @@ def memory_kb(pid):
         return next(int(x.split()[1]) for x in f if x.startswith('VmRSS'))
 
 
-def descriptors(pid):
+def count_descriptors(pid):
     return len(os.listdir(f'/proc/{pid}/fd'))
 
 
-def usage(c, nodes=None):
+def resource_usage(c, nodes=None):
     """node -> (RSS in kB, descriptors) of its agent."""
-    return {n: (memory_kb(c.agents[n].pid), descriptors(c.agents[n].pid)) for n in nodes or c.names}
+    return {n: (memory_kb(c.agents[n].pid), count_descriptors(c.agents[n].pid)) for n in nodes or c.names}
 
 
-def check_flat(before, after, kb=1024):
+def check_no_leak(before, after, kb=1024):
     for n, (rss, fds) in after.items():
         check(rss - before[n][0] <= kb, f'{n} grew from {before[n][0]} to {rss} kB')
         check(fds - before[n][1] <= 2, f'{n} had {before[n][1]} descriptors, now {fds}')
     return max(rss - before[n][0] for n, (rss, _) in after.items())
 
 
-def epochs(c, nodes=None):
+def view_epochs(c, nodes=None):
     return {n: c.status(n)['view']['epoch'] for n in nodes or c.names}
 
 
@@ -108,34 +108,34 @@ def test_heartbeat_flood(cluster):
     """All kinds of bad datagrams at the owner's port, as fast as one core can send them."""
     c = cluster
     owner = c.wait_stable()
-    w = watched(c)
-    peer = other(c, owner)
-    flood = start_flood(c, owner, peer, KINDS)
+    w = start_served_watch(c)
+    peer = other_node(c, owner)
+    flood = start_flood(c, owner, peer, FLOOD_KINDS)
     c.wait('the links to be quiet', lambda: c.status(owner)['lease_valid'])
-    epoch, refused = epochs(c), c.status(owner)['counters']['refused']
-    lines, before = len(log_lines(c, owner)), usage(c)
+    epoch, refused = view_epochs(c), c.status(owner)['counters']['refused']
+    lines, before = len(log_lines(c, owner)), resource_usage(c)
     since = w.now()
     os.sched_setscheduler(flood.pid, os.SCHED_RR, os.sched_param(1))  # an attacker has a core of his own
-    begin(flood)
+    release_flood(flood)
     while flood.poll() is None:
         check(c.cli(owner, 'status', check=False).returncode in (0, 1), 'the command line during the flood')
         time.sleep(0.5)
-    n = sent(flood)['total']
+    n = flood_counts(flood)['total']
     outage = w.outage_ms(since, w.now())
-    check(epochs(c) == epoch, f'views changed: {epoch}, {epochs(c)}')
-    check(c.holders() == [owner], 'the group moved')
-    never_two(w, since, w.now())
+    check(view_epochs(c) == epoch, f'views changed: {epoch}, {view_epochs(c)}')
+    check(c.address_owners() == [owner], 'the group moved')
+    check_single_owner(w, since, w.now())
     check(outage < 200, f'the service was silent for {outage} ms')
     now = c.status(owner)['counters']['refused']
     for reason in ('size', 'magic', 'version', 'key', 'hmac', 'sender', 'replay'):
         check(now[reason] > refused[reason] + 100, f'{reason}: {refused[reason]}, now {now[reason]}')
-    grown = check_flat(before, usage(c))
-    said = log_lines(c, owner)[lines:]
-    told = [x for x in said if 'invalid packets' in x]
-    check(told, f'no word about it in the log: {said}')
-    check(len(said) <= 12, f'{len(said)} log lines: {said}')
+    grown = check_no_leak(before, resource_usage(c))
+    messages = log_lines(c, owner)[lines:]
+    warnings = [x for x in messages if 'invalid packets' in x]
+    check(warnings, f'no word about it in the log: {messages}')
+    check(len(messages) <= 12, f'{len(messages)} log lines: {messages}')
     counted = sum(now.values()) - sum(refused.values())
-    report(f'{n // FLOOD_SECONDS // 1000} thousand a second, {counted * 100 // n} % counted, {len(said)} log lines, '
+    report(f'{n // FLOOD_SECONDS // 1000} thousand a second, {counted * 100 // n} % counted, {len(messages)} log lines, '
            f'+{grown} kB, longest silence {outage:.0f} ms')
 
 
@@ -145,14 +145,14 @@ def test_replayed_heartbeats(cluster):
     """Recorded heartbeats of a lost node keep nobody from seeing that it is lost, nor a restarted agent."""
     c = cluster
     owner = c.wait_stable()
-    w = watched(c)
-    victim = other(c, owner)
+    w = start_served_watch(c)
+    victim = other_node(c, owner)
     left = [n for n in c.names if n != victim]
     third = next(n for n in left if n != owner)
     floods = [start_flood(c, n, victim, ['replayed', 'reflected'], 5) for n in left]
     since = w.now()
     for f in floods:
-        begin(f)
+        release_flood(f)
     c.power_off(victim)
     start = time.monotonic()
     for n in left:
@@ -163,14 +163,14 @@ def test_replayed_heartbeats(cluster):
     c.start(third)
     for n in left:
         c.wait_members(n, left)
-    state = state_of(c, third, victim)
+    state = node_state(c, third, victim)
     # a recording that it had not received before is news, once
     check(state in ('unknown', 'silent', 'left', 'heard', 'isolated'), f'the dead node is {state}')
     for f in floods:
-        sent(f)
+        flood_counts(f)
     for n in left:
         check(sorted(c.status(n)['view']['members']) == sorted(left), f"view {c.status(n)['view']}")
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     c.boot(victim)
     c.wait_stable()
     report(f'out {lost:.0f} ms after its end in spite of its recordings; a restarted agent was not fooled; rejoined')
@@ -191,7 +191,7 @@ def small_disk(c, node, size='6m'):
         c.wait('the disk to be free', lambda: sh('umount', path, check=False).returncode == 0)
 
 
-def fill(path):
+def fill_disk(path):
     """Until not a byte is left."""
     fd = os.open(f'{path}/rubbish', os.O_WRONLY | os.O_CREAT, 0o600)
     with contextlib.suppress(OSError):
@@ -203,25 +203,25 @@ def fill(path):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_full_disk():
+def test_full_state_disk():
     """Full at the first start: refused. Full later: files of fixed size are not concerned."""
     c = Cluster()
     with c.up(start=False), small_disk(c, 'n1') as path:
         os.mkdir(f'{path}/state')
-        fill(path)
+        fill_disk(path)
         c.write_config('n1', c.config_text('n1').replace(path, f'{path}/state'))
         for n in c.names:
             c.start(n)
         code = c.agents['n1'].wait(timeout=60)
-        text = text_of(c, 'n1.log')
+        text = read_log(c, 'n1.log')
         check(code == 1 and path in text and 'No space left' in text, f'exit {code}: {text}')
         os.unlink(f'{path}/rubbish')
         c.start('n1')
         c.wait_stable()
-        fill(path)
+        fill_disk(path)
         for target in ('n2', 'n1'):
             c.cli('n1', 'group', 'move', 'web', target, '--wait')
-        check(c.holders() == ['n1'], 'moved there and back')
+        check(c.address_owners() == ['n1'], 'moved there and back')
         check(c.status('n1')['store_ok'], 'the store failed')
         stop_agent(c, 'n1')
         c.start('n1')
@@ -236,10 +236,10 @@ def fail_writes(pid, fail=True):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_failing_disk(use_cluster):
+def test_failing_state_disk(use_cluster):
     c = use_cluster(Cluster(extra='request_timeout = "3s";').up())
     owner = c.wait_stable()
-    w = watched(c)
+    w = start_served_watch(c)
     bad, third = [n for n in c.names if n != owner]
     child = store_child(c, bad)
     fail_writes(child)
@@ -250,31 +250,31 @@ def test_failing_disk(use_cluster):
     for args in (('group', 'stop', 'web'), ('group', 'move', 'web', third), ('server', 'stop', owner, '--yes')):
         r = c.cli(third, *args, check=False)
         check(r.returncode == 1 and 'state directory' in r.stderr, f'{args}: exit {r.returncode}: {r.stderr}')
-    time.sleep(SETTLE)
-    check(c.holders() == [owner], 'a refused command was carried out')
+    time.sleep(SETTLE_TIME)
+    check(c.address_owners() == [owner], 'a refused command was carried out')
     c.wait('the failure to be shown', lambda: not c.status(bad)['store_ok'])
     check(c.cli(bad, 'status', check=False).returncode == 1, 'exit code of status')
     c.wait('the event store-failed', lambda: c.events(bad, 'store-failed'))
     since = w.now()
     c.power_off(owner)  # it takes both others, one of them without a disk
-    heir = c.wait_owner([bad, third])
+    new_owner = c.wait_owner([bad, third])
     outage = w.outage_ms(since, w.now())
     fail_writes(child, False)
     c.wait('the recovery to be told', lambda: c.events(bad, 'store-recovered'))
     c.wait('the verdict', lambda: c.status(bad)['store_ok'])
-    target = next(n for n in (bad, third) if n != heir)
+    target = next(n for n in (bad, third) if n != new_owner)
     c.wait('a command to be accepted', lambda: c.cli(third, 'group', 'move', 'web', target, '--wait',
                                                      check=False).returncode == 0)
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     report(f'commands refused, failover in {outage:.0f} ms, recovered')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_hanging_disk(use_cluster):
+def test_hanging_state_disk(use_cluster):
     c = use_cluster(Cluster(extra='request_timeout = "2s";').up())
     owner = c.wait_stable()
-    w = watched(c)
+    w = start_served_watch(c)
     bad, third = [n for n in c.names if n != owner]
     child = store_child(c, bad)
     os.kill(child, signal.SIGSTOP)
@@ -283,13 +283,13 @@ def test_hanging_disk(use_cluster):
         c.power_off(owner)
         c.wait_owner([bad, third])
         outage = w.outage_ms(since, w.now())
-        epoch = epochs(c, [bad, third])
+        epoch = view_epochs(c, [bad, third])
         start = time.monotonic()
         r = c.cli(third, 'group', 'stop', 'web', check=False)
         took = time.monotonic() - start
         check(r.returncode != 0 and r.stderr.strip(), f'exit {r.returncode}: {r.stderr}')
         check(took < 10, f'answered after {took} s')
-        check(epochs(c, [bad, third]) == epoch, 'beats depend on the disk')
+        check(view_epochs(c, [bad, third]) == epoch, 'beats depend on the disk')
     finally:
         os.kill(child, signal.SIGCONT)
     c.wait('a command to be accepted', lambda: c.cli(third, 'group', 'start', 'web', '--wait',
@@ -302,7 +302,7 @@ def test_hanging_disk(use_cluster):
     c.kill_agent(bad)
     c.start(bad)
     c.wait('it to be back', lambda: (c.status(bad) or {}).get('view'))
-    check(c.holders() in ([], [owner]), 'the stop was forgotten')
+    check(c.address_owners() in ([], [owner]), 'the stop was forgotten')
     check(len(c.events(bad)) >= before, 'events were lost')
     report(f'hanging: command answered "{r.stderr.strip()}" (exit {r.returncode}), failover {outage:.0f} ms; '
            f'store process killed: nothing lost')
@@ -312,7 +312,7 @@ def test_hanging_disk(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_interfaces(use_cluster):
+def test_missing_and_recreated_interface(use_cluster):
     """Missing at start, taken away while running, back without and with its address."""
     c = use_cluster(Cluster(extra='startup_wait = "1s";').up(start=False))
     sh('ip', '-n', c.ns('n3'), 'link', 'del', 'eth0')
@@ -326,17 +326,17 @@ def test_interfaces(use_cluster):
     c.make_link('n3', 0)
     c.wait_stable()
     sh('ip', '-n', c.ns(owner), 'link', 'del', 'eth0')
-    heir = c.wait_owner([n for n in c.names if n != owner])
+    new_owner = c.wait_owner([n for n in c.names if n != owner])
     c.wait('the loser to let go', lambda: c.status(owner)['groups'][0]['current'] != owner)
     c.make_link(owner, 0, address=False)
     time.sleep(1.5)  # longer than it takes to look for addresses again
-    check(not c.status(owner)['view'] or owner not in c.status(heir)['view']['members'], 'a member without address')
+    check(not c.status(owner)['view'] or owner not in c.status(new_owner)['view']['members'], 'a member without address')
     c.make_link(owner, 0)
     c.wait_stable()
-    check(c.holders() == [heir], f'{c.holders()} instead of {heir}')
+    check(c.address_owners() == [new_owner], f'{c.address_owners()} instead of {new_owner}')
 
 
-def test_bad_starts(use_cluster):
+def test_startup_errors_name_their_cause(use_cluster):
     """Everything that stops a start: a stable exit code and a sentence that names the thing."""
     c = Cluster()
     use_cluster(c.up(start=False))
@@ -364,16 +364,16 @@ def test_bad_starts(use_cluster):
     os.chmod(f'{c.dir}/rubbish', 0o600)
     for what, text, code, words in cases:
         c.write_config('n1', text)
-        run_refused(c, what, [], code, words)
+        check_start_fails(c, what, [], code, words)
     c.write_config('n1', good)
-    run_refused(c, 'a node that does not exist', ['--node', 'nx'], 78, 'nx')
-    run_refused(c, 'no such file', ['--config', '/nowhere'], 66, '/nowhere')
-    run_refused(c, 'a folder', ['--config', c.dir], None, re.escape(c.dir))
-    run_refused(c, 'an option too many', ['--frob'], 64, 'frob')
+    check_start_fails(c, 'a node that does not exist', ['--node', 'nx'], 78, 'nx')
+    check_start_fails(c, 'no such file', ['--config', '/nowhere'], 66, '/nowhere')
+    check_start_fails(c, 'a folder', ['--config', c.dir], None, re.escape(c.dir))
+    check_start_fails(c, 'an option too many', ['--frob'], 64, 'frob')
     report(f'{len(cases) + 4} starts refused, each with its reason')
 
 
-HOLDER = """
+PORT_HOLDER_SCRIPT = """
 import fcntl, os, socket, sys, time
 os.setgroups([]); os.setgid(65534); os.setuid(65534)
 held = [socket.socket(socket.AF_INET, kind) for kind in (socket.SOCK_DGRAM, socket.SOCK_STREAM)]
@@ -395,12 +395,12 @@ def test_ports_in_use(use_cluster):
     os.chmod(c.dir, 0o755)
     c.start('n2')
     c.start('n3')
-    holder = c.spawn('n1', ['python3', '-c', HOLDER, f'{c.dir}/n1'], 'holder')
-    c.wait('the ports to be held', lambda: 'held' in text_of(c, 'holder'))
+    holder = c.spawn('n1', ['python3', '-c', PORT_HOLDER_SCRIPT, f'{c.dir}/n1'], 'holder')
+    c.wait('the ports to be held', lambda: 'held' in read_log(c, 'holder'))
     c.start('n1')
     for words in ('UDP port 7410', 'TCP port 7411'):
-        c.wait(f'a word on {words}', lambda words=words: re.search(f'{words}.*(python3.*)?user nobody', text_of(c, 'n1.log')))
-    check(f'process {holder.pid} (python3)' in text_of(c, 'n1.log'), 'who it is')
+        c.wait(f'a word on {words}', lambda words=words: re.search(f'{words}.*(python3.*)?user nobody', read_log(c, 'n1.log')))
+    check(f'process {holder.pid} (python3)' in read_log(c, 'n1.log'), 'who it is')
     c.wait('holdfastd to answer', lambda: c.status('n1'))
     c.wait('an event', lambda: any('nobody' in e['message'] for e in c.events('n1', 'port-held')))
     check(c.agents['n1'].poll() is None, 'it goes on')
@@ -410,7 +410,7 @@ def test_ports_in_use(use_cluster):
     c.wait('an event', lambda: 'port-free' in c.cli('n1', 'events', '--json').stdout)
     c.wait('the channel', lambda: c.cli('n2', '-h', 'n1', 'status', '--json', check=False).returncode != 4)
     second = c.spawn('n1', c.agents['n1'].args[4:], 'second')
-    check(second.wait(60) == 75 and 'another holdfastd' in text_of(c, 'second'), 'a second agent is still refused')
+    check(second.wait(60) == 75 and 'another holdfastd' in read_log(c, 'second'), 'a second agent is still refused')
 
 
 @pytest.mark.root
@@ -427,7 +427,7 @@ def test_unsafe_path_permissions(use_cluster):
         for loosen, words in ((lambda path=path, mode=mode: os.chmod(path, mode | 0o020), f'chmod go-w {path}'),
                               (lambda path=path: os.chown(path, 65534, 65534), f'chown root {path}')):
             loosen()
-            run_refused(c, f'{place} of others', [], 77, re.escape(words) if place != '../key' else '')
+            check_start_fails(c, f'{place} of others', [], 77, re.escape(words) if place != '../key' else '')
             os.chmod(path, mode)
             os.chown(path, 0, 0)
     os.chmod(f'{c.dir}/n1/scripts', 0o777)
@@ -440,10 +440,10 @@ def test_unsafe_path_permissions(use_cluster):
     r = c.cli('n1', 'script', 'run', 'mine', check=False)
     check(r.returncode == 1 and 'script directory' in r.stderr, r)
     c.wait('the remedy in the log',
-           lambda: f'chmod go-w {c.dir}/n1/scripts' in text_of(c, 'n1.log'))
+           lambda: f'chmod go-w {c.dir}/n1/scripts' in read_log(c, 'n1.log'))
 
 
-def run_refused(c, what, args, code, words, node='n1'):
+def check_start_fails(c, what, args, code, words, node='n1'):
     base = [os.path.join(BIN, 'holdfastd'), '--config', f'{c.dir}/n1/conf', '--node', 'n1']
     r = subprocess.run(['ip', 'netns', 'exec', c.ns(node), *base, *args], capture_output=True, timeout=20, check=False)
     text = r.stderr.decode(errors='replace')
@@ -461,7 +461,7 @@ def connect(path):
     return k
 
 
-def pour(path, chunk, total):
+def flood_socket(path, chunk, total):
     """Sends until `total` bytes or until the agent has enough of it; returns the bytes and the last words."""
     n, last = 0, b''
     with connect(path) as k, contextlib.suppress(OSError):
@@ -474,9 +474,9 @@ def pour(path, chunk, total):
     return n, last
 
 
-def abuse(path):
+def abuse_socket(path):
     """What one client can do to the socket. Returns words about what came of it."""
-    said = []
+    messages = []
     held = []
     for _ in range(200):
         with contextlib.suppress(OSError):
@@ -487,16 +487,16 @@ def abuse(path):
     time.sleep(0.3)
     for k in held:
         k.close()
-    n, _ = pour(path, b'x' * 65536, 100 * 1024 * 1024)
-    said.append(f'{n >> 10} kB without an end taken')
-    pour(path, os.urandom(65536) + b'\0', 4 << 20)
-    pour(path, b'\0' * 65536, 4 << 20)
-    pour(path, b'[' * 60000 + b'\0', 1 << 20)
-    pour(path, b'{"method":' * 6000 + b'\0', 1 << 20)
-    pour(path, b'{"method":"a.b.C","parameters":{"a":' + b'[' * 2000 + b']' * 2000 + b'}}\0', 1 << 20)
+    n, _ = flood_socket(path, b'x' * 65536, 100 * 1024 * 1024)
+    messages.append(f'{n >> 10} kB without an end taken')
+    flood_socket(path, os.urandom(65536) + b'\0', 4 << 20)
+    flood_socket(path, b'\0' * 65536, 4 << 20)
+    flood_socket(path, b'[' * 60000 + b'\0', 1 << 20)
+    flood_socket(path, b'{"method":' * 6000 + b'\0', 1 << 20)
+    flood_socket(path, b'{"method":"a.b.C","parameters":{"a":' + b'[' * 2000 + b']' * 2000 + b'}}\0', 1 << 20)
     many = b'{"method":"io.holdfast.Agent.GetStatus"}\0'
     for more in (b'', b',"more":true', b',"oneway":true'):
-        pour(path, many.replace(b'}', more + b'}') * 500, 2 << 20)  # and never read
+        flood_socket(path, many.replace(b'}', more + b'}') * 500, 2 << 20)  # and never read
     follow = b'{"method":"io.holdfast.Agent.GetEvents","parameters":{"follow":true,"since":0},"more":true}\0'
     slow = []
     for _ in range(30):  # readers that never read
@@ -513,13 +513,13 @@ def abuse(path):
                 k.send(json.dumps(m).encode() + b'\0')
                 reply = k.recv(65536)
                 if b'"error"' not in reply and method not in ('GetEvents', 'GetConfig', 'Explain'):
-                    said.append(f'{method} {parameters}: {reply[:200]}')
+                    messages.append(f'{method} {parameters}: {reply[:200]}')
     for k in slow:
         k.close()
-    return said
+    return messages
 
 
-def abuse_as(path, uid):
+def abuse_socket_as(path, uid):
     """abuse() in a process of its own, as `uid`; returns its words."""
     read, write = os.pipe()
     pid = os.fork()
@@ -530,7 +530,7 @@ def abuse_as(path, uid):
             os.setgroups([])
             os.setgid(uid)
             os.setuid(uid)
-            os.write(write, json.dumps(abuse(path)).encode()[:60000])
+            os.write(write, json.dumps(abuse_socket(path)).encode()[:60000])
             status = 0
         finally:
             os._exit(status)
@@ -544,33 +544,33 @@ def abuse_as(path, uid):
 def test_socket_abuse(cluster):
     c = cluster
     owner = c.wait_stable()
-    w = watched(c)
+    w = start_served_watch(c)
     os.chmod(c.dir, 0o755)
-    epoch, before = epochs(c), usage(c)
+    epoch, before = view_epochs(c), resource_usage(c)
     late = {n: len(c.events(n, 'node-late')) for n in c.names}
     since, words, worst = w.now(), [], 0
     path = c.socket(owner)
     for uid in (0, 65534):
-        pid, out = abuse_as(path, uid)
+        pid, out = abuse_socket_as(path, uid)
         while not select.select([out], [], [], 0.2)[0]:
             start = time.monotonic()
             code = c.cli(owner, 'status', check=False).returncode
             worst = max(worst, time.monotonic() - start)
             # root may use up all places with its own 200 connections; an ordinary user may not
             check(code in (0, 1) or uid == 0 and code == 4, f'the command line of root: exit {code}, abused by {uid}')
-        said = out.read()
+        messages = out.read()
         out.close()
         check(os.waitpid(pid, 0)[1] == 0, f'the abuser with uid {uid} failed')
-        words.append(json.loads(said))
+        words.append(json.loads(messages))
         check(len(words[-1]) == 1, f'taken from {uid}: {words[-1][1:]}')
-    check(epochs(c) == epoch and c.holders() == [owner], 'views or groups changed')
+    check(view_epochs(c) == epoch and c.address_owners() == [owner], 'views or groups changed')
     check(c.cli(owner, 'status', check=False).returncode in (0, 1), 'the command line afterwards')
-    c.wait('the connections to be gone', lambda: descriptors(c.agents[owner].pid) <= before[owner][1] + 2)
-    grown = check_flat(before, usage(c), 6 * 1024)
+    c.wait('the connections to be gone', lambda: count_descriptors(c.agents[owner].pid) <= before[owner][1] + 2)
+    grown = check_no_leak(before, resource_usage(c), 6 * 1024)
     more = {n: len(c.events(n, 'node-late')) - late[n] for n in c.names}
     check(sum(more.values()) <= 2, f'late beats: {more}')
     outage = w.outage_ms(since, w.now())
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     report(f'{words[0][0]}, +{grown} kB, {sum(more.values())} late beats, longest silence {outage:.0f} ms, '
            f'status took at most {worst * 1000:.0f} ms')
 
@@ -592,7 +592,7 @@ def crc32c(data):
     return crc ^ 0xffffffff
 
 
-def other_version(state):
+def with_other_version(state):
     """The same state, soundly written by a program of another version."""
     out = bytearray(state)
     for slot in (0, SLOT):
@@ -606,7 +606,7 @@ def other_version(state):
     return bytes(out)
 
 
-def flip(data, at, bit=0):
+def flip_bit(data, at, bit=0):
     return data[:at] + bytes([data[at] ^ 1 << bit]) + data[at + 1:]
 
 
@@ -618,34 +618,34 @@ def last_record(events):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_damaged_state(cluster):
+def test_damaged_state_prevents_start(cluster):
     """Every kind of damage ends the start with exit 65, says what to do, and is left as it is."""
     c = cluster
     c.wait_stable()
     check(stop_agent(c, 'n3') == 0, 'n3 leaves')
-    folder = f'{c.dir}/n3/state'
-    state, events = (open(f'{folder}/{f}', 'rb').read() for f in ('state', 'events'))
+    directory = f'{c.dir}/n3/state'
+    state, events = (open(f'{directory}/{f}', 'rb').read() for f in ('state', 'events'))
     last = RING_HEADER + last_record(events) * RECORD
     cases = [('state', 'truncated', state[:-1]), ('state', 'empty', b''), ('state', 'one slot', state[:SLOT]),
              ('state', 'oversized', state + b'\0'), ('state', 'zeros', bytes(len(state))),
-             ('state', 'another version', other_version(state)), ('state', 'a sparse terabyte', None)]
-    cases += [('state', f'bit {b} of byte {at}', flip(state, at, b)) for at, b in
+             ('state', 'another version', with_other_version(state)), ('state', 'a sparse terabyte', None)]
+    cases += [('state', f'bit {b} of byte {at}', flip_bit(state, at, b)) for at, b in
               ((0, 0), (5, 1), (9, 3), (24, 7), (600, 2), (SLOT - 1, 0), (SLOT, 5), (2 * SLOT - 1, 7))]
     cases += [('events', 'truncated', events[:-1]), ('events', 'empty', b''), ('events', 'oversized', events + b'\0'),
-              ('events', 'zeros', bytes(len(events))), ('events', 'flipped header', flip(events, 20)),
-              ('events', 'a flipped early record', flip(events, RING_HEADER + 30)),
-              ('events', 'rubbish far away', flip(events, len(events) - 7))]
+              ('events', 'zeros', bytes(len(events))), ('events', 'flipped header', flip_bit(events, 20)),
+              ('events', 'a flipped early record', flip_bit(events, RING_HEADER + 30)),
+              ('events', 'rubbish far away', flip_bit(events, len(events) - 7))]
     for name, what, data in cases:
-        damage(c, folder, name, data)
-        run_damaged(c, folder, name, what)
-        write_file(f'{folder}/{name}', state if name == 'state' else events)
-    os.unlink(f'{folder}/state')
-    run_damaged(c, folder, 'state', 'removed')
-    write_file(f'{folder}/state', state)
-    write_file(f'{folder}/events', flip(events, last + 100))  # the last write was torn
+        damage_file(c, directory, name, data)
+        check_damage_detected(c, directory, name, what)
+        write_file(f'{directory}/{name}', state if name == 'state' else events)
+    os.unlink(f'{directory}/state')
+    check_damage_detected(c, directory, 'state', 'removed')
+    write_file(f'{directory}/state', state)
+    write_file(f'{directory}/events', flip_bit(events, last + 100))  # the last write was torn
     c.start('n3')
     c.wait_stable()
-    c.wait('the torn record to be logged', lambda: 'not written completely' in text_of(c, 'n3.log'))
+    c.wait('the torn record to be logged', lambda: 'not written completely' in read_log(c, 'n3.log'))
     report(f'{len(cases) + 1} damages refused with exit 65 and advice; a torn last record accepted')
 
 
@@ -654,14 +654,14 @@ def write_file(path, data):
         f.write(data)
 
 
-def damage(c, folder, name, data):
+def damage_file(c, folder, name, data):
     if data is None:
         os.truncate(f'{folder}/{name}', 1 << 40)
     else:
         write_file(f'{folder}/{name}', data)
 
 
-def run_damaged(c, folder, name, what):
+def check_damage_detected(c, folder, name, what):
     def look():
         out = {}
         for f in ('state', 'events'):
@@ -670,7 +670,7 @@ def run_damaged(c, folder, name, what):
         return out
     before = look()
     start = time.monotonic()
-    run_refused(c, f'{name}: {what}', ['--node', 'n3', '--config', f'{c.dir}/n3/conf'], 65,
+    check_start_fails(c, f'{name}: {what}', ['--node', 'n3', '--config', f'{c.dir}/n3/conf'], 65,
                 'reset-state|Install the version that wrote it' if name == 'state' else 'move|Move', node='n3')
     check(time.monotonic() - start < 10, f'{name}: {what}: took {time.monotonic() - start} s')
     check(look() == before, f'{name}: {what}: the file was changed')
@@ -692,26 +692,26 @@ def test_reset_state(cluster):
     check(r.returncode == 64 and r.stderr, f'a sound file: exit {r.returncode}: {r.stderr}')
     path = f'{c.dir}/n3/state/state'
     good = open(path, 'rb').read()
-    write_file(path, flip(good, 700))
+    write_file(path, flip_bit(good, 700))
     for wrong in ([], args[:4], ['--epoch', '0', *args[2:]], [*args[:5], '0'], ['--epoch', '99999999999999999999', *args[2:]]):
         r = sh(*tool, *wrong, check=False)
         check(r.returncode == 64 and r.stderr.strip(), f'{wrong}: exit {r.returncode}: {r.stderr}')
     r = sh(os.path.join(BIN, 'holdfast-once'), '--reset-state', '0' * 16, config, '1', '1', '1s', check=False)
     check(r.returncode == 1 and 'another version' in r.stderr, f'for another build: exit {r.returncode}: {r.stderr}')
-    run_refused(c, 'damaged', ['--node', 'n3', '--config', config], 65, 'reset-state', node='n3')
+    check_start_fails(c, 'damaged', ['--node', 'n3', '--config', config], 65, 'reset-state', node='n3')
     time.sleep(1)  # longer than the lease
     seen = [c.status(n) for n in ('n1', 'n2')]
     epoch = max(s['view']['epoch'] for s in seen)
     incarnation = max(k['incarnation'] for s in seen for k in s['servers'] if k['name'] == 'n3')
     r = sh(*tool, '--epoch', str(epoch), '--incarnation', str(incarnation), '--lease', '2s')
     kept = [f for f in os.listdir(os.path.dirname(path)) if f.startswith('state.damaged')]
-    check(kept and open(f'{os.path.dirname(path)}/{kept[0]}', 'rb').read() == flip(good, 700), 'the damaged file is kept')
+    check(kept and open(f'{os.path.dirname(path)}/{kept[0]}', 'rb').read() == flip_bit(good, 700), 'the damaged file is kept')
     c.start('n3')
     c.wait_stable()
     now = next(k['incarnation'] for k in c.status('n1')['servers'] if k['name'] == 'n3')
     check(now > incarnation, f'incarnation {incarnation}, then {now}')
     c.cli('n3', 'group', 'move', 'web', 'n3', '--wait')
-    check(c.holders() == ['n3'], 'it serves again')
+    check(c.address_owners() == ['n3'], 'it serves again')
     report(f'incarnation {incarnation}, then {now}; holds the group again')
 
 
@@ -732,13 +732,13 @@ def exec_cluster(nodes='"n1", "n2", "n3"', start_timeout='20s'):
   {{ type = "exec"; name = "app"; depends = [ "fip1" ]; start = [ "{c.dir}/app", "start" ]; stop = [ "{c.dir}/app", "stop" ];
      start_timeout = "{start_timeout}"; stop_timeout = "20s";
      on_start_failure = "stop-group"; }} ); }} )"""
-    set_mode(c, 'START=true', 'STOP=true')
+    set_app_behaviour(c, 'START=true', 'STOP=true')
     write_file(f'{c.dir}/app', APP.format(d=c.dir).encode())
     os.chmod(f'{c.dir}/app', 0o755)
     return c
 
 
-def set_mode(c, *lines):
+def set_app_behaviour(c, *lines):
     write_file(f'{c.dir}/mode.new', ('\n'.join(lines) + '\n').encode())
     os.rename(f'{c.dir}/mode.new', f'{c.dir}/mode')
 
@@ -750,7 +750,7 @@ def group_status(c, at='n1'):
 def restart_group(c):
     """Stops and starts the group; True when it is online."""
     c.cli('n1', 'group', 'stop', 'web', '--wait', check=False)
-    c.wait('the group to be offline', lambda: group_status(c) == 'Offline' and not c.holders())
+    c.wait('the group to be offline', lambda: group_status(c) == 'Offline' and not c.address_owners())
     c.cli('n1', 'group', 'start', 'web', '--wait', check=False)
     return c.wait('the start to end', lambda: group_status(c) in ('Online', 'Error') and group_status(c)) == 'Online'
 
@@ -762,8 +762,8 @@ def test_misbehaving_programs(use_cluster):
     c = use_cluster(exec_cluster('"n1"', start_timeout='4s').up())
     c.wait_stable()
     c.wait('the group', lambda: group_status(c) == 'Online')
-    w, before = watched(c), usage(c)
-    epoch, since = epochs(c), w.now()
+    w, before = start_served_watch(c), resource_usage(c)
+    epoch, since = view_epochs(c), w.now()
     nice = {  # these are started, whatever they leave behind
         'floods its output': 'head -c 3000000 /dev/zero | tr "\\\\0" "x"; head -c 200000 /dev/urandom >&2',
         'leaves a grandchild with its output': f'(sleep 600 & echo $! >>{c.dir}/pids)',
@@ -771,7 +771,7 @@ def test_misbehaving_programs(use_cluster):
         'closes its input and output': 'exec <&- >&- 2>&-',
     }
     for what, start in nice.items():
-        set_mode(c, f"START='{start}'")
+        set_app_behaviour(c, f"START='{start}'")
         check(restart_group(c), f'a program that {what}: {group_status(c)}')
     bad = {  # these are failures; the group ends in Error, the agent does not
         'ignores SIGTERM': 'trap "" TERM; while :; do sleep 0.1; done',
@@ -779,9 +779,9 @@ def test_misbehaving_programs(use_cluster):
         'kills itself': 'kill -SEGV $$',
     }
     for what, start in bad.items():
-        set_mode(c, f"START='{start}'")
+        set_app_behaviour(c, f"START='{start}'")
         check(not restart_group(c), f'a program that {what} was taken for started')
-        c.wait(f'{what}: the address to be removed', lambda: not c.holders())
+        c.wait(f'{what}: the address to be removed', lambda: not c.address_owners())
     for what, spoil in (('missing', os.unlink), ('not executable', lambda p: os.chmod(p, 0o644))):
         program = open(f'{c.dir}/app', 'rb').read()
         # a stop that cannot be run blocks: start from offline
@@ -793,11 +793,11 @@ def test_misbehaving_programs(use_cluster):
         check('cannot execute the program' in text, f'{what}: {text}')
         write_file(f'{c.dir}/app', program)
         os.chmod(f'{c.dir}/app', 0o755)
-        set_mode(c, 'START=true')
+        set_app_behaviour(c, 'START=true')
         check(restart_group(c), f'{what}: put right, and started again')
-    check(epochs(c) == epoch, 'the view changed')
-    grown = check_flat(before, usage(c))
-    never_two(w, since, w.now())
+    check(view_epochs(c) == epoch, 'the view changed')
+    grown = check_no_leak(before, resource_usage(c))
+    check_single_owner(w, since, w.now())
     left = open(f'{c.dir}/pids', encoding='ascii').read().split()
     for pid in left:
         with contextlib.suppress(ProcessLookupError):
@@ -807,49 +807,49 @@ def test_misbehaving_programs(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_failed_stop(use_cluster):
+def test_failed_stop_blocks_takeover(use_cluster):
     """A stop that fails: nobody else takes the group until it has been put right."""
     c = use_cluster(exec_cluster().up())
     owner = c.wait_stable()
     c.wait('the group', lambda: group_status(c) == 'Online')
-    w = watched(c)
+    w = start_served_watch(c)
     since = w.now()
-    set_mode(c, 'START=true', 'STOP="echo cannot let go; exit 9"')
-    r = c.cli(owner, 'group', 'move', 'web', other(c, owner), '--wait', check=False)
+    set_app_behaviour(c, 'START=true', 'STOP="echo cannot let go; exit 9"')
+    r = c.cli(owner, 'group', 'move', 'web', other_node(c, owner), '--wait', check=False)
     check(r.returncode != 0, f'a move whose stop failed: exit {r.returncode}, {r.stdout}')
-    c.wait('the group to be shown in error', lambda: group_status(c, other(c, owner)) == 'Error')
-    time.sleep(SETTLE)
-    check(not [n for n in c.holders() if n != owner], 'another node took it')
+    c.wait('the group to be shown in error', lambda: group_status(c, other_node(c, owner)) == 'Error')
+    time.sleep(SETTLE_TIME)
+    check(not [n for n in c.address_owners() if n != owner], 'another node took it')
     texts = ' '.join(e['message'] for e in c.events(owner, 'resource-stop-failed'))
     check('exit status 9' in texts, f'events: {texts}')
-    check(c.status(other(c, owner))['groups'][0]['current'] == owner, f"{c.status(owner)['groups']}")
+    check(c.status(other_node(c, owner))['groups'][0]['current'] == owner, f"{c.status(owner)['groups']}")
     verdict = c.status(owner)['verdict']
     check(verdict['level'] != 'healthy' and 'web' in ' '.join([verdict['text'], *verdict['reasons']]), f'{verdict}')
-    set_mode(c, 'START=true')
+    set_app_behaviour(c, 'START=true')
     start = time.monotonic()
     c.cli(owner, 'group', 'stop', 'web', '--wait')
     check(time.monotonic() - start < 10, 'the repaired stop was not tried at once')
-    c.cli(owner, 'group', 'start', 'web', other(c, owner), '--wait')
+    c.cli(owner, 'group', 'start', 'web', other_node(c, owner), '--wait')
     c.wait('the group', lambda: group_status(c) == 'Online')
-    check(c.holders() == [other(c, owner)], f'{c.holders()}')
-    never_two(w, since, w.now())
+    check(c.address_owners() == [other_node(c, owner)], f'{c.address_owners()}')
+    check_single_owner(w, since, w.now())
     report(f'stayed put and said why ("{verdict["text"]}"); repaired, stopped, started elsewhere')
 
 
 # ---- 8. flapping, for long ----
 
 # As many departures as never make a quarantine, at the shortest window.
-FLAPPY = 'flap_limit = 8; flap_window = "1s"; quarantine = "1s"; quarantine_max = "1s";'
+NO_QUARANTINE = 'flap_limit = 8; flap_window = "1s"; quarantine = "1s"; quarantine_max = "1s";'
 
 
-def small_ring(c):
+def use_small_event_ring(c):
     """The event ring of the smallest size, so that it is soon full, and memory can be seen to be flat."""
     text = c.config_text
     c.config_text = lambda node: text(node).replace('agent = {', 'agent = { event_records = 256;')
     return c
 
 
-def flap(c, times):
+def flap_member(c, times):
     """A member leaves and joins so often. Returns the view changes that another one saw."""
     owner = c.wait_stable()
     bad, watcher = [n for n in c.names if n != owner]
@@ -870,20 +870,20 @@ def flap(c, times):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_flaps():
+def test_membership_flaps_do_not_leak():
     """Membership flaps leave nothing behind."""
     flap_repeatedly(20)
 
 
 def flap_repeatedly(times):
     """The first flaps are not measured, because they fill the bounded buffers."""
-    with small_ring(Cluster(detection='60ms', extra=FLAPPY)).up() as c:
-        flap(c, 8)
-        before = usage(c)
-        epochs_seen, _ = flap(c, times)
-        after = usage(c)
+    with use_small_event_ring(Cluster(detection='60ms', extra=NO_QUARANTINE)).up() as c:
+        flap_member(c, 8)
+        before = resource_usage(c)
+        epochs_seen, _ = flap_member(c, times)
+        after = resource_usage(c)
         check(epochs_seen >= 2 * times, f'{epochs_seen} views for {times} flaps')
-        grown = check_flat(before, after, 256)
+        grown = check_no_leak(before, after, 256)
         report(f'{times} flaps, {epochs_seen} views: RSS {max(r for r, _ in before.values())} kB, then '
                f'{max(r for r, _ in after.values())} kB (at most +{grown}), {max(f for _, f in after.values())} descriptors')
 
@@ -900,8 +900,8 @@ def test_key_rotation_under_load(use_cluster):
         c.write_config(n, c.config_text(n).replace(f'"{c.dir}/key"', f'"{c.dir}/{n}/key"'))
         c.start(n)
     c.wait_stable()
-    w = watched(c)
-    since, moves, epoch = w.now(), 0, epochs(c)
+    w = start_served_watch(c)
+    since, moves, epoch = w.now(), 0, view_epochs(c)
     sh(os.path.join(BIN, 'holdfast'), 'keygen', '--rotate', f'{c.dir}/key')
     both = open(f'{c.dir}/key', encoding='ascii').read()
     keys = [x for x in both.split() if len(x) == 64]
@@ -914,7 +914,7 @@ def test_key_rotation_under_load(use_cluster):
             for target in ('n2', 'n1'):
                 c.cli(n, 'group', 'move', 'web', target, '--wait')
                 moves += 1
-    check(epochs(c) == epoch, 'a view was lost')
+    check(view_epochs(c) == epoch, 'a view was lost')
     refused = c.status('n1')['counters']['refused']
     check(refused['key'] == 0 and refused['hmac'] == 0, f'beats were refused: {refused}')
     write_file(f'{c.dir}/n2/key', b'rubbish\n')  # an unreadable key: the old one stays
@@ -923,7 +923,7 @@ def test_key_rotation_under_load(use_cluster):
     write_file(f'{c.dir}/n3/key', (keys[1] + '\n').encode())  # back to the old key alone: kept out
     c.signal('n3', signal.SIGHUP, tree=False)
     c.wait_members('n1', ['n1', 'n2'])
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     report(f'{moves} moves, no view lost, no beat refused; a broken file changes nothing; the old key alone is kept out')
 
 
@@ -933,15 +933,15 @@ def test_two_boot_at_once(cluster):
     """Two of three lose power, and boot at the same moment; over and over, the third alone holds nothing."""
     c = cluster
     owner = c.wait_stable()
-    w = watched(c)
+    w = start_served_watch(c)
     since, rounds = w.now(), 2
     for _ in range(rounds):
         two = [n for n in c.names if n != owner]
         for n in two:
             c.power_off(n)
-        c.wait('the last one to let go', lambda: not c.holders())
+        c.wait('the last one to let go', lambda: not c.address_owners())
         for n in two:
             c.boot(n)
         owner = c.wait_stable()
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     report(f'{rounds} times, service back each time')

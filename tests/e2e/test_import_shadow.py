@@ -9,17 +9,17 @@ import time
 
 import pytest
 
-from lib import BIN, check, needs, report, sh
-from test_network_managers import Pings, Shared, start_keepalived
+from lib import BIN, check, require_dependency, report, sh
+from test_network_managers import PingClient, NetworkManagerCluster, start_keepalived
 
 pytestmark = pytest.mark.root
 
-ITS = '10.90.0.210'
-NEAR = 0.1  # seconds between the outage that is told and the client's
+KEEPALIVED_VIP = '10.90.0.210'
+TOLERANCE_S = 0.1  # seconds between the outage that is told and the client's
 CHECK = 'vrrp_script gone { script "/nowhere/check" }\n'
 
 
-class Follower:
+class Observer:
     """Tells people on one node, or a program."""
 
     def __init__(self, c, node, *options):
@@ -35,20 +35,20 @@ class Follower:
         return self.process.wait(20)
 
 
-def state(c, node):
+def network_state(c, node):
     """What others could notice on a node."""
-    asked = ('ip -d link', 'ip addr', 'ip route show table all', 'ip -6 route show table all', 'ip rule', 'ss -Hlntu', 'nft list ruleset',
+    commands = ('ip -d link', 'ip addr', 'ip route show table all', 'ip -6 route show table all', 'ip rule', 'ss -Hlntu', 'nft list ruleset',
              'bpftool net', 'tc qdisc')
-    return {command: sorted(c.run_in(node, *command.split()).stdout.splitlines()) for command in asked}
+    return {command: sorted(c.run_in(node, *command.split()).stdout.splitlines()) for command in commands}
 
 
-def outage(client, since):
+def longest_outage(client, since):
     """The longest, in seconds."""
     times = [at for at, _ in client.replies() if at > since - 0.1]
     return max(b - a for a, b in zip(times, times[1:]))
 
 
-def seconds(text):
+def reported_outage(text):
     """Of the first failover."""
     number, unit = re.search(r'moved from.* for ([0-9.]+) (ms|s)', text).groups()
     return float(number) / (1000 if unit == 'ms' else 1)
@@ -56,44 +56,44 @@ def seconds(text):
 
 @pytest.mark.serial
 def test_observe_keepalived(use_cluster):
-    needs('daemons')
-    c = use_cluster(Shared())
+    require_dependency('daemons')
+    c = use_cluster(NetworkManagerCluster())
     c.make_net()
-    start_keepalived(c, 'n1', ITS, '200')
-    start_keepalived(c, 'n2', ITS)
-    c.wait('the address', lambda: ITS in c.addresses('n1') and ITS not in c.addresses('n2'))
+    start_keepalived(c, 'n1', KEEPALIVED_VIP, '200')
+    start_keepalived(c, 'n2', KEEPALIVED_VIP)
+    c.wait('the address', lambda: KEEPALIVED_VIP in c.addresses('n1') and KEEPALIVED_VIP not in c.addresses('n2'))
     with open(f'{c.here("n2")}/run/keepalived.conf', encoding='ascii') as f:
         text = f.read()
     with open(f'{c.dir}/followed.conf', 'w', encoding='ascii') as f:
         f.write(CHECK + text.replace('priority', 'track_script { gone }\n priority'))
-    client = Pings(c, ITS)
+    client = PingClient(c, KEEPALIVED_VIP)
     c.wait('replies', lambda: client.answered(0))
-    before = {node: state(c, node) for node in c.names}
-    heir, third = Follower(c, 'n2', '--json'), Follower(c, 'n3')
-    c.wait('it to see the owner', lambda: f'{ITS}: ' in third.text() and c.run_in('n2', 'cat', '/proc/net/packet').stdout.count('0806'))
-    check({node: state(c, node) for node in c.names} == before, 'something is different while it runs')
+    before = {node: network_state(c, node) for node in c.names}
+    standby, third = Observer(c, 'n2', '--json'), Observer(c, 'n3')
+    c.wait('it to see the owner', lambda: f'{KEEPALIVED_VIP}: ' in third.text() and c.run_in('n2', 'cat', '/proc/net/packet').stdout.count('0806'))
+    check({node: network_state(c, node) for node in c.names} == before, 'something is different while it runs')
 
     since = time.time()
     c.cut('n1', 0)
     c.wait('the failover', lambda: 'moved from' in third.text() and client.answered(time.time() - 0.1))
-    real = outage(client, since)
-    told = [seconds(third.text())]
+    real = longest_outage(client, since)
+    reported = [reported_outage(third.text())]
     c.mend('n1', 0)
-    c.wait('its return', lambda: third.text().count('moved from') == 2 and ITS not in c.addresses('n2'))
+    c.wait('its return', lambda: third.text().count('moved from') == 2 and KEEPALIVED_VIP not in c.addresses('n2'))
 
-    sh('ip', '-n', c.ns('n2'), 'addr', 'add', f'{ITS}/24', 'dev', 'eth0')
+    sh('ip', '-n', c.ns('n2'), 'addr', 'add', f'{KEEPALIVED_VIP}/24', 'dev', 'eth0')
     c.wait('both to be seen', lambda: 'two machines have it' in third.text())
-    sh('ip', '-n', c.ns('n2'), 'addr', 'del', f'{ITS}/24', 'dev', 'eth0')
+    sh('ip', '-n', c.ns('n2'), 'addr', 'del', f'{KEEPALIVED_VIP}/24', 'dev', 'eth0')
     c.wait('one to be seen', lambda: 'one machine has it again' in third.text())
-    check((heir.end(), third.end()) == (1, 1), 'the exit status is not 1')
+    check((standby.end(), third.end()) == (1, 1), 'the exit status is not 1')
 
-    c.wait('all to be as before', lambda: {node: state(c, node) for node in c.names} == before)
-    found = json.loads(heir.text())
+    c.wait('all to be as before', lambda: {node: network_state(c, node) for node in c.names} == before)
+    found = json.loads(standby.text())
     address = found['addresses'][0]
-    told.append(address['nobody'][0]['seconds'])
-    check(all(abs(one - real) <= NEAR for one in told), f'the client was without it for {real:.3f} s; told were {told}')
+    reported.append(address['nobody'][0]['seconds'])
+    check(all(abs(one - real) <= TOLERANCE_S for one in reported), f'the client was without it for {real:.3f} s; told were {reported}')
     check(address['two'] and len(address['nobody']) == 2, f'told was {address}')
     check([one['problem'] for one in found['checks']] == ['/nowhere/check does not exist'], f'checks: {found["checks"]}')
-    check(ITS in found['config'] and 'check gone does not work' in third.text(), 'the configuration or the check is missing')
-    check(not os.path.exists(f'/proc/{heir.process.pid}'), 'it still runs')
-    report(f'outage {real * 1000:.0f} ms, told as {told[1] * 1000:.0f} and from a third node {told[0] * 1000:.0f} ms')
+    check(KEEPALIVED_VIP in found['config'] and 'check gone does not work' in third.text(), 'the configuration or the check is missing')
+    check(not os.path.exists(f'/proc/{standby.process.pid}'), 'it still runs')
+    report(f'outage {real * 1000:.0f} ms, told as {reported[1] * 1000:.0f} and from a third node {reported[0] * 1000:.0f} ms')

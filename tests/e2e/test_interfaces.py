@@ -5,8 +5,8 @@ import time
 
 import pytest
 
-from lib import BIN, TOP, Cluster, check, needs, never_two, other
-from power import Powered
+from lib import BIN, TOP, Cluster, check, require_dependency, check_single_owner, other_node
+from power import PoweredCluster
 
 pytestmark = pytest.mark.netns
 
@@ -14,7 +14,7 @@ DAEMONS = '/var/cache/holdfast-test/daemons'  # unpacked by packaging/install-de
 FENCE_DELAY_S = 1.5  # longer than priority_delay: fencing would have begun by then
 
 
-def reasons(c, node):
+def status_reasons(c, node):
     return ' '.join(c.status(node)['verdict']['reasons'])
 
 
@@ -33,7 +33,7 @@ def test_shared_device_and_interface_down_are_reported(use_cluster):
     check(not warned('n1'), 'separate interfaces are reported as shared')
     c.ip('n3', 'link set eth1 down')
     c.wait('n1 to know why', lambda: 'node n3: interface eth1 of link 2 was taken down'
-           in reasons(c, 'n1'))
+           in status_reasons(c, 'n1'))
 
     # Link 2 of n3 now runs over eth0, like a VLAN on a trunk port.
     c.ip('n3', 'addr flush dev eth1', 'link add mv0 link eth0 up type macvlan',
@@ -48,7 +48,7 @@ def test_shared_device_and_interface_down_are_reported(use_cluster):
 
     c.ip('n3', 'link del mv0', 'link set eth1 up', f'addr add {c.address("n3", 1)}/24 dev eth1')
     c.wait('the warning to end', lambda: not any(map(warned, c.names)))
-    c.wait('the reason to end', lambda: 'taken down' not in reasons(c, 'n1'))
+    c.wait('the reason to end', lambda: 'taken down' not in status_reasons(c, 'n1'))
 
 
 class Ifupdown:
@@ -90,13 +90,13 @@ class Ifupdown:
 @pytest.mark.slow
 def test_restart_of_networking_hands_over(use_cluster):
     """`systemctl restart networking` runs `ifdown -a` and `ifup -a`."""
-    needs('daemons')
-    c = Powered()
+    require_dependency('daemons')
+    c = PoweredCluster()
     c.heartbeat = [0, 1]
     use_cluster(c).up()
     owner = c.wait_stable()
-    heir = other(c, owner)
-    c.wait('both links', lambda: 'link' not in reasons(c, owner))
+    standby = other_node(c, owner)
+    c.wait('both links', lambda: 'link' not in status_reasons(c, owner))
     w = c.start_watch()
     ifupdown = Ifupdown(c, owner)
 
@@ -105,17 +105,17 @@ def test_restart_of_networking_hands_over(use_cluster):
     check(c.wait_stable() == owner, 'the group has moved')
 
     check('leaving the cluster' in ifupdown.run('ifdown -a'), 'it did not say that it leaves')
-    c.wait_owner([heir])
+    c.wait_owner([standby])
     c.wait('the node to be silent', lambda: not any(
-        link['status'] == 'Normal' for s in c.status(heir)['servers'] for link in s['links']))
+        link['status'] == 'Normal' for s in c.status(standby)['servers'] for link in s['links']))
     time.sleep(FENCE_DELAY_S)
     check('rejoining' in ifupdown.run('ifup -a'), 'it did not say that it rejoins')
     c.wait_stable()
 
     # A stop by an administrator outlasts the restart.
-    c.cli(heir, 'server', 'stop', owner, '--yes', '--wait')
+    c.cli(standby, 'server', 'stop', owner, '--yes', '--wait')
     check('holdfast' not in ifupdown.run('ifdown -a') + ifupdown.run('ifup -a'), 'the hook acted')
 
     for node in c.names:
         check(not c.offs(node) and not c.events(node, 'fence-started'), f'fencing on {node}')
-    never_two(w, 0, w.now())
+    check_single_owner(w, 0, w.now())

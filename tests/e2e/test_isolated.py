@@ -9,12 +9,12 @@ import time
 import pytest
 
 from lib import Skipped, build_helper, check, report, sh
-from test_volumes import Volumes, ready
+from test_volumes import VolumeCluster, start_cluster
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 PORT = 7778
-ASK = r"""import socket, sys
+QUERY_SCRIPT = r"""import socket, sys
 s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 s.settimeout(float(sys.argv[3]))
 try:
@@ -26,7 +26,7 @@ except OSError:
 """
 
 
-class Isolated(Volumes):
+class IsolatedUnitCluster(VolumeCluster):
     """With a service on each node that answers by any address. Nothing could reset a node."""
 
     def __init__(self, **kw):
@@ -45,14 +45,14 @@ class Isolated(Volumes):
     def own_mounts(self, node):
         if node in self.witnesses:
             return ''
-        bus, folder = f'{self.dir}/{node}/bus', f'{self.dir}/{node}/systemd'
+        bus, directory = f'{self.dir}/{node}/bus', f'{self.dir}/{node}/systemd'
         if node not in self.units:
-            os.makedirs(f'{folder}/system')
-            args = [build_helper('units', '-lsystemd', '-lbpf'), bus, f'{self.cgroups()[0]}/{self.ns(node)}', self.bpf, folder, self.probe, 'respond', node, str(PORT)]
+            os.makedirs(f'{directory}/system')
+            args = [build_helper('units', '-lsystemd', '-lbpf'), bus, f'{self.cgroups()[0]}/{self.ns(node)}', self.bpf, directory, self.probe, 'respond', node, str(PORT)]
             # not by `ip netns exec`, which hides the cgroups
-            self.units[node] = self.spawn_here(['nsenter', f'--net=/run/netns/{self.ns(node)}', *args], f'{node}.units')
+            self.units[node] = self.spawn_on_host(['nsenter', f'--net=/run/netns/{self.ns(node)}', *args], f'{node}.units')
             self.wait('its socket', lambda: os.path.exists(bus))
-        return f'mkdir -p /run/systemd; mount --bind {folder} /run/systemd; mount --bind {self.bpf} /sys/fs/bpf; export DBUS_SYSTEM_BUS_ADDRESS=unix:path={bus}; {super().own_mounts(node)}'
+        return f'mkdir -p /run/systemd; mount --bind {directory} /run/systemd; mount --bind {self.bpf} /sys/fs/bpf; export DBUS_SYSTEM_BUS_ADDRESS=unix:path={bus}; {super().own_mounts(node)}'
 
     def close(self):
         for process in self.units.values():
@@ -69,36 +69,36 @@ class Isolated(Volumes):
         with open(f'{self.dir}/{node}.units', encoding='utf-8') as f:
             return f.read().split()
 
-    def asks(self, node, seconds=20):
+    def query_service(self, node, seconds=20):
         """Who answers at the own address of that node, which no lease is about."""
-        return self.run_in('c', 'python3', '-c', ASK, self.address(node, 0), str(PORT), str(seconds)).stdout.strip()
+        return self.run_in('c', 'python3', '-c', QUERY_SCRIPT, self.address(node, 0), str(PORT), str(seconds)).stdout.strip()
 
 
-def test_isolated_units(use_cluster):
+def test_unit_is_isolated_when_daemon_hangs(use_cluster):
     """An agent hangs, nothing can stop its service, and nobody waits for that: it reaches nobody, and stops before anything else when the agent goes on."""
     group = '( { name = "app"; nodes = [ "n1", "n2" ]; resources = ( %s { type = "systemd"; name = "service"; unit = "app.service"; isolate_on_quorum_loss = true; } ); } )'
     # from the beginning: what was granted before a change is waited for as it was granted
-    c = use_cluster(Isolated(extra='stall_timeout = "1s";', groups=group % ''))
-    ready(c)
+    c = use_cluster(IsolatedUnitCluster(extra='stall_timeout = "1s";', groups=group % ''))
+    start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')
     c.groups = group % '{ type = "volume"; name = "disk"; volume = "db"; },'
     with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n1'))
     c.cli('n1', 'config', 'apply', f'{c.dir}/new.conf', '--yes', '--stop-groups')
-    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
     owner = c.wait_group('n3', 'app')['current']
-    heir = 'n2' if owner == 'n1' else 'n1'
-    c.wait('it to serve', lambda: c.asks(owner) == owner)
+    new_owner = 'n2' if owner == 'n1' else 'n1'
+    c.wait('it to serve', lambda: c.query_service(owner) == owner)
     c.freeze(owner)
     since = time.monotonic()
-    c.wait_group('n3', 'app', current=[heir])
+    c.wait_group('n3', 'app', current=[new_owner])
     took = time.monotonic() - since
-    c.wait('the other one to serve', lambda: c.asks(heir) == heir)
+    c.wait('the other one to serve', lambda: c.query_service(new_owner) == new_owner)
     check(c.said(owner)[-1] == 'started', f'it has stopped, so this tries nothing: {c.said(owner)}')
-    check(c.asks(owner, 0.5) == '', 'two answer')
+    check(c.query_service(owner, 0.5) == '', 'two answer')
     c.thaw(owner)
     c.wait_members('n3', c.names)
     c.wait('its groups to be stopped', lambda: c.said(owner)[-1] == 'stopped')
-    c.wait_copies('n3', 'db', n1='complete', n2='complete')
-    check(c.said(heir)[-1] == 'started', f'the new one was disturbed: {c.said(heir)}')
+    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    check(c.said(new_owner)[-1] == 'started', f'the new one was disturbed: {c.said(new_owner)}')
     report(f'taken over in {took:.1f} s from {owner}, whose service went on and reached nobody')

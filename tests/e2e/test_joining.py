@@ -9,26 +9,26 @@ import pytest
 
 import execs
 from lib import BIN, EXIT_HOT_RESTART, check, report, sh
-from test_arbiter import Fresh
+from test_arbiter import FreshMachines
 
 pytestmark = pytest.mark.root
 
-COMMAND = re.compile(r'holdfast join (\S+)\s+It asks for this code: (\S+)')
+JOIN_INSTRUCTIONS = re.compile(r'holdfast join (\S+)\s+It asks for this code: (\S+)')
 
 
-def arguments():
+def all_command_lines():
     """Of all programs, as any user sees them."""
     for pid in filter(str.isdigit, os.listdir('/proc')):
         with contextlib.suppress(OSError), open(f'/proc/{pid}/cmdline', 'rb') as f:
             yield f.read()
 
 
-def uid(pid):
+def process_uid(pid):
     with open(f'/proc/{pid}/status', encoding='ascii') as f:
         return int(re.search(r'Uid:	(\d+)', f.read()).group(1))
 
 
-def memory(pid):
+def process_memory(pid):
     """What who takes a process over finds in it."""
     with open(f'/proc/{pid}/maps', encoding='ascii') as maps, open(f'/proc/{pid}/mem', 'rb', 0) as mem:
         for line in maps:
@@ -38,7 +38,7 @@ def memory(pid):
                 yield mem.read(end - start)
 
 
-class Machines(Fresh):
+class SetupMachines(FreshMachines):
     code = None
 
     def __init__(self, nodes=2, **kw):
@@ -76,7 +76,7 @@ class Machines(Fresh):
 
     def command(self, but=(), of='setup'):
         """What a command on n1 says is to be run: address and code."""
-        return self.wait('a code', lambda: [m.groups() for m in COMMAND.finditer(self.said('n1', of)) if m.groups() not in but])[-1]
+        return self.wait('a code', lambda: [m.groups() for m in JOIN_INSTRUCTIONS.finditer(self.said('n1', of)) if m.groups() not in but])[-1]
 
     def lose(self, node):
         """Its machine is thrown away; one that has never seen Holdfast has its name and addresses."""
@@ -88,7 +88,7 @@ class Machines(Fresh):
     def ended(self, process, what):
         """Starts the agents that systemd was told to start, until the command has ended. Meanwhile a local user looks for the code."""
         def done():
-            check(not [a for a in arguments() if self.code and self.code in a], 'every local user can read the code')
+            check(not [a for a in all_command_lines() if self.code and self.code in a], 'every local user can read the code')
             for n in [n for n, agent in self.agents.items() if agent.poll() in (-9, EXIT_HOT_RESTART)]:
                 del self.agents[n]
             for n in self.names:
@@ -103,26 +103,26 @@ class Machines(Fresh):
         code = self.ended(self.begin_join(node, address, code), 'join')
         return code, self.said(node, 'join')
 
-    def knock(self, node, address):
+    def connect_without_code(self, node, address):
         """A stranger, who has no code; the process of n1 that speaks to him."""
         self.spawn(node, ['bash', '-c', f'exec 3<>/dev/tcp/{address}; exec sleep 60'], f'{node}.knock')
 
         def strangers():
             for pid in filter(str.isdigit, os.listdir('/proc')):
                 with contextlib.suppress(OSError):
-                    if os.readlink(f'/proc/{pid}/exe').endswith('/holdfast-setup') and os.stat(f'/proc/{pid}/ns/net').st_ino == home and uid(pid) == 65534:
+                    if os.readlink(f'/proc/{pid}/exe').endswith('/holdfast-setup') and os.stat(f'/proc/{pid}/ns/net').st_ino == home and process_uid(pid) == 65534:
                         yield pid
 
         home = os.stat(f'/proc/{self.responders["n1"].pid}/ns/net').st_ino
         return self.wait('somebody to speak to a stranger', lambda: list(strangers()))[0]
 
-    def untouched(self):
+    def is_unconfigured(self):
         return not [n for n in self.names for f in ('key', 'holdfast.conf') if os.path.exists(f'{self.dir}/{n}.root/etc/holdfast/{f}')]
 
 
 def test_setup_and_join(use_cluster):
     """Two commands: a cluster of two nodes and two networks, with a floating IP that clients reach."""
-    c = use_cluster(Machines(links=2))
+    c = use_cluster(SetupMachines(links=2))
     c.make_net()
     setup = c.begin('n1', 'setup', '--yes')
     address, code = c.command()
@@ -132,9 +132,9 @@ def test_setup_and_join(use_cluster):
     for n in c.names:
         c.wait(f'{n} to be healthy',
                lambda n=n: c.on(n, f'{BIN}/holdfast', 'status', check=False).returncode == 0)
-        told = c.on(n, f'{BIN}/holdfast', 'status').stdout
-        check(told.startswith('healthy: all groups are online'), told)
-        check('for full protection: ' in told and 'network' not in told, told)
+        output = c.on(n, f'{BIN}/holdfast', 'status').stdout
+        check(output.startswith('healthy: all groups are online'), output)
+        check('for full protection: ' in output and 'network' not in output, output)
     with open(f'{c.dir}/n2.root/etc/holdfast/holdfast.conf', encoding='utf-8') as f:
         text = f.read()
     check('"10.0.0.2", "10.1.0.2"' in text and 'arbiter = "10.0.0.254"; detection_time = "240ms"' in text, text)
@@ -148,7 +148,7 @@ def test_setup_and_join(use_cluster):
 @pytest.mark.slow
 def test_setup_skips_link_on_same_device(use_cluster):
     """The second network of n2 is stacked on its first interface, like a VLAN on a bond."""
-    c = use_cluster(Machines(links=2))
+    c = use_cluster(SetupMachines(links=2))
     c.make_net()
     c.ip('n2', 'addr flush dev eth1', 'link add mv0 link eth0 up type macvlan',
          'addr add 10.1.0.2/24 dev mv0')
@@ -160,9 +160,9 @@ def test_setup_skips_link_on_same_device(use_cluster):
 
 
 @pytest.mark.slow
-def test_setup_refusals(use_cluster):
+def test_failed_join_changes_nothing(use_cluster):
     """Whatever is wrong with a join, both sides say what to do, nothing is written, and the next code works."""
-    c = use_cluster(Machines())
+    c = use_cluster(SetupMachines())
     c.make_net()
     none = c.join('n2', '10.0.0.1', 'k7qm-x2vd-9ahr')
     check(none[0] == 1 and 'nobody waits for other nodes' in none[1], none)
@@ -184,7 +184,7 @@ def test_setup_refusals(use_cluster):
     blocked = c.join('n2', *second)
     check(blocked[0] == 1 and 'Let UDP port 7410 pass' in blocked[1], blocked)
     check(c.ended(setup, 'setup') == 1 and 'Let UDP port 7410 pass' in c.said('n1', 'setup'), c.said('n1', 'setup'))
-    check(c.untouched() and not c.agents, 'something was written')
+    check(c.is_unconfigured() and not c.agents, 'something was written')
     c.run_in('n2', 'nft', 'delete', 'table', 'inet', 'f')
     setup = c.begin('n1', 'setup', '--yes', '--cluster', 'front', '--ip', '10.0.0.100/24')
     joined = c.begin_join('n2', *c.command())
@@ -194,7 +194,7 @@ def test_setup_refusals(use_cluster):
 @pytest.mark.slow
 def test_node_replaced(use_cluster):
     """A node is lost for good. A new machine takes its place by two commands; the service goes on, and can move there."""
-    c = use_cluster(Machines())
+    c = use_cluster(SetupMachines())
     c.make_net()
     setup = c.begin('n1', 'setup', '--yes', '--ip', '10.0.0.100/24')
     joined = c.begin_join('n2', *c.command())
@@ -217,9 +217,9 @@ def test_node_replaced(use_cluster):
 
 
 @pytest.mark.slow
-def test_cluster_grown(use_cluster):
+def test_node_is_added_removed_and_added_again(use_cluster):
     """One more machine by two commands, in a cluster of two with an arbiter; the service goes on, and can move there. Then it is removed, and joins again."""
-    c = use_cluster(Machines(nodes=3))
+    c = use_cluster(SetupMachines(nodes=3))
     c.make_net()
     setup = c.begin('n1', 'setup', '--yes', '--ip', '10.0.0.100/24')
     joined = c.begin_join('n2', *c.command())
@@ -231,7 +231,7 @@ def test_cluster_grown(use_cluster):
     first = c.command(of='node')
     with open(f'{c.dir}/n1.root/etc/holdfast/key', 'rb') as f:
         key = f.read().split()[-1]
-    check(not [m for m in memory(c.knock('n3', first[0])) if key in m], 'whoever speaks to strangers knows the key of the cluster')
+    check(not [m for m in process_memory(c.connect_without_code('n3', first[0])) if key in m], 'whoever speaks to strangers knows the key of the cluster')
     c.on('n3', 'hostname', 'n2')
     named = c.join('n3', *first)
     check(named[0] == 1 and 'there is a node n2 already' in named[1], named)

@@ -9,28 +9,28 @@ import time
 
 import pytest
 
-from lib import (BIN, SETTLE, TOP, Cluster, build_helper, check, check_lost_requests, failover,
-                 never_two, other, report, sh, state_of)
-from test_hostile import begin, check_flat, epochs, log_lines, text_of, usage, watched
+from lib import (BIN, SETTLE_TIME, TOP, Cluster, build_helper, check, check_lost_requests, trigger_failover,
+                 check_single_owner, other_node, report, sh, node_state)
+from test_hostile import release_flood, check_no_leak, view_epochs, log_lines, read_log, resource_usage, start_served_watch
 
 pytestmark = pytest.mark.root
 
-STOP = 5  # seconds that an agent is stopped for
-HANDLES = ('0x4846', '0x4847')  # of our filters at tc
+STOP_DURATION_S = 5  # seconds that an agent is stopped for
+TC_HANDLES = ('0x4846', '0x4847')  # of our filters at tc
 LEASE_MS = 360  # of the default detection time here, 300 ms
 SLOW_MS = 150  # how late this machine may be, with all nodes on it; a failover takes longer
 FORGE = os.path.join(TOP, 'tests/e2e/forge.py')
 TCX = os.path.join(TOP, 'tests/e2e/tcx.py')
 
 
-def cluster(stall='10s', nodes=3, extra='', **kw):
+def make_bpf_cluster(stall='10s', nodes=3, extra='', **kw):
     """Nobody accepts here that only the agent ends a lease."""
     c = Cluster(nodes=nodes, extra=f'stall_timeout = "{stall}"; {extra}', **kw)
     c.groups = c.default_groups().replace('accept_split_brain_risk = true;', '')
     return c
 
 
-def path_on(c, nodes=None):
+def wait_datapath_active(c, nodes=None):
     """The kernel path runs on these nodes, and each has heard the kernels of all others."""
     def on(node):
         s = c.status(node)
@@ -42,25 +42,25 @@ def path_on(c, nodes=None):
         c.wait(f'the kernel path of {n}', lambda n=n: on(n))
 
 
-def counter(c, node, name):
+def bpf_counter(c, node, name):
     return c.status(node)['kernel']['counters'][name]
 
 
-def ready(c, nodes=None):
+def wait_datapath_ready(c, nodes=None):
     """Returns owner and watch, once all is well."""
     owner = c.wait_stable()
-    path_on(c, nodes)
-    return owner, watched(c)
+    wait_datapath_active(c, nodes)
+    return owner, start_served_watch(c)
 
 
-def nothing_lost(c, w, since):
+def check_no_request_lost(c, w, since):
     """The ordinary client had every reply. Returns the longest silence in ms."""
     until = w.now()
     check_lost_requests(c, w, since, 2)
     return w.outage_ms(since, until)
 
 
-def look_on(c, seconds, what):
+def check_continuously(c, seconds, what):
     """What is to hold all the time: `what` is a list of (text, condition)."""
     end = time.monotonic() + seconds
     while time.monotonic() < end:
@@ -69,89 +69,89 @@ def look_on(c, seconds, what):
         time.sleep(0.05)
 
 
-def heir_answers(c, w, owner):
+def wait_new_owner_answers(c, w, owner):
     def heir():
-        seen = w.answering(w.now() - 200000, w.now())
+        seen = w.answering_nodes(w.now() - 200000, w.now())
         return seen[0] if len(seen) == 1 and seen[0] != owner else None
     return c.wait('another node alone to answer', heir)
 
 
 # ---- stopped agents ----
 
-def test_stalled_owner(use_cluster):
+def test_short_daemon_stall_causes_no_failover(use_cluster):
     """Its agent is stopped for less than stall_timeout: the kernel goes on, and nobody minds."""
-    c = use_cluster(cluster().up())
-    owner, w = ready(c)
+    c = use_cluster(make_bpf_cluster().up())
+    owner, w = wait_datapath_ready(c)
     peers = [n for n in c.names if n != owner]
-    before, since = epochs(c), w.now()
+    before, since = view_epochs(c), w.now()
     c.freeze(owner)
     stopped = time.monotonic()
     for n in peers:
-        c.wait(f'{n} to see it stalled', lambda n=n: state_of(c, n, owner) == 'stalled')
+        c.wait(f'{n} to see it stalled', lambda n=n: node_state(c, n, owner) == 'stalled')
     seen = (time.monotonic() - stopped) * 1000
     text = c.cli(peers[0], 'status', check=False).stdout
     check('has not responded' in text, f'status does not say it: {text}')
-    look_on(c, STOP - (time.monotonic() - stopped), [
-        ('it is not stalled all the time', lambda: state_of(c, peers[1], owner) == 'stalled'),
+    check_continuously(c, STOP_DURATION_S - (time.monotonic() - stopped), [
+        ('it is not stalled all the time', lambda: node_state(c, peers[1], owner) == 'stalled'),
         ('a view changed', lambda: c.status(peers[0])['view']['epoch'] == before[peers[0]])])
     c.thaw(owner)
     for n in peers:
-        c.wait(f'{n} to hear it again', lambda n=n: state_of(c, n, owner) == 'member')
-    time.sleep(SETTLE)
-    check(epochs(c) == before, f'views changed: {before}, {epochs(c)}')
-    check(c.holders() == [owner], 'the group moved')
-    never_two(w, since, w.now())
+        c.wait(f'{n} to hear it again', lambda n=n: node_state(c, n, owner) == 'member')
+    time.sleep(SETTLE_TIME)
+    check(view_epochs(c) == before, f'views changed: {before}, {view_epochs(c)}')
+    check(c.address_owners() == [owner], 'the group moved')
+    check_single_owner(w, since, w.now())
     for name in ('node-stalled', 'node-resumed'):
         c.wait(f'an event {name}', lambda name=name: c.events(peers[0], name))
-    silence = nothing_lost(c, w, since)
+    silence = check_no_request_lost(c, w, since)
     report(f'stalled after {seen:.0f} ms, no reply lost, longest silence {silence:.0f} ms')
 
 
 @pytest.mark.slow
-def test_stalled_too_long(use_cluster):
+def test_long_daemon_stall_causes_failover(use_cluster):
     """The same with a stall_timeout that is shorter: failover, and never two."""
-    c = use_cluster(cluster(stall='300ms').up())
-    owner, w = ready(c)
+    c = use_cluster(make_bpf_cluster(stall='300ms').up())
+    owner, w = wait_datapath_ready(c)
     since = w.now()
     c.freeze(owner)
     stopped = time.monotonic()
-    heir = heir_answers(c, w, owner)
+    heir = wait_new_owner_answers(c, w, owner)
     outage = w.outage_ms(since, w.now())
-    check(owner in c.holders(), 'the stopped agent has not taken its address away: the kernel hides it')
-    time.sleep(max(0.0, STOP - (time.monotonic() - stopped)))
+    check(owner in c.address_owners(), 'the stopped agent has not taken its address away: the kernel hides it')
+    time.sleep(max(0.0, STOP_DURATION_S - (time.monotonic() - stopped)))
     c.thaw(owner)
-    c.wait('the thawed agent to let go', lambda: c.holders() == [heir])
+    c.wait('the thawed agent to let go', lambda: c.address_owners() == [heir])
     c.wait_stable()
-    time.sleep(SETTLE)
-    check(c.holders() == [heir], 'no storm after a stall')
-    never_two(w, since, w.now())
+    time.sleep(SETTLE_TIME)
+    check(c.address_owners() == [heir], 'no storm after a stall')
+    check_single_owner(w, since, w.now())
     report(f'outage {outage:.0f} ms, nobody else answered')
 
 
-def test_killed_agent(use_cluster):
+def test_killed_daemon_fails_over_after_timeout(use_cluster):
     """kill -9 and nothing after it: its kernel serves until stall_timeout, then it goes dark; a new agent joins."""
-    c = use_cluster(cluster(stall='1s').up())
-    owner, w = ready(c)
+    c = use_cluster(make_bpf_cluster(stall='1s').up())
+    owner, w = wait_datapath_ready(c)
     since = w.now()
     c.kill_agent(owner)
-    heir = heir_answers(c, w, owner)
+    heir = wait_new_owner_answers(c, w, owner)
     outage = w.outage_ms(since, w.now())
     last = max(t for t, who in w.replies(since) if who == f'={owner}')
     check(last - since >= 800000, f'it answered for {(last - since) / 1000} ms only: peers did not wait')
     # The takeover does not wait for the lease. tests/stories/stall.story checks its duration.
     proof = c.wait('the proof', lambda: c.events(heir, 'proof'))[0]['message']
     check('its kernel has taken its floating IPs off the network' in proof, proof)
-    check(owner in c.holders(), 'the address is still there: only the kernel hides it')
+    check(owner in c.address_owners(), 'the address is still there: only the kernel hides it')
     time.sleep(1)  # no agent lives there
-    check(w.answering(w.now() - 800000, w.now()) == [heir], 'who answers')
+    check(w.answering_nodes(w.now() - 800000, w.now()) == [heir], 'who answers')
     c.start(owner)
-    c.wait('one owner', lambda: c.holders() == [heir])
+    c.wait('one owner', lambda: c.address_owners() == [heir])
     c.wait_stable()
-    path_on(c)
-    never_two(w, since, w.now())
+    wait_datapath_active(c)
+    check_single_owner(w, since, w.now())
     c.cli(heir, 'group', 'move', 'web', owner, '--wait')  # and its kernel answers again
-    c.wait('it to answer', lambda: w.answering(w.now() - 200000, w.now()) == [owner])
-    never_two(w, since, w.now())
+    c.wait('it to answer', lambda: w.answering_nodes(w.now() - 200000, w.now()) == [owner])
+    check_single_owner(w, since, w.now())
     report(f'dark {(last - since) / 1000:.0f} ms after the kill, outage {outage:.0f} ms, nobody else answered')
 
 
@@ -160,66 +160,66 @@ def isolate(c, node, isolated=True):
     if not isolated:
         c.run_in('sw', 'nft', 'delete', 'table', 'bridge', 'isolated')
         return
-    rules = [f'{way}name "p{node}-{k}" udp dport 7410 drop' for k in range(c.links) for way in ('iif', 'oif')]
+    rules = [f'{direction}name "p{node}-{k}" udp dport 7410 drop' for k in range(c.links) for direction in ('iif', 'oif')]
     text = ['table bridge isolated {', 'chain cut {', 'type filter hook forward priority 0', *rules, '}', '}', '']
     sh('ip', 'netns', 'exec', c.ns('sw'), 'nft', '-f', '-', input='\n'.join(text))
 
 
-def test_frozen_and_cut(use_cluster):
+def test_isolated_hung_owner_blocks_its_address(use_cluster):
     """With its agent frozen, a node that no peer reaches goes dark by itself, in sight of its clients."""
-    c = use_cluster(cluster().up())
-    owner, w = ready(c)
+    c = use_cluster(make_bpf_cluster().up())
+    owner, w = wait_datapath_ready(c)
     since = w.now()
     c.freeze(owner)
-    peer = other(c, owner)
-    c.wait('it to be stalled', lambda: state_of(c, peer, owner) == 'stalled')
-    nothing_lost(c, w, since)
+    peer = other_node(c, owner)
+    c.wait('it to be stalled', lambda: node_state(c, peer, owner) == 'stalled')
+    check_no_request_lost(c, w, since)
     isolate(c, owner)
     cut_done = w.now()
-    heir = heir_answers(c, w, owner)
+    heir = wait_new_owner_answers(c, w, owner)
     last = max(t for t, who in w.replies(since) if who == f'={owner}')
     dark = (last - cut_done) / 1000
     check(dark <= LEASE_MS + SLOW_MS, f'it answered for {dark} ms, the lease is {LEASE_MS} ms')
     outage = w.outage_ms(cut_done, w.now())
-    check(owner in c.holders(), 'its agent did nothing: it is the kernel that is silent')
+    check(owner in c.address_owners(), 'its agent did nothing: it is the kernel that is silent')
     isolate(c, owner, False)
-    time.sleep(SETTLE)
-    check(w.answering(w.now() - 300000, w.now()) == [heir], 'mended, but frozen: what is over stays over')
+    time.sleep(SETTLE_TIME)
+    check(w.answering_nodes(w.now() - 300000, w.now()) == [heir], 'mended, but frozen: what is over stays over')
     c.thaw(owner)
-    c.wait('the thawed agent to let go', lambda: c.holders() == [heir])
+    c.wait('the thawed agent to let go', lambda: c.address_owners() == [heir])
     c.wait_stable()
-    time.sleep(SETTLE)
-    check(c.holders() == [heir], 'it stays where it is')
-    never_two(w, since, w.now())
+    time.sleep(SETTLE_TIME)
+    check(c.address_owners() == [heir], 'it stays where it is')
+    check_single_owner(w, since, w.now())
     report(f'dark {dark:.0f} ms after the cut (lease {LEASE_MS} ms), outage {outage:.0f} ms, nobody else answered')
 
 
 @pytest.mark.slow
-def test_stalled_granter(use_cluster):
+def test_kernel_grants_lease_for_hung_daemon(use_cluster):
     """Third node down, second node's agent stopped: its kernel alone keeps the lease of the owner."""
-    c = use_cluster(cluster().up())
-    owner, w = ready(c)
+    c = use_cluster(make_bpf_cluster().up())
+    owner, w = wait_datapath_ready(c)
     granter, third = [n for n in c.names if n != owner]
     c.power_off(third)
     left = [owner, granter]
     for n in left:
         c.wait_members(n, left)
-    before, granted = epochs(c, left), counter(c, granter, 'granted')
+    before, granted = view_epochs(c, left), bpf_counter(c, granter, 'granted')
     since = w.now()
     c.freeze(granter)
     stopped = time.monotonic()
-    c.wait('it to be stalled', lambda: state_of(c, owner, granter) == 'stalled')
-    look_on(c, STOP - (time.monotonic() - stopped), [
+    c.wait('it to be stalled', lambda: node_state(c, owner, granter) == 'stalled')
+    check_continuously(c, STOP_DURATION_S - (time.monotonic() - stopped), [
         ('the lease was lost', lambda: c.status(owner)['lease_valid']),
-        ('it is not stalled all the time', lambda: state_of(c, owner, granter) == 'stalled')])
+        ('it is not stalled all the time', lambda: node_state(c, owner, granter) == 'stalled')])
     c.thaw(granter)
-    c.wait('it to be heard', lambda: state_of(c, owner, granter) == 'member')
-    time.sleep(SETTLE)
-    check(epochs(c, left) == before, f'views changed: {before}, {epochs(c, left)}')
-    check(c.holders() == [owner], 'the group moved')
-    grants = counter(c, granter, 'granted') - granted
+    c.wait('it to be heard', lambda: node_state(c, owner, granter) == 'member')
+    time.sleep(SETTLE_TIME)
+    check(view_epochs(c, left) == before, f'views changed: {before}, {view_epochs(c, left)}')
+    check(c.address_owners() == [owner], 'the group moved')
+    grants = bpf_counter(c, granter, 'granted') - granted
     check(grants > 10, f'only {grants} grants by the kernel of {granter}')
-    silence = nothing_lost(c, w, since)
+    silence = check_no_request_lost(c, w, since)
     report(f'{grants} grants by a kernel alone, no reply lost, longest silence {silence:.0f} ms')
 
 
@@ -246,26 +246,26 @@ OVERLOAD = 'interval = "20ms"; timeout = "100ms";'
 def overload_run(c, seconds):
     """Owner, number of view changes and of owners' changes, longest silence in ms, replies of two at once in ms."""
     owner = c.wait_stable()
-    w = watched(c)
-    before, since = epochs(c), w.now()
+    w = start_served_watch(c)
+    before, since = view_epochs(c), w.now()
     load = start_load(c, seconds)
     load.wait()
     after = w.now()
-    time.sleep(SETTLE)
+    time.sleep(SETTLE_TIME)
     c.wait_stable()
-    views = max(e - before[n] for n, e in epochs(c).items())
-    answered = w.answering(since, after)
+    views = max(e - before[n] for n, e in view_epochs(c).items())
+    answered = w.answering_nodes(since, after)
     return {'views': views, 'failovers': len(answered) - 1, 'silence_ms': w.outage_ms(since, after),
-            'both_ms': w.both_ms(since, after), 'owner': owner, 'lost': w.lost(since, after)}
+            'both_ms': w.overlap_ms(since, after), 'owner': owner, 'lost': w.lost(since, after)}
 
 
 @pytest.mark.slow
 @pytest.mark.serial
-def test_overload(use_cluster):
+def test_overload_causes_no_failover(use_cluster):
     """64 busy loops at normal priority and a memory hog; tests/bench/overload is the long one, and compares."""
-    c = cluster(stall='5s', extra=OVERLOAD)
+    c = make_bpf_cluster(stall='5s', extra=OVERLOAD)
     use_cluster(c.up())
-    ready(c)
+    wait_datapath_ready(c)
     r = overload_run(c, 5)
     check(r['failovers'] == 0 and r['views'] == 0, f'{r}')
     check(r['both_ms'] == 0, f"two answered for {r['both_ms']} ms")
@@ -274,7 +274,7 @@ def test_overload(use_cluster):
 
 # ---- bad input ----
 
-def forge(c, where, *args):
+def start_forger(c, where, *args):
     p = subprocess.Popen(['ip', 'netns', 'exec', c.ns(where), sys.executable, FORGE, *args], stdin=subprocess.PIPE,
                          stdout=subprocess.PIPE, text=True, start_new_session=True)
     c.processes.append(p)
@@ -283,49 +283,49 @@ def forge(c, where, *args):
 
 
 @pytest.mark.slow
-def test_bad_probes(use_cluster):
+def test_invalid_probes_are_dropped(use_cluster):
     """Spoofed, replayed, reflected, wrong in size and too many: nothing changes, all are counted, no third party hears."""
-    c = use_cluster(cluster(stall='10s').up())
-    owner, w = ready(c)
-    peer, victim = other(c, owner), owner
+    c = use_cluster(make_bpf_cluster(stall='10s').up())
+    owner, w = wait_datapath_ready(c)
+    peer, victim = other_node(c, owner), owner
     number = {n: str(i) for i, n in enumerate(c.names)}
     times = 20
-    send = forge(c, 'sw', 'send', f'p{victim}-0', c.macs[victim], f'{c.dir}/key', 'e2e', '7410', number[victim],
+    send = start_forger(c, 'sw', 'send', f'p{victim}-0', c.macs[victim], f'{c.dir}/key', 'e2e', '7410', number[victim],
                  number[peer], '10.90.0.254', str(times))
-    listen = {n: forge(c, 'sw', 'count', f'p{n}-0') for n in (peer, 'c')}
-    before, counters, memory = epochs(c), c.status(victim)['kernel']['counters'], usage(c)
+    listen = {n: start_forger(c, 'sw', 'count', f'p{n}-0') for n in (peer, 'c')}
+    before, counters, memory = view_epochs(c), c.status(victim)['kernel']['counters'], resource_usage(c)
     refused = sum(c.status(victim)['counters']['refused'].values())
     lines, since = len(log_lines(c, victim)), w.now()
-    begin(send)
-    told = json.loads(send.communicate(timeout=60)[0])
-    time.sleep(SETTLE)
+    release_flood(send)
+    reported = json.loads(send.communicate(timeout=60)[0])
+    time.sleep(SETTLE_TIME)
     heard = {n: json.loads(p.communicate(timeout=60)[0].splitlines()[-1]) for n, p in listen.items()}
-    check(epochs(c) == before and c.holders() == [owner], 'something happened')
+    check(view_epochs(c) == before and c.address_owners() == [owner], 'something happened')
     now = c.status(victim)['kernel']['counters']
-    for reason, n in told['sent'].items():
+    for reason, n in reported['sent'].items():
         if reason == 'answers':  # go on to the agent
             more = sum(c.status(victim)['counters']['refused'].values()) - refused
             check(more >= n, f'{more} of {n} replayed answers refused')
         else:
             check(now[reason] - counters[reason] >= n, f'{reason}: {n} sent, {now[reason] - counters[reason]} counted')
     reasons = ('mac', 'key', 'version', 'cluster', 'size', 'sender', 'format', 'replay')
-    total, counted = told['flood'] + sum(told['sent'].values()), sum(now[r] - counters[r] for r in reasons)
-    check(counted >= (total - told['sent']['answers']) * 0.95, f'{counted} of {total} counted')
+    total, counted = reported['flood'] + sum(reported['sent'].values()), sum(now[r] - counters[r] for r in reasons)
+    check(counted >= (total - reported['sent']['answers']) * 0.95, f'{counted} of {total} counted')
     check(not heard['c'], f'a third party heard {heard["c"]}')
     asked = heard[peer].get(f'{c.address(peer, 0)} {c.address(victim, 0)} 1', 0)
     answered = heard[peer].get(f'{c.address(victim, 0)} {c.address(peer, 0)} 2', 0)
     check(0 < answered <= asked + 1, f'{answered} answers to {asked} probes')
     check(now['grant'] - counters['grant'] < 1000 and now['refusal'] == counters['refusal'], f'grants {now}')
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     check_lost_requests(c, w, since, 200)
-    grown, said = check_flat(memory, usage(c)), len(log_lines(c, victim)) - lines
-    check(said <= 12, f'{said} log lines')
-    report(f'{total} bad probes, {counted} counted by reason; {answered} answers to {asked} genuine probes; +{grown} kB, {said} log lines')
+    grown, new_log_lines = check_no_leak(memory, resource_usage(c)), len(log_lines(c, victim)) - lines
+    check(new_log_lines <= 12, f'{new_log_lines} log lines')
+    report(f'{total} bad probes, {counted} counted by reason; {answered} answers to {asked} genuine probes; +{grown} kB, {new_log_lines} log lines')
 
 
 # ---- without BPF, beside others, up and down ----
 
-def start_refused(c, node):
+def start_without_bpf(c, node):
     """Without the capabilities that BPF needs, as in a container."""
     drop = '-sys_admin,-bpf,-perfmon'
     c.agents[node] = c.spawn(node, ['setpriv', f'--bounding-set={drop}', f'--inh-caps={drop}', os.path.join(BIN, 'holdfastd'),
@@ -333,65 +333,65 @@ def start_refused(c, node):
 
 
 @pytest.mark.slow
-def test_bpf_refused(use_cluster):
+def test_node_without_bpf_permission(use_cluster):
     """One node of three is not allowed BPF: it says why, works as before, and the others do not mind."""
-    c = use_cluster(cluster().up(start=False))
-    start_refused(c, 'n1')
+    c = use_cluster(make_bpf_cluster().up(start=False))
+    start_without_bpf(c, 'n1')
     for n in ('n2', 'n3'):
         c.start(n)
-    owner, w = c.wait_stable(), watched(c)
+    owner, w = c.wait_stable(), start_served_watch(c)
     check(owner == 'n1', f'the owner is {owner}')
     kernel = c.status('n1')['kernel']
     check(kernel['state'] == 'refused' and kernel['reason'], f'status: {kernel}')
     check('CAP_BPF' in kernel['reason'], f'it does not say what is missing: {kernel["reason"]}')
-    check(kernel['reason'] in text_of(c, 'n1.log'), 'the log does not say why')
+    check(kernel['reason'] in read_log(c, 'n1.log'), 'the log does not say why')
     check('kernel support: not available' in c.cli('n1', 'status', check=False).stdout, 'status does not show it')
-    path_on(c, ['n2', 'n3'])
-    check(not filters(c, 'n1'), 'what was refused has left something')
+    wait_datapath_active(c, ['n2', 'n3'])
+    check(not attached_programs(c, 'n1'), 'what was refused has left something')
     check('kernel support not available' in c.cli('n1', 'status', '-n', check=False).stdout, 'status -n')
     since = w.now()
-    _, heir, outage, _ = failover(c, c.cut)
-    never_two(w, since, w.now())
-    c.wait('the loser to let go', lambda: c.holders() == [heir])
+    _, heir, outage, _ = trigger_failover(c, c.cut)
+    check_single_owner(w, since, w.now())
+    c.wait('the loser to let go', lambda: c.address_owners() == [heir])
     c.mend('n1')
     c.wait_stable()
-    before = epochs(c)
+    before = view_epochs(c)
     c.freeze(heir)  # n1 sees by the vectors of n3's, and by its own probes, that it is merely stalled
     for n in c.names:
         if n != heir:
-            c.wait(f'{n} to see it stalled', lambda n=n: state_of(c, n, heir) == 'stalled')
+            c.wait(f'{n} to see it stalled', lambda n=n: node_state(c, n, heir) == 'stalled')
     time.sleep(1)
     c.thaw(heir)
-    c.wait('it to be heard', lambda: state_of(c, 'n1', heir) == 'member')
-    check(epochs(c) == before, 'a view changed')
-    never_two(w, since, w.now())
+    c.wait('it to be heard', lambda: node_state(c, 'n1', heir) == 'member')
+    check(view_epochs(c) == before, 'a view changed')
+    check_single_owner(w, since, w.now())
     c.power_off(heir)
     c.wait_owner([n for n in c.names if n != heir])
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     report(f'"{kernel["reason"]}"; outage {outage:.0f} ms by a cut, stalled peers are seen')
 
 
-def filters(c, node, interface='eth0'):
+def attached_programs(c, node, interface='eth0'):
     """Our programs on an interface, at tcx or at tc, as (way, name of the program, its id)."""
     out = []
-    for way, ids in json.loads(c.run_in(node, sys.executable, TCX, interface).stdout).items():
+    for direction, ids in json.loads(c.run_in(node, sys.executable, TCX, interface).stdout).items():
         for i in ids or []:
             name = json.loads(sh('bpftool', '-j', 'prog', 'show', 'id', str(i)).stdout)['name']
-            out += [(way, name, i)] if name.startswith('hf_') else []
-        text = sh('ip', 'netns', 'exec', c.ns(node), 'tc', '-j', 'filter', 'show', 'dev', interface, way, check=False).stdout
+            out += [(direction, name, i)] if name.startswith('hf_') else []
+        text = sh('ip', 'netns', 'exec', c.ns(node), 'tc', '-j', 'filter', 'show', 'dev', interface, direction, check=False).stdout
         for f in json.loads(text or '[]'):
             options = f.get('options', {})
-            if options.get('handle') in HANDLES:
-                out.append((way, options['bpf_name'].partition(':')[0], options['prog']['id']))
+            if options.get('handle') in TC_HANDLES:
+                out.append((direction, options['bpf_name'].partition(':')[0], options['prog']['id']))
     return out
 
 
-def foreign(c, node, interface='eth0'):
+def foreign_filter_counts(c, node, interface='eth0'):
     """Packets that the filters of somebody else have seen."""
     seen = {}
-    for way in ('ingress', 'egress'):
-        rows = json.loads(c.run_in(node, 'tc', '-s', '-j', 'filter', 'show', 'dev', interface, way).stdout or '[]')
-        seen[way] = sum(a['stats']['packets'] for f in rows if f['kind'] == 'u32'
+    for direction in ('ingress', 'egress'):
+        rows = json.loads(c.run_in(node, 'tc', '-s', '-j', 'filter', 'show', 'dev', interface, direction).stdout or '[]')
+        seen[direction] = sum(a['stats']['packets'] for f in rows if f['kind'] == 'u32'
                         for a in f.get('options', {}).get('actions', []))
     return seen
 
@@ -402,21 +402,21 @@ def mirror_port(c, node):
     for interface in ('mirror', 'monitor'):
         c.run_in(node, 'ip', 'link', 'set', interface, 'up')
     c.run_in(node, 'tc', 'qdisc', 'add', 'dev', 'eth0', 'clsact')
-    for way in ('ingress', 'egress'):
-        c.run_in(node, 'tc', 'filter', 'add', 'dev', 'eth0', way, 'pref', '100', 'protocol', 'all', 'u32', 'match', 'u32', '0', '0',
+    for direction in ('ingress', 'egress'):
+        c.run_in(node, 'tc', 'filter', 'add', 'dev', 'eth0', direction, 'pref', '100', 'protocol', 'all', 'u32', 'match', 'u32', '0', '0',
                  'action', 'mirred', 'egress', 'mirror', 'dev', 'mirror')
 
 
 @pytest.mark.slow
-def test_tc_neighbours(use_cluster):
+def test_coexists_with_other_tc_filters(use_cluster):
     """Filters of others go on; an agent is replaced while traffic flows; --kernel-detach leaves nothing of ours."""
-    c = use_cluster(cluster().up(start=False))
+    c = use_cluster(make_bpf_cluster().up(start=False))
     mirror_port(c, 'n1')
     for n in c.names:
         c.start(n)
-    owner, w = ready(c)
-    check(owner == 'n1' and len(filters(c, owner)) == 2, f'filters {filters(c, owner)}')
-    before, ids = foreign(c, owner), filters(c, owner)
+    owner, w = wait_datapath_ready(c)
+    check(owner == 'n1' and len(attached_programs(c, owner)) == 2, f'filters {attached_programs(c, owner)}')
+    before, ids = foreign_filter_counts(c, owner), attached_programs(c, owner)
     ping = subprocess.Popen(['ip', 'netns', 'exec', c.ns('c'), 'ping', '-q', '-i', '0.002', '-w', '8', c.address(owner, 0)],
                             stdout=subprocess.PIPE, text=True, start_new_session=True)
     c.processes.append(ping)
@@ -424,17 +424,17 @@ def test_tc_neighbours(use_cluster):
     c.kill_agent(owner)
     c.start(owner)
     c.wait_stable()
-    path_on(c)
-    now = filters(c, owner)
+    wait_datapath_active(c)
+    now = attached_programs(c, owner)
     check([f[:2] for f in now] == [f[:2] for f in ids], f'programs {ids}, now {now}')
     check({f[2] for f in now}.isdisjoint({f[2] for f in ids}), f'the programs were not replaced: {ids}, {now}')
     text = ping.communicate(timeout=60)[0]
     check(' 0% packet loss' in text, f'other traffic suffered: {text}')
-    seen = foreign(c, owner)
-    check(all(seen[way] > before[way] + 1000 for way in seen), f'a filter of others saw {before}, then {seen}')
-    never_two(w, since, w.now())
-    programs = detached(c)
-    check(foreign(c, 'n1')['ingress'] >= seen['ingress'], 'the filter of others is gone')
+    seen = foreign_filter_counts(c, owner)
+    check(all(seen[direction] > before[direction] + 1000 for direction in seen), f'a filter of others saw {before}, then {seen}')
+    check_single_owner(w, since, w.now())
+    programs = stop_and_detach(c)
+    check(foreign_filter_counts(c, 'n1')['ingress'] >= seen['ingress'], 'the filter of others is gone')
     report(f'{text.split("transmitted")[0].split()[-2]} pings through a restart, none lost; {programs} programs gone from the kernel')
 
 
@@ -442,35 +442,35 @@ ACCEPT = ('protocol', 'all', 'pref', '1', 'bpf', 'bytecode', '1,6 0 0 4294967295
 
 
 @pytest.mark.slow
-def test_others_at_tc(use_cluster):
+def test_tc_filters_are_restored(use_cluster):
     """Without tcx: a filter of others comes first, then clsact is deleted. Both are noticed; the frozen owner is dark in time."""
-    c = cluster(stall='300ms')
+    c = make_bpf_cluster(stall='300ms')
     c.env['HOLDFAST_NO_TCX'] = '1'
     use_cluster(c.up())
-    owner, w = ready(c)
+    owner, w = wait_datapath_ready(c)
     began = time.time() * 1e6
-    for way in ('ingress', 'egress'):
-        c.run_in(owner, 'tc', 'filter', 'add', 'dev', 'eth0', way, *ACCEPT)
+    for direction in ('ingress', 'egress'):
+        c.run_in(owner, 'tc', 'filter', 'add', 'dev', 'eth0', direction, *ACCEPT)
     first = (c.wait('ours to be first again', lambda: c.events(owner, 'kernel-first'))[-1]['wall_us'] - began) / 1000
-    told, began = len(c.events(owner, 'kernel-path')), time.time() * 1e6
+    reported, began = len(c.events(owner, 'kernel-path')), time.time() * 1e6
     c.run_in(owner, 'tc', 'qdisc', 'del', 'dev', 'eth0', 'clsact')
-    c.wait('our programs to be back', lambda: len(filters(c, owner)) == 2)
-    event = c.wait('the event', lambda: c.events(owner, 'kernel-path')[told:])[0]
+    c.wait('our programs to be back', lambda: len(attached_programs(c, owner)) == 2)
+    event = c.wait('the event', lambda: c.events(owner, 'kernel-path')[reported:])[0]
     back = (event['wall_us'] - began) / 1000
     since = w.now()
     c.freeze(owner)
-    heir_answers(c, w, owner)
+    wait_new_owner_answers(c, w, owner)
     time.sleep(1)
     c.thaw(owner)
     c.wait_stable()
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     report(f'first again after {first:.0f} ms, back after {back:.0f} ms, nobody else answered')
 
 
 @pytest.mark.slow
 def test_ingress_qdisc(use_cluster):
     """It was there first. With tcx all is enforced beside it; a node without says where it is not, and for which group."""
-    c = use_cluster(cluster(stall='300ms').up(start=False))
+    c = use_cluster(make_bpf_cluster(stall='300ms').up(start=False))
     tcx = json.loads(c.run_in('n1', sys.executable, TCX, 'eth0').stdout)['ingress'] is not None
     for n in ('n1', 'n2') if tcx else ('n2',):
         c.run_in(n, 'tc', 'qdisc', 'add', 'dev', 'eth0', 'ingress')
@@ -478,10 +478,10 @@ def test_ingress_qdisc(use_cluster):
     c.start('n3')
     c.env['HOLDFAST_NO_TCX'] = '1'
     c.start('n2')
-    owner, w = c.wait_stable(), watched(c)
+    owner, w = c.wait_stable(), start_served_watch(c)
     check(owner == 'n1' and not c.status('n1')['kernel']['unenforced'], f"{c.status('n1')['kernel']}")
-    told = c.wait('n2 to report the interface', lambda: c.status('n2')['kernel']['unenforced'])
-    check([t['interface'] for t in told] == ['eth0'], f'status: {told}')
+    reported = c.wait('n2 to report the interface', lambda: c.status('n2')['kernel']['unenforced'])
+    check([t['interface'] for t in reported] == ['eth0'], f'status: {reported}')
     for n in c.names:
         c.wait(f'{n} to tell it of the group', lambda n=n: c.group(n, 'web')['obstacles'] == [{'server': 'n2', 'what': 'lease'}])
         c.wait(f'{n} to be degraded', lambda n=n: 'web is not protected if holdfastd hangs on n2' in str(c.status(n)['verdict']))
@@ -489,17 +489,17 @@ def test_ingress_qdisc(use_cluster):
     c.wait('the event on another node', lambda: [e for e in c.events('n3', 'kernel-interface') if 'eth0' in str(e)])
     since = w.now()
     c.freeze('n1')
-    heir_answers(c, w, 'n1')
+    wait_new_owner_answers(c, w, 'n1')
     c.thaw('n1')
     c.wait_stable()
-    never_two(w, since, w.now())
-    report(f'"{told[0]["reason"]}"')
+    check_single_owner(w, since, w.now())
+    report(f'"{reported[0]["reason"]}"')
 
 
 @pytest.mark.slow
 def test_missing_interface(use_cluster):
     """A spare node lacks the interface of a group: seen before it is needed, and over as soon as it is there."""
-    c = cluster()
+    c = make_bpf_cluster()
     c.groups = c.default_groups().replace('/24";', '/24"; interface = "svc0";').replace('accept_split_brain_risk = true;', '').replace('"n2", ', '')
 
     def add(node):
@@ -530,7 +530,7 @@ def test_missing_interface(use_cluster):
 @pytest.mark.slow
 def test_missing_program(use_cluster):
     """A program is on no node yet: its group waits, nothing counts as failed, and it starts as soon as the program is there."""
-    c = cluster()
+    c = make_bpf_cluster()
     program = os.path.join(c.dir, 'app')
     c.groups = f'''( {{ name = "web"; nodes = [ "n1", "n2" ]; autostart = false; accept_split_brain_risk = true;
   resources = ( {{ type = "exec"; name = "app"; start = [ "{program}" ]; stop = [ "/bin/true" ]; }} ); }} )'''
@@ -548,9 +548,9 @@ def test_missing_program(use_cluster):
 
 
 @pytest.mark.slow
-def test_no_uplink(use_cluster):
+def test_group_follows_uplinks(use_cluster):
     """The address is on an interface without a cable. Its group follows the links that lead to it, and stays if none is better."""
-    c = cluster()
+    c = make_bpf_cluster()
     c.groups = c.default_groups().replace('/24";', '/24"; interface = "svc0"; uplinks = [ "up1", "up2" ];').replace(
         'accept_split_brain_risk = true;', '')
 
@@ -566,7 +566,7 @@ def test_no_uplink(use_cluster):
         c.start(n)
     c.wait_group('n1', 'web', current='n1')
     link('n1', False, 'up1')
-    time.sleep(SETTLE)
+    time.sleep(SETTLE_TIME)
     check(c.group('n1', 'web')['current'] == 'n1' and not c.group('n1', 'web')['obstacles'], 'one link is enough')
     began = time.monotonic()
     link('n1', False)
@@ -576,7 +576,7 @@ def test_no_uplink(use_cluster):
     c.wait('n3 to tell it', lambda: len(c.group('n2', 'web')['obstacles']) == 2)
     link('n2', False)
     c.wait('n2 to tell it', lambda: len(c.group('n2', 'web')['obstacles']) == 3)
-    time.sleep(SETTLE)
+    time.sleep(SETTLE_TIME)
     check(c.group('n2', 'web')['current'] == 'n2', 'no node is better: it stays')
     link('n3', True)
     c.wait_group('n2', 'web', current='n3')
@@ -584,16 +584,16 @@ def test_no_uplink(use_cluster):
     report(f'moved {took * 1000:.0f} ms after the last link went')
 
 
-def detached(c):
+def stop_and_detach(c):
     """All agents end, then --kernel-detach. Returns how many programs are gone from the kernel."""
-    ids = {f[2] for n in c.names for f in filters(c, n)}
+    ids = {f[2] for n in c.names for f in attached_programs(c, n)}
     for n in c.names:
         c.signal(n, signal.SIGTERM, tree=False)
     for n in c.names:
         check(c.agents[n].wait(timeout=60) == 0, f'exit of {n}')
-        check(len(filters(c, n)) == 2, 'programs go on without an agent')
+        check(len(attached_programs(c, n)) == 2, 'programs go on without an agent')
         c.run_in(n, os.path.join(BIN, 'holdfastd'), '--kernel-detach')
-        check(not filters(c, n), f'left on {n}: {filters(c, n)}')
+        check(not attached_programs(c, n), f'left on {n}: {attached_programs(c, n)}')
         qdiscs = c.run_in(n, 'tc', 'qdisc', 'show', 'dev', 'eth0').stdout
         check(('clsact' in qdiscs) == (n == 'n1'), f'clsact of others stays, ours goes: {n}: {qdiscs}')
 
@@ -604,34 +604,34 @@ def detached(c):
 
 
 @pytest.mark.slow
-def test_path_off(use_cluster):
+def test_kernel_support_off(use_cluster):
     """kernel_support = "off": nothing attached, no probes; a stopped agent is a silent one, as ever."""
     c = Cluster(extra='kernel_support = "off";')
     use_cluster(c.up())
-    owner, w = c.wait_stable(), watched(c)
-    check(c.status(owner)['kernel']['state'] == 'off' and not filters(c, owner), 'something is attached')
-    listen, since = forge(c, 'sw', 'count', f'p{owner}-0'), w.now()
+    owner, w = c.wait_stable(), start_served_watch(c)
+    check(c.status(owner)['kernel']['state'] == 'off' and not attached_programs(c, owner), 'something is attached')
+    listen, since = start_forger(c, 'sw', 'count', f'p{owner}-0'), w.now()
     c.freeze(owner)
-    heir = c.wait('another node to hold it', lambda: [n for n in c.holders() if n != owner])[0]
-    check(state_of(c, heir, owner) != 'stalled', 'nobody can tell')
+    heir = c.wait('another node to hold it', lambda: [n for n in c.address_owners() if n != owner])[0]
+    check(node_state(c, heir, owner) != 'stalled', 'nobody can tell')
     time.sleep(1)
-    both, thawed = w.both_ms(since, w.now()), w.now()
+    both, thawed = w.overlap_ms(since, w.now()), w.now()
     c.thaw(owner)
-    c.wait('the thawed agent to let go', lambda: c.holders() == [heir])
+    c.wait('the thawed agent to let go', lambda: c.address_owners() == [heir])
     c.wait_stable()
-    time.sleep(SETTLE)
+    time.sleep(SETTLE_TIME)
     adds = len([e for e in c.events(heir, 'group-starting') if e['group'] == 'web'])
-    check(c.holders() == [heir] and adds <= 2, f'{adds} starts: a storm after a stall')
+    check(c.address_owners() == [heir] and adds <= 2, f'{adds} starts: a storm after a stall')
     probes = json.loads(listen.communicate(timeout=60)[0].splitlines()[-1])
     check(not probes, f'probes were sent: {probes}')
     report(f'no probes; a stopped agent: both answered {both:.0f} ms (accepted risk), '
-           f'{w.both_ms(thawed, w.now()):.0f} ms after the thaw')
+           f'{w.overlap_ms(thawed, w.now()):.0f} ms after the thaw')
 
 
-def test_attach_helper(use_cluster):
+def test_attach_helper_is_replaced(use_cluster):
     """holdfastd leaves the interfaces to a child process, and replaces one that dies (K13)."""
-    c = use_cluster(cluster().up())
-    owner, w = ready(c)
+    c = use_cluster(make_bpf_cluster().up())
+    owner, w = wait_datapath_ready(c)
     since = w.now()
 
     def helpers():
@@ -644,11 +644,11 @@ def test_attach_helper(use_cluster):
     (first,), before = helpers(), filtered()
     os.kill(int(first), signal.SIGSTOP)  # as if it waited for the rtnl lock
     c.ip(owner, 'link add pod0 up type veth peer name pod1', 'addr add 10.7.0.1/24 dev pod0')
-    heir = other(c, owner)
+    heir = other_node(c, owner)
     for target in (heir, owner):
         c.cli(owner, 'group', 'move', 'web', target, '--wait')
     check(filtered() == before, 'holdfastd attached the filter itself')
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     os.kill(int(first), signal.SIGKILL)
     c.wait('another helper to filter the new interfaces', lambda: filtered() == before + 2)
     c.ip(owner, 'link add pod2 up type veth peer name pod3')

@@ -4,15 +4,15 @@ import time
 
 import pytest
 
-from lib import VIP, VIP6, Cluster, check, never_two, realtime_priority, report, sh
-from test_hostile import watched
+from lib import VIP, VIP6, Cluster, check, check_single_owner, realtime_priority, report, sh
+from test_hostile import start_served_watch
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 GAP_MS = 60  # that a client may notice where the address need not move
 
 
-def cluster(nodes='[ "n1", "n2", "n3" ]', patience='300ms'):
+def make_link_cluster(nodes='[ "n1", "n2", "n3" ]', patience='300ms'):
     c = Cluster(links=2)
     c.heartbeat = [1]
     c.groups = f'''( {{ name = "web"; nodes = {nodes};
@@ -21,97 +21,97 @@ def cluster(nodes='[ "n1", "n2", "n3" ]', patience='300ms'):
     return c
 
 
-def ready(c):
+def wait_served(c):
     """Returns the owner and the watch, once all is well."""
     c.wait_group('n1', 'web')
     for n in c.names:
         c.wait_members(n, c.names)
-    return c.wait_owner(), watched(c)
+    return c.wait_owner(), start_served_watch(c)
 
 
-def ports(c, nodes, state):
+def set_client_ports(c, nodes, state):
     """The switch of the clients, not that of the heartbeats."""
     for n in nodes:
         sh('ip', '-n', c.ns('sw'), 'link', 'set', f'p{n}-0', state)
 
 
-def shell(c, node, text):
+def run_realtime_shell(c, node, text):
     with realtime_priority():
         c.run_in(node, 'sh', '-ec', text)
 
 
-def own(c, node, interface='eth0'):
+def own_address_commands(c, node, interface='eth0'):
     """Commands that give the node its own addresses."""
     return (f'ip addr add {c.address(node, 0)}/24 dev {interface}; '
             f'ip -6 addr add fd90::{c.number(node)}/64 dev {interface} nodad')
 
 
-def answered(c, w, since, what):
+def wait_reply_ms(c, w, since, what):
     """Milliseconds until a client had an answer."""
     first = c.wait(what, lambda: [t for t, who in w.replies(since) if who[0] != '='])[0]
     return (first - since) / 1000
 
 
-def unharmed(c, w, since):
+def check_no_failure(c, w, since):
     """Nothing counts as failed, and no two nodes had the address."""
     for n in c.names:
         group = c.group(n, 'web')
         check(not group['failed_on'] and not group['failovers'], f'{n} counts a failure: {group}')
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
 
 
 @pytest.mark.serial
 def test_switch_outage(use_cluster):
     """All nodes lose the link of the clients: the group stays, and is back with the first link, wherever that is."""
-    c = use_cluster(cluster().up())
-    owner, w = ready(c)
+    c = use_cluster(make_link_cluster().up())
+    owner, w = wait_served(c)
     since = w.now()
-    ports(c, c.names, 'down')
+    set_client_ports(c, c.names, 'down')
     time.sleep(3)
     verdict = c.status(owner)['verdict']
     check(verdict['level'] == 'down' and 'cannot be reached' in str(verdict['reasons']), f'{verdict}')
-    check(c.holders() == [owner], 'no node is better')
-    ports(c, [owner], 'up')
-    same = answered(c, w, w.now(), 'the owner to answer')
-    ports(c, [owner], 'down')
+    check(c.address_owners() == [owner], 'no node is better')
+    set_client_ports(c, [owner], 'up')
+    same = wait_reply_ms(c, w, w.now(), 'the owner to answer')
+    set_client_ports(c, [owner], 'down')
     time.sleep(1)
-    heir = next(n for n in c.names if n != owner)
-    ports(c, [heir], 'up')
-    other = answered(c, w, w.now(), 'the only node with a link to answer')
-    check(c.wait_owner() == heir, 'it goes to the link')
+    new_owner = next(n for n in c.names if n != owner)
+    set_client_ports(c, [new_owner], 'up')
+    other = wait_reply_ms(c, w, w.now(), 'the only node with a link to answer')
+    check(c.wait_owner() == new_owner, 'it goes to the link')
     check(same < 1000 and other < 1000, f'{same} ms, and {other} ms on another node')
-    ports(c, [n for n in c.names if n != heir], 'up')
+    set_client_ports(c, [n for n in c.names if n != new_owner], 'up')
     c.wait('all to be well', lambda: c.status(owner)['verdict']['level'] == 'healthy')
-    unharmed(c, w, since)
+    check_no_failure(c, w, since)
     report(f'back {same:.0f} ms after its own link, {other:.0f} ms after another one')
 
 
 @pytest.mark.serial
 def test_flapping_port(use_cluster):
     """Short losses of the link move nothing; a long one does, and nobody has failed."""
-    c = use_cluster(cluster().up())
-    owner, w = ready(c)
+    c = use_cluster(make_link_cluster().up())
+    owner, w = wait_served(c)
     since = w.now()
     for _ in range(3):
         with realtime_priority():
-            ports(c, [owner], 'down')
+            set_client_ports(c, [owner], 'down')
             time.sleep(0.15)
-            ports(c, [owner], 'up')
+            set_client_ports(c, [owner], 'up')
         time.sleep(0.3)
-    check(c.holders() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved')
-    ports(c, [owner], 'down')
+    check(c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved')
+    set_client_ports(c, [owner], 'down')
     cut = w.now()
-    c.wait('another node to have it', lambda: c.holders() not in ([], [owner]))
-    took = answered(c, w, cut, 'an answer')
-    unharmed(c, w, since)
+    c.wait('another node to have it', lambda: c.address_owners() not in ([], [owner]))
+    took = wait_reply_ms(c, w, cut, 'an answer')
+    check_no_failure(c, w, since)
     report(f'stayed for 150 ms, moved {took:.0f} ms after a real loss')
 
 
 @pytest.mark.serial
 def test_interface_recreated(use_cluster):
     """The interface is deleted and made again: on the owner at once, then on all nodes, one of which has it back."""
-    c = use_cluster(cluster(patience='3s').up())
-    owner, w = ready(c)
+    c = use_cluster(make_link_cluster(patience='3s').up())
+    owner, w = wait_served(c)
     since = w.now()
 
     def remove(node):
@@ -120,35 +120,35 @@ def test_interface_recreated(use_cluster):
     def make(node):
         sh('ip', '-n', c.ns('sw'), 'link', 'add', f'p{node}-0', 'type', 'veth', 'peer', 'name', 'eth0',
            'address', c.macs[node], 'netns', c.ns(node))
-        shell(c, node, f'ip link set eth0 up; {own(c, node)}')
+        run_realtime_shell(c, node, f'ip link set eth0 up; {own_address_commands(c, node)}')
         sh('ip', '-n', c.ns('sw'), 'link', 'set', f'p{node}-0', 'master', 'br0', 'up')
     with realtime_priority():
         remove(owner)
         make(owner)
-    answered(c, w, w.now(), 'the new interface to answer')
+    wait_reply_ms(c, w, w.now(), 'the new interface to answer')
     check(c.wait_owner() == owner and not c.events(owner, 'group-stopping'), 'the group moved')
     for n in c.names:
         remove(n)
     c.wait('all to know it', lambda: len(c.group(owner, 'web')['obstacles']) == 3)
-    heir = next(n for n in c.names if n != owner)
-    make(heir)
-    took = answered(c, w, w.now(), 'the only interface to answer')
+    new_owner = next(n for n in c.names if n != owner)
+    make(new_owner)
+    took = wait_reply_ms(c, w, w.now(), 'the only interface to answer')
     check(took < 1000, f'{took} ms')
-    check(c.wait_owner() == heir, 'it goes to the interface')
-    unharmed(c, w, since)
+    check(c.wait_owner() == new_owner, 'it goes to the interface')
+    check_no_failure(c, w, since)
     report(f'answered {took:.0f} ms after an interface was there')
 
 
 @pytest.mark.serial
 def test_interface_moved_into_bridge(use_cluster):
     """The interface becomes a port of a bridge, and the node's addresses move to that: so does the floating IP."""
-    c = use_cluster(cluster(nodes='[ "n1" ]').up())
-    owner, w = ready(c)
+    c = use_cluster(make_link_cluster(nodes='[ "n1" ]').up())
+    owner, w = wait_served(c)
     since = w.now()
-    shell(c, owner, 'ip link add br9 type bridge; ip link set br9 up; ip link set eth0 master br9; '
-                    f'ip addr flush dev eth0; {own(c, owner, "br9")}')
+    run_realtime_shell(c, owner, 'ip link add br9 type bridge; ip link set br9 up; ip link set eth0 master br9; '
+                    f'ip addr flush dev eth0; {own_address_commands(c, owner, "br9")}')
     up = w.now()
-    took = answered(c, w, up, 'the bridge to answer')
+    took = wait_reply_ms(c, w, up, 'the bridge to answer')
     c.wait('the IPv6 address on the bridge',
            lambda: f' {VIP6}/' in c.run_in(owner, 'ip', 'addr', 'show', 'dev', 'br9').stdout)
     where = c.run_in(owner, 'ip', '-o', 'addr', 'show').stdout
@@ -157,25 +157,25 @@ def test_interface_moved_into_bridge(use_cluster):
         return [ip for ip in (VIP, VIP6) if [line for line in where.splitlines() if f' {ip}/' in line and f' {interface} ' in line]]
     check(on('br9') == [VIP, VIP6] and not on('eth0'), where)
     check(not c.events(owner, 'group-stopping'), 'the group moved')
-    unharmed(c, w, since)
+    check_no_failure(c, w, since)
     report(f'on the bridge {took:.0f} ms after the node itself')
 
 
 @pytest.mark.serial
 def test_addresses_flushed(use_cluster):
     """Somebody restarts the network of the only node, again and again: each command is one removal."""
-    c = use_cluster(cluster(nodes='[ "n1" ]').up())
-    owner, w = ready(c)
+    c = use_cluster(make_link_cluster(nodes='[ "n1" ]').up())
+    owner, w = wait_served(c)
     since = w.now()
     gaps = []
     for _ in range(6):
         start = w.now()
-        shell(c, owner, f'ip addr flush dev eth0; {own(c, owner)}')
-        answered(c, w, w.now(), 'the address to be restored')
+        run_realtime_shell(c, owner, f'ip addr flush dev eth0; {own_address_commands(c, owner)}')
+        wait_reply_ms(c, w, w.now(), 'the address to be restored')
         gaps.append(w.outage_ms(start, w.now()))
         time.sleep(0.25)  # what is removed within 100 ms again is removed by the same command (net/fip.c)
-    check(c.holders() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved')
-    unharmed(c, w, since)
+    check(c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved')
+    check_no_failure(c, w, since)
     # A scheduling delay lengthens one gap. A growing back-off would lengthen all later ones.
     check(sorted(gaps)[-2] < GAP_MS, f'no answer for {gaps} ms')
     report(f'longest silence {max(gaps):.0f} ms')
@@ -184,29 +184,29 @@ def test_addresses_flushed(use_cluster):
 @pytest.mark.serial
 def test_address_briefly_rejected(use_cluster):
     """IPv6 is off for a moment on the owner, as in a restart of its network: later the node is as good as any."""
-    c = use_cluster(cluster(nodes='[ "n1", "n2" ]', patience='5s').up())
-    owner, w = ready(c)
+    c = use_cluster(make_link_cluster(nodes='[ "n1", "n2" ]', patience='5s').up())
+    owner, w = wait_served(c)
     other = next(n for n in ('n1', 'n2') if n != owner)
     since = w.now()
     off = '/proc/sys/net/ipv6/conf/eth0/disable_ipv6'
-    shell(c, owner, f'echo 1 >{off}; sleep 1.5; echo 0 >{off}; ip -6 addr add fd90::{c.number(owner)}/64 dev eth0 nodad')
+    run_realtime_shell(c, owner, f'echo 1 >{off}; sleep 1.5; echo 0 >{off}; ip -6 addr add fd90::{c.number(owner)}/64 dev eth0 nodad')
     c.wait('it to be back', lambda: VIP6 in c.run_in(owner, 'ip', '-6', 'addr', 'show', 'dev', 'eth0').stdout)
     c.cli(owner, 'group', 'move', 'web', other, '--wait')
-    ports(c, [other], 'down')
-    c.wait('the group to go where clients reach it', lambda: c.holders() == [owner])
-    unharmed(c, w, since)
+    set_client_ports(c, [other], 'down')
+    c.wait('the group to go where clients reach it', lambda: c.address_owners() == [owner])
+    check_no_failure(c, w, since)
 
 
 @pytest.mark.serial
-def test_links_do_not_matter(use_cluster):
+def test_zero_link_timeout_ignores_link_state(use_cluster):
     """With link_timeout 0 an interface that is down for a moment moves nothing."""
-    c = use_cluster(cluster(patience='0').up())
-    owner, w = ready(c)
+    c = use_cluster(make_link_cluster(patience='0').up())
+    owner, w = wait_served(c)
     since = w.now()
-    shell(c, owner, f'ip link set eth0 down; sleep 0.1; ip link set eth0 up; ip -6 addr add fd90::{c.number(owner)}/64 dev eth0 nodad')
-    answered(c, w, w.now(), 'the interface to answer')
-    check(c.holders() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved')
-    unharmed(c, w, since)
+    run_realtime_shell(c, owner, f'ip link set eth0 down; sleep 0.1; ip link set eth0 up; ip -6 addr add fd90::{c.number(owner)}/64 dev eth0 nodad')
+    wait_reply_ms(c, w, w.now(), 'the interface to answer')
+    check(c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved')
+    check_no_failure(c, w, since)
 
 
 def test_lossy_link_is_reported(use_cluster):

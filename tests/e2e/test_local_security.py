@@ -10,13 +10,13 @@ import pytest
 
 import execs
 from lib import TOP, Cluster, check, report
-from test_groups import Services, group
-from test_volumes import Volumes, ready
+from test_groups import ServiceCluster, group_config
+from test_volumes import VolumeCluster, start_cluster
 
 pytestmark = pytest.mark.root
 
-NOBODY = 65534
-ASK = """import json, socket, sys
+NOBODY_UID = 65534
+CALL_SCRIPT = """import json, socket, sys
 s = socket.socket(socket.AF_UNIX)
 s.connect(sys.argv[1])
 replies = s.makefile('rb')
@@ -28,7 +28,7 @@ def ask(method, parameters):
     return json.loads(text[:-1])
 print(json.dumps([ask(*call) for call in json.load(sys.stdin)]))
 """
-FIND = """import contextlib, json, os, stat, sys
+FIND_ACCESSIBLE_SCRIPT = """import contextlib, json, os, stat, sys
 found = {'read': [], 'write': []}
 for folder, _, files in os.walk(sys.argv[1]):
     for path in [folder, *(os.path.join(folder, f) for f in files)]:
@@ -49,42 +49,42 @@ def run_as(uid, gid, script, *args, groups=(), told=None):
     return json.loads(r.stdout)
 
 
-def promised():
+def documented_permissions():
     """The right that each method needs, by the table RIGHTS in holdfast(8)."""
     with open(f'{TOP}/docs/man/holdfast.8', encoding='utf-8') as f:
         table = f.read().partition('.TS')[2].partition('.TE')[0]
-    needs, right = {}, None
+    required, right = {}, None
     for first, _, methods in re.findall(r'T\{\n(.*?)\nT\}\|T\{\n(.*?)\nT\}\|T\{\n(.*?)\nT\}', table, re.S):
         right = first if first.isalpha() else right
-        needs |= {method: right for method in methods.split()}
-    return needs
+        required |= {method: right for method in methods.split()}
+    return required
 
 
-def outcome(reply):
+def error_name(reply):
     return reply.get('error', '').rpartition('.')[2]
 
 
-def test_permissions(use_cluster):
+def test_method_permissions_match_manual(use_cluster):
     """Each method of the socket, called by who has no right, by a viewer and by an operator: each is refused what the table denies him."""
-    needs = promised()
+    required = documented_permissions()
     others = ['Lower', 'PeerTalk', 'PeerPair', 'PeerHello', 'PeerTerm', 'PeerDemote']  # of processes of ours, and of other sites
-    c = use_cluster(Services(lambda c: [group('app', [c.service('sapp')])], agent='operate_group = "daemon"; view_group = "games";'))
+    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])], agent='operate_group = "daemon"; view_group = "games";'))
     os.chmod(c.dir, 0o755)
     c.up().ready('app')
     before = c.status('n1')['config_hash'], c.group('n1', 'app')['current']
     for name, may in (('nogroup', ()), ('games', ('view',)), ('daemon', ('view', 'operate'))):
         # a parameter that no method has: who may call it is told so, and nothing is done
-        calls = [(method, {'surely_not': 1}) for method in needs] + [(method, {}) for method in others]
-        said = run_as(NOBODY, grp.getgrnam(name).gr_gid, ASK, c.socket('n1'), told=calls)
-        for (method, _), reply in zip(calls, said):
-            wanted = 'InvalidParameter' if needs.get(method) in may else 'PermissionDenied'
-            check(outcome(reply) == wanted, f'{name}: {method}: {reply}, not {wanted}')
+        calls = [(method, {'surely_not': 1}) for method in required] + [(method, {}) for method in others]
+        replies = run_as(NOBODY_UID, grp.getgrnam(name).gr_gid, CALL_SCRIPT, c.socket('n1'), told=calls)
+        for (method, _), reply in zip(calls, replies):
+            wanted = 'InvalidParameter' if required.get(method) in may else 'PermissionDenied'
+            check(error_name(reply) == wanted, f'{name}: {method}: {reply}, not {wanted}')
     check((c.status('n1')['config_hash'], c.group('n1', 'app')['current']) == before, 'something has changed')
-    report(f'{len(needs)} methods, as the table says')
+    report(f'{len(required)} methods, as the table says')
 
 
 @pytest.mark.slow
-def test_operator_pairs(use_cluster):
+def test_operator_cannot_pair_sites_by_default(use_cluster):
     """A site of his own would let an operator write to volumes, and so become root: he gets no key and can use none, until the
     configuration accepts that."""
     c = use_cluster(Cluster(more='site = { address = "10.90.0.1"; };', agent='realtime = false; operate_group = "daemon";'))
@@ -94,10 +94,10 @@ def test_operator_pairs(use_cluster):
         c.wait_members(n, c.names)
 
     def ask(*calls):
-        return run_as(NOBODY, grp.getgrnam('daemon').gr_gid, ASK, c.socket('n1'), told=calls)
+        return run_as(NOBODY_UID, grp.getgrnam('daemon').gr_gid, CALL_SCRIPT, c.socket('n1'), told=calls)
     key = c.cli('n1', '--host', 'n2', 'site', 'pair').stdout.strip()
     for reply in ask(('SiteStart', {}), ('SiteComplete', {'key': key})):
-        check(outcome(reply) == 'Refused' and 'accept_pairing_by_operators' in reply['parameters']['message'], f'he is told {reply}')
+        check(error_name(reply) == 'Refused' and 'accept_pairing_by_operators' in reply['parameters']['message'], f'he is told {reply}')
 
     with open(f'{c.dir}/accepted', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n1').replace('site = {', 'site = { accept_pairing_by_operators = true;'))
@@ -107,16 +107,16 @@ def test_operator_pairs(use_cluster):
 
 
 @pytest.mark.slow
-def test_local_user(use_cluster):
+def test_local_user_cannot_read_secrets(use_cluster):
     """He finds no secret of cluster and volumes in any file of a node, and none that he could change."""
-    c = use_cluster(Volumes())
+    c = use_cluster(VolumeCluster())
     os.chmod(c.dir, 0o755)
-    ready(c)
+    start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '64M', '--thin', '--wait')
-    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
     secrets = {**execs.secrets, **{r.secret.partition('=')[2].encode(): 'the secret of a volume' for r in c.drbd.nodes['n1'].resources.values()}}
     check(len(secrets) >= 2 and all(secrets), f'secrets: {len(secrets)}')
-    found = run_as(NOBODY, NOBODY, FIND, f'{c.dir}/n1')
+    found = run_as(NOBODY_UID, NOBODY_UID, FIND_ACCESSIBLE_SCRIPT, f'{c.dir}/n1')
     check(found['read'] and not found['write'], f'he can write to {found["write"]}')
     for path in found['read']:
         with open(path, 'rb') as f:

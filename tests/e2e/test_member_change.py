@@ -4,16 +4,16 @@ import threading
 
 import pytest
 
-from lib import EXIT_HOT_RESTART, check, never_two, other, report, sh
-from power import Powered
-from test_fencing import come_back, taken_over
-from test_kernel import cluster, nothing_lost, ready
-from test_qdisk import Addresses, Fenced
+from lib import EXIT_HOT_RESTART, check, check_single_owner, other_node, report, sh
+from power import PoweredCluster
+from test_fencing import check_rejoin, check_fenced_takeover
+from test_kernel import make_bpf_cluster, check_no_request_lost, wait_datapath_ready
+from test_qdisk import QdiskFipCluster, QdiskFencedCluster
 
 pytestmark = pytest.mark.root
 
 
-class Manager:
+class FakeServiceManager:
     """What systemd is for the agents: whoever was killed is started again."""
 
     def __init__(self, c):
@@ -36,87 +36,87 @@ class Manager:
         self.thread.join()
 
 
-def managed(nodes, **kw):
-    c = cluster(nodes=nodes, **kw)
+def make_supervised_cluster(nodes, **kw):
+    c = make_bpf_cluster(nodes=nodes, **kw)
     c.env['INVOCATION_ID'] = 'test'  # as systemd has it
     return c
 
 
-def names(c, node):
+def known_node_names(c, node):
     return sorted(s['name'] for s in (c.status(node) or {'servers': []})['servers'])
 
 
-def links(c, node):
+def link_statuses(c, node):
     """To the two other nodes."""
     return [k['status'] for s in (c.status(node) or {'servers': []})['servers'] if not s['self'] for k in s['links']]
 
 
-def write(c, text):
+def write_new_config(c, text):
     path = f'{c.dir}/new.conf'
     with open(path, 'w', encoding='utf-8') as f:
         f.write(text)
     return path
 
 
-def apply(c, node, text):
-    return c.cli(node, 'config', 'apply', write(c, text), '--yes')
+def apply_config(c, node, text):
+    return c.cli(node, 'config', 'apply', write_new_config(c, text), '--yes')
 
 
 def test_node_added(use_cluster):
     """A fourth node, with a client at the address of a group."""
-    c = use_cluster(managed(4))
-    everybody, new = c.names, c.names[-1]
-    c.names, whole = everybody[:-1], c.groups
-    c.groups = whole.replace(f', "{new}"', '')
+    c = use_cluster(make_supervised_cluster(4))
+    all_nodes, new = c.names, c.names[-1]
+    c.names, all_groups = all_nodes[:-1], c.groups
+    c.groups = all_groups.replace(f', "{new}"', '')
     c.up()
-    owner, w = ready(c)
-    c.names, c.groups = everybody, whole
+    owner, w = wait_datapath_ready(c)
+    c.names, c.groups = all_nodes, all_groups
     c.make_host(new)
     c.write_config(new)
     c.start_responder(new)
     c.start(new)  # it waits until the others know of it
     since = w.now()
-    with Manager(c) as manager:
-        said = apply(c, other(c, owner), c.config_text(owner))
-        c.wait('all to know all nodes', lambda: all(names(c, n) == everybody for n in everybody))
+    with FakeServiceManager(c) as manager:
+        result = apply_config(c, other_node(c, owner), c.config_text(owner))
+        c.wait('all to know all nodes', lambda: all(known_node_names(c, n) == all_nodes for n in all_nodes))
         c.wait_stable()
-    check(sorted(manager.started) == everybody[:-1], f'{manager.started} were started again: {said}')
-    check(c.holders() == [owner], 'the group moved')
-    never_two(w, since, w.now())
-    silence = nothing_lost(c, w, since)
+    check(sorted(manager.started) == all_nodes[:-1], f'{manager.started} were started again: {result}')
+    check(c.address_owners() == [owner], 'the group moved')
+    check_single_owner(w, since, w.now())
+    longest_gap = check_no_request_lost(c, w, since)
     c.cli(owner, 'group', 'move', 'web', new, '--wait')
-    c.wait('the new node to own the group', lambda: c.holders() == [new])
-    report(f'no reply lost, longest silence {silence:.0f} ms; then the group moved to the new node')
+    c.wait('the new node to own the group', lambda: c.address_owners() == [new])
+    report(f'no reply lost, longest silence {longest_gap:.0f} ms; then the group moved to the new node')
 
 
 @pytest.mark.slow
 def test_votes_and_links(use_cluster):
     """Another vote, then a second link for heartbeats; and what cannot be while groups run is refused before anything happens."""
-    c = use_cluster(managed(3, links=2))
+    c = use_cluster(make_supervised_cluster(3, links=2))
     c.heartbeat = [0]
     c.up()
-    owner, w = ready(c)
+    owner, w = wait_datapath_ready(c)
     since = w.now()
-    with Manager(c):
+    with FakeServiceManager(c):
         more = c.config_text(owner).replace(f'name = "{owner}";', f'name = "{owner}"; votes = 2;')
-        apply(c, owner, more)
+        apply_config(c, owner, more)
         c.wait('the other votes', lambda: all((c.status(n) or {}).get('votes_total') == 4 for n in c.names))
-        refused = c.cli(owner, 'config', 'apply', write(c, more.replace('votes = 2', 'votes = 9')), '--yes', check=False)
+        refused = c.cli(owner, 'config', 'apply', write_new_config(c, more.replace('votes = 2', 'votes = 9')), '--yes', check=False)
         check(refused.returncode and 'One vote or node at a time' in refused.stdout + refused.stderr, refused)
         c.heartbeat = [0, 1]
-        apply(c, other(c, owner), c.config_text(owner))
-        c.wait('both links', lambda: all(links(c, n) == ['Normal'] * 4 for n in c.names))
-    check(c.holders() == [owner], 'the group moved')
-    never_two(w, since, w.now())
-    report(f'no reply lost, longest silence {nothing_lost(c, w, since):.0f} ms')
+        apply_config(c, other_node(c, owner), c.config_text(owner))
+        c.wait('both links', lambda: all(link_statuses(c, n) == ['Normal'] * 4 for n in c.names))
+    check(c.address_owners() == [owner], 'the group moved')
+    check_single_owner(w, since, w.now())
+    report(f'no reply lost, longest silence {check_no_request_lost(c, w, since):.0f} ms')
 
 
-def remove(c, node, gone):
+def remove_node(c, node, gone):
     """By a command on `node`; the others go on without it, and it ends for good."""
     c.cli(node, 'node', 'remove', gone, '--yes')
     c.names = [n for n in c.names if n != gone]
     c.others = [*c.others, gone]  # its machine is still there
-    c.wait('all to know that', lambda: all(names(c, n) == c.names for n in c.names))
+    c.wait('all to know that', lambda: all(known_node_names(c, n) == c.names for n in c.names))
     c.wait(f'{gone} to end', lambda: c.agents[gone].poll() == 78)
     return c.wait_stable()
 
@@ -124,21 +124,21 @@ def remove(c, node, gone):
 @pytest.mark.slow
 def test_node_removed(use_cluster):
     """A standby is removed, and comes back with the configuration that it had. Then a new machine has its name."""
-    c = use_cluster(managed(4))
+    c = use_cluster(make_supervised_cluster(4))
     c.up()
-    everybody, old = c.names, c.config_text
-    owner, w = ready(c)
-    gone = other(c, owner)
+    all_nodes, old = c.names, c.config_text
+    owner, w = wait_datapath_ready(c)
+    gone = other_node(c, owner)
     since = w.now()
-    with Manager(c):
-        check(remove(c, next(n for n in everybody if n not in (owner, gone)), gone) == owner, 'the group moved')
-        never_two(w, since, w.now())
-        silence = nothing_lost(c, w, since)
+    with FakeServiceManager(c):
+        check(remove_node(c, next(n for n in all_nodes if n not in (owner, gone)), gone) == owner, 'the group moved')
+        check_single_owner(w, since, w.now())
+        longest_gap = check_no_request_lost(c, w, since)
         text = (c.status(owner) or {})['verdict']['text']
         check('nodes 3 of 3' in text, text)
-        c.names = everybody
+        c.names = all_nodes
         c.write_config(gone, old(gone))
-        c.names = [n for n in everybody if n != gone]
+        c.names = [n for n in all_nodes if n != gone]
         c.start(gone)
         c.wait('it to be seen', lambda: f'node {gone} was removed, but holdfastd still runs there' in c.cli(owner, 'status', check=False).stdout)
         check(not (c.status(gone) or {'view': None})['view'], 'who was removed has a view')
@@ -146,58 +146,58 @@ def test_node_removed(use_cluster):
         c.kill_agent(gone)
         del c.agents[gone]
         sh('rm', '-rf', f'{c.dir}/{gone}/state')
-        c.names = everybody
+        c.names = all_nodes
         c.write_config(gone)
         c.start(gone)
-        apply(c, owner, c.config_text(owner))
-        c.wait('all to know all nodes', lambda: all(names(c, n) == everybody for n in everybody))
+        apply_config(c, owner, c.config_text(owner))
+        c.wait('all to know all nodes', lambda: all(known_node_names(c, n) == all_nodes for n in all_nodes))
         c.wait_stable()
         c.cli(owner, 'group', 'move', 'web', gone, '--wait')
-        c.wait('the new one to own the group', lambda: c.holders() == [gone])
-    report(f'no reply lost, longest silence {silence:.0f} ms; the new machine of that name runs the group')
+        c.wait('the new one to own the group', lambda: c.address_owners() == [gone])
+    report(f'no reply lost, longest silence {longest_gap:.0f} ms; the new machine of that name runs the group')
 
 
 @pytest.mark.slow
 def test_owner_removed(use_cluster):
     """The node that runs the group is removed while a client asks; what cannot be is refused with a sentence."""
-    c = use_cluster(managed(4))
+    c = use_cluster(make_supervised_cluster(4))
     c.up()
-    owner, w = ready(c)
-    asked = other(c, owner)
+    owner, w = wait_datapath_ready(c)
+    command_node = other_node(c, owner)
     since = w.now()
-    for name, why in ((asked, 'is the node that is asked'), ('n9', 'there is no node n9')):
-        refused = c.cli(asked, 'node', 'remove', name, '--yes', check=False)
-        check(refused.returncode == 1 and why in refused.stderr, refused)
-    with Manager(c):
-        heir = remove(c, asked, owner)
-        never_two(w, since, w.now())
+    for name, message in ((command_node, 'is the node that is asked'), ('n9', 'there is no node n9')):
+        refused = c.cli(command_node, 'node', 'remove', name, '--yes', check=False)
+        check(refused.returncode == 1 and message in refused.stderr, refused)
+    with FakeServiceManager(c):
+        new_owner = remove_node(c, command_node, owner)
+        check_single_owner(w, since, w.now())
         outage = w.outage_ms(since, w.now())
         check(outage < 3000, f'silent for {outage} ms')
-        dead = next(n for n in c.names if n not in (asked, heir))
-        refused = c.cli(asked, 'node', 'remove', dead, '--yes', check=False)
+        dead = next(n for n in c.names if n not in (command_node, new_owner))
+        refused = c.cli(command_node, 'node', 'remove', dead, '--yes', check=False)
         check(refused.returncode and 'two nodes have no majority' in refused.stderr, refused)
     report(f'the group moved in {outage:.0f} ms')
 
 
-def test_voter_removed(use_cluster):
+def test_node_with_two_votes_is_removed_in_steps(use_cluster):
     """One that has too many votes to go in one step is not stopped for it."""
-    c = use_cluster(managed(4))
+    c = use_cluster(make_supervised_cluster(4))
     old = c.more_of_node
     c.more_of_node = lambda n: 'votes = 2;' if n == 'n4' else old(n)
     c.up()
-    ready(c)
+    wait_datapath_ready(c)
     refused = c.cli('n1', 'node', 'remove', 'n4', '--yes', check=False)
     check(refused.returncode == 1 and 'n4 has 2 votes' in refused.stderr, refused)
     check(not c.events('n1', 'request-received'), 'it was told to stop')
     c.more_of_node = old
-    with Manager(c):
-        apply(c, 'n1', c.config_text('n1'))
+    with FakeServiceManager(c):
+        apply_config(c, 'n1', c.config_text('n1'))
         c.wait('the other votes', lambda: all((c.status(n) or {}).get('votes_total') == 4 for n in c.names))
         c.wait_stable()
-        remove(c, 'n1', 'n4')
+        remove_node(c, 'n1', 'n4')
 
 
-class Either(Powered):
+class SwitchableCluster(PoweredCluster):
     """Every node has its BMC, whichever takeover there is."""
     takeover = 'lease'
 
@@ -206,7 +206,7 @@ class Either(Powered):
         return super().config_text(node).replace('takeover = "fence"', f'takeover = "{self.takeover}"{arbiter}')
 
 
-class EitherWithDisk(Fenced):
+class SwitchableQdiskCluster(QdiskFencedCluster):
     takeover = 'lease'
 
     def config_text(self, node):
@@ -215,114 +215,114 @@ class EitherWithDisk(Fenced):
 
 def change_takeover(c, takeover):
     """While the client asks; returns the longest silence in ms."""
-    owner, w = ready(c)
+    owner, w = wait_datapath_ready(c)
     c.takeover = takeover
     since = w.now()
-    with Manager(c) as manager:
-        said = apply(c, other(c, owner), c.config_text(owner))
+    with FakeServiceManager(c) as manager:
+        result = apply_config(c, other_node(c, owner), c.config_text(owner))
         c.wait('all daemons to restart', lambda: set(manager.started) == set(c.names))
         c.wait_stable()
-    check(sorted(manager.started) == c.names, f'{manager.started} were started again: {said}')
-    check(c.holders() == [owner], 'the group moved')
+    check(sorted(manager.started) == c.names, f'{manager.started} were started again: {result}')
+    check(c.address_owners() == [owner], 'the group moved')
     check(not any(t > since for n in c.names for t in c.offs(n)), 'a node was switched off')
-    never_two(w, since, w.now())
-    return nothing_lost(c, w, since)
+    check_single_owner(w, since, w.now())
+    return check_no_request_lost(c, w, since)
 
 
 @pytest.mark.slow
 def test_takeover_changed(use_cluster):
     """From leases to fencing and back, while a client is served; after each the owner's kernel is gone, and the new rule decides."""
-    c = use_cluster(Either(nodes=3))
+    c = use_cluster(SwitchableCluster(nodes=3))
     c.env['INVOCATION_ID'] = 'test'
     c.up()
-    silences = [change_takeover(c, 'fence')]
-    owner, since = c.holders()[0], c.watch.now()
+    longest_gaps = [change_takeover(c, 'fence')]
+    owner, since = c.address_owners()[0], c.watch.now()
     c.crash(owner)
-    heir, fenced = taken_over(c, owner, since)
-    come_back(c, owner, heir, since)
-    silences.append(change_takeover(c, 'lease'))
+    new_owner, fenced = check_fenced_takeover(c, owner, since)
+    check_rejoin(c, owner, new_owner, since)
+    longest_gaps.append(change_takeover(c, 'lease'))
     since = c.watch.now()
-    c.crash(heir)
-    c.wait('another node to serve', lambda: [n for n in c.holders() if n != heir])
+    c.crash(new_owner)
+    c.wait('another node to serve', lambda: [n for n in c.address_owners() if n != new_owner])
     c.wait('its replies', lambda: c.watch.replies(c.watch.now() - 200000))
-    check(not [t for t in c.offs(heir) if t > since], 'it was switched off, though leases decide')
+    check(not [t for t in c.offs(new_owner) if t > since], 'it was switched off, though leases decide')
     leased = c.watch.outage_ms(since, c.watch.now())
-    report(f'no reply lost, longest silence {max(silences):.0f} ms; then a failover by fencing took {fenced:.0f} ms, '
+    report(f'no reply lost, longest silence {max(longest_gaps):.0f} ms; then a failover by fencing took {fenced:.0f} ms, '
            f'by leases {leased:.0f} ms')
 
 
 def crash_unfenced(c):
     """The owner's kernel is gone, and the other one serves by its lease; returns the outage in ms."""
-    owner, since = c.holders()[0], c.watch.now()
+    owner, since = c.address_owners()[0], c.watch.now()
     c.crash(owner)
-    c.wait('the other one to serve', lambda: c.holders() == [other(c, owner)])
+    c.wait('the other one to serve', lambda: c.address_owners() == [other_node(c, owner)])
     c.wait('its replies', lambda: c.watch.replies(c.watch.now() - 200000))
     check(not [t for t in c.offs(owner) if t > since], 'it was switched off, though leases decide')
     return c.watch.outage_ms(since, c.watch.now())
 
 
 @pytest.mark.slow
-def test_takeover_of_two(use_cluster):
+def test_takeover_changed_on_pair(use_cluster):
     """Two nodes, from an arbiter to fencing and back; then the owner's kernel is gone, and the arbiter decides."""
-    c = use_cluster(Either(nodes=2))
+    c = use_cluster(SwitchableCluster(nodes=2))
     c.env['INVOCATION_ID'] = 'test'
     c.up()
-    silence = max(change_takeover(c, takeover) for takeover in ('fence', 'lease'))
+    longest_gap = max(change_takeover(c, takeover) for takeover in ('fence', 'lease'))
     outage = crash_unfenced(c)
-    report(f'no reply lost, longest silence {silence:.0f} ms; then a failover by the arbiter took {outage:.0f} ms')
+    report(f'no reply lost, longest silence {longest_gap:.0f} ms; then a failover by the arbiter took {outage:.0f} ms')
 
 
-def both_have_the_disk(c):
+def wait_qdisk_normal(c):
     c.wait('the quorum disk', lambda: all(c.disk(n).get('status') == 'Normal' for n in c.names))
 
 
 @pytest.mark.slow
-def test_with_quorum_disk(use_cluster):
+def test_member_change_with_quorum_disk(use_cluster):
     """Two nodes with a quorum disk become three, one of which gets another vote, and two again; takeover changes. Then the disk decides."""
-    c = use_cluster(Addresses(nodes=3))
+    c = use_cluster(QdiskFipCluster(nodes=3))
     c.env['INVOCATION_ID'] = 'test'
-    everybody, new = c.names, c.names[-1]
-    c.names, whole = everybody[:-1], c.default_groups().replace('accept_split_brain_risk = true;', '')
-    c.groups = whole.replace(f', "{new}"', '')
+    all_nodes, new = c.names, c.names[-1]
+    c.names, all_groups = all_nodes[:-1], c.default_groups().replace('accept_split_brain_risk = true;', '')
+    c.groups = all_groups.replace(f', "{new}"', '')
     c.up()
-    owner, w = ready(c)
-    both_have_the_disk(c)
-    c.names, c.groups = everybody, whole
+    owner, w = wait_datapath_ready(c)
+    wait_qdisk_normal(c)
+    c.names, c.groups = all_nodes, all_groups
     c.make_host(new)
     c.write_config(new)
     c.start_responder(new)
     c.start(new)
     since = w.now()
-    with Manager(c):
-        apply(c, owner, c.config_text(owner))
-        c.wait('all to know all nodes', lambda: all(names(c, n) == everybody for n in everybody))
+    with FakeServiceManager(c):
+        apply_config(c, owner, c.config_text(owner))
+        c.wait('all to know all nodes', lambda: all(known_node_names(c, n) == all_nodes for n in all_nodes))
         c.wait_stable()
         more = c.config_text(owner).replace(f'name = "{owner}";', f'name = "{owner}"; votes = 2;')
         for text, votes in ((more, 4), (c.config_text(owner), 3)):
-            apply(c, owner, text)
+            apply_config(c, owner, text)
             c.wait('the other votes', lambda votes=votes: all((c.status(n) or {}).get('votes_total') == votes for n in c.names))
             c.wait_stable()
-        check(remove(c, owner, new) == owner, 'the group moved')
-    never_two(w, since, w.now())
-    silence = nothing_lost(c, w, since)
-    both_have_the_disk(c)
+        check(remove_node(c, owner, new) == owner, 'the group moved')
+    check_single_owner(w, since, w.now())
+    longest_gap = check_no_request_lost(c, w, since)
+    wait_qdisk_normal(c)
     since = w.now()
-    c.block(other(c, owner))
+    c.block(other_node(c, owner))
     c.wait('the vote of the disk', lambda: c.disk(owner).get('vote') and c.status(owner)['quorate'])
-    c.block(other(c, owner), False)
+    c.block(other_node(c, owner), False)
     check(c.wait_stable() == owner, 'the group moved')
-    never_two(w, since, w.now())
-    report(f'no reply lost, longest silence {silence:.0f} ms; then the disk decided in {w.outage_ms(since, w.now()):.0f} ms')
+    check_single_owner(w, since, w.now())
+    report(f'no reply lost, longest silence {longest_gap:.0f} ms; then the disk decided in {w.outage_ms(since, w.now()):.0f} ms')
 
 
 @pytest.mark.slow
 def test_takeover_with_quorum_disk(use_cluster):
     """Two nodes with a quorum disk, to fencing and back, while a client is served; then a dead owner is replaced by the vote of the disk."""
-    c = use_cluster(EitherWithDisk())
+    c = use_cluster(SwitchableQdiskCluster())
     c.env['INVOCATION_ID'] = 'test'
     c.up()
-    both_have_the_disk(c)
-    silence = max(change_takeover(c, takeover) for takeover in ('fence', 'lease'))
-    both_have_the_disk(c)
+    wait_qdisk_normal(c)
+    longest_gap = max(change_takeover(c, takeover) for takeover in ('fence', 'lease'))
+    wait_qdisk_normal(c)
     outage = crash_unfenced(c)
-    report(f'no reply lost, longest silence {silence:.0f} ms; then a failover took {outage:.0f} ms')
+    report(f'no reply lost, longest silence {longest_gap:.0f} ms; then a failover took {outage:.0f} ms')

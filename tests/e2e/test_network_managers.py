@@ -10,15 +10,15 @@ import time
 
 import pytest
 
-from lib import VIP, VIP6, Cluster, Failure, check, needs, realtime_priority, report, sh
+from lib import VIP, VIP6, Cluster, Failure, check, require_dependency, realtime_priority, report, sh
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 DAEMONS = '/var/cache/holdfast-test/daemons'  # unpacked by packaging/install-deps
-MISSES = 5       # pings without an answer, one each 10 ms, while the interface has a link
-QUIET = 0.3      # seconds in which nothing more happens to addresses: nobody fights for them
-REMOVALS = 8     # of a floating IP at most, by one command and by us, who put it behind the own address
-OWN = ('10.90.0.1', 'fd90::1')
+MAX_LOST_PINGS = 5       # pings without an answer, one each 10 ms, while the interface has a link
+QUIET_PERIOD_S = 0.3      # seconds in which nothing more happens to addresses: nobody fights for them
+MAX_REMOVALS = 8     # of a floating IP at most, by one command and by us, who put it behind the own address
+OWN_ADDRESSES = ('10.90.0.1', 'fd90::1')
 ROUTES = 'routes = [ "10.9.0.0/16 via 10.90.0.254", "default via 10.90.0.254 table 101" ]; rules = [ "table 101" ];'
 ROUTES6 = 'routes = [ "fd99::/64 via fd90::254" ];'
 SET_OWN = 'ip addr add 10.90.0.1/24 dev eth0; ip addr add fd90::1/64 dev eth0 nodad'
@@ -43,7 +43,7 @@ vrrp_instance other { interface eth0
 """
 
 
-class Diary:
+class InterfaceLog:
     """What the kernel tells of a node's first interface: lines with times."""
 
     def __init__(self, c, node):
@@ -81,10 +81,10 @@ class Diary:
                    for before, row, after in zip(['', *rows], rows, [*rows[1:], ' secondary']))
 
     def quiet(self):
-        return not any(self.lines(time.time() - QUIET))
+        return not any(self.lines(time.time() - QUIET_PERIOD_S))
 
 
-class Pings:
+class PingClient:
     """A client that pings every 10 ms."""
     REPLY = re.compile(r'\[([0-9.]+)\] .*icmp_seq=([0-9]+) ttl')
 
@@ -111,7 +111,7 @@ class Pings:
         return missed
 
 
-class Shared(Cluster):
+class NetworkManagerCluster(Cluster):
     """Other software sets the own addresses of the first node on eth0. Heartbeats have another link, too, and however long a restart of
     the network takes on a busy machine, the group is to wait for it."""
 
@@ -120,7 +120,7 @@ class Shared(Cluster):
         rows = ', '.join(f'{{ type = "fip"; name = "fip{i}"; address = "{a}"; check = "100ms"; link_timeout = "30s"; {more} }}'
                          for i, (a, more) in enumerate(((f'{VIP}/24', ROUTES), (f'{VIP6}/64', ROUTES6))))
         self.groups = f'( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; resources = ( {rows} ); }} )'
-        self.diary = self.manager = None
+        self.interface_log = self.manager = None
         self.clients = {}
         self.said = []  # a part for each step
         self.wrong = []
@@ -168,15 +168,15 @@ class Shared(Cluster):
 
     def routes(self):
         """How many of its routes and rules the floating IPs have."""
-        asked = ('-4 route show table all proto 72', '-6 route show table all proto 72', '-4 rule show table 101')
-        return [len(sh('ip', '-n', self.ns('n1'), *a.split()).stdout.splitlines()) for a in asked]
+        commands = ('-4 route show table all proto 72', '-6 route show table all proto 72', '-4 rule show table 101')
+        return [len(sh('ip', '-n', self.ns('n1'), *a.split()).stdout.splitlines()) for a in commands]
 
     def faults(self):
         """What is not as it was before."""
         have, s = self.addresses(), self.status('n1')
         group = next(g for g in s['groups'] if g['name'] == 'web')
-        out = [f'{a} is missing' for a in (VIP, VIP6, *OWN) if a not in have]
-        for to, own in zip(('10.90.0.254', 'fd90::254'), OWN):
+        out = [f'{a} is missing' for a in (VIP, VIP6, *OWN_ADDRESSES) if a not in have]
+        for to, own in zip(('10.90.0.254', 'fd90::254'), OWN_ADDRESSES):
             if (source := self.source(to)) != own:
                 out.append(f'{source} is the source of connections to {to}')
         if (routes := self.routes()) != [2, 1, 1]:
@@ -189,7 +189,7 @@ class Shared(Cluster):
         return out
 
     # ---- the run ----
-    def type_in(self, text):
+    def run_ip_commands(self, text):
         with realtime_priority():  # pings are lost between one command and the next
             sh('sh', '-ec', text.replace('ip addr', f'ip -n {self.ns("n1")} addr'))
 
@@ -200,21 +200,21 @@ class Shared(Cluster):
         if set_own:
             set_own()
         else:
-            self.type_in(SET_OWN)
-        self.wait('its own addresses', lambda: set(OWN) <= set(self.addresses()))
+            self.run_ip_commands(SET_OWN)
+        self.wait('its own addresses', lambda: set(OWN_ADDRESSES) <= set(self.addresses()))
         for n in self.names:
             self.start(n)
         if self.wait_stable() != 'n1':
             self.cli('n1', 'group', 'move', 'web', 'n1', '--wait')
-        self.diary = Diary(self, 'n1')
+        self.interface_log = InterfaceLog(self, 'n1')
         check(not (faults := self.settle()), f'no good start: {faults}')
-        self.clients = {a: Pings(self, a) for a in (VIP, VIP6)}
+        self.clients = {a: PingClient(self, a) for a in (VIP, VIP6)}
         self.wait('replies', lambda: all(p.answered(0) for p in self.clients.values()))
 
     def settle(self):
         """Waits until all is well. Returns what is not."""
         try:
-            self.wait('an end of it', lambda: self.diary.quiet() and not self.faults(), 10)
+            self.wait('an end of it', lambda: self.interface_log.quiet() and not self.faults(), 10)
         except Failure as failure:
             return self.faults() or [failure]
         return []
@@ -226,18 +226,18 @@ class Shared(Cluster):
         do()
         self.wrong += [f'{what}: {fault}' for fault in self.settle()]
         repaired = len(self.events('n1', 'fip-repaired'))
-        until, removals = time.time(), max(self.diary.removals(since, a) for a in (VIP, VIP6))
+        until, removals = time.time(), max(self.interface_log.removals(since, a) for a in (VIP, VIP6))
         self.wait('the newest replies', lambda: all(p.answered(until) for p in self.clients.values()))
-        missed = [self.clients[a].missed(since, self.diary.dark()) for a in (VIP, VIP6)]
-        if missed[0] > MISSES or missed[1] > MISSES + ipv6_off:
+        missed = [self.clients[a].missed(since, self.interface_log.dark()) for a in (VIP, VIP6)]
+        if missed[0] > MAX_LOST_PINGS or missed[1] > MAX_LOST_PINGS + ipv6_off:
             self.wrong.append(f'{what}: {missed[0]} pings had no answer, by IPv6 {missed[1]}')
-        if removals > REMOVALS:
+        if removals > MAX_REMOVALS:
             self.wrong.append(f'{what}: the address was removed {removals} times')
-        if told and any(self.diary.taken(since, a) for a in (VIP, VIP6)):
+        if told and any(self.interface_log.taken(since, a) for a in (VIP, VIP6)):
             try:
                 self.wait('an event to say that the address was removed', lambda: len(self.events('n1', 'fip-repaired')) > self.repaired, 10)
             except Failure as failure:
-                self.wrong.append(f'{what}: {failure}: {[text for _, text in self.diary.lines(since)]}')
+                self.wrong.append(f'{what}: {failure}: {[text for _, text in self.interface_log.lines(since)]}')
         # a late removal by the last command and one by this one are one event if less than 0.1 s lies between them
         self.repaired = repaired
         self.said.append(f'{what} {missed[0]}/{missed[1]}')
@@ -250,8 +250,8 @@ class Shared(Cluster):
 @pytest.fixture
 def shared(use_cluster):
     """A cluster whose nodes can run the network managers."""
-    needs('daemons')
-    return use_cluster(Shared())
+    require_dependency('daemons')
+    return use_cluster(NetworkManagerCluster())
 
 
 @pytest.mark.serial
@@ -300,7 +300,7 @@ def test_networkd(shared):
 
     def flap():
         c.cut('n1', 0)
-        c.wait('the link to be away', lambda: OWN[0] not in c.addresses())
+        c.wait('the link to be away', lambda: OWN_ADDRESSES[0] not in c.addresses())
         c.mend('n1', 0)
     c.begin(begin)
     c.step('reload', lambda: (configure(unit + 'LLDP=no\n'), c.tell('networkctl', 'reload')))
@@ -338,24 +338,24 @@ def test_keepalived(shared):
     """It has an address of its own on the same interface; it starts, fails over and comes back. Then one on another node has the
     floating IP, too, and takes it again however often it is removed there."""
     c = shared
-    its = '10.90.0.210'
+    keepalived_vip = '10.90.0.210'
 
     def take():
-        c.manager = start_keepalived(c, 'n1', its, '200')
-        c.wait('it to be here', lambda: its in c.addresses() and its not in c.addresses('n2'))
+        c.manager = start_keepalived(c, 'n1', keepalived_vip, '200')
+        c.wait('it to be here', lambda: keepalived_vip in c.addresses() and keepalived_vip not in c.addresses('n2'))
 
     def leave():
         c.end(c.manager)
-        c.wait('its failover', lambda: its in c.addresses('n2'))
+        c.wait('its failover', lambda: keepalived_vip in c.addresses('n2'))
 
     def fight():
-        diary = Diary(c, 'n2')
+        interface_log = InterfaceLog(c, 'n2')
         rival = start_keepalived(c, 'n2', VIP, router='52')
-        c.wait('it to be removed, and taken again', lambda: diary.removals(0, VIP) >= 5)
+        c.wait('it to be removed, and taken again', lambda: interface_log.removals(0, VIP) >= 5)
         c.wait('the status to name n2', lambda: 'n2' in ' '.join(c.status('n1')['verdict']['reasons']))
         c.end(rival)
     c.begin()
-    other = start_keepalived(c, 'n2', its)
+    other = start_keepalived(c, 'n2', keepalived_vip)
     c.step('start', take)
     c.step('failover', leave)
     c.step('return', take)
@@ -367,9 +367,9 @@ def test_keepalived(shared):
 @pytest.mark.serial
 def test_ip_addr(use_cluster):
     """As people and scripts use it."""
-    c = use_cluster(Shared())
+    c = use_cluster(NetworkManagerCluster())
     c.begin()
-    c.step('flush and add', lambda: c.type_in(f'ip addr flush dev eth0 scope global; {SET_OWN}'))
-    c.step('removed', lambda: c.type_in(f'ip addr del {VIP}/24 dev eth0; ip addr del {VIP6}/64 dev eth0'))
-    c.step('own one anew', lambda: c.type_in('ip addr del 10.90.0.1/24 dev eth0; ip addr add 10.90.0.1/24 dev eth0'))
+    c.step('flush and add', lambda: c.run_ip_commands(f'ip addr flush dev eth0 scope global; {SET_OWN}'))
+    c.step('removed', lambda: c.run_ip_commands(f'ip addr del {VIP}/24 dev eth0; ip addr del {VIP6}/64 dev eth0'))
+    c.step('own one anew', lambda: c.run_ip_commands('ip addr del 10.90.0.1/24 dev eth0; ip addr add 10.90.0.1/24 dev eth0'))
     report(c.finish())

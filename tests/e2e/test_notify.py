@@ -12,18 +12,18 @@ import time
 import pytest
 
 from lib import BIN, TOP, check, report
-from test_groups import Services, group
+from test_groups import ServiceCluster, group_config
 
 pytestmark = pytest.mark.netns
 
 
-class Told(Services):
+class NotifyingCluster(ServiceCluster):
     """Each node runs the program of the package, which calls one that keeps the messages."""
 
     def listen(self, node):
         own = {'PATH': f'{BIN}:{os.environ["PATH"]}', 'HOLDFAST_SOCKET': self.socket(node), 'STATE_DIRECTORY': f'{self.dir}/{node}',
                'PROGRAM': f'{self.dir}/program', 'AFTER': '2'}
-        return self.spawn_here(['env', *(f'{k}={v}' for k, v in own.items()), f'{TOP}/packaging/holdfast-notify'], f'{node}.notify')
+        return self.spawn_on_host(['env', *(f'{k}={v}' for k, v in own.items()), f'{TOP}/packaging/holdfast-notify'], f'{node}.notify')
 
     def messages(self, what):
         """Those that are about this, as (state, who told it)."""
@@ -37,24 +37,24 @@ class Told(Services):
         return [(m['state'], m['node']) for m in told
                 if any(re.search(what + ends[m['state']], r) for r in m['reasons'])]
 
-    def looked(self, node):
+    def state_saved_at(self, node):
         """When the program has last noted what is wrong."""
         return os.path.exists(f'{self.dir}/{node}/told') and os.stat(f'{self.dir}/{node}/told').st_mtime_ns
 
 
-def cut_off(c):
+def check_isolated_node_is_quiet(c):
     """A node that is cut off does not see the group, and must not say that it is well again."""
     c.order('sapp', 'start')
     c.cli('n1', 'group', 'move', 'app', check=False)
     c.wait('a message', lambda: c.messages('group app'))
-    lone = next(n for n in c.names if n not in (c.messages('group app')[0][1], c.status(n)['view']['coordinator']))
+    isolated = next(n for n in c.names if n not in (c.messages('group app')[0][1], c.status(n)['view']['coordinator']))
 
     def rows():
-        with open(f'{c.dir}/{lone}/told', encoding='utf-8') as f:
+        with open(f'{c.dir}/{isolated}/told', encoding='utf-8') as f:
             return [row for name, row in json.load(f).items() if name.startswith('group app')]
-    c.wait('it to note that this was told', lambda: c.looked(lone) and any(row['incident'] for row in rows()))  # each looks at its own time
-    c.cut(lone)
-    c.wait('it to be alone', lambda: not c.status(lone)['quorate'])
+    c.wait('it to note that this was told', lambda: c.state_saved_at(isolated) and any(row['incident'] for row in rows()))  # each looks at its own time
+    c.cut(isolated)
+    c.wait('it to be alone', lambda: not c.status(isolated)['quorate'])
     since = time.time()
 
     def noted():  # for longer than it takes to tell that something is over
@@ -63,9 +63,9 @@ def cut_off(c):
     check([state for state, _ in c.messages('group app')] == ['problem'], f'{c.messages("group app")}')
 
 
-def test_incidents(use_cluster):
+def test_incident_is_notified_once(use_cluster):
     """The coordinator dies, and its successor tells it, also if the program there starts anew; then the node comes back."""
-    c = use_cluster(Told(lambda c: [group('app', [c.service('sapp')])]).up().ready('app'))
+    c = use_cluster(NotifyingCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app'))
     with open(f'{c.dir}/program', 'w', encoding='ascii') as f:  # only who is called properly writes
         f.write(f'#!/bin/sh\n[ "$HOLDFAST_STATE" ] && [ "$HOLDFAST_TEXT" ] && echo "$(cat)" >> {c.dir}/messages\n')
     os.chmod(f.name, 0o755)
@@ -74,20 +74,20 @@ def test_incidents(use_cluster):
     lost = c.status('n1')['view']['coordinator']
     c.power_off(lost)
     c.wait('a message', lambda: c.messages(f'node {lost}'))
-    teller = c.messages(f'node {lost}')[0][1]
-    listeners[teller].terminate()
-    listeners[teller].wait()
-    before = c.looked(teller)
-    c.listen(teller)
-    c.wait('the new one to have looked', lambda: c.looked(teller) != before)
-    check(c.messages(f'node {lost}') == [('problem', teller)], f'after a restart: {c.messages("node " + lost)}')
+    sender = c.messages(f'node {lost}')[0][1]
+    listeners[sender].terminate()
+    listeners[sender].wait()
+    before = c.state_saved_at(sender)
+    c.listen(sender)
+    c.wait('the new one to have looked', lambda: c.state_saved_at(sender) != before)
+    check(c.messages(f'node {lost}') == [('problem', sender)], f'after a restart: {c.messages("node " + lost)}')
     c.boot(lost)
     c.wait('the node to be healthy again', lambda: all(
         (c.status(n) or {}).get('verdict', {}).get('level') == 'healthy' for n in c.names))
     c.wait('it to be over', lambda: len(c.messages(f'node {lost}')) > 1)
-    check(c.messages(f'node {lost}') == [('problem', teller), ('over', teller)], f'{c.messages("node " + lost)}')
-    cut_off(c)
-    report(f'3 nodes, 2 messages by {teller}')
+    check(c.messages(f'node {lost}') == [('problem', sender), ('over', sender)], f'{c.messages("node " + lost)}')
+    check_isolated_node_is_quiet(c)
+    report(f'3 nodes, 2 messages by {sender}')
 
 
 def test_notify_examples():
@@ -104,16 +104,16 @@ def test_notify_examples():
         told = {'HOLDFAST_CLUSTER': 'front', 'HOLDFAST_STATE': 'over', 'HOLDFAST_TEXT': 'a $b', 'HOLDFAST_REASONS': 'a $b\nc'}
         return subprocess.run(['/bin/sh', f'{TOP}/packaging/examples/notify-{name}'], input=message, env=told | env, text=True, capture_output=True,
                               check=False)
-    with tempfile.TemporaryDirectory() as folder, http.server.HTTPServer(('127.0.0.1', 0), Hook) as server:
+    with tempfile.TemporaryDirectory() as directory, http.server.HTTPServer(('127.0.0.1', 0), Hook) as server:
         for name, package in (('mail', 'bsd-mailx'), ('webhook', 'curl')):
-            said = run(name, PATH=folder)
-            check(said.returncode and f'apt install {package}' in said.stderr, f'without its program: {said}')
+            result = run(name, PATH=directory)
+            check(result.returncode and f'apt install {package}' in result.stderr, f'without its program: {result}')
         threading.Thread(target=server.serve_forever, daemon=True).start()
         codes = [run('webhook', PATH=os.environ['PATH'], URL=f'http://127.0.0.1:{server.server_port}/{path}').returncode for path in ('hook', 'broken')]
         server.shutdown()
         check(got == [message] * 2 and codes[0] == 0 and codes[1], f'the server got {got}, and it ended with {codes}')
-        with open(f'{folder}/mail', 'w', encoding='ascii') as f:
+        with open(f'{directory}/mail', 'w', encoding='ascii') as f:
             f.write('#!/bin/sh\nprintf "%s|" "$@"; exec /bin/cat\n')
         os.chmod(f.name, 0o755)
-        said = run('mail', PATH=folder).stdout
-        check(said.startswith('-s|front: over: a $b|root|a $b\nc\n'), f'the mail: {said}')
+        result = run('mail', PATH=directory).stdout
+        check(result.startswith('-s|front: over: a $b|root|a $b\nc\n'), f'the mail: {result}')

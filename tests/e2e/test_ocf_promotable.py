@@ -9,41 +9,41 @@ import time
 
 import pytest
 
-from lib import BIN, VIP, Cluster, check, needs, sh
-from power import Powered
-from test_groups import group
-from test_manager_faults import programs_of_its_own
-from test_qdisk import Halves, WithDisk
+from lib import BIN, VIP, Cluster, check, require_dependency, sh
+from power import PoweredCluster
+from test_groups import group_config
+from test_manager_faults import make_private_program_dir
+from test_qdisk import QdiskWatchdogPair, QuorumDiskMixin
 
 pytestmark = pytest.mark.root
 
 AGENTS_RUN = '/run/resource-agents'  # made at boot, which a container has not had
-PATIENCE = 120  # these agents sleep, and ask several times before they give a score
+AGENT_TIMEOUT_S = 120  # these agents sleep, and ask several times before they give a score
 
 
-def write(path, text):
+def write_text(path, text):
     with open(path, 'w', encoding='ascii') as f:
         f.write(text)
 
 
-def quoted(**values):
+def config_group(**values):
     return '{ ' + ' '.join(f'{name} = "{value}";' for name, value in values.items()) + ' }'
 
 
-class Servers:
+class DatabaseMixin:
     """For a cluster: each node has its own folder at the same path, `here`, and knows the others by name."""
 
     def serve(self, hosts, agent, secrets=None, **parameters):
         self.hosts = hosts
         os.chmod(self.dir, 0o711)
         os.mkdir(self.here)
-        write(f'{self.dir}/hosts', '127.0.0.1 localhost\n' + ''.join(f'{self.address(n, 0)} {n}\n' for n in self.names))
-        write(f'{self.dir}/nsswitch', 'passwd: files\ngroup: files\nshadow: files\nhosts: files\n')
+        write_text(f'{self.dir}/hosts', '127.0.0.1 localhost\n' + ''.join(f'{self.address(n, 0)} {n}\n' for n in self.names))
+        write_text(f'{self.dir}/nsswitch', 'passwd: files\ngroup: files\nshadow: files\nhosts: files\n')
         for n in self.names:
             os.makedirs(self.home(n))
-        self.groups = '( ' + group('app', [
+        self.groups = '( ' + group_config('app', [
             f'{{ type = "ocf"; name = "db"; agent = "heartbeat:{agent}"; everywhere = true; monitor_interval = "2s"; '
-            f'parameters = {quoted(**parameters)}; secrets = {quoted(**secrets or {})}; }}',
+            f'parameters = {config_group(**parameters)}; secrets = {config_group(**secrets or {})}; }}',
             f'{{ type = "fip"; name = "ip"; address = "{VIP}/24"; depends = "db"; }}'], nodes=hosts) + ' )'
 
     @property
@@ -60,7 +60,7 @@ class Servers:
 
     def until(self, what, condition):
         """Most looks start a client, so they are not repeated at once: other scenarios need the processors."""
-        return self.wait(what, lambda: condition() or time.sleep(0.2), PATIENCE)
+        return self.wait(what, lambda: condition() or time.sleep(0.2), AGENT_TIMEOUT_S)
 
     def lose(self, node):
         """Its power, and with it the servers that have left the agent."""
@@ -85,7 +85,7 @@ class Servers:
             return g['status'] == 'Online' and g['current'] in (among or self.hosts) and g['current']
         return self.until(f'the group to run on {among or self.hosts}', online)
 
-    def could_take_over(self, node):
+    def wait_eligible_standby(self, node):
         def free():
             s = self.status(node)
             return s and node in s['resources'][0]['standby'] and not [o for o in s['groups'][0]['obstacles'] if o['server'] == node]
@@ -94,12 +94,12 @@ class Servers:
 
 # ---- redis ----
 
-class Redis(Servers):
+class Redis(DatabaseMixin):
     def prepare(self, hosts):
-        needs('databases')
+        require_dependency('databases')
         self.serve(hosts, 'redis', bin=f'{self.dir}/redis-server', config=f'{self.dir}/redis.conf', user='nobody', rundir=f'{self.here}/run')
         os.symlink(shutil.which('redis-check-rdb'), f'{self.dir}/redis-server')  # one program; the package of that name would start it
-        write(f'{self.dir}/redis.conf', f'dir {self.here}\nprotected-mode no\nappendonly yes\nappendfsync always\nrepl-diskless-sync-delay 0\n'
+        write_text(f'{self.dir}/redis.conf', f'dir {self.here}\nprotected-mode no\nappendonly yes\nappendfsync always\nrepl-diskless-sync-delay 0\n'
               f'logfile {self.here}/log\n')
         for n in hosts:
             shutil.chown(self.home(n), 'nobody')
@@ -127,7 +127,7 @@ class RedisCluster(Redis, Cluster):
     pass
 
 
-class RedisPair(Redis, Powered):
+class RedisPair(Redis, PoweredCluster):
     pass
 
 
@@ -139,10 +139,10 @@ def test_ocf_redis(use_cluster):
     a = c.serving('n3')
     b = 'n2' if a == 'n1' else 'n1'
     c.put('first', b)
-    c.could_take_over(b)
+    c.wait_eligible_standby(b)
     c.cli('n3', 'group', 'move', 'app', b, '--wait')
     c.put('moved', a)
-    c.could_take_over(a)
+    c.wait_eligible_standby(a)
     # without quorum it is demoted, and when it is back it is started anew and follows
     c.block(b)
     c.serving('n3', [a])
@@ -150,7 +150,7 @@ def test_ocf_redis(use_cluster):
     c.put('cut')
     c.block(b, False)
     c.put('mended', b)
-    c.could_take_over(b)
+    c.wait_eligible_standby(b)
     # the standby is away, misses something, and comes back when the other one is gone
     c.lose(b)
     c.until('it to be noted', lambda: c.values('n3').get(f'forever/{b}/@behind') == a)
@@ -163,7 +163,7 @@ def test_ocf_redis(use_cluster):
     c.serving('n3', [a])
     c.put('back', b)
     check(c.keys() == ['back', 'cut', 'first', 'mended', 'missed', 'moved'], c.keys())
-    c.could_take_over(b)
+    c.wait_eligible_standby(b)
     c.cli('n3', 'group', 'stop', 'app', '--wait')
     c.until('both to stop', lambda: not c.ask(a, 'ping') and not c.ask(b, 'ping') and not c.status('n3')['resources'][0]['standby'])
     c.cli('n3', 'group', 'start', 'app', '--wait')
@@ -173,7 +173,7 @@ def test_ocf_redis(use_cluster):
 def test_ocf_without_managers(use_cluster):
     """No manager can run on the two servers. One is promoted all the same, and the other one after it."""
     c = use_cluster(RedisCluster(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
-    programs = c.programs['n1'] = c.programs['n2'] = programs_of_its_own(c)
+    programs = c.programs['n1'] = c.programs['n2'] = make_private_program_dir(c)
     shutil.copy('/bin/false', f'{programs}/holdfast-manager')
     c.up(start=False)
     for n in c.names:
@@ -197,13 +197,13 @@ def test_ocf_two_nodes(use_cluster):
     a = c.serving('n1')
     b = 'n2' if a == 'n1' else 'n1'
     c.put('first', b)
-    c.could_take_over(b)
+    c.wait_eligible_standby(b)
     c.until('all devices to be checked', lambda: all(f['check'] != 'Unknown' for f in c.status(b)['fencing']))
     c.die(a)
     c.serving(b, [b])
     c.put('missed')
     c.die(b)
-    c.come_up_now(a)
+    c.press_power_button(a)
     c.until('its agent', lambda: c.status(a))
     c.until('the word that the other one is off', lambda: c.cli(a, 'fence', 'confirm', b, '--i-checked-that-it-is-off', check=False).returncode == 0)
     c.says(a, f'waits for node {b}, which may know of newer data')
@@ -211,16 +211,16 @@ def test_ocf_two_nodes(use_cluster):
     c.tool(a, 'promote', 'db', '--accept-data-loss')
     c.serving(a, [a])
     check(c.keys() == ['first'], c.keys())
-    c.come_up_now(b)
+    c.press_power_button(b)
     c.put('after', b)
-    c.could_take_over(b)
+    c.wait_eligible_standby(b)
     check(c.serving(b) == a and c.ask(b, 'get', 'missed') == '', 'the word of a person stands')
 
 
-class RedisWithDisk(Redis, WithDisk, Cluster):
+class RedisWithDisk(Redis, QuorumDiskMixin, Cluster):
     DISK_TIMEOUT = 2
     loops = {}
-    hang_disk = Halves.hang_disk
+    hang_disk = QdiskWatchdogPair.hang_disk
 
 
 @pytest.mark.slow
@@ -231,17 +231,17 @@ def test_ocf_quorum_disk(use_cluster):
     c.up()
     a = c.serving('n1')
     b = 'n2' if a == 'n1' else 'n1'
-    for lost, heir in ((a, b), (b, a)):
-        c.put(lost, heir)
-        c.could_take_over(heir)
+    for lost, survivor in ((a, b), (b, a)):
+        c.put(lost, survivor)
+        c.wait_eligible_standby(survivor)
         c.wait_disk()
         c.lose(lost)
-        c.serving(heir, [heir])
+        c.serving(survivor, [survivor])
         c.boot(lost)
     check(c.keys() == ['n1', 'n2'], c.keys())
     # the standby is cut off and runs on; the other one writes alone and is lost; the disk shows that
     c.put('both', b)
-    c.could_take_over(b)
+    c.wait_eligible_standby(b)
     c.wait_disk()
     c.hang_disk(b, True)
     c.block(b)
@@ -266,7 +266,7 @@ def test_ocf_failures(use_cluster):
     rest = [n for n in c.names if n != a]
     c.put('first', *rest)
     for n in rest:
-        c.could_take_over(n)
+        c.wait_eligible_standby(n)
     shutil.rmtree(f'{c.home(a)}/appendonlydir')
     with contextlib.suppress(FileNotFoundError):
         os.unlink(f'{c.home(a)}/dump.rdb')
@@ -276,19 +276,19 @@ def test_ocf_failures(use_cluster):
     b = c.serving(rest[0], rest)
     c.put('second', *c.names)
     check(c.keys() == ['first', 'second'], c.keys())
-    c.could_take_over(a)
+    c.wait_eligible_standby(a)
     os.kill(pid(a), signal.SIGKILL)
     c.put('third', *c.names)
     check(c.serving(a) == b, 'the group stays')
     before = pid(b)
-    c.could_take_over(a)
+    c.wait_eligible_standby(a)
     c.kill_agent(a)
     c.start(a)
-    c.could_take_over(a)
+    c.wait_eligible_standby(a)
     c.wait_members(b, c.names)
-    write(f'{c.dir}/new.conf', c.config_text(b).replace('groups = ( ', 'groups = ( ' + group('plain', [
+    write_text(f'{c.dir}/new.conf', c.config_text(b).replace('groups = ( ', 'groups = ( ' + group_config('plain', [
         '{ type = "ocf"; name = "dummy"; agent = "heartbeat:Dummy"; everywhere = true; promotable = false; monitor_interval = "1s"; '
-        f'parameters = {quoted(state=f"{c.here}/dummy")}; }}']) + ', '))
+        f'parameters = {config_group(state=f"{c.here}/dummy")}; }}']) + ', '))
     c.cli(b, 'config', 'apply', f'{c.dir}/new.conf', '--yes')
     c.until('the clone to run on all', lambda: len(c.status(b)['resources'][0]['standby']) == 2)
     os.unlink(f'{c.home(a)}/dummy')
@@ -299,19 +299,19 @@ def test_ocf_failures(use_cluster):
 
 # ---- MariaDB ----
 
-class Mariadb(Servers, Cluster):
+class Mariadb(DatabaseMixin, Cluster):
     def prepare(self, hosts):
-        needs('databases')
+        require_dependency('databases')
         self.serve(hosts, 'mariadb', binary=shutil.which('mariadbd'), client_binary='mariadb', config=f'{self.here}/my.cnf', datadir=f'{self.here}/data',
                    user='nobody', group='root', log=f'{self.here}/log', pid=f'{self.here}/pid', socket=f'{self.here}/sock', node_list=' '.join(hosts),
                    replication_user='copy', secrets={'replication_passwd': f'{self.dir}/password'})
-        write(f'{self.dir}/password', 'test')  # without one MariaDB 11 does not trust the other's certificate
+        write_text(f'{self.dir}/password', 'test')  # without one MariaDB 11 does not trust the other's certificate
         os.chmod(f'{self.dir}/password', 0o600)
-        write(f'{self.dir}/init.sql', "set sql_log_bin = 0;\ncreate user if not exists root@'%';\ngrant all on *.* to root@'%';\n" +
+        write_text(f'{self.dir}/init.sql', "set sql_log_bin = 0;\ncreate user if not exists root@'%';\ngrant all on *.* to root@'%';\n" +
               ''.join(f"grant all on *.* to copy@'{host}' identified by 'test';\n" for host in ('%', 'localhost')))
         for n in hosts:
             shutil.chown(self.home(n), 'nobody')
-            write(f'{self.home(n)}/my.cnf', f'[mysqld]\nserver_id = {self.number(n)}\nlog_basename = db\nlog_bin\nskip_name_resolve\ninit_file = {self.dir}/init.sql\n'
+            write_text(f'{self.home(n)}/my.cnf', f'[mysqld]\nserver_id = {self.number(n)}\nlog_basename = db\nlog_bin\nskip_name_resolve\ninit_file = {self.dir}/init.sql\n'
                   'innodb_buffer_pool_size = 16M\ninnodb_log_file_size = 4M\ninnodb_use_native_aio = 0\naria_pagecache_buffer_size = 1M\nkey_buffer_size = 1M\n')
         data = f'{self.home(hosts[0])}/data'
         sh('mariadb-install-db', '--no-defaults', '--user=nobody', f'--datadir={data}', '--auth-root-authentication-method=normal', '--skip-name-resolve',
@@ -342,18 +342,18 @@ def test_ocf_mariadb(use_cluster):
     c = use_cluster(Mariadb(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
     c.up()
     c.says('n3', 'waits for its agent to give a score')  # which it cannot before there is a first transaction
-    check(not c.holders(), 'nobody is promoted without a score')
+    check(not c.address_owners(), 'nobody is promoted without a score')
     for n in c.hosts:
         c.until(f'{n} to have a position', lambda n=n: c.sql(n, "set global gtid_slave_pos = '0-1-1'") is not None)
     a = c.serving('n3')
     b = 'n2' if a == 'n1' else 'n1'
     c.put('first', b)
-    c.could_take_over(b)
+    c.wait_eligible_standby(b)
     c.lose(a)
     c.serving('n3', [b])
     c.boot(a)
     c.put('second', a)
-    c.could_take_over(a)
+    c.wait_eligible_standby(a)
     c.cli('n3', 'server', 'stop', b, '--wait', '--yes')  # after a mere move its agent would elect it again
     c.serving('n3', [a])
     c.until('it to have left', lambda: not c.sql(b, 'select 1') and b not in c.status('n3')['view']['members'])
@@ -365,9 +365,9 @@ def test_ocf_mariadb(use_cluster):
 
 # ---- PostgreSQL ----
 
-class Postgres(Servers, Cluster):
+class Postgres(DatabaseMixin, Cluster):
     def prepare(self, hosts):
-        needs('databases')
+        require_dependency('databases')
         self.bin = os.path.dirname(max(glob.glob('/usr/lib/postgresql/*/bin/initdb') or ['/usr/bin/initdb']))
         self.serve(hosts, 'pgsql', pgctl=f'{self.bin}/pg_ctl', psql=f'{self.bin}/psql', pgdata=f'{self.here}/data', tmpdir=f'{self.here}/tmp',
                    socketdir=self.here, logfile=f'{self.here}/log', rep_mode='sync', node_list=' '.join(hosts), master_ip=VIP,
@@ -375,18 +375,18 @@ class Postgres(Servers, Cluster):
         for n in hosts:
             shutil.chown(self.home(n), 'postgres')
         data = f'{self.home(hosts[0])}/data'
-        self.as_owner('initdb', '-N', '-A', 'trust', '--wal-segsize=1', data)
+        self.run_as_postgres('initdb', '-N', '-A', 'trust', '--wal-segsize=1', data)
         with open(f'{data}/postgresql.conf', 'a', encoding='ascii') as f:
             f.write(f"listen_addresses = '*'\nunix_socket_directories = '{self.here}'\nshared_buffers = 8MB\nwal_keep_size = 64MB\nfsync = off\n"
                     "wal_retrieve_retry_interval = 200ms\nwal_sender_timeout = 5s\nwal_receiver_timeout = 5s\ndynamic_shared_memory_type = mmap\n")
-        write(f'{data}/pg_hba.conf', 'local all all trust\nhost all,replication all all trust\n')
+        write_text(f'{data}/pg_hba.conf', 'local all all trust\nhost all,replication all all trust\n')
         sh('cp', '-a', data, self.home(hosts[1]))
         return self
 
     def own_mounts(self, node):
         return super().own_mounts(node) + ' set -- unshare --ipc "$@";'  # what a killed server leaves goes with its node
 
-    def as_owner(self, program, *args, within=()):
+    def run_as_postgres(self, program, *args, within=()):
         sh(*within, 'setpriv', '--reuid=postgres', '--regid=postgres', '--clear-groups', f'{self.bin}/{program}', *args, cwd='/')
 
     def sql(self, node, statement):
@@ -404,12 +404,12 @@ class Postgres(Servers, Cluster):
     def in_sync(self, node):
         self.until(f'{node} to be in sync', lambda: self.values('n3').get(f'forever/{node}/db-data-status') == 'STREAMING|SYNC'
                    and self.values('n3').get(f'reboot/{node}/master-db') == '100')
-        self.could_take_over(node)
+        self.wait_eligible_standby(node)
 
-    def copy_anew(self, node):
+    def reinitialize_replica(self, node):
         """What the agent leaves to a person when its node was promoted."""
         shutil.rmtree(f'{self.home(node)}/data')
-        self.as_owner('pg_basebackup', '-N', '-c', 'fast', '-h', VIP, '-D', f'{self.home(node)}/data', within=('ip', 'netns', 'exec', self.ns('c')))
+        self.run_as_postgres('pg_basebackup', '-N', '-c', 'fast', '-h', VIP, '-D', f'{self.home(node)}/data', within=('ip', 'netns', 'exec', self.ns('c')))
         os.unlink(f'{self.home(node)}/tmp/PGSQL.lock')
 
 
@@ -430,7 +430,7 @@ def test_ocf_pgsql(use_cluster):
     c.lose(a)
     check(c.words() == ['first'], c.words())
     c.put('second')
-    c.copy_anew(a)
+    c.reinitialize_replica(a)
     c.boot(a)
     c.in_sync(a)
     # a planned move; the former primary stays down, as with Pacemaker
@@ -439,7 +439,7 @@ def test_ocf_pgsql(use_cluster):
     check(c.words() == ['first', 'second', 'third'], c.words())
     c.says('n3', 'My data may be inconsistent')
     c.lose(b)
-    c.copy_anew(b)
+    c.reinitialize_replica(b)
     c.boot(b)
     c.in_sync(b)
     # the standby goes, the primary writes alone and is lost: only the witness knows

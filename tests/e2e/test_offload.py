@@ -4,16 +4,16 @@ import time
 
 import pytest
 
-from lib import check, never_two, other, report, state_of
-from test_kernel import cluster, heir_answers, ready
-from test_member_change import apply
+from lib import check, check_single_owner, other_node, report, node_state
+from test_kernel import make_bpf_cluster, wait_new_owner_answers, wait_datapath_ready
+from test_member_change import apply_config
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-TIMING = '100ms'  # a beat each 20 ms
+DETECTION_TIME = '100ms'  # a beat each 20 ms
 
 
-def vectors_of_beats(c, node, beats=50):
+def count_heartbeats_sent(c, node, beats=50):
     """How many vectors it sends while its kernel is asked so often by the others, who ask with each beat."""
     def counts():
         s = c.status(node)
@@ -28,62 +28,62 @@ def vectors_of_beats(c, node, beats=50):
 
 
 def wait_asleep(c, node):
-    c.wait(f'{node} to sleep', lambda: vectors_of_beats(c, node) < 12)
+    c.wait(f'{node} to sleep', lambda: count_heartbeats_sent(c, node) < 12)
 
 
 @pytest.mark.serial
 def test_offload(use_cluster):
     """A standby sleeps, says that all is well, keeps a stopped owner alive, and takes over from one that is cut off."""
-    c = use_cluster(cluster(detection=TIMING).up())
-    owner, w = ready(c)
-    standby, since = other(c, owner), w.now()
+    c = use_cluster(make_bpf_cluster(detection=DETECTION_TIME).up())
+    owner, w = wait_datapath_ready(c)
+    standby, since = other_node(c, owner), w.now()
     wait_asleep(c, standby)
     s = c.status(standby)
     check(s['lease_valid'] and s['verdict']['level'] == c.status(owner)['verdict']['level'], f'in its sleep it says {s["verdict"]}')
     c.freeze(owner)
-    c.wait('the owner to be stalled', lambda: state_of(c, standby, owner) == 'stalled')
+    c.wait('the owner to be stalled', lambda: node_state(c, standby, owner) == 'stalled')
     c.thaw(owner)
     wait_asleep(c, standby)
-    check(c.holders() == [owner] and not c.events(owner, 'lease-expired'), 'a stopped owner has lost its lease')
+    check(c.address_owners() == [owner] and not c.events(owner, 'lease-expired'), 'a stopped owner has lost its lease')
     c.cut(owner)
-    heir_answers(c, w, owner)
+    wait_new_owner_answers(c, w, owner)
     c.wait('the standby to miss the owner', lambda: c.events(standby, 'node-silent'))
     c.mend(owner)
-    wait_asleep(c, other(c, c.wait_stable()))
-    never_two(w, since, w.now())
+    wait_asleep(c, other_node(c, c.wait_stable()))
+    check_single_owner(w, since, w.now())
     report(f'outage {w.outage_ms(since, w.now()):.0f} ms')
 
 
 @pytest.mark.serial
 def test_offload_reconfigured(use_cluster):
     """detection_time changes while a standby sleeps: to a time without a lull and back, and to another one with it."""
-    c = use_cluster(cluster(detection=TIMING).up())
-    owner, w = ready(c)
-    standby, since = other(c, owner), w.now()
+    c = use_cluster(make_bpf_cluster(detection=DETECTION_TIME).up())
+    owner, w = wait_datapath_ready(c)
+    standby, since = other_node(c, owner), w.now()
     c.wait('the standby to reach all', lambda: all(c.cli(standby, '-h', n, 'group', 'list', check=False).returncode == 0 for n in c.names))
     for steps in ((1000, 90), (100,)):
         wait_asleep(c, standby)
         for ms in steps:
             c.detection = f'{ms}ms'
-            apply(c, standby, c.config_text(standby))
+            apply_config(c, standby, c.config_text(standby))
             c.wait(f'all to go by {ms} ms', lambda ms=ms: all(c.status(n)['timeout_us'] == 1000 * ms for n in c.names))
     wait_asleep(c, standby)
-    check(w.answering(since, w.now()) == [owner] and not c.events(owner, 'lease-expired'), 'a change has cost the owner its lease')
+    check(w.answering_nodes(since, w.now()) == [owner] and not c.events(owner, 'lease-expired'), 'a change has cost the owner its lease')
     c.cut(owner)
-    heir_answers(c, w, owner)
-    never_two(w, since, w.now())
+    wait_new_owner_answers(c, w, owner)
+    check_single_owner(w, since, w.now())
     report(f'outage {w.outage_ms(since, w.now()):.0f} ms')
 
 
 @pytest.mark.serial
 def test_offload_without_timers(use_cluster):
     """As before Linux 5.15: nobody would wake them, so they stay awake."""
-    c = cluster(detection=TIMING)
+    c = make_bpf_cluster(detection=DETECTION_TIME)
     c.env['HOLDFAST_NO_TIMERS'] = '1'
     use_cluster(c.up())
-    owner, w = ready(c)
-    sent = [vectors_of_beats(c, other(c, owner)) for _ in range(2)]
+    owner, w = wait_datapath_ready(c)
+    sent = [count_heartbeats_sent(c, other_node(c, owner)) for _ in range(2)]
     check(min(sent) >= 20, f'a standby has sent only {sent} vectors')
     c.cut(owner)
-    heir_answers(c, w, owner)
+    wait_new_owner_answers(c, w, owner)
     report(f'{min(sent)} vectors for 50 probes')

@@ -21,11 +21,11 @@ def check(condition, what):
         raise Failure(what)
 
 
-def names(*all_of_them):
+def config_list(*all_of_them):
     return '[ ' + ', '.join(f'"{n}"' for n in all_of_them) + ' ]'
 
 
-class Operated(Cluster):
+class FlagFileCluster(Cluster):
     """Groups of programs that obey files: fail-start-NAME, fail-stop-NAME, slow-start-NAME, slow-stop-NAME."""
 
     def __init__(self, groups, monitors='', **kw):
@@ -122,18 +122,18 @@ class Operated(Cluster):
               f"'{' '.join(words)}' should be refused with {says!r}: exit {r.returncode}, {r.stderr!r}")
 
 
-def group(name, *programs, **keys):
+def group_config(name, *programs, **keys):
     more = ' '.join(f'{k} = {v};' for k, v in keys.items())
     return f'{{ name = "{name}"; accept_split_brain_risk = true; {more} resources = ( {", ".join(programs)} ); }}'
 
 
 def one_group(c):
-    return '( ' + group('web', c.program('a'), c.program('b', depends=names('a'))) + ' )'
+    return '( ' + group_config('web', c.program('a'), c.program('b', depends=config_list('a'))) + ' )'
 
 
-def test_resources(use_cluster):
+def test_resource_commands_follow_dependencies(use_cluster):
     """Stop takes dependents along, start what it depends on; each state of a resource and a group is seen."""
-    c = use_cluster(Operated(one_group).up())
+    c = use_cluster(FlagFileCluster(one_group).up())
     owner = c.current('n1', 'web')
     c.do('n2', 'resource', 'stop', 'a')
     check([c.state('n3', 'resources', r) for r in 'ab'] == ['Offline', 'Offline'], 'b depends on a')
@@ -142,8 +142,8 @@ def test_resources(use_cluster):
     check([c.state('n1', 'resources', r) for r in 'ab'] == ['Online', 'Online'], 'b needs a')
     c.do('n1', 'resource', 'stop', 'b')
     check(c.state('n1', 'resources', 'a') == 'Online', 'a does not depend on b')
-    said = c.cli('n3', 'status', check=False).stdout
-    check('resource b of group web is stopped by command' in said, f'who misses it should learn why: {said}')
+    output = c.cli('n3', 'status', check=False).stdout
+    check('resource b of group web is stopped by command' in output, f'who misses it should learn why: {output}')
     c.flag('slow-start-b')
     c.cli('n1', 'resource', 'start', 'b')
     c.wait_state('n2', 'resources', 'b', 'Online Pending')
@@ -169,8 +169,8 @@ def test_resources(use_cluster):
 def test_start_failure(use_cluster):
     """With no other node the final action 'none' leaves the group as it is: Online Failure."""
     def groups(c):
-        return '( ' + group('web', c.program('a'), nodes=names('n1')) + ' )'
-    c = use_cluster(Operated(groups).up())
+        return '( ' + group_config('web', c.program('a'), nodes=config_list('n1')) + ' )'
+    c = use_cluster(FlagFileCluster(groups).up())
     c.do('n1', 'group', 'stop', 'web')
     c.flag('fail-start-a')
     r = c.cli('n1', 'group', 'start', 'web', '--wait', '--timeout', '30', check=False)
@@ -182,9 +182,9 @@ def test_start_failure(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_suspended(use_cluster):
+def test_maintenance_mode_prevents_failover(use_cluster):
     """Nothing moves although its node dies, commands say why; after resume it is placed."""
-    c = use_cluster(Operated(one_group).up())
+    c = use_cluster(FlagFileCluster(one_group).up())
     c.do('n1', 'cluster', 'suspend')
     owner = c.current('n1', 'web')
     rest = [n for n in c.names if n != owner]
@@ -198,9 +198,9 @@ def test_suspended(use_cluster):
     c.wait('the death to be seen', lambda: owner not in c.status(rest[0])['view']['members'])
     c.wait('the group to be blocked',
            lambda: (c.object(rest[0], 'groups', 'web')['blocked'] or {}).get('word') == 'suspended')
-    said = c.cli(rest[0], 'status', check=False).stdout
-    check('not started: the cluster is in maintenance mode' in said, 'the verdict must say why')
-    check(f'node {owner} is unreachable\n' in said, said)
+    output = c.cli(rest[0], 'status', check=False).stdout
+    check('not started: the cluster is in maintenance mode' in output, 'the verdict must say why')
+    check(f'node {owner} is unreachable\n' in output, output)
     check(c.cli(rest[0], 'status', check=False).returncode == 2, 'a service is down, in maintenance mode too')
     check(c.current(rest[0], 'web') is None, 'nobody may take it over')
     for n in rest:  # it outlives the agents
@@ -219,9 +219,9 @@ def test_suspended(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_servers(use_cluster):
+def test_node_stop_start_reboot_shutdown(use_cluster):
     """Stop, start, shutdown and reboot of one server: groups move first, peers know that it left."""
-    c = use_cluster(Operated(one_group).up())
+    c = use_cluster(FlagFileCluster(one_group).up())
     owner = c.current('n1', 'web')
     c.refused(owner, 'server', 'stop', owner, code=64, says='will probably move to')
     c.refused(owner, 'server', 'reboot', 'n3' if owner != 'n3' else 'n2', code=64, says='will be rebooted')
@@ -248,12 +248,12 @@ def test_servers(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_last_vote(use_cluster):
+def test_stopping_last_needed_voter_needs_force(use_cluster):
     """With one node away, none of the other two is stopped by command unless somebody insists."""
     def groups(c):
-        return '( ' + group('web', c.program('a'), nodes=names('n1', 'n2')) + ', ' + group('db', c.program('b'), nodes=names('n2')) + ' )'
+        return '( ' + group_config('web', c.program('a'), nodes=config_list('n1', 'n2')) + ', ' + group_config('db', c.program('b'), nodes=config_list('n2')) + ' )'
 
-    c = use_cluster(Operated(groups).up())
+    c = use_cluster(FlagFileCluster(groups).up())
     c.power_off('n3')
     c.wait('it to be gone', lambda: c.object('n1', 'servers', 'n3')['state'] == 'silent')
     for verb, node in (('stop', 'n2'), ('reboot', 'n1')):
@@ -269,9 +269,9 @@ def test_last_vote(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_whole_cluster(use_cluster):
+def test_cluster_stop_start_reboot_shutdown(use_cluster):
     """Stop, start, reboot: groups stop where they are, nothing wanders, every machine gets its power action."""
-    c = use_cluster(Operated(one_group).up())
+    c = use_cluster(FlagFileCluster(one_group).up())
     placed = len([e for e in c.events('n1', 'group-starting')])
     c.refused('n1', 'cluster', 'stop', code=64, says='group web will stop')
     c.do('n1', 'cluster', 'stop', '--yes')
@@ -306,9 +306,9 @@ def pause_under_ratio(c):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_ratio(use_cluster):
+def test_timeout_ratio_applies_and_expires(use_cluster):
     """A longer timeout holds everywhere, a pause that would have been a death is none, and it ends by itself."""
-    c = use_cluster(Operated(one_group).up())
+    c = use_cluster(FlagFileCluster(one_group).up())
     with realtime_priority():  # the pause must end before the ratio does
         pause_under_ratio(c)
     check(not c.events('n1', 'node-silent') and not c.events('n2', 'node-silent'), 'nobody died')
@@ -332,7 +332,7 @@ def monitor_program(c):
     return f'[ "/bin/sh", "-c", "test ! -e {c.dir}/sick-$0 || {{ echo sick; exit 2; }}", "%s" ]'
 
 
-def watched(c):
+def monitor_configs(c):
     check_of = monitor_program(c)
     return ', '.join([
         f'{{ name = "well"; type = "script"; command = {check_of % "well"}; interval = "100ms"; timeout = "30s"; '
@@ -349,7 +349,7 @@ def watched(c):
 @pytest.mark.slow
 def test_monitor_states(use_cluster):
     """Each status a monitor can have, suspend and resume, dummy failures, statistics."""
-    c = use_cluster(Operated(one_group, watched).up())
+    c = use_cluster(FlagFileCluster(one_group, monitor_configs).up())
     owner = c.current('n1', 'web')
     idle = next(n for n in c.names if n != owner)
     for m in ('well', 'patient', 'critical', 'follower'):
@@ -371,8 +371,8 @@ def test_monitor_states(use_cluster):
     c.wait_state('n3', 'monitors', 'well', 'Caution')
     c.do('n2', 'monitor', 'fail', 'well')
     c.wait_state('n3', 'monitors', 'well', 'Error')
-    said = c.cli('n3', 'status', check=False).stdout
-    check('well has a test failure on n1, n2' in said, 'the verdict must say so')
+    output = c.cli('n3', 'status', check=False).stdout
+    check('well has a test failure on n1, n2' in output, 'the verdict must say so')
     c.do('n3', 'monitor', 'unfail', 'well')
     c.wait_state('n3', 'monitors', 'well', 'Normal')
     c.do('n1', 'monitor', 'suspend', 'well')
@@ -393,30 +393,30 @@ def test_monitor_states(use_cluster):
 
 def test_monitor_recovery(use_cluster):
     """Restart in place, then failover; the timeline tells both."""
-    c = use_cluster(Operated(one_group, watched).up())
+    c = use_cluster(FlagFileCluster(one_group, monitor_configs).up())
     owner = c.current('n1', 'web')
     c.wait_state('n1', 'monitors', 'follower', 'Normal')
     c.do('n1', 'monitor', 'fail', 'follower', '--server', owner)
-    heir = c.wait('the group to move', lambda: next(
+    new_owner = c.wait('the group to move', lambda: next(
         (n for n in c.names if n not in (owner, None) and c.current(n, 'web') == n
          and c.state(n, 'groups', 'web') == 'Online'), None))
     for part in ('a monitor reported an error', 'monitor reports an error: follower', 'restart by monitor: follower',
                  'failover by monitor: follower', 'group online'):  # what other nodes have seen arrives a moment later
-        c.wait(f'the timeline to have {part!r}', lambda p=part: p in c.cli(heir, 'explain', 'web', '--detail').stdout)
+        c.wait(f'the timeline to have {part!r}', lambda p=part: p in c.cli(new_owner, 'explain', 'web', '--detail').stdout)
     check(len(c.events(owner, 'monitor-restart')) == 1, 'one restart before')
     c.do('n1', 'monitor', 'unfail', 'follower')
-    report(f'restarted, then moved to {heir}')
+    report(f'restarted, then moved to {new_owner}')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_refusals(use_cluster):
+def test_invalid_commands_are_rejected(use_cluster):
     """Unknown names, wrong states, no quorum: a clear sentence, nothing half done."""
     def groups(c):
-        return ('( ' + group('web', c.program('a'), nodes=names('n1', 'n2')) + ', '
-                + group('db', c.program('d'), autostart='false') + ' ); '
+        return ('( ' + group_config('web', c.program('a'), nodes=config_list('n1', 'n2')) + ', '
+                + group_config('db', c.program('d'), autostart='false') + ' ); '
                 'exclusions = ( { name = "apart"; kind = "absolute"; groups = [ "web", "db" ]; } )')
-    c = use_cluster(Operated(groups).up())
+    c = use_cluster(FlagFileCluster(groups).up())
     owner = c.current('n1', 'web')
     c.refused('n1', 'group', 'start', 'nope', says="there is no group 'nope'")
     c.refused('n1', 'resource', 'stop', 'nope', says="there is no resource 'nope'")
@@ -435,7 +435,7 @@ def test_refusals(use_cluster):
     check(c.status('n1')['mode'] == 'running', 'nothing half done')
 
 
-def order_done(c, owner, others):
+def check_start_does_not_move(c, owner, others):
     """A start moves nothing; what is so already is said; an order that is overtaken says so."""
     move = f'group web runs on node {owner}, not on {others[0]}. To move it: holdfast group move web {others[0]}'
     for more in ([], ['--wait']):
@@ -450,24 +450,24 @@ def order_done(c, owner, others):
 @pytest.mark.slow
 def test_concurrent_commands():
     """An order is done, refused with its reason or under way, never accepted and void."""
-    with Operated(one_group).up() as c, ThreadPoolExecutor(2) as pool:
+    with FlagFileCluster(one_group).up() as c, ThreadPoolExecutor(2) as pool:
         owner = c.current('n1', 'web')
         others = [n for n in c.names if n != owner]
-        order_done(c, owner, others)
+        check_start_does_not_move(c, owner, others)
         conflicts = 0
 
         def move_to(node):
             with realtime_priority():
                 return c.cli(node, 'group', 'move', 'web', node, check=False)
         for _ in range(20):  # two administrators at the same moment
-            said = list(pool.map(move_to, others))
-            accepted = [n for n, r in zip(others, said) if r.returncode == 0]
+            output = list(pool.map(move_to, others))
+            accepted = [n for n, r in zip(others, output) if r.returncode == 0]
             # On a busy machine one command can start so late that the two do not overlap.
             if len(accepted) < 2:
                 conflicts += 1
-                check(sorted(r.returncode for r in said) == [0, 1], f'one of two is carried out: {said}')
-                check(f'given on node {accepted[0]}' in max(said, key=lambda r: r.returncode).stderr,
-                      f'by whom: {said}')
+                check(sorted(r.returncode for r in output) == [0, 1], f'one of two is carried out: {output}')
+                check(f'given on node {accepted[0]}' in max(output, key=lambda r: r.returncode).stderr,
+                      f'by whom: {output}')
             c.wait_group('n1', 'web', current=accepted)
             c.wait_agreed()
             c.do('n1', 'group', 'move', 'web', owner)
@@ -480,8 +480,8 @@ def test_concurrent_commands():
         c.wait('it to be accepted', lambda: len(c.events('n1', 'request-answered')) > answered)  # else they come at the same moment
         c.wait_state('n1', 'groups', 'web', 'Offline Pending')
         c.cli('n2', 'group', 'move', 'web', others[1])
-        said = first.result()
-        check(said.returncode == 1 and 'a later command, given on node n2' in said.stderr, f'{said}')
+        output = first.result()
+        check(output.returncode == 1 and 'a later command, given on node n2' in output.stderr, f'{output}')
         c.cli('n3', 'cluster', 'suspend')  # what is on its way arrives
         c.flag('slow-stop-b', False)
         c.wait_group('n1', 'web', current=[others[1]])
@@ -494,7 +494,7 @@ def test_concurrent_commands():
 @pytest.mark.slow
 def test_commands_outside_cluster(use_cluster):
     """A node that is not in the cluster asks one that is, for the status and with orders; alone it says what it knows."""
-    c = use_cluster(Operated(one_group).up())
+    c = use_cluster(FlagFileCluster(one_group).up())
     owner = c.current('n1', 'web')
     n, other = [x for x in c.names if x != owner]
     asked = f'asked node {{}}, since {n} is not in the cluster\n'
@@ -527,12 +527,12 @@ def test_commands_outside_cluster(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_sigterm(use_cluster):
+def test_sigterm_with_failing_stop(use_cluster):
     """An agent told to end while a stop fails waits for the limits of what is here, not of what runs elsewhere."""
     def groups(c):
-        return ('( ' + group('web', c.program('a', stop_timeout='"2s"'), nodes=names('n1', 'n2')) + ', '
-                + group('far', c.program('f', stop_timeout='"1h"'), nodes=names('n3')) + ' )')
-    c = use_cluster(Operated(groups).up())
+        return ('( ' + group_config('web', c.program('a', stop_timeout='"2s"'), nodes=config_list('n1', 'n2')) + ', '
+                + group_config('far', c.program('f', stop_timeout='"1h"'), nodes=config_list('n3')) + ' )')
+    c = use_cluster(FlagFileCluster(groups).up())
     owner = c.current('n3', 'web')
     other = next(n for n in ('n1', 'n2') if n != owner)
     c.flag('fail-stop-a')
@@ -551,8 +551,8 @@ def test_sigterm(use_cluster):
 def test_sigterm_on_all_nodes(use_cluster):
     """All are told to end at once: who runs nothing lends its vote until the last group has stopped."""
     def groups(c):
-        return '( ' + group('web', c.program('a', stop_timeout='"60s"'), nodes=names('n1', 'n2', 'n3')) + ' )'
-    c = use_cluster(Operated(groups).up())
+        return '( ' + group_config('web', c.program('a', stop_timeout='"60s"'), nodes=config_list('n1', 'n2', 'n3')) + ' )'
+    c = use_cluster(FlagFileCluster(groups).up())
     c.flag('slow-stop-a')
     began = time.monotonic()
     for n in c.names:

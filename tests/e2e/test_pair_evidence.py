@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from lib import BIN, SETTLE, VIP, check, sh
+from lib import BIN, SETTLE_TIME, VIP, check, sh
 from test_arbiter import HEARTBEATS, Pair
 
 pytestmark = [pytest.mark.netns, pytest.mark.root]
@@ -19,7 +19,7 @@ VIP6 = 'fd90::200'
 BROADCASTS_A_SECOND = 38  # rule A9
 
 
-class Groups(Pair):
+class MultiGroupPair(Pair):
     """A pair with one group for each list of addresses. All groups prefer `owner`."""
 
     def __init__(self, owner, *groups):
@@ -39,12 +39,12 @@ class Groups(Pair):
     def number(self, name):
         return 252 if name == 's' else super().number(name)
 
-    def held(self, node):
+    def assigned_addresses(self, node):
         links = json.loads(sh('ip', '-n', self.ns(node), '-j', 'addr').stdout)
         return {a['local'] for link in links for a in link['addr_info']} & self.addresses
 
     def wait_serves(self, node):
-        self.wait(f'{node} to hold all addresses', lambda: self.held(node) == self.addresses)
+        self.wait(f'{node} to hold all addresses', lambda: self.assigned_addresses(node) == self.addresses)
 
     def wait_stable(self):
         for node in self.names:
@@ -80,8 +80,8 @@ type filter hook forward priority 0
     def check_nothing_moves(self, seconds):
         end = time.monotonic() + seconds
         while time.monotonic() < end:
-            check(not self.held(self.standby), f'the standby holds {self.held(self.standby)}')
-            check(self.held(self.owner) == self.addresses, 'the owner has given up an address')
+            check(not self.assigned_addresses(self.standby), f'the standby holds {self.assigned_addresses(self.standby)}')
+            check(self.assigned_addresses(self.owner) == self.addresses, 'the owner has given up an address')
             time.sleep(0.1)
 
     def confirm(self, node):
@@ -90,8 +90,8 @@ type filter hook forward priority 0
 
 @pytest.mark.slow
 @pytest.mark.parametrize('owner, address', [('n2', VIP), ('n1', VIP6)], ids=['ipv4', 'ipv6'])
-def test_nearly_deaf_standby_takes_nothing(use_cluster, owner, address):
-    c = use_cluster(Groups(owner, [address]).up())
+def test_standby_with_heavy_loss_does_not_take_over(use_cluster, owner, address):
+    c = use_cluster(MultiGroupPair(owner, [address]).up())
     c.wait_ready()
     starts = len(c.local_events(c.standby, 'group-starting'))
     for percent, seconds in ((90, 4), (95, 2), (75, 2)):
@@ -107,16 +107,16 @@ def test_nearly_deaf_standby_takes_nothing(use_cluster, owner, address):
 
 @pytest.mark.slow
 def test_reboot_during_maintenance(use_cluster):
-    c = use_cluster(Groups('n1', [VIP]).up())
+    c = use_cluster(MultiGroupPair('n1', [VIP]).up())
     c.wait_ready()
     c.signal('n2', signal.SIGTERM, tree=False)
     c.agents['n2'].wait()
     c.power_off('n2')
     c.block('n1')
     c.boot('n2')
-    c.wait('n2 to wait for n1', lambda: c.held('n2') or
+    c.wait('n2 to wait for n1', lambda: c.assigned_addresses('n2') or
            (c.status('n2') and c.local_events('n2', 'awaiting-peer')))
-    c.check_nothing_moves(2 * SETTLE)
+    c.check_nothing_moves(2 * SETTLE_TIME)
     status = c.cli('n2', 'status', check=False).stdout
     check('holdfast fence confirm n1' in status, status)
     c.power_off('n1')
@@ -126,15 +126,15 @@ def test_reboot_during_maintenance(use_cluster):
 
 @pytest.mark.slow
 def test_many_groups_share_one_probe_budget(use_cluster):
-    c = use_cluster(Groups('n1', *([f'10.90.0.{100 + i}' if i % 4 else f'fd90::1{i:02}']
+    c = use_cluster(MultiGroupPair('n1', *([f'10.90.0.{100 + i}' if i % 4 else f'fd90::1{i:02}']
                                    for i in range(40))).up())
     c.wait_ready()
     began = time.monotonic()
     c.switch('''add counter bridge faults probes
 add rule bridge faults ingress iifname "pn2-0" meta pkttype != { host, other } counter name probes
 add rule bridge faults ingress meta pkttype != { host, other } limit rate over 100/second drop''')
-    c.between(HEARTBEATS)
-    c.wait('the owner to be seen', lambda: c.held('n2') or c.local_events('n2', 'address-answered'))
+    c.filter_between_nodes(HEARTBEATS)
+    c.wait('the owner to be seen', lambda: c.assigned_addresses('n2') or c.local_events('n2', 'address-answered'))
     c.check_nothing_moves(2)
     counter = c.run_in('sw', 'nft', '-j', 'list', 'counter', 'bridge', 'faults', 'probes').stdout
     probes = json.loads(counter)['nftables'][-1]['counter']['packets']
@@ -148,25 +148,25 @@ add rule bridge faults ingress meta pkttype != { host, other } limit rate over 1
 
 
 @pytest.mark.slow
-def test_address_that_no_round_has_probed(use_cluster):
+def test_takeover_probes_every_address(use_cluster):
     """The owner is cut off from the standby, except for one address, as if that were on another
     VLAN. Nine rounds do not get as far as that address, so the claim must probe it (A6)."""
     groups = [[f'10.90.0.{100 + i}'] for i in range(16)]
     groups[-1].append(VIP6)
-    c = use_cluster(Groups('n1', *groups).up())
+    c = use_cluster(MultiGroupPair('n1', *groups).up())
     c.wait_ready()
     c.switch(f'''add rule bridge faults egress {HEARTBEATS}
 add rule bridge faults egress iifname "pn1-0" oifname "pn2-0" ether type arp drop''')
-    c.wait('the owner to be seen', lambda: c.held('n2') or c.local_events('n2', 'address-answered'))
+    c.wait('the owner to be seen', lambda: c.assigned_addresses('n2') or c.local_events('n2', 'address-answered'))
     c.check_nothing_moves(2)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize('address', [VIP, VIP6], ids=['ipv4', 'ipv6'])
-def test_replies_are_told_apart_by_mac(use_cluster, address):
+def test_replies_are_distinguished_by_mac(use_cluster, address):
     """Host s first answers with the MAC of the dead owner, as a switch with ARP suppression does,
     and later with its own. The address on lo cannot be probed, and must not block anything."""
-    c = use_cluster(Groups('n1', [address, '192.0.2.1']).up())
+    c = use_cluster(MultiGroupPair('n1', [address, '192.0.2.1']).up())
     c.wait_ready()
     c.make_host('s')
     c.cut('s')
@@ -192,11 +192,11 @@ def test_replies_are_told_apart_by_mac(use_cluster, address):
     c.wait('n2 to notice the third machine',
            lambda: any('02:00:00:00:00:99' in json.dumps(event)
                        for event in c.local_events('n2', 'address-answered')))
-    time.sleep(SETTLE)
-    check(c.held('n2') == c.addresses, 'n2 has given way to a third machine')
+    time.sleep(SETTLE_TIME)
+    check(c.assigned_addresses('n2') == c.addresses, 'n2 has given way to a third machine')
 
 
-def test_config_check_refuses_a_group_that_cannot_be_probed(tmp_path):
+def test_config_check_rejects_unprobeable_group(tmp_path):
     path = tmp_path / 'holdfast.conf'
     path.write_text('''cluster = { name = "c"; arbiter = "192.0.2.254"; };
 nodes = ( { name = "a"; links = "192.0.2.1"; }, { name = "b"; links = "192.0.2.2"; } );

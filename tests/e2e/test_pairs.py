@@ -6,16 +6,16 @@ import time
 import pytest
 
 from lib import Varlink, check, report, sh
-from test_sites import refused, wait_state
-from test_volumes import Volumes, ready
+from test_sites import check_rejected, wait_site_state
+from test_volumes import VolumeCluster, start_cluster
 from trouble import find_manager
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-PATIENCE = 240  # a pair takes some twenty commands of DRBD and LVM to begin, each a process
+REPLICATION_TIMEOUT_S = 240  # a pair takes some twenty commands of DRBD and LVM to begin, each a process
 
 
-class Site(Volumes):
+class Site(VolumeCluster):
     """A cluster with a name and an address of its own."""
     NAME = 'tokyo'
     MORE = ''  # of the section site
@@ -34,19 +34,19 @@ class Site(Volumes):
         def so():
             pair = self.pair(node, name) or {}
             return all(pair.get(k) == v for k, v in wanted.items()) and pair
-        return self.wait(f'the pair of {name} at {self.NAME} to be {wanted}', so, PATIENCE)
+        return self.wait(f'the pair of {name} at {self.NAME} to be {wanted}', so, REPLICATION_TIMEOUT_S)
 
     def owner(self, name='db'):
         return self.wait_group(self.names[2], name)['current']
 
-    def used_on(self):
+    def nodes_with_device(self):
         """Nodes where programs can use it."""
         return [n for n, node in self.drbd.nodes.items() if 'holdfast-db' in node.tops]
 
-    def wait_used(self):
-        return self.wait(f'{self.NAME} to use it', self.used_on, PATIENCE)[0]
+    def wait_device(self):
+        return self.wait(f'{self.NAME} to use it', self.nodes_with_device, REPLICATION_TIMEOUT_S)[0]
 
-    def in_step(self, node):
+    def is_in_sync(self, node):
         with self.drbd.lock:
             return [r.resync for r in self.drbd.nodes[node].resources.values() if r.name.endswith('-site')] == ['Established']
 
@@ -65,7 +65,7 @@ class Osaka(Site):
     NET = 94
 
 
-class Pair:
+class SitePair:
     """Volume db at both sites."""
     SITES = Site, Osaka
 
@@ -73,7 +73,7 @@ class Pair:
         """Two clusters that know nothing of each other."""
         self.here, self.there = self.both = self.SITES[0](), self.SITES[1]()
         for c in self.both:
-            ready(c)
+            start_cluster(c)
         here, there = self.both
         sh('ip', '-n', here.ns('sw'), 'link', 'add', 'wan', 'type', 'veth', 'peer', 'name', 'wan', 'netns', there.ns('sw'))
         for c in self.both:
@@ -112,13 +112,13 @@ table bridge deaf {{ chain dropped {{ type filter hook forward priority 0; {rule
 
     def pair(self):
         key = self.here.cli('n3', 'volume', 'pair', 'db').stdout.strip()
-        refused(self.there, 'm3', 'volume', 'pair', 'db', self.there.key(key), words='add --overwrite')
+        check_rejected(self.there, 'm3', 'volume', 'pair', 'db', self.there.key(key), words='add --overwrite')
         self.there.cli('m1', 'volume', 'pair', 'db', self.there.key(key), '--overwrite', '--wait')
-        refused(self.there, 'm3', 'volume', 'pair', 'none', self.there.key(key), words='used already')
+        check_rejected(self.there, 'm3', 'volume', 'pair', 'none', self.there.key(key), words='used already')
         self.wait_active()
 
     def wait_active(self):
-        self.here.wait('both sites to know which of them has it in use', lambda: self.agree() and not time.sleep(1) and self.agree(), PATIENCE)
+        self.here.wait('both sites to know which of them has it in use', lambda: self.agree() and not time.sleep(1) and self.agree(), REPLICATION_TIMEOUT_S)
 
     def agree(self):
         """One of them may have yet to hear the last word of the other."""
@@ -128,13 +128,13 @@ table bridge deaf {{ chain dropped {{ type filter hook forward priority 0; {rule
 
 def test_site_replication(use_cluster):
     """A volume is copied to another site, used there, and back; agents that are killed meanwhile change nothing."""
-    p = use_cluster(Pair())
+    p = use_cluster(SitePair())
     p.pair()
     here, there = p.both
-    check(not there.used_on(), 'the copy can be written')
+    check(not there.nodes_with_device(), 'the copy can be written')
     here.cli('n3', 'volume', 'switch', 'db', '--wait')
-    owner = there.wait_used()
-    check(not here.used_on() and there.read(owner, 'db') == b'one', 'it has other data there')
+    owner = there.wait_device()
+    check(not here.nodes_with_device() and there.read(owner, 'db') == b'one', 'it has other data there')
     there.write(owner, 'db', b'two')
     p.wait_active()
 
@@ -143,8 +143,8 @@ def test_site_replication(use_cluster):
         owner = c.owner()
         c.kill_agent(owner)
         c.start(owner)
-    owner = here.wait_used()
-    check(not there.used_on() and here.read(owner, 'db') == b'two', 'it has other data at home')
+    owner = here.wait_device()
+    check(not there.nodes_with_device() and here.read(owner, 'db') == b'two', 'it has other data at home')
     p.wait_active()
 
     here.cli('n1', 'volume', 'pair', 'db', '--mode', 'SnapshotsOnly')
@@ -154,7 +154,7 @@ def test_site_replication(use_cluster):
     here.cli('n1', 'volume', 'snapshot', 'db', 'monday', '--wait')
     there.wait('the other site to keep it', lambda: 'monday' in [s['name'] for s in there.volume('m1', 'db')['snapshots']])
     there.wait_pair(state='idle')
-    refused(there, 'm1', 'volume', 'switch', 'db', words='--mode Async')
+    check_rejected(there, 'm1', 'volume', 'switch', 'db', words='--mode Async')
     there.cli('m1', 'volume', 'pair', 'db', '--mode', 'Sync')
     p.wait_active()
     check(here.pair()['mode'] == 'Sync', 'the mode is not changed there')
@@ -165,19 +165,19 @@ def test_site_replication(use_cluster):
     p.wait_active()
     here.cli('n1', 'volume', 'unpair', 'db', '--yes')
     there.cli('m1', 'volume', 'unpair', 'db', '--yes')
-    check(there.read(there.wait_used(), 'db') == b'three', 'the copy is lost')
+    check(there.read(there.wait_device(), 'db') == b'three', 'the copy is lost')
 
 
-def overruled_by_deaf(p):
+def check_forced_switch_asks_peer(p):
     """A node that does not hear the other site is told to do without it, while the data of that site arrive: it is asked all the same."""
     here, there = p.both
     if there.owner() == 'm1':
         there.cli('m3', 'group', 'move', 'db', 'm2', '--wait')
         p.wait_active()
     p.deafen()
-    wait_state(there, 'm1', 'disconnected')
+    wait_site_state(there, 'm1', 'disconnected')
     there.cli('m1', 'volume', 'switch', 'db', '--accept-data-loss', '--wait')
-    check(there.read(there.wait_used(), 'db') == b'one' and not here.used_on(), 'both sites use it')
+    check(there.read(there.wait_device(), 'db') == b'one' and not here.nodes_with_device(), 'both sites use it')
     check(not any(c.events(n, kind) for c in p.both for n in c.names for kind in ('pair-forced', 'pair-split')), 'a site that is there was overruled')
     p.deafen(False)
     p.wait_active()
@@ -185,47 +185,47 @@ def overruled_by_deaf(p):
 
 def test_site_replication_cut(use_cluster):
     """A link that is cut in the middle of a switch leaves one site in use; what a person decides then is a split, and healed."""
-    p = use_cluster(Pair())
+    p = use_cluster(SitePair())
     p.pair()
     here, there = p.both
-    overruled_by_deaf(p)
+    check_forced_switch_asks_peer(p)
     here.cli('n3', 'volume', 'switch', 'db')
     p.cut()
-    here.wait('one of them to use it', lambda: here.used_on() or there.used_on())
-    check(not (here.used_on() and there.used_on()), 'both use it')
+    here.wait('one of them to use it', lambda: here.nodes_with_device() or there.nodes_with_device())
+    check(not (here.nodes_with_device() and there.nodes_with_device()), 'both use it')
     p.cut(False)
     p.wait_active()
-    source, copy = (here, there) if here.pair()['source'] else (there, here)
+    source, replica = (here, there) if here.pair()['source'] else (there, here)
 
     p.cut()
     source.wait_pair(state='cut')
-    source.write(source.wait_used(), 'db', b'ours')
-    copy.wait_pair(state='cut')
-    refused(copy, copy.names[0], 'volume', 'switch', 'db', words='--accept-data-loss')
-    copy.cli(copy.names[0], 'volume', 'switch', 'db', '--accept-data-loss', '--wait')
-    owner = copy.wait_used()
-    check(copy.read(owner, 'db') == b'one', 'it is not the last state')
-    copy.write(owner, 'db', b'theirs')
+    source.write(source.wait_device(), 'db', b'ours')
+    replica.wait_pair(state='cut')
+    check_rejected(replica, replica.names[0], 'volume', 'switch', 'db', words='--accept-data-loss')
+    replica.cli(replica.names[0], 'volume', 'switch', 'db', '--accept-data-loss', '--wait')
+    owner = replica.wait_device()
+    check(replica.read(owner, 'db') == b'one', 'it is not the last state')
+    replica.write(owner, 'db', b'theirs')
     p.cut(False)
     for c in p.both:
         c.wait_pair(state='split')
-        check(c.used_on(), 'it was stopped')
-    source.cli(source.names[0], 'volume', 'heal', 'db', '--keep', copy.NAME, '--wait')
+        check(c.nodes_with_device(), 'it was stopped')
+    source.cli(source.names[0], 'volume', 'heal', 'db', '--keep', replica.NAME, '--wait')
     p.wait_active()
-    check(not source.used_on() and copy.read(copy.wait_used(), 'db') == b'theirs', 'the wrong data were kept')
+    check(not source.nodes_with_device() and replica.read(replica.wait_device(), 'db') == b'theirs', 'the wrong data were kept')
 
 
 def test_site_replication_site_lost(use_cluster):
     """A whole site is lost: the other one takes over by command, and the old one becomes its copy when it is back."""
-    p = use_cluster(Pair())
+    p = use_cluster(SitePair())
     p.pair()
     here, there = p.both
     here.kill_agent('n3')
-    owner = here.wait_used()
+    owner = here.wait_device()
     there.cli('m2', 'volume', 'switch', 'db', '--accept-data-loss')  # it is asked first, and lost before it can answer
     for n in [owner, *(n for n in here.drbd.nodes if n != owner)]:  # nobody is left who could use it for a moment
         here.power_off(n)
-    owner = there.wait_used()
+    owner = there.wait_device()
     check(there.read(owner, 'db') == b'one', 'data are lost')
     there.write(owner, 'db', b'two')
     for n in here.names:
@@ -237,28 +237,28 @@ def test_site_replication_site_lost(use_cluster):
     for n in here.names:
         here.wait_members(n, here.names)
     p.wait_active()
-    check(not here.used_on() and there.used_on(), 'the old site uses it')
+    check(not here.nodes_with_device() and there.nodes_with_device(), 'the old site uses it')
 
 
-def test_site_replication_wait(use_cluster):
+def test_failover_waits_for_remote_site(use_cluster):
     """Where writes wait for the other site, so does who takes over: the status says it, and it begins when the link is back."""
-    p = use_cluster(Pair())
+    p = use_cluster(SitePair())
     p.pair()
     here, there = p.both
     here.cli('n3', 'volume', 'pair', 'db', '--mode', 'Sync', '--when-cut', 'wait')
     there.wait_pair(when_cut='wait', mode='Sync')
     p.wait_active()
-    owner = here.wait_used()
-    heir = next(n for n in here.drbd.nodes if n != owner)
+    owner = here.wait_device()
+    standby = next(n for n in here.drbd.nodes if n != owner)
     p.cut()
     here.power_off(owner)
     here.wait_pair(state='cut')
-    check(not here.used_on(), 'it did not wait')
+    check(not here.nodes_with_device(), 'it did not wait')
     p.cut(False)
-    check(here.wait_used() == heir and here.read(heir, 'db') == b'one', 'data are lost')
+    check(here.wait_device() == standby and here.read(standby, 'db') == b'one', 'data are lost')
 
 
-def use(c, more=''):
+def add_volume_service(c, more=''):
     """A program that needs the volume, in a group of the file."""
     c.make_service()
     hosts = ', '.join(f'"{n}"' for n in c.drbd.nodes)
@@ -270,25 +270,25 @@ def use(c, more=''):
     c.cli(c.names[0], 'config', 'apply', new, '--yes', '--stop-groups')
 
 
-def use_by_role(p):
+def add_active_site_service(p):
     """The first site is the active one, and runs it."""
     here, _ = p.both
     for c in p.both:
-        use(c, 'site = "active";')
-    here.wait('the other site to be heard again', lambda: here.cli('n3', 'site', 'promote', '--wait', check=False).returncode == 0, PATIENCE)
+        add_volume_service(c, 'site = "active";')
+    here.wait('the other site to be heard again', lambda: here.cli('n3', 'site', 'promote', '--wait', check=False).returncode == 0, REPLICATION_TIMEOUT_S)
     here.wait('the program to run', lambda: here.running('app'))
     return p.both
 
 
-def test_site_replication_program(use_cluster):
+def test_service_runs_only_on_source_site(use_cluster):
     """Both sites have the same group: its program runs where the volume is in use, and nowhere else."""
-    p = use_cluster(Pair())
+    p = use_cluster(SitePair())
     here, there = p.both
     for c in p.both:
-        use(c)
+        add_volume_service(c)
         c.wait('the program to run', lambda c=c: c.running('app'))
     key = here.cli('n3', 'volume', 'pair', 'db').stdout.strip()
-    refused(there, 'm3', 'volume', 'pair', 'db', there.key(key), '--overwrite', words='holdfast group stop data')
+    check_rejected(there, 'm3', 'volume', 'pair', 'db', there.key(key), '--overwrite', words='holdfast group stop data')
     there.cli('m3', 'group', 'stop', 'data', '--wait')
     there.cli('m3', 'volume', 'pair', 'db', there.key(key), '--overwrite')
     there.cli('m3', 'group', 'start', 'data')
@@ -298,67 +298,67 @@ def test_site_replication_program(use_cluster):
     for c in p.both:
         c.wait(f'{c.NAME} to be healthy',
                lambda c=c: c.cli(c.names[2], 'status', check=False).returncode == 0)
-    source, copy = p.both
+    source, replica = p.both
     for _ in range(2):
         source.cli(source.names[0], 'volume', 'switch', 'db', '--wait')
-        copy.wait('its program to run', lambda c=copy: c.running('app'))
+        replica.wait('its program to run', lambda c=replica: c.running('app'))
         check(not source.running('app'), 'it runs at both sites')
         p.wait_active()
-        source, copy = copy, source
+        source, replica = replica, source
     owner = here.running('app')[0]
     here.power_off(owner)
     here.wait('the other node to have it', lambda: [n for n in here.running('app') if n != owner])
     check(not there.running('app'), 'it runs at both sites')
 
 
-def test_site_replication_ended(use_cluster):
+def test_replica_is_usable_after_unpairing(use_cluster):
     """The copy of another site is used when the pair ends there: its file system is mounted once its volume has a device, and no sooner."""
-    p = use_cluster(Pair())
+    p = use_cluster(SitePair())
     here, there = p.both
     here.within(here.owner(), 'mkfs.ext4 -q /dev/holdfast/volume/db')  # so the first copy has it
     p.pair()
-    folder = f'{there.dir}/srv'
-    os.makedirs(folder)
+    directory = f'{there.dir}/srv'
+    os.makedirs(directory)
     there.groups = (f'( {{ name = "app"; nodes = [ "m1", "m2" ]; resources = ( {{ type = "volume"; name = "disk"; volume = "db"; }}, '
-                    f'{{ type = "disk"; name = "files"; device = "/dev/holdfast/volume/db"; mount_point = "{folder}"; depends = "disk"; }} ); }} )')
+                    f'{{ type = "disk"; name = "files"; device = "/dev/holdfast/volume/db"; mount_point = "{directory}"; depends = "disk"; }} ); }} )')
     with open(f'{there.dir}/new.conf', 'w', encoding='utf-8') as f:
         f.write(there.config_text('m1'))
     there.cli('m1', 'config', 'apply', f.name, '--yes', '--stop-groups')
     owner = there.wait_group('m3', 'app')['current']
     p.wait_active()
     there.cli('m3', 'volume', 'unpair', 'db', '--yes', '--wait')
-    there.wait('the file system', lambda: os.path.ismount(f'/proc/{there.tree(owner)[0]}/root{folder}'))
+    there.wait('the file system', lambda: os.path.ismount(f'/proc/{there.tree(owner)[0]}/root{directory}'))
     check(not there.events(owner, 'resource-start-failed'), 'it was started too early')
     report(f'mounted on {owner}')
 
 
-def test_site_role(use_cluster):
+def test_volume_follows_site_role(use_cluster):
     """A group that only the active site runs: its volume and data follow when the sites are switched, or one is lost (docs/sites.md, Z10)."""
-    p = use_cluster(Pair())
-    here, there = use_by_role(p)
+    p = use_cluster(SitePair())
+    here, there = add_active_site_service(p)
     there.cli('m1', 'volume', 'pair', 'db', there.key(here.cli('n3', 'volume', 'pair', 'db').stdout), '--overwrite', '--wait')
     p.wait_active()
-    for source, copy, data in ((here, there, b'two'), (there, here, b'six')):
-        source.write(source.wait_used(), 'db', data)
-        copy.cli(copy.names[2], 'site', 'promote', '--wait')
-        copy.wait('its program to run', lambda c=copy: c.running('app'), PATIENCE)
-        check(not source.running('app') and not source.used_on(), 'it runs at both sites')
-        check(copy.read(copy.wait_used(), 'db') == data, 'it has other data there')
+    for source, replica, data in ((here, there, b'two'), (there, here, b'six')):
+        source.write(source.wait_device(), 'db', data)
+        replica.cli(replica.names[2], 'site', 'promote', '--wait')
+        replica.wait('its program to run', lambda c=replica: c.running('app'), REPLICATION_TIMEOUT_S)
+        check(not source.running('app') and not source.nodes_with_device(), 'it runs at both sites')
+        check(replica.read(replica.wait_device(), 'db') == data, 'it has other data there')
         p.wait_active()
     here.kill_agent('n3')
     for n in list(here.drbd.nodes):
         here.power_off(n)
-    wait_state(there, 'm2', 'disconnected')
+    wait_site_state(there, 'm2', 'disconnected')
     promote = ('m3', 'site', 'promote', '--accept-data-loss', '--wait')  # refused while any node still counts the other site as there
-    there.wait('the other site to be given up', lambda: there.cli(*promote, check=False).returncode == 0, PATIENCE)
-    there.wait('the program to run at the site that is left', lambda: there.running('app'), PATIENCE)
-    check(there.read(there.wait_used(), 'db') == b'six', 'data are lost')
+    there.wait('the other site to be given up', lambda: there.cli(*promote, check=False).returncode == 0, REPLICATION_TIMEOUT_S)
+    there.wait('the program to run at the site that is left', lambda: there.running('app'), REPLICATION_TIMEOUT_S)
+    check(there.read(there.wait_device(), 'db') == b'six', 'data are lost')
 
 
-def test_site_role_interrupted(use_cluster):
+def test_incomplete_replica_is_not_used(use_cluster):
     """The active site is lost during the first copy: the other one takes the role, but not a half of the data."""
-    p = use_cluster(Pair())
-    here, there = use_by_role(p)
+    p = use_cluster(SitePair())
+    here, there = add_active_site_service(p)
     here.drbd.resync_s = 600
     there.cli('m1', 'volume', 'pair', 'db', there.key(here.cli('n3', 'volume', 'pair', 'db').stdout), '--overwrite')
     there.wait_pair(state='copying')
@@ -366,12 +366,12 @@ def test_site_role_interrupted(use_cluster):
         there.cli('m3', 'group', 'move', 'data', 'm2', '--wait')
         there.wait_pair(state='copying')
     p.cut()
-    wait_state(there, 'm2', 'disconnected')
+    wait_site_state(there, 'm2', 'disconnected')
     promote = ('m3', 'site', 'promote', '--accept-data-loss')
-    there.wait('the other site to be given up', lambda: there.cli(*promote, check=False).returncode == 0, PATIENCE)
-    there.wait('the role', lambda: 'active' in there.cli('m1', 'site', 'status', check=False).stdout, PATIENCE)
+    there.wait('the other site to be given up', lambda: there.cli(*promote, check=False).returncode == 0, REPLICATION_TIMEOUT_S)
+    there.wait('the role', lambda: 'active' in there.cli('m1', 'site', 'status', check=False).stdout, REPLICATION_TIMEOUT_S)
     there.wait_pair(state='cut')
-    check(not there.used_on() and not there.pair()['source'], 'a half copy counts')
+    check(not there.nodes_with_device() and not there.pair()['source'], 'a half copy counts')
     here.drbd.resync_s = 0.05
     p.deafen()
     p.cut(False)
@@ -379,16 +379,16 @@ def test_site_role_interrupted(use_cluster):
     time.sleep(2)  # in which it could take the volume from a site that it only does not hear
     check(not there.pair()['source'], 'a site that is there was overruled')
     p.deafen(False)
-    there.wait('the program to run with all data', lambda: there.running('app'), PATIENCE)
+    there.wait('the program to run with all data', lambda: there.running('app'), REPLICATION_TIMEOUT_S)
     check(not here.running('app'), 'it runs at both sites')
-    check(there.read(there.wait_used(), 'db') == b'one', 'data are lost')
-    here.wait('the device to go, which nobody uses any more', lambda: not here.used_on())
+    check(there.read(there.wait_device(), 'db') == b'one', 'data are lost')
+    here.wait('the device to go, which nobody uses any more', lambda: not here.nodes_with_device())
     for c in p.both:  # the site that is there again is asked for its data, not overruled
         false = [e for n in c.names for kind in ('pair-split', 'pair-forced') for e in c.events(n, kind)]
         check(not false, f'{c.NAME} was alarmed for nothing: {false}')
 
 
-def orders(c):
+def running_jobs(c):
     """Processes of managers that last for more than a moment: a question takes milliseconds."""
     def questions():
         managers = [str(pid) for n in c.names if (pid := find_manager(c.agents[n].pid))]
@@ -398,27 +398,27 @@ def orders(c):
     return first & questions()
 
 
-def test_site_late_takeover(use_cluster):
+def test_delayed_takeover_asks_returned_site(use_cluster):
     """A site takes the role while the other is cut off. Its order to take the volume has to wait for another change of the
     configuration, and the other site is back meanwhile: that site is asked for its newer data, not overruled (Y7)."""
-    p = use_cluster(Pair())
-    here, there = use_by_role(p)
+    p = use_cluster(SitePair())
+    here, there = add_active_site_service(p)
     there.cli('m1', 'volume', 'pair', 'db', there.key(here.cli('n3', 'volume', 'pair', 'db').stdout), '--overwrite', '--wait')
     p.wait_active()
     with Varlink(there.socket('m1')) as first:
         there.wait('our turn', lambda: 'error' not in first.call('ConfigReserve', id='first'))
         p.cut()
         there.wait_pair(state='cut')
-        here.write(here.wait_used(), 'db', b'two')
+        here.write(here.wait_device(), 'db', b'two')
         promote = ('m3', 'site', 'promote', '--accept-data-loss')
-        there.wait('the other site to be given up', lambda: there.cli(*promote, check=False).returncode == 0, PATIENCE)
-        waiting = there.wait('the order to wait', lambda: orders(there), PATIENCE)
+        there.wait('the other site to be given up', lambda: there.cli(*promote, check=False).returncode == 0, REPLICATION_TIMEOUT_S)
+        waiting = there.wait('the order to wait', lambda: running_jobs(there), REPLICATION_TIMEOUT_S)
         p.cut(False)
         for n in there.names:
-            wait_state(there, n, 'connected')
-    there.wait('the order to end', lambda: not waiting & orders(there))
-    there.wait('the program to run', lambda: there.running('app'), PATIENCE)
+            wait_site_state(there, n, 'connected')
+    there.wait('the order to end', lambda: not waiting & running_jobs(there))
+    there.wait('the program to run', lambda: there.running('app'), REPLICATION_TIMEOUT_S)
     check(not any(there.events(n, 'pair-forced') for n in there.names), 'a site that is back was overruled')
     p.wait_active()
-    check(there.read(there.wait_used(), 'db') == b'two', 'data are lost')
+    check(there.read(there.wait_device(), 'db') == b'two', 'data are lost')
     check(not here.running('app'), 'it runs at both sites')

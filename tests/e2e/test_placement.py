@@ -8,7 +8,7 @@ import time
 import pytest
 
 from lib import check
-from test_groups import Services, group, refused, script
+from test_groups import ServiceCluster, group_config, check_rejected, script_monitor
 
 pytestmark = pytest.mark.netns
 
@@ -16,9 +16,9 @@ pytestmark = pytest.mark.netns
 def test_health_check_controls_placement(use_cluster):
     """A check takes the group off its node, and gives it back."""
     def monitors(c):
-        return [script('proxy', [f'{c.dir}/svc', 'proxy', 'look'],
+        return [script_monitor('proxy', [f'{c.dir}/svc', 'proxy', 'look'],
                        'target = "web"; gate = true; rise = 2;', timeout='30s')]
-    c = use_cluster(Services(lambda c: [group('web', [c.service('sweb')], extra='failback = "auto"; failover_window = "1d";')],
+    c = use_cluster(ServiceCluster(lambda c: [group_config('web', [c.service('sweb')], extra='failback = "auto"; failover_window = "1d";')],
                              monitors=monitors).up().ready('web'))
     check(c.group('n1', 'web')['current'] == 'n1', 'the first of its list')
     c.order('proxy', 'look', 'n1')
@@ -26,7 +26,7 @@ def test_health_check_controls_placement(use_cluster):
     reasons = c.status('n2')['verdict']['reasons']
     check('monitor proxy reports an error on n1: group web does not run there' in reasons, f'reasons {reasons}')
     check({'server': 'n1', 'what': 'gate'} in c.group('n2', 'web')['obstacles'], 'the group must say so, too')
-    refused(c, 'n2', 'group', 'move', 'web', 'n1', says='a monitor reports an error on node n1')
+    check_rejected(c, 'n2', 'group', 'move', 'web', 'n1', says='a monitor reports an error on node n1')
     c.repair('proxy', 'look', 'n1')
     c.wait_group('n2', 'web', current=['n1'])
     c.order('proxy', 'look')
@@ -35,20 +35,20 @@ def test_health_check_controls_placement(use_cluster):
     c.wait('the verdict "down"', lambda: c.status('n1')['verdict']['level'] == 'down')
     c.repair('proxy', 'look')
     c.wait_group('n1', 'web')
-    c.check_single()
+    c.check_no_double_start()
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_preferred(use_cluster):
+def test_preferred_health_check_never_stops_group(use_cluster):
     """A check of which a group is to be free only if it can: it runs where fewest fail, and in any case."""
     def monitors(c):
-        return [script('proxy', [f'{c.dir}/svc', 'proxy', 'look'],
+        return [script_monitor('proxy', [f'{c.dir}/svc', 'proxy', 'look'],
                        'target = "web"; gate = "prefer";', timeout='30s'),
-                script('gone', ['/usr/bin/no-such-check'], 'target = "web"; gate = "prefer"; retries = 100;')]
-    c = use_cluster(Services(lambda c: [group('web', [c.service('sweb')])], monitors=monitors).up().ready('web'))
-    told = c.cli('n1', 'config', 'check', f'{c.dir}/n1/conf', check=False)
-    check('no-such-check" cannot be executed on this machine' in told.stdout + told.stderr, f'{told.stdout}{told.stderr}')
+                script_monitor('gone', ['/usr/bin/no-such-check'], 'target = "web"; gate = "prefer"; retries = 100;')]
+    c = use_cluster(ServiceCluster(lambda c: [group_config('web', [c.service('sweb')])], monitors=monitors).up().ready('web'))
+    result = c.cli('n1', 'config', 'check', f'{c.dir}/n1/conf', check=False)
+    check('no-such-check" cannot be executed on this machine' in result.stdout + result.stderr, f'{result.stdout}{result.stderr}')
     c.wait_monitor('n1', 'gone', 'Error')
     c.order('proxy', 'look', 'n1')
     c.wait_group('n2', 'web', current=['n2'])
@@ -59,15 +59,15 @@ def test_preferred(use_cluster):
     c.repair('proxy', 'look')
     time.sleep(1)
     check(c.group('n2', 'web')['current'] == 'n2' and c.running('sweb') == ['n2'], 'it does not go to and fro')
-    c.check_single()
+    c.check_no_double_start()
 
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_last_command_wins(use_cluster):
     """A stop hangs; whoever has second thoughts is obeyed."""
-    c = use_cluster(Services(lambda c: [group('web', [c.service('sip'), c.service('sweb', depends='sip', timeout='10m')]),
-                                        group('app', [c.service('sapp')])]).up().ready('web', 'app'))
+    c = use_cluster(ServiceCluster(lambda c: [group_config('web', [c.service('sip'), c.service('sweb', depends='sip', timeout='10m')]),
+                                        group_config('app', [c.service('sapp')])]).up().ready('web', 'app'))
     c.order('sweb', 'hang-stop')
     c.cli('n2', 'server', 'stop', 'n1', '--yes')
     c.wait('the stop to hang', lambda: c.told('sweb')[-1] == ('n1', 'stop'))
@@ -89,15 +89,15 @@ def test_last_command_wins(use_cluster):
     c.repair('sweb', 'hang-stop')
     c.cli('n2', 'server', 'stop', 'n1', '--yes', '--wait')
     c.wait_group('n2', 'web', current=['n2', 'n3'])
-    c.check_single()
+    c.check_no_double_start()
 
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_colocation(use_cluster):
     """Groups that share their node go together, in order."""
-    c = use_cluster(Services(lambda c: [group('db', [c.service('sdb')]),
-                                        group('app', [c.service('sapp')], extra='start_after = [ "db" ]; start_after_same_node = true;')]).up().ready('db', 'app'))
+    c = use_cluster(ServiceCluster(lambda c: [group_config('db', [c.service('sdb')]),
+                                        group_config('app', [c.service('sapp')], extra='start_after = [ "db" ]; start_after_same_node = true;')]).up().ready('db', 'app'))
 
     def both(node):
         c.wait_group('n3', 'db', current=[node])
@@ -123,16 +123,16 @@ def test_colocation(use_cluster):
     at = c.running('sdb')[0]
     c.power_off(at)
     c.wait('a failover of both', lambda: c.running('sapp') not in ([], [at]) and c.running('sapp') == c.running('sdb'))
-    c.check_single()
+    c.check_no_double_start()
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_broken_stop(use_cluster):
+def test_broken_stop_is_fixed_by_config_change(use_cluster):
     """The stop program fails, or hangs: another configuration mends it, or does without the resource."""
     def make(c):
-        return [group('web', [c.service('sip'), c.service('sweb', depends='sip', timeout='10m')])]
-    c = use_cluster(Services(make).up().ready('web'))
+        return [group_config('web', [c.service('sip'), c.service('sweb', depends='sip', timeout='10m')])]
+    c = use_cluster(ServiceCluster(make).up().ready('web'))
     at = c.group('n1', 'web')['current']
     c.wait('a channel to all', lambda: all(
         c.cli('n1', '-h', n, 'group', 'list', check=False).returncode == 0 for n in c.names))
@@ -143,8 +143,8 @@ def test_broken_stop(use_cluster):
         with open(path, 'w', encoding='utf-8') as f:
             f.write(text)
     # mended: what stops it now is /bin/rm
-    mended = base.replace(f'stop = [ "{c.dir}/svc", "sweb", "stop" ]', f'stop = [ "/bin/rm", "{c.dir}/sweb.on.{at}" ]')
-    write(mended)
+    fixed = base.replace(f'stop = [ "{c.dir}/svc", "sweb", "stop" ]', f'stop = [ "/bin/rm", "{c.dir}/sweb.on.{at}" ]')
+    write(fixed)
     c.order('sweb', 'stop')
     began = time.monotonic()
     c.cli('n1', 'config', 'apply', '--yes', '--stop-groups', path)
@@ -157,7 +157,7 @@ def test_broken_stop(use_cluster):
     c.order('sweb', 'hang-stop')
     c.cli('n1', 'group', 'stop', 'web')
     c.wait('the stop to hang', lambda: c.told('sweb')[-1] == (at, 'stop'))
-    write(mended)
+    write(fixed)
     c.cli('n1', 'config', 'apply', '--yes', '--stop-groups', path)
     c.wait_group('n1', 'web', 'Offline')
     check(not c.running('sweb') and not c.running('sip'), 'stopped by the new program')
@@ -168,7 +168,7 @@ def test_broken_stop(use_cluster):
     c.cli('n1', 'group', 'stop', 'web')
     c.wait('the stop to hang', lambda: c.told('sweb')[-1] == (at, 'stop'))
     write(base.replace(', ' + c.service('sweb', depends='sip', timeout='10m'), ''))
-    refused(c, 'n1', 'config', 'apply', '--yes', '--stop-groups', path, says=f'sweb of group web has not stopped on {at}')
+    check_rejected(c, 'n1', 'config', 'apply', '--yes', '--stop-groups', path, says=f'sweb of group web has not stopped on {at}')
     c.cli('n1', 'config', 'apply', '--yes', '--stop-groups', '--leave-running', path)
     c.wait_group('n1', 'web', 'Offline')
     check(c.running('sweb') == [at] and not c.running('sip'), 'left as it was, and the rest stopped')

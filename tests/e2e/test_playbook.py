@@ -22,7 +22,7 @@ start) : >/run/started; setsid -f holdfastd >/run/log 2>&1 </dev/null ;;
 *) exit 1 ;;
 esac
 '''
-MACHINE = '''hostname "$1"
+MACHINE_SCRIPT = '''hostname "$1"
 own="$2/$1"
 mkdir -p "$own/etc/holdfast" "$own/var/lib/holdfast"
 : >"$own/etc/resolv.conf" # nobody would answer
@@ -36,11 +36,11 @@ exec sleep infinity
 '''
 
 
-class Fresh(Cluster):
+class AnsibleMachines(Cluster):
     """Machines that have the programs, and nothing else."""
 
     def make_machine(self, node):
-        machine = self.spawn(node, ['unshare', '--mount', '--uts', 'sh', '-c', MACHINE, 'sh', node, self.dir], f'{node}.machine')
+        machine = self.spawn(node, ['unshare', '--mount', '--uts', 'sh', '-c', MACHINE_SCRIPT, 'sh', node, self.dir], f'{node}.machine')
         sh('ip', '-n', self.ns(node), 'route', 'add', 'default', 'via', '10.90.0.254')
         self.write(f'{node}.sh', f'#!/bin/sh\nexec nsenter -t {machine.pid} -m -u -n env PATH="{self.dir}/bin:{BIN}:$PATH" /bin/sh "$@"\n')
         with open(f'{self.dir}/{node}.machine', encoding='ascii') as f:
@@ -57,17 +57,17 @@ class Fresh(Cluster):
 
     def play(self, *args):
         """How many changes were told of each machine."""
-        told = sh('ansible-playbook', '-i', f'{self.dir}/inventory.json', f'{TOP}/packaging/ansible/example/site.yml', *args, check=False, env=os.environ | {
+        result = sh('ansible-playbook', '-i', f'{self.dir}/inventory.json', f'{TOP}/packaging/ansible/example/site.yml', *args, check=False, env=os.environ | {
             'ANSIBLE_ROLES_PATH': f'{TOP}/packaging/ansible', 'ANSIBLE_LOCAL_TEMP': f'{self.dir}/tmp', 'ANSIBLE_REMOTE_TEMP': f'{self.dir}/tmp',
             'ANSIBLE_PIPELINING': '1', 'LC_ALL': 'C.UTF-8', 'ANSIBLE_NOCOLOR': '1', 'ANSIBLE_HOME': f'{self.dir}/home'})
-        why = ''.join(re.findall('fatal: .*', told.stdout))[:2000]
-        check(told.returncode == 0, f'ansible-playbook {" ".join(args)}: {why} {told.stderr[-500:]}')
-        return {n: int(changed) for n, changed in re.findall(r'(?m)^(\w+) +: ok=.* changed=(\d+)', told.stdout)}
+        errors = ''.join(re.findall('fatal: .*', result.stdout))[:2000]
+        check(result.returncode == 0, f'ansible-playbook {" ".join(args)}: {errors} {result.stderr[-500:]}')
+        return {n: int(changed) for n, changed in re.findall(r'(?m)^(\w+) +: ok=.* changed=(\d+)', result.stdout)}
 
 
-def test_playbook(use_cluster):
+def test_playbook_creates_and_updates_cluster(use_cluster):
     """Two fresh machines are a cluster; it changes while it runs; and only what has changed is told as changed."""
-    c = use_cluster(Fresh(nodes=2))
+    c = use_cluster(AnsibleMachines(nodes=2))
     c.make_net()
     c.write('bin/systemctl', SYSTEMCTL)
     for n in c.names:
@@ -75,10 +75,10 @@ def test_playbook(use_cluster):
     c.write('inventory.json', json.dumps({'front': {
         'hosts': {n: {'ansible_connection': 'local', 'ansible_shell_executable': f'{c.dir}/{n}.sh', 'ansible_python_interpreter': '/usr/bin/python3'} for n in c.names},
         'vars': {'holdfast_package': '', 'holdfast_cluster': 'front', 'holdfast_ip': f'{VIP}/24', 'holdfast_arbiter': '10.90.0.254', 'ansible_become': False}}}))
-    check(all(c.play().values()) and len(c.holders()) == 1, f'{c.holders()} have the address')
+    check(all(c.play().values()) and len(c.address_owners()) == 1, f'{c.address_owners()} have the address')
     new = '-eholdfast_more=monitors=({type="ping";name="gateway";addresses="10.90.0.254";});'
-    told = c.play(new)
-    check(sorted(told.values()) == [0, 1], f'a change is told as {told}')
+    result = c.play(new)
+    check(sorted(result.values()) == [0, 1], f'a change is told as {result}')
     check(all('gateway' in c.on(n, 'holdfast monitor list').stdout for n in c.names), 'not every node has the new monitor')
-    told = c.play(new)
-    check(set(told.values()) == {0}, f'the same once more is told as {told}')
+    result = c.play(new)
+    check(set(result.values()) == {0}, f'the same once more is told as {result}')

@@ -14,13 +14,13 @@ import time
 import pytest
 
 import ledger
-from lib import BIN, VIP, Cluster, Failure, Skipped, check, needs, report, sh
-from power import Powered
+from lib import BIN, VIP, Cluster, Failure, Skipped, check, require_dependency, report, sh
+from power import PoweredCluster
 
 pytestmark = pytest.mark.root
 
-PLACES = {'lib': '/var/lib/postgresql', 'etc': '/etc/postgresql', 'sockets': '/run/postgresql', 'log': '/var/log/postgresql'}
-SMALL = {'shared_buffers': '16MB', 'max_wal_size': '16MB', 'min_wal_size': '2MB', 'wal_keep_size': '16MB', 'dynamic_shared_memory_type': 'mmap'}
+POSTGRES_DIRECTORIES = {'lib': '/var/lib/postgresql', 'etc': '/etc/postgresql', 'sockets': '/run/postgresql', 'log': '/var/log/postgresql'}
+SMALL_SERVER_SETTINGS = {'shared_buffers': '16MB', 'max_wal_size': '16MB', 'min_wal_size': '2MB', 'wal_keep_size': '16MB', 'dynamic_shared_memory_type': 'mmap'}
 
 
 class Databases(Cluster):
@@ -28,7 +28,7 @@ class Databases(Cluster):
     PAIR = ('n1', 'n2')
 
     def __init__(self, **kw):
-        needs('databases')
+        require_dependency('databases')
         if not shutil.which('pg_createcluster'):
             raise Skipped('this system does not set PostgreSQL up as Debian does')
         super().__init__(**{'nodes': 3, 'witnesses': ['n3'], 'groups': '( )', 'extra': 'takeover = "lease";', **kw})
@@ -38,7 +38,7 @@ class Databases(Cluster):
         os.chmod(self.dir, 0o711)
 
     def own_mounts(self, node):
-        binds = ''.join(f'mount --bind {self.dir}/{node}/{name} {place}; ' for name, place in PLACES.items())
+        binds = ''.join(f'mount --bind {self.dir}/{node}/{name} {place}; ' for name, place in POSTGRES_DIRECTORIES.items())
         return f'mkdir -p /run/postgresql; {binds} set -- unshare --ipc "$@";' if node in self.PAIR else ''
 
     def on(self, node, *args, check=True):
@@ -52,8 +52,8 @@ class Databases(Cluster):
         sh('mount', '-t', 'tmpfs', '-o', 'size=300M', 'postgres', path)
         self.disks.append(path)
 
-    def install(self, node, settings=SMALL):
-        for name in PLACES:
+    def install(self, node, settings=SMALL_SERVER_SETTINGS):
+        for name in POSTGRES_DIRECTORIES:
             os.makedirs(f'{self.dir}/{node}/{name}')
             if name == 'lib':
                 self.make_disk(f'{self.dir}/{node}/lib')
@@ -70,7 +70,7 @@ class Databases(Cluster):
         with open(f'{self.dir}/{node}/etc/{self.version}/main/{name}', 'a', encoding='ascii') as f:
             f.write(line + '\n')
 
-    def start_own(self, node):
+    def start_unmanaged(self, node):
         """As the package does."""
         self.on(node, 'pg_ctlcluster', '--skip-systemctl-redirect', str(self.version), 'main', 'start')
 
@@ -90,9 +90,9 @@ class Databases(Cluster):
         return self
 
     def create(self, *more):
-        said = self.holdfast('n1', 'postgres', 'create', '--address', f'{VIP}/24', '--yes', *more).stdout
+        output = self.holdfast('n1', 'postgres', 'create', '--address', f'{VIP}/24', '--yes', *more).stdout
         self.ask(ledger.Ledger.TABLE)
-        return said
+        return output
 
     def write(self):
         """One client at the floating IP; one on each node, who would find a second primary."""
@@ -113,9 +113,9 @@ class Databases(Cluster):
     def ask(self, text, node=None):
         def answered():
             try:
-                return [ledger.ask(self.ns(node or 'c'), '127.0.0.1' if node else VIP, text, patience=5)]
+                return [ledger.run_query(self.ns(node or 'c'), '127.0.0.1' if node else VIP, text, patience=5)]
             except OSError as error:
-                if isinstance(error, ledger.Refused) and not re.search('database system is|connection', str(error)):
+                if isinstance(error, ledger.ServerError) and not re.search('database system is|connection', str(error)):
                     raise
                 return None
         return self.wait(f'an answer to {text}', answered)[0]
@@ -126,15 +126,15 @@ class Databases(Cluster):
     def wait_pair(self, asked=None):
         """The primary, once all say that its standby has everything."""
         def whole():
-            told = {(d['status'], d.get('current')) for d in map(self.database, asked or self.names)}
-            return len(told) == 1 and told.copy().pop()[0] == 'Normal' and told.pop()[1]
+            states = {(d['status'], d.get('current')) for d in map(self.database, asked or self.names)}
+            return len(states) == 1 and states.copy().pop()[0] == 'Normal' and states.pop()[1]
         return self.wait('a primary with its standby', whole)
 
     def wait_written(self, by=PAIR, since=None):
         since = since or time.monotonic()
         return self.wait(f'{by} to acknowledge a row', lambda: [r[2] for r in self.ledger.since(since, 'client') if r[2] in by])[0]
 
-    def wait_said(self, node, words):
+    def wait_status_reason(self, node, words):
         return self.wait(f'{node} to say "{words}"', lambda: [r for r in (self.status(node) or {'verdict': {'reasons': []}})['verdict']['reasons'] if words in r])[0]
 
     def settle(self):
@@ -152,7 +152,7 @@ class Databases(Cluster):
     def other(self, node):
         return self.PAIR[node == self.PAIR[0]]
 
-    def processes_of(self, node, name):
+    def find_processes(self, node, name):
         found = []
         for pid in sh('ip', 'netns', 'pids', self.ns(node)).stdout.split():
             with contextlib.suppress(OSError), open(f'/proc/{pid}/comm', encoding='ascii') as f:
@@ -161,7 +161,7 @@ class Databases(Cluster):
         return found
 
     def send(self, node, name, number):
-        for pid in self.processes_of(node, name):
+        for pid in self.find_processes(node, name):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, number)
 
@@ -172,7 +172,7 @@ class Databases(Cluster):
     def power_off(self, node):
         self.cut(node)
         self.send(node, '', signal.SIGSTOP)  # so that none sees the other's end
-        while self.processes_of(node, ''):
+        while self.find_processes(node, ''):
             self.send(node, '', signal.SIGKILL)
         self.agents[node].wait()
         self.responders[node].wait()
@@ -186,7 +186,7 @@ class Databases(Cluster):
 
     def close(self):
         self.ledger.close()
-        self.end_all()
+        self.kill_all_processes()
         for path in self.disks:
             sh('umount', '--lazy', path)
         super().close()
@@ -201,18 +201,18 @@ def pair(**kw):
         yield c
 
 
-def test_postgres_created(use_cluster):
+def test_postgres_create_and_switchover(use_cluster):
     """From two servers as installed, one with data, to a pair; planned switches; what is changed while it serves."""
     c = use_cluster(Databases(witnesses=()))
     c.set_up()
     for node in c.PAIR:
-        c.start_own(node)
+        c.start_unmanaged(node)
     c.ask("CREATE TABLE before AS SELECT 'from before' AS word", 'n1')
     c.ask("ALTER SYSTEM SET recovery_target_time = '2020-01-01'", 'n1')  # as a restore leaves it: no replay may end there
     refused = c.holdfast('n1', 'postgres', 'create', '--address', f'{VIP}/24', '--standby', 'n2', check=False)
     check(refused.returncode and 'restarts as the primary' in refused.stderr and not c.status('n1')['databases'], refused.stderr)
-    said = c.create('--standby', 'n2')
-    check('database db runs on n1, with a synchronous standby on n2' in said, said)
+    output = c.create('--standby', 'n2')
+    check('database db runs on n1, with a synchronous standby on n2' in output, output)
     check(c.ask('SELECT word FROM before') == ['from before'] and len(c.kept('n2')) == 1 and not c.kept('n1'), 'the data of both are there')
     with open(f'{c.dir}/n2/etc/{c.version}/main/start.conf', encoding='ascii') as f:
         check(f.read().split()[-1] == 'manual', 'Debian does not start it any more')
@@ -243,7 +243,7 @@ def test_postgres_created(use_cluster):
     check(refused.returncode and 'Move it first' in refused.stderr, f'the node of the primary stays in the group: {refused.stderr}')
     # a standby that hangs, on a node that does not
     c.send('n1', 'postgres', signal.SIGSTOP)
-    c.wait_said('n3', 'the copy on n1 cannot be used (old')
+    c.wait_status_reason('n3', 'the copy on n1 cannot be used (old')
     c.wait_written(['n2'])
     refused = c.cli('n3', 'group', 'move', 'db', 'n1', check=False)
     check(refused.returncode and 'is not complete' in refused.stderr, refused.stderr)
@@ -253,20 +253,20 @@ def test_postgres_created(use_cluster):
     for node in ('n1', 'n2'):
         c.cli('n3', 'server', 'stop', node, '--wait', '--yes')
         c.wait_written([c.other(node)])
-        c.wait('its server to stop', lambda n=node: not c.processes_of(n, 'postgres'))
+        c.wait('its server to stop', lambda n=node: not c.find_processes(n, 'postgres'))
         c.cli('n3', 'server', 'start', node, '--wait')
         c.settle()
     c.cli('n3', 'resource', 'stop', 'db')
     c.wait('the status to say that nobody serves', lambda: c.database('n3')['status'] == 'Offline')
     c.cli('n3', 'group', 'stop', 'db', '--wait')
-    c.wait('both to stop', lambda: not any(c.processes_of(n, 'postgres') for n in c.PAIR))
+    c.wait('both to stop', lambda: not any(c.find_processes(n, 'postgres') for n in c.PAIR))
     c.cli('n3', 'group', 'start', 'db', '--wait')
     c.settle()
     c.check_rows('in the end')
     report(f'switches cost a client {", ".join(f"{ms:.0f}" for ms in took)} ms; {len(c.ledger.acknowledged)} rows, none lost')
 
 
-def test_postgres_old_data(use_cluster):
+def test_postgres_stale_replica_waits(use_cluster):
     """The primary loses its power and comes back as a standby. Then only the old copy is there: it waits, says for whom, and obeys a person."""
     c = use_cluster(pair())
     c.change('type = "postgres";', 'type = "postgres"; standby_timeout = "1h";')
@@ -275,7 +275,7 @@ def test_postgres_old_data(use_cluster):
     c.settle()
     c.run_in('n1', 'nft', 'add table inet t; add chain inet t o { type filter hook output priority 0; }; add rule inet t o ip daddr 10.90.0.2 tcp sport 5432 drop')
     with contextlib.suppress(TimeoutError):  # written, and never acknowledged: this is what is rewound
-        ledger.ask(c.ns('n1'), '127.0.0.1', 'INSERT INTO ledger VALUES (-1)', patience=0.3)
+        ledger.run_query(c.ns('n1'), '127.0.0.1', 'INSERT INTO ledger VALUES (-1)', patience=0.3)
     c.power_off('n1')
     c.wait_written(['n2'])
     c.check_rows('the primary has lost its power')
@@ -284,7 +284,7 @@ def test_postgres_old_data(use_cluster):
     check(c.ask('SELECT count(*) FROM ledger WHERE n = -1', 'n1') == ['0'], 'what was never acknowledged is gone')
     # n2 goes on alone, then only n1 is there
     c.power_off('n1')
-    c.wait_said('n3', 'n1')
+    c.wait_status_reason('n3', 'n1')
     c.wait_written(['n2'])
     c.ask('INSERT INTO ledger VALUES (-2)')
     c.power_off('n2')
@@ -292,8 +292,8 @@ def test_postgres_old_data(use_cluster):
     since = time.monotonic()
     c.boot('n1')
     c.boot('n3')
-    said = c.wait_said('n1', 'n2 has newer data')
-    check('holdfast postgres promote db n1 --accept-data-loss' in said, said)
+    output = c.wait_status_reason('n1', 'n2 has newer data')
+    check('holdfast postgres promote db n1 --accept-data-loss' in output, output)
     check(c.ask('SELECT pg_is_in_recovery()', 'n1') == ['t'] and not c.ledger.since(since, 'client'), 'old data are not served')
     refused = c.cli('n1', 'postgres', 'promote', 'db', 'n1', check=False)
     check(refused.returncode and 'would be lost' in refused.stderr, refused.stderr)
@@ -314,7 +314,7 @@ def test_postgres_no_connections(use_cluster):
     os.kill(c.postmaster(node), signal.SIGKILL)
     c.wait_written([c.other(node)])
     took = c.ledger.longest_wait_ms(since, 'client')
-    c.wait_said('n3', 'takes no connections')
+    c.wait_status_reason('n3', 'takes no connections')
     c.add_line(node, 'postgresql.conf', "session_preload_libraries = ''")
     os.kill(c.postmaster(node), signal.SIGHUP)
     c.settle()
@@ -323,7 +323,7 @@ def test_postgres_no_connections(use_cluster):
 
 
 @pytest.mark.slow
-def test_postgres_half_record(use_cluster):
+def test_postgres_partial_wal_record(use_cluster):
     """The log of the former primary ends in the middle of a record, a segment beyond that of the new one, to which nobody writes."""
     c = use_cluster(Databases())
     c.set_up()
@@ -346,17 +346,17 @@ def test_postgres_half_record(use_cluster):
 
 
 @pytest.mark.slow
-def test_postgres_repaired(use_cluster):
+def test_postgres_recovers_from_interference(use_cluster):
     """What people and disks do to the copies, and what the cluster forgets."""
     c = use_cluster(Databases())
     c.set_up()
     for node in c.PAIR:  # as if clients had taken all connections
         c.add_line(node, 'postgresql.conf', 'superuser_reserved_connections = 99')
-    c.start_own('n2')
+    c.start_unmanaged('n2')
     c.ask('CREATE DATABASE theirs', 'n2')
     creation = c.spawn('n1', ['sh', '-c', f'{c.own_mounts("n1")} exec "$@"', 'sh', f'{BIN}/holdfast', '--socket', c.socket('n1'),
                               'postgres', 'create', '--address', f'{VIP}/24', '--yes'], 'creation.log')
-    c.wait_said('n3', 'has other databases')
+    c.wait_status_reason('n3', 'has other databases')
     check(c.ask("SELECT count(*) FROM pg_database WHERE datname = 'theirs'", 'n2') == ['1'], 'its server runs on')
     c.ask('DROP DATABASE theirs', 'n2')
     check(creation.wait() == 0, c.log('creation'))
@@ -398,7 +398,7 @@ def test_postgres_repaired(use_cluster):
     c.settle()
     # a person promotes the standby, and overrules our settings
     with contextlib.suppress(OSError):
-        ledger.ask(c.ns('n2'), '127.0.0.1', 'SELECT pg_promote(false)')
+        ledger.run_query(c.ns('n2'), '127.0.0.1', 'SELECT pg_promote(false)')
     c.wait('it to be replaced', lambda: len(c.kept('n2')) == kept + 1)
     c.settle()
     c.ask("ALTER SYSTEM SET synchronous_standby_names = 'another'")
@@ -407,20 +407,20 @@ def test_postgres_repaired(use_cluster):
     c.settle()
     # a backup is restored, as the manual says
     c.cli('n3', 'group', 'stop', 'db', '--wait')
-    c.wait('both to stop', lambda: all(copy['state'] != 'complete' for copy in c.database('n3')['copies']) and
-           not any(c.processes_of(n, 'holdfast-keeper') for n in c.PAIR))
+    c.wait('both to stop', lambda: all(replica['state'] != 'complete' for replica in c.database('n3')['copies']) and
+           not any(c.find_processes(n, 'holdfast-keeper') for n in c.PAIR))
     sh('cp', '-a', c.data('n1'), f'{c.data("n1")}.backup')
     for node in c.PAIR:
         shutil.rmtree(c.data(node))
     os.rename(f'{c.data("n1")}.backup', c.data('n1'))
     c.cli('n3', 'group', 'start', 'db')
-    c.wait_said('n1', 'the data on n1 were replaced')
+    c.wait_status_reason('n1', 'the data on n1 were replaced')
     c.cli('n1', 'postgres', 'promote', 'db', 'n1', '--accept-data-loss')
     c.settle()
     # it becomes another database, as by a major upgrade, and nobody's data are chosen without a question
     with open(f'{c.dir}/n1/conf', encoding='utf-8') as f:
         c.change(re.search(r' id = \d+;', f.read())[0], '', '--stop-groups')
-    c.wait('both copies to be looked at', lambda: [copy['state'] for copy in c.database('n2')['copies']] == ['old', 'old'])
+    c.wait('both copies to be looked at', lambda: [replica['state'] for replica in c.database('n2')['copies']] == ['old', 'old'])
     refused = c.holdfast('n2', 'postgres', 'create', check=False)
     check(refused.returncode and 'will have the data of n2' in refused.stderr, refused.stderr)
     c.holdfast('n1', 'postgres', 'create', '--yes')
@@ -436,13 +436,13 @@ def test_postgres_repaired(use_cluster):
     for node in c.names:
         c.boot(node)
     if not same:
-        c.wait_said('n1', 'no node remembers')
+        c.wait_status_reason('n1', 'no node remembers')
         c.cli('n1', 'postgres', 'promote', 'db', 'n1', '--accept-data-loss')
     c.settle()
     c.check_rows('in the end')
 
 
-class FencedDatabases(Databases, Powered):
+class FencedDatabases(Databases, PoweredCluster):
     """Two nodes alone, which switch each other off."""
 
     def __init__(self, **kw):
@@ -464,7 +464,7 @@ def test_postgres_fenced(use_cluster):
         c.check_rows(f'the {role} has died')
         c.wait('it to be switched', lambda n=node: c.power_log(n)[-1][1] != 'crash')
         if c.power_log(node)[-1][1] == 'off':
-            c.come_up_now(node)
+            c.press_power_button(node)
     c.settle()
     c.check_rows('in the end')
     report(f'{len(c.ledger.acknowledged)} rows, none lost')
@@ -519,8 +519,8 @@ def fault_full_disk(c, node):
 
     def ended():
         with contextlib.suppress(OSError):
-            ledger.ask(c.ns('c'), VIP, "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 3000000))", patience=1)
-        return pid not in c.processes_of(node, 'postgres')
+            ledger.run_query(c.ns('c'), VIP, "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 3000000))", patience=1)
+        return pid not in c.find_processes(node, 'postgres')
     c.wait('the server to end', ended)
     yield
     os.unlink(f'{c.dir}/{node}/lib/full')
@@ -558,25 +558,25 @@ FAULTS = [f for name, f in globals().items() if name.startswith('fault_' + os.en
 def test_postgres_faults(use_cluster):
     """Each kind of fault, of the primary or the standby: rows are written again while it lasts, and none is lost. FAULTS=200 for more, ONLY=cut for one kind."""
     seed = int(os.environ.get('SEED') or (random.randrange(1 << 30) if os.environ.get('FAULTS') else 1))
-    chance, count = random.Random(seed), int(os.environ.get('FAULTS') or 0)
-    faults = [chance.choice(FAULTS) for _ in range(count)] or FAULTS
+    rng, count = random.Random(seed), int(os.environ.get('FAULTS') or 0)
+    faults = [rng.choice(FAULTS) for _ in range(count)] or FAULTS
     waits = {}
     c = use_cluster(pair(extra='takeover = "lease"; stall_timeout = "1s"; flap_limit = 8; flap_window = "5s";'))
     for i, fault in enumerate(faults):
         primary = c.settle()
-        node = primary if chance.random() < 0.7 else c.other(primary)
+        node = primary if rng.random() < 0.7 else c.other(primary)
         what = f'{fault.__name__[6:]} of the {"primary" if node == primary else "standby"}'
         try:
             if fault in (fault_server_killed, fault_keeper_killed, fault_full_disk):  # earlier losses would count
                 c.cli('n3', 'group', 'start', 'db')
             steps, since = fault(c, node), time.monotonic()
             next(steps)
-            if chance.random() < 0.8 or not count:  # else it is over before anything was done about it
+            if rng.random() < 0.8 or not count:  # else it is over before anything was done about it
                 c.wait_written(since=time.monotonic() + 0.05)
                 waits.setdefault(what, []).append(c.ledger.longest_wait_ms(since, 'client'))
                 c.check_rows('while it lasts')
             else:
-                time.sleep(chance.random())
+                time.sleep(rng.random())
             next(steps, None)
             c.settle()
             c.check_rows('afterwards')

@@ -6,7 +6,7 @@ import signal
 import pytest
 
 from lib import check
-from test_groups import Services, group
+from test_groups import ServiceCluster, group_config
 
 pytestmark = pytest.mark.netns
 
@@ -24,7 +24,7 @@ exit 0
 """
 
 
-def daemon(c, name, extra=''):
+def daemon_resource(c, name, extra=''):
     path = f'{c.dir}/daemon'
     with open(path, 'w', encoding='ascii') as f:
         f.write(DAEMON)
@@ -33,7 +33,7 @@ def daemon(c, name, extra=''):
     return f'{{ type = "exec"; name = "{name}"; {verbs} start_timeout = "20s"; stop_timeout = "20s"; {extra} }}'
 
 
-def alive(c, name):
+def running_daemons(c, name):
     """The nodes where its daemon runs, each with the process."""
     found = {}
     for n in c.names:
@@ -48,7 +48,7 @@ def alive(c, name):
     return found
 
 
-def waiting(c, name):
+def pending_daemons(c, name):
     """Processes that are about to become its daemon."""
     found = []
     for pid in filter(str.isdigit, os.listdir('/proc')):
@@ -63,27 +63,27 @@ def waiting(c, name):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_daemons(use_cluster):
+def test_daemonized_processes_are_tracked(use_cluster):
     """Watched without a word in the configuration, also by the next agent; gone with a stop; never late."""
-    c = use_cluster(Services(lambda c: [group('app', [daemon(c, 'db')], extra='failback = "manual";')]))
+    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [daemon_resource(c, 'db')], extra='failback = "manual";')]))
     c.up()
     c.ready('app')
-    check(list(alive(c, 'db')) == ['n1'], f'it runs on n1 alone: {alive(c, "db")}')
-    first = alive(c, 'db')['n1']
+    check(list(running_daemons(c, 'db')) == ['n1'], f'it runs on n1 alone: {running_daemons(c, "db")}')
+    first = running_daemons(c, 'db')['n1']
     c.kill_agent('n1')
     c.start('n1')
     c.wait_members('n1', c.names)
     c.wait_group('n2', 'app', current=['n1'])
-    check(alive(c, 'db') == {'n1': first}, 'a killed agent leaves it alone')
+    check(running_daemons(c, 'db') == {'n1': first}, 'a killed agent leaves it alone')
     os.kill(first, signal.SIGKILL)
     c.wait('the end of its only process to be noticed', lambda: c.events('n2', 'resource-lost'))
-    c.wait('a new daemon', lambda: set(alive(c, 'db').values()) - {first})
-    c.wait('n2 to know its node', lambda: c.wait_group('n2', 'app')['current'] in alive(c, 'db'))
+    c.wait('a new daemon', lambda: set(running_daemons(c, 'db').values()) - {first})
+    c.wait('n2 to know its node', lambda: c.wait_group('n2', 'app')['current'] in running_daemons(c, 'db'))
     owner = c.group('n2', 'app')['current']
-    check(list(alive(c, 'db')) == [owner], f'it runs again: {alive(c, "db")}')
+    check(list(running_daemons(c, 'db')) == [owner], f'it runs again: {running_daemons(c, "db")}')
     # its stop program does nothing
     c.cli('n2', 'group', 'stop', 'app', '--wait')
-    check(not alive(c, 'db'), 'nothing is left of it')
+    check(not running_daemons(c, 'db'), 'nothing is left of it')
     c.wait('it to be said', lambda: any('left running were ended' in e['text'] for e in c.events('n2', 'resource-offline')))
     # it comes up after the time limit of its start, in a session of its own
     text = c.config_text('n1')  # only the starts that must fail get a short timeout
@@ -91,11 +91,11 @@ def test_daemons(use_cluster):
     open(f'{c.dir}/db.late', 'w', encoding='ascii').close()
     c.cli('n2', 'group', 'start', 'app')
     c.wait('all to have failed', lambda: c.events('n2', 'final-action'))
-    check(not waiting(c, 'db'), 'nothing comes up later')
+    check(not pending_daemons(c, 'db'), 'nothing comes up later')
     c.apply(text)
     os.unlink(f'{c.dir}/db.late')
     c.cli('n2', 'group', 'start', 'app', '--wait')
-    check(len(alive(c, 'db')) == 1, f'it runs once: {alive(c, "db")}')
+    check(len(running_daemons(c, 'db')) == 1, f'it runs once: {running_daemons(c, "db")}')
 
 
 NOTIFY = """#!/bin/sh
@@ -108,18 +108,18 @@ exit 0
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_notified(use_cluster):
+def test_notify_program_sees_each_change(use_cluster):
     """Told of each change, in order; one that fails or hangs holds up nothing."""
     def make(c):
         with open(f'{c.dir}/notify', 'w', encoding='ascii') as f:
             f.write(NOTIFY.replace('DIR', c.dir))
         os.chmod(f'{c.dir}/notify', 0o755)
-        return [group('app', [c.service('sapp')], extra=f'notify = [ "{c.dir}/notify" ]; notify_timeout = "5s";')]
+        return [group_config('app', [c.service('sapp')], extra=f'notify = [ "{c.dir}/notify" ]; notify_timeout = "5s";')]
 
     def told(c, node):
         with open(f'{c.dir}/told', encoding='ascii') as f:
             return [line.split()[2:] for line in f if line.split()[1] == node]
-    c = use_cluster(Services(make))
+    c = use_cluster(ServiceCluster(make))
     c.up()
     c.ready('app')
     c.cli('n1', 'group', 'move', 'app', 'n2', '--wait')
@@ -135,7 +135,7 @@ def test_notified(use_cluster):
     check(told(c, 'n1')[-1][1] == 'no-quorum', told(c, 'n1'))
 
 
-class OwnFiles(Services):
+class PrivateDirCluster(ServiceCluster):
     """What a node sees as DIR/here is its own."""
 
     def own_mounts(self, node):
@@ -143,7 +143,7 @@ class OwnFiles(Services):
         return f'mount --bind {self.dir}/{node} {self.dir}/here;'
 
 
-def dummy(c, name):
+def dummy_resource(c, name):
     return f'{{ type = "ocf"; name = "{name}"; agent = "heartbeat:Dummy"; parameters = {{ state = "{c.dir}/here/{name}"; }}; }}'
 
 
@@ -152,17 +152,17 @@ def dummy(c, name):
 def test_unmanaged_service_on_new_node(use_cluster):
     """What ran before it was configured goes on where it is."""
     names = ['one', 'two', 'three']
-    c = use_cluster(OwnFiles(lambda c: [group('app', [c.service('sapp')])]))
+    c = use_cluster(PrivateDirCluster(lambda c: [group_config('app', [c.service('sapp')])]))
     c.up()
     c.ready('app')
     for n in names:
         open(f'{c.dir}/n3/{n}', 'w', encoding='ascii').close()
-    born = [os.stat(f'{c.dir}/n3/{n}').st_mtime_ns for n in names]
-    text = c.config_text('n1').replace('groups = (', 'groups = ( ' + ''.join(group(n, [dummy(c, n)]) + ', ' for n in names), 1)
+    started_at = [os.stat(f'{c.dir}/n3/{n}').st_mtime_ns for n in names]
+    text = c.config_text('n1').replace('groups = (', 'groups = ( ' + ''.join(group_config(n, [dummy_resource(c, n)]) + ', ' for n in names), 1)
     c.apply(text)
     for n in names:
         c.wait_group('n1', n, current=['n3'])
-    check([os.stat(f'{c.dir}/n3/{n}').st_mtime_ns for n in names] == born, 'they were started anew')
+    check([os.stat(f'{c.dir}/n3/{n}').st_mtime_ns for n in names] == started_at, 'they were started anew')
     check(not c.events('n1', 'resource-stopping'), 'something was stopped')
     # it becomes another thing, which runs elsewhere
     open(f'{c.dir}/n2/four', 'w', encoding='ascii').close()
@@ -173,17 +173,17 @@ def test_unmanaged_service_on_new_node(use_cluster):
 def test_unmanaged_service(use_cluster):
     """Started by somebody else before the agents: the best copy goes on, the other one is stopped."""
     def make(c):
-        return [group('app', [dummy(c, 'dummy')])]
-    c = use_cluster(OwnFiles(make))
+        return [group_config('app', [dummy_resource(c, 'dummy')])]
+    c = use_cluster(PrivateDirCluster(make))
     c.up(start=False)
     states = {n: f'{c.dir}/{n}/dummy' for n in c.names}
     for n in ('n2', 'n3'):
         open(states[n], 'w', encoding='ascii').close()
-    born = os.stat(states['n2']).st_mtime_ns
+    started_at = os.stat(states['n2']).st_mtime_ns
     for n in c.names:
         c.start(n)
     c.wait_group('n1', 'app', current=['n2'])
     c.wait('the other to be stopped', lambda: not os.path.exists(states['n3']))
-    check(os.stat(states['n2']).st_mtime_ns == born and not os.path.exists(states['n1']), 'it has gone on')
+    check(os.stat(states['n2']).st_mtime_ns == started_at and not os.path.exists(states['n1']), 'it has gone on')
     c.wait('both to be said', lambda: {e['node'] for e in c.events('n1', 'resource-found')} == {'n2', 'n3'})
     c.wait('only the other one to be stopped', lambda: [e['node'] for e in c.events('n1', 'resource-stopping')] == ['n3'])

@@ -14,17 +14,17 @@ import time
 import pytest
 
 import loop_device
-from lib import BIN, SETTLE, Cluster, check, check_lost_requests, never_two, other, report, sh
-from power import Powered
-from test_fencing import come_back, ready, taken_over, watched
-from test_watchdog import Watched
+from lib import BIN, SETTLE_TIME, Cluster, check, check_lost_requests, check_single_owner, other_node, report, sh
+from power import PoweredCluster
+from test_fencing import check_rejoin, wait_fencing_ready, check_fenced_takeover, start_served_watch
+from test_watchdog import WatchdogCluster
 
 pytestmark = pytest.mark.root
 
-TIMEOUT = 1  # seconds, of the disk
+QDISK_TIMEOUT_S = 1  # seconds, of the disk
 
 
-class WithDisk:
+class QuorumDiskMixin:
     """One more link for a cluster, over which a half of it can get a vote."""
 
     def prepare_disk(self):
@@ -35,15 +35,15 @@ class WithDisk:
         for n in self.names:  # each opens it for itself alone
             self.loops[n] = loop_device.attach(file)
         os.unlink(file)  # it goes with the last of them
-        told = sh(os.path.join(BIN, 'holdfast'), 'disk', 'init', '--cluster', 'e2e', self.loops['n1']).stdout
-        self.id = re.search(r'id = "([0-9a-f]{16})"', told).group(1)
+        result = sh(os.path.join(BIN, 'holdfast'), 'disk', 'init', '--cluster', 'e2e', self.loops['n1']).stdout
+        self.id = re.search(r'id = "([0-9a-f]{16})"', result).group(1)
 
     def config_text(self, node):
         return (super().config_text(node) +
                 f'quorum_disk = {{ device = "{self.loops[node]}"; id = "{self.id}"; timeout = "{self.DISK_TIMEOUT}s"; }};\n')
 
     def close(self):
-        self.end_all()
+        self.kill_all_processes()
         while self.loops:
             sh('losetup', '-d', self.loops.popitem()[1], check=False)
         super().close()
@@ -56,7 +56,7 @@ class WithDisk:
         self.wait('all to use the disk', lambda: all(self.disk(n).get('status') == 'Normal' for n in self.names))
 
 
-class Addresses(WithDisk, Cluster):
+class QdiskFipCluster(QuorumDiskMixin, Cluster):
     """They run a floating IP, whose lease the kernel keeps."""
     DISK_TIMEOUT = 5
 
@@ -79,7 +79,7 @@ type filter hook forward priority 0
 ''')
 
 
-class Fenced(WithDisk, Powered):
+class QdiskFencedCluster(QuorumDiskMixin, PoweredCluster):
     """A floating IP, and takeover only from a node that is confirmed off."""
     DISK_TIMEOUT = 1
 
@@ -89,8 +89,8 @@ class Fenced(WithDisk, Powered):
         self.prepare_disk()
 
 
-class Halves(WithDisk, Watched):
-    DISK_TIMEOUT = TIMEOUT
+class QdiskWatchdogPair(QuorumDiskMixin, WatchdogCluster):
+    DISK_TIMEOUT = QDISK_TIMEOUT_S
     STARTUP_WAIT = '1s'  # some tests start one node alone
 
     def __init__(self):
@@ -118,19 +118,19 @@ class Halves(WithDisk, Watched):
     def whole(self):
         """The node that runs the program, when all is well."""
         def so():
-            told = [self.status(n) for n in self.names]
+            result = [self.status(n) for n in self.names]
             good = all(s and s.get('view') and len(s['view']['members']) == 2 and s['quorum_disk']['status'] == 'Normal' and
-                       not s['quorum_disk']['voted_for'] and s['groups'][0]['status'] == 'Online' for s in told)
+                       not s['quorum_disk']['voted_for'] and s['groups'][0]['status'] == 'Online' for s in result)
             return good and len(self.running('svc')) == 1 and self.running('svc')[0]
         return self.wait('all to be well', so)
 
-    def taken_by(self, node):
+    def wait_taken_over(self, node):
         """How long that took."""
         start = time.monotonic()
         self.wait(f'{node} alone to run it', lambda: self.running('svc') == [node])
         return time.monotonic() - start
 
-    def stays(self, owner, seconds):
+    def check_service_stays(self, owner, seconds):
         """For so long it runs on, never restarted."""
         before, end = self.told('svc'), time.monotonic() + seconds
         while time.monotonic() < end:
@@ -138,37 +138,37 @@ class Halves(WithDisk, Watched):
             time.sleep(0.05)
 
     def finish(self):
-        check(not self.doubles(), f'it ran twice: {self.told("svc")}')
+        check(not self.double_starts(), f'it ran twice: {self.told("svc")}')
 
 
 def test_qdisk_power_loss(use_cluster):
     """Either machine loses its power; the one that is left has the vote of the disk."""
-    c = use_cluster(Halves().up())
+    c = use_cluster(QdiskWatchdogPair().up())
     owner = c.whole()
-    spare = other(c, owner)
+    standby = other_node(c, owner)
     before = c.told('svc')
-    c.lose(spare)
+    c.lose(standby)
     c.wait('the vote of the disk', lambda: c.disk(owner).get('vote') and c.status(owner)['quorate'])
-    c.stays(owner, 2 * TIMEOUT)
+    c.check_service_stays(owner, 2 * QDISK_TIMEOUT_S)
     check(c.told('svc') == before, 'it was restarted')
-    c.boot(spare)
+    c.boot(standby)
     check(c.whole() == owner, 'it moved')
-    told = c.cli(spare, 'simulate', '--down', owner, check=False).stdout
-    row = next((line.split() for line in told.splitlines() if line.startswith('g ')), None)
-    check(row and row[1:3] == [owner, spare], f'simulated: {told}')
+    result = c.cli(standby, 'simulate', '--down', owner, check=False).stdout
+    row = next((line.split() for line in result.splitlines() if line.startswith('g ')), None)
+    check(row and row[1:3] == [owner, standby], f'simulated: {result}')
     c.lose(owner)
-    took = c.taken_by(spare)
-    c.wait('explain to name the disk', lambda: 'quorum disk' in c.cli(spare, 'explain', 'g').stdout)
+    took = c.wait_taken_over(standby)
+    c.wait('explain to name the disk', lambda: 'quorum disk' in c.cli(standby, 'explain', 'g').stdout)
     c.boot(owner)
-    check(c.whole() == spare, 'it moved')
+    check(c.whole() == standby, 'it moved')
     c.finish()
     report(f'taken over after {took:.1f} s')
 
 
 @pytest.mark.slow
-def test_qdisk_hang(use_cluster):
+def test_qdisk_watchdog_resets_hung_owner(use_cluster):
     """An agent that hangs, or was killed and does not come back: the watchdog resets its machine before the other one begins."""
-    c = use_cluster(Halves().up())
+    c = use_cluster(QdiskWatchdogPair().up())
     times = []
     for fault in (c.freeze, c.kill_agent):
         owner = c.whole()
@@ -177,7 +177,7 @@ def test_qdisk_hang(use_cluster):
         c.wait_reset()
         check(c.running('svc') == [owner], 'the other one was earlier')
         c.lose(owner)
-        times.append(f'{c.taken_by(other(c, owner)):.1f} s')
+        times.append(f'{c.wait_taken_over(other_node(c, owner)):.1f} s')
         c.boot(owner)
     c.finish()
     report(f'taken over {" and ".join(times)} after the reset')
@@ -186,18 +186,18 @@ def test_qdisk_hang(use_cluster):
 @pytest.mark.slow
 def test_qdisk_partition(use_cluster):
     """The interconnect fails: who runs the program goes on, and each says that the other one runs."""
-    c = use_cluster(Halves().up())
+    c = use_cluster(QdiskWatchdogPair().up())
     owner = c.whole()
-    spare = other(c, owner)
+    standby = other_node(c, owner)
     before = c.told('svc')
     c.block(owner)
     c.wait('the vote of the disk', lambda: c.disk(owner).get('vote'))
     for n in c.names:
-        c.wait(f'{n} to say that the other one is cut off', lambda n=n: c.state_of(other(c, n), at=n) == 'cut-off')
-    c.stays(owner, 3 * TIMEOUT)
-    told = c.cli(spare, 'status', check=False)
-    check(told.returncode == 3 and f'{owner} has the vote of the quorum disk' in told.stdout, told.stdout)
-    check(f'node {spare} runs, but is cut off' in c.cli(owner, 'status', check=False).stdout, 'not told by the owner')
+        c.wait(f'{n} to say that the other one is cut off', lambda n=n: c.state_of(other_node(c, n), at=n) == 'cut-off')
+    c.check_service_stays(owner, 3 * QDISK_TIMEOUT_S)
+    result = c.cli(standby, 'status', check=False)
+    check(result.returncode == 3 and f'{owner} has the vote of the quorum disk' in result.stdout, result.stdout)
+    check(f'node {standby} runs, but is cut off' in c.cli(owner, 'status', check=False).stdout, 'not told by the owner')
     c.block(owner, False)
     check(c.whole() == owner and c.told('svc') == before, 'it moved')
     c.finish()
@@ -205,18 +205,18 @@ def test_qdisk_partition(use_cluster):
 
 @pytest.mark.slow
 @pytest.mark.serial
-def test_qdisk_lost(use_cluster):
+def test_qdisk_loss_moves_nothing(use_cluster):
     """The disk hangs for both: nothing moves, no heartbeat is late, and it is said."""
-    c = use_cluster(Halves().up())
+    c = use_cluster(QdiskWatchdogPair().up())
     owner = c.whole()
     late = {n: c.status(n)['counters']['loop_late_us_max'] for n in c.names}
     for n in c.names:
         c.hang_disk(n)
     for n in c.names:
         c.wait(f'{n} to say it', lambda n=n: c.disk(n).get('status') == 'Error' and c.events(n, 'disk-lost'))
-    c.stays(owner, 3 * TIMEOUT)
-    told = c.cli(owner, 'status', check=False)
-    check(told.returncode == 3 and 'cannot use the quorum disk' in told.stdout, told.stdout)
+    c.check_service_stays(owner, 3 * QDISK_TIMEOUT_S)
+    result = c.cli(owner, 'status', check=False)
+    check(result.returncode == 3 and 'cannot use the quorum disk' in result.stdout, result.stdout)
     check(not c.events(owner, 'node-silent'), 'a heartbeat was missed')
     later = max(c.status(n)['counters']['loop_late_us_max'] - late[n] for n in c.names)
     for n in c.names:
@@ -229,19 +229,19 @@ def test_qdisk_lost(use_cluster):
 @pytest.mark.slow
 def test_qdisk_lost_then_partition(use_cluster):
     """Who runs the program loses the disk, then the other node: it stops, and the other one takes over."""
-    c = use_cluster(Halves().up())
+    c = use_cluster(QdiskWatchdogPair().up())
     owner = c.whole()
-    spare = other(c, owner)
+    standby = other_node(c, owner)
     c.hang_disk(owner)
     c.wait('it to be said', lambda: c.disk(owner).get('status') == 'Error')
     c.wait('the other one to say it too', lambda: f'node {owner} does not write to the quorum disk' in
-           c.cli(spare, 'status', check=False).stdout)
+           c.cli(standby, 'status', check=False).stdout)
     c.block(owner)
-    took = c.taken_by(spare)
+    took = c.wait_taken_over(standby)
     c.hang_disk(owner, False)
-    c.stays(spare, 2 * TIMEOUT)
+    c.check_service_stays(standby, 2 * QDISK_TIMEOUT_S)
     c.block(owner, False)
-    check(c.whole() == spare, 'it moved')
+    check(c.whole() == standby, 'it moved')
     c.finish()
     report(f'taken over after {took:.1f} s')
 
@@ -249,30 +249,30 @@ def test_qdisk_lost_then_partition(use_cluster):
 @pytest.mark.slow
 def test_qdisk_boot(use_cluster):
     """Both at once; then one alone, after the other one has died with the vote: it waits, and knows what was decided without it."""
-    c = use_cluster(Halves().up())
+    c = use_cluster(QdiskWatchdogPair().up())
     c.whole()
     for n in c.names:
         c.lose(n)
     for n in c.names:
         c.boot(n)
     owner = c.whole()
-    spare = other(c, owner)
-    c.lose(spare)
+    standby = other_node(c, owner)
+    c.lose(standby)
     c.wait('the vote of the disk', lambda: c.disk(owner).get('vote') and c.status(owner)['quorate'])
     c.cli(owner, 'group', 'stop', 'g', '--wait')
     c.lose(owner)
-    c.boot(spare)
-    c.wait('it to go on alone', lambda: (c.status(spare) or {}).get('lease_valid') and c.status(spare)['warm'])
-    c.wait('the group to be known as stopped', lambda: c.group(spare, 'g')['wanted'] == 'offline')
+    c.boot(standby)
+    c.wait('it to go on alone', lambda: (c.status(standby) or {}).get('lease_valid') and c.status(standby)['warm'])
+    c.wait('the group to be known as stopped', lambda: c.group(standby, 'g')['wanted'] == 'offline')
     check(not c.running('svc'), 'a command was forgotten')
-    c.cli(spare, 'group', 'start', 'g', '--wait')
-    check(c.running('svc') == [spare], f'{c.running("svc")}')
-    c.lose(spare)  # with the vote
+    c.cli(standby, 'group', 'start', 'g', '--wait')
+    check(c.running('svc') == [standby], f'{c.running("svc")}')
+    c.lose(standby)  # with the vote
     start = time.monotonic()
     c.boot(owner)
-    c.taken_by(owner)
+    c.wait_taken_over(owner)
     took = time.monotonic() - start
-    c.boot(spare)
+    c.boot(standby)
     check(c.whole() == owner, 'it moved')
     c.finish()
     report(f'alone after {took:.1f} s')
@@ -282,10 +282,10 @@ def test_qdisk_boot(use_cluster):
 @pytest.mark.serial
 def test_qdisk_daemon_killed(use_cluster):
     """Of the node that runs alone the agent is killed: the next one goes on with the vote of the disk, and no client notices."""
-    c = use_cluster(Addresses().up())
+    c = use_cluster(QdiskFipCluster().up())
     owner = c.wait_stable()
     c.wait_disk()
-    c.block(other(c, owner))
+    c.block(other_node(c, owner))
     c.wait('the vote of the disk', lambda: c.disk(owner).get('vote') and c.status(owner)['quorate'])
     w = c.start_watch()
     c.wait('replies', lambda: w.replies(w.now() - 200000))
@@ -297,35 +297,35 @@ def test_qdisk_daemon_killed(use_cluster):
     check(c.events(owner, 'agent-resumed'), f'{c.events(owner, "agent-not-resumed")}')
     c.wait('the next agent to have the vote', lambda: c.disk(owner).get('vote') and c.status(owner)['lease_valid'])
     time.sleep(c.DISK_TIMEOUT)  # longer than what the killed one had
-    check(c.holders() == [owner], 'it moved')
+    check(c.address_owners() == [owner], 'it moved')
     outage = w.outage_ms(since, w.now())
     check_lost_requests(c, w, since, 300)
-    c.block(other(c, owner), False)
+    c.block(other_node(c, owner), False)
     check(c.wait_stable() == owner, 'it moved')
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     report(f'longest silence {outage:.0f} ms')
 
 
 @pytest.mark.slow
 def test_qdisk_four_nodes(use_cluster):
     """Two nodes on each side: the side that runs the group goes on."""
-    c = use_cluster(Addresses(nodes=4).up())
+    c = use_cluster(QdiskFipCluster(nodes=4).up())
     owner = c.wait_stable()
     c.wait('all to see each other on the disk', lambda: all(s['disk_status'] == 'Normal' for n in c.names for s in c.status(n)['servers']))
     w = c.start_watch()
     c.wait('replies', lambda: w.replies(w.now() - 200000))
     since = w.now()
-    here = [owner, other(c, owner)]
+    here = [owner, other_node(c, owner)]
     there = [n for n in c.names if n not in here]
     c.split(here)
     for n in here:
         c.wait_members(n, here)
     c.wait('the others to have no quorum', lambda: not any(c.status(n)['quorate'] for n in there))
     time.sleep(1)
-    check(c.holders() == [owner], 'it moved')
+    check(c.address_owners() == [owner], 'it moved')
     c.split([])
     check(c.wait_stable() == owner, 'it moved')
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     outage = w.outage_ms(since, w.now())
     check_lost_requests(c, w, since, 300)
     report(f'longest silence {outage:.0f} ms')
@@ -334,22 +334,22 @@ def test_qdisk_four_nodes(use_cluster):
 @pytest.mark.slow
 def test_qdisk_graceful_shutdown(use_cluster):
     """Maintenance: a node is stopped and started again, first the one that runs nothing, which nobody notices."""
-    c = use_cluster(Addresses().up())
+    c = use_cluster(QdiskFipCluster().up())
     owner = c.wait_stable()
-    w = watched(c)
+    w = start_served_watch(c)
     outages = []
-    for node in (other(c, owner), owner):
-        at, since = other(c, node), w.now()
+    for node in (other_node(c, owner), owner):
+        at, since = other_node(c, node), w.now()
         c.cli(at, 'server', 'stop', node, '--wait', '--yes')
-        c.wait(f'{at} alone to have it', lambda at=at: c.holders() == [at] and c.disk(at).get('vote'))
-        time.sleep(2 * SETTLE)
+        c.wait(f'{at} alone to have it', lambda at=at: c.address_owners() == [at] and c.disk(at).get('vote'))
+        time.sleep(2 * SETTLE_TIME)
         outages.append(w.outage_ms(since, w.now()))
         if node != owner:
             check_lost_requests(c, w, since, 300)
         check(not c.events(at, 'node-silent'), f'{node} was treated as failed')
         c.cli(at, 'server', 'start', node, '--wait')
         check(c.wait_stable() == at, 'it moved')
-        never_two(w, since, w.now())
+        check_single_owner(w, since, w.now())
     check(outages[1] < 1000 * c.DISK_TIMEOUT / 2, f'the move waited for the disk: {outages} ms')
     report(f'longest silence {outages[0]:.0f} ms, {outages[1]:.0f} ms when it moved')
 
@@ -357,53 +357,53 @@ def test_qdisk_graceful_shutdown(use_cluster):
 @pytest.mark.slow
 def test_qdisk_with_fencing(use_cluster):
     """With fencing the disk decides who goes on, so that nobody is shot for a cut cable; a dead owner still is."""
-    c = use_cluster(Fenced().up())
-    owner = ready(c)
-    w = watched(c)
+    c = use_cluster(QdiskFencedCluster().up())
+    owner = wait_fencing_ready(c)
+    w = start_served_watch(c)
     since = w.now()
     c.cut_interconnect()
     c.wait('the vote of the disk', lambda: c.disk(owner).get('vote'))
-    c.wait('the other one to have no quorum', lambda: not c.status(other(c, owner))['quorate'])
-    time.sleep(SETTLE)
-    check(c.holders() == [owner] and not any(c.offs(n) for n in c.names), 'somebody was fenced, or it moved')
+    c.wait('the other one to have no quorum', lambda: not c.status(other_node(c, owner))['quorate'])
+    time.sleep(SETTLE_TIME)
+    check(c.address_owners() == [owner] and not any(c.offs(n) for n in c.names), 'somebody was fenced, or it moved')
     c.cut_interconnect(up=True)
-    check(ready(c) == owner, 'it moved')
-    never_two(w, since, w.now())
+    check(wait_fencing_ready(c) == owner, 'it moved')
+    check_single_owner(w, since, w.now())
     since = w.now()
     c.crash(owner)
-    heir, outage = taken_over(c, owner, since)
-    come_back(c, owner, heir, since)
+    new_owner, outage = check_fenced_takeover(c, owner, since)
+    check_rejoin(c, owner, new_owner, since)
     report(f'outage {outage:.0f} ms after a crash')
 
 
 @pytest.mark.slow
 def test_qdisk_reconfigured(use_cluster):
     """The time limit of the disk changes while all runs; each node keeps its own name of the disk. Another disk is refused."""
-    c = use_cluster(Halves().up())
+    c = use_cluster(QdiskWatchdogPair().up())
     owner = c.whole()
     before, text, new = c.told('svc'), c.config_text('n1'), f'{c.dir}/new.conf'
     with open(new, 'w', encoding='utf-8') as f:
-        f.write(text.replace(f'timeout = "{TIMEOUT}s"; }};\n', 'timeout = "2s"; };\n'))
+        f.write(text.replace(f'timeout = "{QDISK_TIMEOUT_S}s"; }};\n', 'timeout = "2s"; };\n'))
     c.cli('n1', 'config', 'apply', new, '--yes')
     for n in c.names:
         c.wait(f'{n} to have it', lambda n=n: c.disk(n).get('timeout_us') == 2000000)
         check(c.disk(n)['device'] == c.loops[n], f'{n} uses {c.disk(n)["device"]}')
     with open(new, 'w', encoding='utf-8') as f:
         f.write(text.replace(c.id, '0123456789abcdef'))
-    told = c.cli('n1', 'config', 'check', new).stderr
-    check(f'is another quorum disk: its id is {c.id}' in told, f'not told by config check: {told}')
-    told = c.cli('n1', 'config', 'apply', new, '--yes', check=False)
-    check(told.returncode == 1 and f'is another quorum disk: its id is {c.id}' in told.stderr,
-          f'{told.returncode}: {told.stderr}')
+    result = c.cli('n1', 'config', 'check', new).stderr
+    check(f'is another quorum disk: its id is {c.id}' in result, f'not told by config check: {result}')
+    result = c.cli('n1', 'config', 'apply', new, '--yes', check=False)
+    check(result.returncode == 1 and f'is another quorum disk: its id is {c.id}' in result.stderr,
+          f'{result.returncode}: {result.stderr}')
     check(c.whole() == owner and c.told('svc') == before, 'it moved')
     c.finish()
 
 
 @pytest.mark.slow
-def test_qdisk_replaced(use_cluster):
+def test_qdisk_replacement_is_rejected(use_cluster):
     """While the other node is off, a configuration names another quorum disk, by mistake or not: it is refused, nothing stops, and what was
     in force still is. One that is not there is refused when both are up, too."""
-    c = use_cluster(Halves().up())
+    c = use_cluster(QdiskWatchdogPair().up())
     owner = c.whole()
     text, new = c.config_text(owner), f'{c.dir}/new.conf'
     line = next(x for x in text.splitlines() if x.startswith('quorum_disk'))
@@ -415,19 +415,19 @@ def test_qdisk_replaced(use_cluster):
     away = line.replace(c.loops[owner], '/dev/nowhere').replace(c.id, '0123456789abcdef')
     r = apply(away)
     check(r.returncode == 1 and '/dev/nowhere' in r.stderr, f'a disk that is not there: {r}')
-    c.lose(other(c, owner))
-    c.taken_by(owner)
+    c.lose(other_node(c, owner))
+    c.wait_taken_over(owner)
     before = c.told('svc')
     for what, disk in (('not there', away), ('another one', line.replace(c.id, '0123456789abcdef')), ('none', '')):
         r = apply(disk)
         check(r.returncode == 1, f'{what}: {r}')
-        c.stays(owner, 2 * TIMEOUT)
+        c.check_service_stays(owner, 2 * QDISK_TIMEOUT_S)
     r = apply(line)
     check(r.returncode == 0, f'what is in force: {r}')
-    r = apply(line.replace(f'"{TIMEOUT}s"', f'"{2 * TIMEOUT}s"'))
+    r = apply(line.replace(f'"{QDISK_TIMEOUT_S}s"', f'"{2 * QDISK_TIMEOUT_S}s"'))
     check(r.returncode == 0, f'the same disk, with more time: {r}')
     check(c.told('svc') == before, 'it was stopped')
-    c.boot(other(c, owner))
+    c.boot(other_node(c, owner))
     c.whole()
     c.finish()
 
@@ -435,7 +435,7 @@ def test_qdisk_replaced(use_cluster):
 @pytest.mark.slow
 def test_qdisk_node_reinstalled(use_cluster):
     """Both machines are installed anew, and the disk is kept: they use it again by themselves."""
-    c = use_cluster(Halves().up())
+    c = use_cluster(QdiskWatchdogPair().up())
     c.whole()
     for n in c.names:
         c.lose(n)
@@ -446,6 +446,6 @@ def test_qdisk_node_reinstalled(use_cluster):
     c.boot('n2')
     owner = c.whole()
     c.lose(owner)
-    took = c.taken_by(other(c, owner))
+    took = c.wait_taken_over(other_node(c, owner))
     c.finish()
     report(f'taken over after {took:.1f} s')

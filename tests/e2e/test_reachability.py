@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from lib import Cluster, check, never_two, sh
+from lib import Cluster, check, check_single_owner, sh
 from test_arbiter import GATEWAY, Pair
 
 pytestmark = [pytest.mark.netns, pytest.mark.root]
@@ -29,7 +29,7 @@ def with_heartbeat_network(cluster):
     return cluster
 
 
-def forward(c, node, forwards):
+def set_client_forwarding(c, node, forwards):
     """The public port of the node keeps its carrier in either case."""
     sh('bridge', '-n', c.ns('sw'), 'link', 'set', 'dev', f'p{node}-0', 'state',
        '3' if forwards else '0')
@@ -50,7 +50,7 @@ def wait_healthy(c):
 
 def wait_answered(c, watch, nodes):
     c.wait(f'one of {nodes} to answer the client', lambda: any(
-        watch.answering(watch.now() - 200000, watch.now()) == [n] for n in nodes))
+        watch.answering_nodes(watch.now() - 200000, watch.now()) == [n] for n in nodes))
 
 
 def count_stops(c, node):
@@ -73,7 +73,7 @@ def test_pair_port_forwards_nothing(use_cluster):
     watch = c.watch_anew()
     since = watch.now()
 
-    forward(c, 'n2', False)
+    set_client_forwarding(c, 'n2', False)
     c.wait('db to move', lambda: c.whole() == {'web': 'n1', 'db': 'n1'})
     for node in c.names:
         wait_reason(c, node, 'the arbiter answers n1 but not n2')
@@ -87,11 +87,11 @@ def test_pair_port_forwards_nothing(use_cluster):
         check(all(g['outage_us'] is None for g in future['groups']), f'{fault}: {future}')
     check(count_stops(c, 'n1') == stops['n1'], 'n1 has stopped a group')
 
-    forward(c, 'n2', True)
+    set_client_forwarding(c, 'n2', True)
     wait_healthy(c)
-    forward(c, 'n1', False)
+    set_client_forwarding(c, 'n1', False)
     wait_answered(c, watch, ['n2'])
-    never_two(watch, since, watch.now())
+    check_single_owner(watch, since, watch.now())
     c.wait('explain to give the reason', lambda: 'the arbiter answers another node' in
            c.cli('n2', 'explain', 'web', check=False).stdout)
 
@@ -122,11 +122,11 @@ def test_last_node_finds_new_gateway_address(use_cluster):
     c.run_in('n1', 'sysctl', '-qw', 'net.ipv4.neigh.eth0.delay_first_probe_time=3600',
              'net.ipv4.neigh.eth0.base_reachable_time_ms=3600000')
     c.start('n1')
-    c.wait('n1 to run both groups', lambda: c.where() == {'web': ['n1'], 'db': ['n1']})
+    c.wait('n1 to run both groups', lambda: c.group_locations() == {'web': ['n1'], 'db': ['n1']})
     c.ip('g', 'link set eth0 address 02:00:00:00:99:99')
     replies = c.status('n1')['arbiters'][0]['answered']
     c.wait('more replies', lambda: c.status('n1')['arbiters'][0]['answered'] > replies + 10)
-    c.wait('n1 to run both groups', lambda: c.where() == {'web': ['n1'], 'db': ['n1']})
+    c.wait('n1 to run both groups', lambda: c.group_locations() == {'web': ['n1'], 'db': ['n1']})
 
 
 @pytest.mark.slow
@@ -135,11 +135,11 @@ def test_three_nodes_port_forwards_nothing(use_cluster):
     owner = c.wait_stable()
     watch = c.start_watch()
     others = [n for n in c.names if n != owner]
-    forward(c, owner, False)
+    set_client_forwarding(c, owner, False)
     wait_answered(c, watch, others)
     for node in c.names:
         wait_reason(c, node, f'but not {owner}')
-    forward(c, owner, True)
+    set_client_forwarding(c, owner, True)
     wait_healthy(c)
 
 
@@ -159,8 +159,8 @@ def test_full_queue(use_cluster, make):
     for node in c.names:
         wait_reason(c, node, f'node {owner} cannot get a lease and is given no groups: its '
                     'heartbeats take')
-    heir = c.wait_owner([n for n in c.names if n != owner])
-    refused = c.cli(heir, 'may', 'reboot', check=False)
+    new_owner = c.wait_owner([n for n in c.names if n != owner])
+    refused = c.cli(new_owner, 'may', 'reboot', check=False)
     check(refused.returncode == 1, f'may reboot: {refused}')
     flood.terminate()
     c.wait('the end of the delay', lambda: c.events(owner, 'lease-starved-end'))

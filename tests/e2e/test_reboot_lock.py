@@ -8,54 +8,54 @@ import subprocess
 import pytest
 
 from lib import BIN, TOP, check, report
-from test_groups import Services, group, refused
+from test_groups import ServiceCluster, group_config, check_rejected
 
 pytestmark = pytest.mark.netns
 
 
-def ask(c, node, *args):
+def start_may_reboot(c, node, *args):
     return subprocess.Popen([os.path.join(BIN, 'holdfast'), '--socket', c.socket(node), 'may', 'reboot', *args],
                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
 
-def holders(c, node):
+def lock_holders(c, node):
     return [s['name'] for s in c.status(node)['servers'] if s['permit']]
 
 
 def test_reboot_lock(use_cluster):
     """All nodes ask at the same moment, and each waits for its turn; then one does not come back."""
-    c = use_cluster(Services(lambda c: [group('app', [c.service('sapp')])]).up().ready('app'))
+    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app'))
     c.wait_agreed()
     c.cli('n2', 'may', 'reboot')
     check(json.loads(c.cli('n2', 'may', 'reboot', 'n1', '--json').stdout)['may'], 'n1 may go')
-    turns = {n: ask(c, n, '--take', '--wait') for n in c.names}
-    left = list(c.names)
-    while left:
-        gone = c.wait('one to go', lambda: next((n for n in left if turns[n].poll() is not None), None))
-        check(turns[gone].returncode == 0, f'{gone}: {turns[gone].communicate()[0]}')
-        check([n for n in left if turns[n].poll() is not None] == [gone], 'two went at the same time')
+    requests = {n: start_may_reboot(c, n, '--take', '--wait') for n in c.names}
+    remaining = list(c.names)
+    while remaining:
+        gone = c.wait('one to go', lambda: next((n for n in remaining if requests[n].poll() is not None), None))
+        check(requests[gone].returncode == 0, f'{gone}: {requests[gone].communicate()[0]}')
+        check([n for n in remaining if requests[n].poll() is not None] == [gone], 'two went at the same time')
         check(gone not in c.running('sapp') and c.running('sapp'), f'{gone} went with its group')
         c.power_off(gone)
-        left.remove(gone)
-        check(all(turns[n].poll() is None for n in left), f'another one went while {gone} was away')
+        remaining.remove(gone)
+        check(all(requests[n].poll() is None for n in remaining), f'another one went while {gone} was away')
         c.boot(gone)
-    c.wait('all to be back', lambda: all(not holders(c, n) for n in c.names if c.status(n)))
+    c.wait('all to be back', lambda: all(not lock_holders(c, n) for n in c.names if c.status(n)))
     c.ready('app')
-    cannot_stop(c)
-    last = stays_away(c)
-    c.check_single()
+    check_failed_stop_denies_reboot(c)
+    last = check_lock_release(c)
+    c.check_no_double_start()
     report(f'three nodes went one after the other; then {last}')
 
 
-def cannot_stop(c):
+def check_failed_stop_denies_reboot(c):
     """A node whose group does not stop is in the cluster again, and may not go."""
     at = c.running('sapp')[0]
     c.order('sapp', 'stop', at)
-    asked = ask(c, at, '--take')
-    said = asked.communicate(timeout=120)[0]
-    check(asked.returncode == 1 and f'a group of node {at} did not stop' in said, f'{asked.returncode}: {said}')
+    request = start_may_reboot(c, at, '--take')
+    output = request.communicate(timeout=120)[0]
+    check(request.returncode == 1 and f'a group of node {at} did not stop' in output, f'{request.returncode}: {output}')
     c.repair('sapp', 'stop', at)
-    c.wait('nobody to have it', lambda: not holders(c, 'n1'))
+    c.wait('nobody to have it', lambda: not lock_holders(c, 'n1'))
     c.ready('app')
 
 
@@ -67,7 +67,7 @@ def reboot_by_timer(c, node):
     env = dict(os.environ, PATH=f'{c.dir}:{BIN}:{os.environ["PATH"]}', HOLDFAST_SOCKET=c.socket(node), REQUIRED=f'{c.dir}/required')
     program = os.path.join(TOP, 'packaging/holdfast-reboot')
     subprocess.run([program], env=env, check=True, timeout=60)
-    check(not holders(c, node) and not os.path.exists(f'{c.dir}/rebooted'), 'nothing was due')
+    check(not lock_holders(c, node) and not os.path.exists(f'{c.dir}/rebooted'), 'nothing was due')
     with open(env['REQUIRED'], 'w', encoding='ascii'):
         pass
     subprocess.run([program], env=env, check=True, timeout=60)
@@ -75,14 +75,14 @@ def reboot_by_timer(c, node):
         check(f.read() == 'reboot\n', 'it must have rebooted once')
 
 
-def stays_away(c):
+def check_lock_release(c):
     reboot_by_timer(c, 'n2')
     c.power_off('n2')
-    refused(c, 'n1', 'may', 'reboot', code=1)
-    said = c.cli('n1', 'may', 'reboot', check=False).stdout
-    check('node n2 was stopped first and is not back' in said, said)
+    check_rejected(c, 'n1', 'may', 'reboot', code=1)
+    output = c.cli('n1', 'may', 'reboot', check=False).stdout
+    check('node n2 was stopped first and is not back' in output, output)
     c.cli('n3', 'may', 'reboot', 'n2', '--release')
-    c.wait('nobody to have it', lambda: not holders(c, 'n1'))
-    said = c.cli('n1', 'may', 'reboot', check=False).stdout
-    check('n2 was stopped first' not in said and 'has to stay' in said, said)  # it would be the last one but one
-    return said.strip().replace('\n', ': ')
+    c.wait('nobody to have it', lambda: not lock_holders(c, 'n1'))
+    output = c.cli('n1', 'may', 'reboot', check=False).stdout
+    check('n2 was stopped first' not in output and 'has to stay' in output, output)  # it would be the last one but one
+    return output.strip().replace('\n', ': ')

@@ -8,26 +8,26 @@ import pytest
 
 from lib import check, report
 from power import peers, redfish_emulator
-from test_fence_verification import Identified, wait_verdict, wait_verification
-from test_fencing import failed_order, other, ready, taken_over, watched
-from test_joining import Machines
+from test_fence_verification import ClusterWithDmi, wait_verdict, wait_verification
+from test_fencing import wait_fencing_failed, other_node, wait_fencing_ready, check_fenced_takeover, start_served_watch
+from test_joining import SetupMachines
 
 
 @pytest.mark.netns
-def test_failover(use_cluster):
+def test_failover_with_redfish_fencing(use_cluster):
     """The owner halts with its power on. It is powered off once, replaced, and powered on again."""
-    c = Identified()
+    c = ClusterWithDmi()
     c.devices = {f'bmc-{node}': c.redfish(node) for node in c.names}
     use_cluster(c.up())
-    owner = ready(c)
+    owner = wait_fencing_ready(c)
     wait_verification(c, owner, 'identified')
-    since = watched(c).now()
+    since = start_served_watch(c).now()
     c.crash(owner)
-    heir, outage = taken_over(c, owner, since)
+    new_owner, outage = check_fenced_takeover(c, owner, since)
     c.wait(f'{owner} to be powered on', lambda: c.power_log(owner)[-1][1] == 'on')
-    check(ready(c) == heir, 'the group has moved back')
+    check(wait_fencing_ready(c) == new_owner, 'the group has moved back')
     check(c.bmc[owner].orders() == ['power 0', 'power 1'], f'{c.bmc[owner].orders()}')
-    check(not c.bmc[heir].orders(), f'the BMC of {heir} has received a command')
+    check(not c.bmc[new_owner].orders(), f'the BMC of {new_owner} has received a command')
     report(f'outage {outage:.0f} ms')
 
 
@@ -35,21 +35,21 @@ def test_failover(use_cluster):
 @pytest.mark.slow
 def test_swapped_addresses(use_cluster):
     """Each device has the address and the pin of the other node's BMC. Neither device is used."""
-    c = Identified()
+    c = ClusterWithDmi()
     c.devices = {'bmc-n1': c.redfish('n2'), 'bmc-n2': c.redfish('n1')}
     use_cluster(c.up())
     owner = c.wait_stable()
-    standby = other(c, owner)
+    standby = other_node(c, owner)
     for node in c.names:
         wait_verdict(c, node, 'controls node n2, not node n1')
         wait_verdict(c, node, 'controls node n1, not node n2')
     c.cut_interconnect()
-    failed_order(c, standby, owner)
-    check(standby not in c.holders(), f'{standby} has taken over')
+    wait_fencing_failed(c, standby, owner)
+    check(standby not in c.address_owners(), f'{standby} has taken over')
     check(not any(bmc.orders() for bmc in c.bmc.values()), 'a swapped BMC has received a command')
 
 
-class MachinesWithBmcs(Machines):
+class MachinesWithBmcs(SetupMachines):
     """The BMC of n1 (10.0.0.201) serves Redfish, and that of n2 (10.0.0.202) only IPMI."""
 
     def start_bmcs(self):
@@ -108,7 +108,7 @@ def test_setup_detects_redfish_and_ipmi(use_cluster):
     check(not os.path.exists(f'{c.bmcs[0]}/readings'), 'setup logged in to an untrusted BMC')
     peers.write(f'{c.bmcs[1]}/power', '0\n')
     code, output = c.set_up()
-    check(code == 1 and '10.0.0.202 reports power off' in output and c.untouched(), output)
+    check(code == 1 and '10.0.0.202 reports power off' in output and c.is_unconfigured(), output)
 
     peers.write(f'{c.bmcs[1]}/power', '1\n')
     code, output = c.set_up(answer='y')

@@ -6,8 +6,8 @@ import time
 
 import pytest
 
-from lib import (BIN, SETTLE, VIP, VIP6, Cluster, check, check_lost_requests, failover, never_two,
-                 other, realtime_priority, report, sh, state_of)
+from lib import (BIN, SETTLE_TIME, VIP, VIP6, Cluster, check, check_lost_requests, trigger_failover, check_single_owner,
+                 other_node, realtime_priority, report, sh, node_state)
 
 pytestmark = pytest.mark.netns
 
@@ -15,11 +15,11 @@ pytestmark = pytest.mark.netns
 @pytest.mark.serial
 def test_cut(cluster):
     c = cluster
-    owner, heir, outage, since = failover(c, c.cut)
+    owner, new_owner, outage, since = trigger_failover(c, c.cut)
     c.mend(owner)
     c.wait_stable()
-    check(c.holders() == [heir], 'the group must stay where it is')
-    never_two(c.watch, since, c.watch.now())
+    check(c.address_owners() == [new_owner], 'the group must stay where it is')
+    check_single_owner(c.watch, since, c.watch.now())
     report(f'outage {outage:.0f} ms, nobody else answered')
 
 
@@ -28,22 +28,22 @@ def test_cut(cluster):
 @pytest.mark.serial
 def test_blocked_port(cluster):
     c = cluster
-    owner, heir, outage, since = failover(c, c.block)
-    c.wait('the loser to let go', lambda: c.holders() == [heir])
+    owner, new_owner, outage, since = trigger_failover(c, c.block)
+    c.wait('the loser to let go', lambda: c.address_owners() == [new_owner])
     c.block(owner, False)
     c.wait_stable()
-    never_two(c.watch, since, c.watch.now())
+    check_single_owner(c.watch, since, c.watch.now())
     report(f'outage {outage:.0f} ms')
 
 
 @pytest.mark.serial
 def test_kill_node(cluster):
     c = cluster
-    owner, _, outage, since = failover(c, c.power_off)
-    never_two(c.watch, since, c.watch.now())
+    owner, _, outage, since = trigger_failover(c, c.power_off)
+    check_single_owner(c.watch, since, c.watch.now())
     c.boot(owner)
     c.wait_stable()
-    never_two(c.watch, since, c.watch.now())
+    check_single_owner(c.watch, since, c.watch.now())
     report(f'outage {outage:.0f} ms, rebooted and rejoined')
 
 
@@ -53,14 +53,14 @@ def test_kill_node(cluster):
 def test_kill_agent(use_cluster):
     """The agent alone dies, without the kernel path: its address stays. Counted, not asserted."""
     c = use_cluster(Cluster(extra='kernel_support = "off";').up())
-    owner, _, outage, since = failover(c, c.kill_agent)
-    both = c.watch.both_ms(since, c.watch.now())
+    owner, _, outage, since = trigger_failover(c, c.kill_agent)
+    both = c.watch.overlap_ms(since, c.watch.now())
     restarted = c.watch.now()
     c.start(owner)
     c.wait_stable()
     end = c.watch.now()
-    c.wait('one owner', lambda: len(c.holders()) == 1)
-    report(f'outage {outage:.0f} ms; both answered {both + c.watch.both_ms(restarted, end):.0f} ms (accepted risk)')
+    c.wait('one owner', lambda: len(c.address_owners()) == 1)
+    report(f'outage {outage:.0f} ms; both answered {both + c.watch.overlap_ms(restarted, end):.0f} ms (accepted risk)')
 
 
 @pytest.mark.serial
@@ -71,11 +71,11 @@ def test_planned_move(cluster):
     c.wait('replies', lambda: w.replies(w.now() - 200000))
     begin = w.now()
     for _ in range(6):
-        since, owner = w.now(), other(c, owner)
+        since, owner = w.now(), other_node(c, owner)
         c.cli(c.names[-1], 'group', 'move', 'web', owner, '--wait')
-        c.wait('it to answer', lambda: w.answering(w.now() - 100000, w.now()) == [owner])
+        c.wait('it to answer', lambda: w.answering_nodes(w.now() - 100000, w.now()) == [owner])
         outages.append(w.outage_ms(since, w.now()))
-    never_two(w, begin, w.now())
+    check_single_owner(w, begin, w.now())
     outages.sort()
     check(outages[2] < 50, f'outages of {outages} ms: a search for others takes 100')
     report(f'outage {outages[2]:.1f} ms, {outages[0]:.1f} to {outages[-1]:.1f}')
@@ -87,35 +87,35 @@ def test_planned_move(cluster):
 def test_partition(use_cluster):
     """The owner on the minority side."""
     c = use_cluster(Cluster(nodes=5).up())
-    owner, heir, outage, since = failover(c, lambda o: (c.block(o), c.block(other(c, o))))
-    c.wait('the minority to let go', lambda: c.holders() == [heir])
+    owner, new_owner, outage, since = trigger_failover(c, lambda o: (c.block(o), c.block(other_node(c, o))))
+    c.wait('the minority to let go', lambda: c.address_owners() == [new_owner])
     for n in c.names:
         c.block(n, False)
     c.wait_stable()
-    never_two(c.watch, since, c.watch.now())
+    check_single_owner(c.watch, since, c.watch.now())
     report(f'outage {outage:.0f} ms')
 
 
-def test_minority_keeps_nothing(cluster):
+def test_minority_stops_its_groups(cluster):
     c = cluster
     owner = c.wait_stable()
     w = c.start_watch()
     for n in c.names:
         if n != owner:
             c.power_off(n)
-    c.wait('the lone node to let go', lambda: not c.holders())
+    c.wait('the lone node to let go', lambda: not c.address_owners())
     c.wait('it to lose quorum', lambda: not c.status(owner)['quorate'])
     s = c.status(owner)
     check(not s['quorate'] and s['verdict']['level'] in ('unprotected', 'down'), f"verdict {s['verdict']}")
     check(c.cli(owner, 'status', check=False).returncode in (2, 3), 'exit code of status')
-    back = other(c, owner)
+    back = other_node(c, owner)
     start = w.now()
     c.boot(back)
     c.wait_owner()
     report(f'service back {(w.now() - start) / 1000:.0f} ms after a second node booted')
 
 
-def test_one_way(cluster):
+def test_one_way_cut_causes_one_view_change(cluster):
     c = cluster
     owner = c.wait_stable()
     w = c.start_watch()
@@ -128,12 +128,12 @@ def test_one_way(cluster):
     time.sleep(2)
     views = len({e['epoch'] for e in c.events(owner, 'view-installed') if e['epoch'] > before})
     check(views == 1, f'{views} view changes for one fault')
-    check(c.holders() == [owner], 'the owner is not concerned')
+    check(c.address_owners() == [owner], 'the owner is not concerned')
     states = [s['state'] for s in c.status(owner)['servers']]
     check('isolated' in states, f'nobody is shown as isolated: {states}')
     c.hear(deaf)
     c.wait_stable()
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     report(f'one view change, longest silence {w.outage_ms(since, w.now()):.0f} ms')
 
 
@@ -143,11 +143,11 @@ def test_one_way(cluster):
 def test_deaf_owner(cluster):
     """The owner hears nobody, all hear it: it must go, once."""
     c = cluster
-    owner, heir, outage, since = failover(c, c.deafen)
-    c.wait('the deaf node to let go', lambda: c.holders() == [heir])
+    owner, new_owner, outage, since = trigger_failover(c, c.deafen)
+    c.wait('the deaf node to let go', lambda: c.address_owners() == [new_owner])
     c.hear(owner)
     c.wait_stable()
-    never_two(c.watch, since, c.watch.now())
+    check_single_owner(c.watch, since, c.watch.now())
     report(f'outage {outage:.0f} ms')
 
 
@@ -166,15 +166,15 @@ def test_flapping_link(cluster):
         c.wait('it to be out', lambda: bad not in c.status(owner)['view']['members'])
         c.block(bad, False)
         return c.wait('it to be back or in quarantine', lambda: bad in c.status(owner)['view']['members'] or
-                      state_of(c, owner, bad) == 'quarantined') and state_of(c, owner, bad) == 'quarantined'
+                      node_state(c, owner, bad) == 'quarantined') and node_state(c, owner, bad) == 'quarantined'
     flaps = 0
     while not quarantined():
         flaps += 1
         check(flaps < 10, 'no quarantine')
-    check(c.holders() == [owner], 'the owner is not concerned')
+    check(c.address_owners() == [owner], 'the owner is not concerned')
     c.cli(owner, 'server', 'start', bad, '--wait')
     c.wait_stable()
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     report(f'quarantined after {flaps + 1} departures, released by command, silence {w.outage_ms(since, w.now()):.0f} ms')
 
 
@@ -189,16 +189,16 @@ def test_one_of_two_links(use_cluster):
     since = w.now()
     epoch = c.status(owner)['view']['epoch']
     c.cut(owner, 1)
-    watcher = other(c, owner)
+    watcher = other_node(c, owner)
     c.wait('the link to be shown down', lambda: any(
         k['status'] == 'Error' for s in c.status(watcher)['servers'] if s['name'] == owner for k in s['links']))
-    time.sleep(SETTLE)
+    time.sleep(SETTLE_TIME)
     check(c.status(owner)['view']['epoch'] == epoch, 'the view changed')
-    check(c.holders() == [owner], 'the group moved')
+    check(c.address_owners() == [owner], 'the group moved')
     c.mend(owner, 1)
     c.wait('the link to be shown up', lambda: all(
         k['status'] == 'Normal' for s in c.status(watcher)['servers'] if s['name'] == owner for k in s['links']))
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     report(f'no failover, longest silence {w.outage_ms(since, w.now()):.0f} ms')
 
 
@@ -210,7 +210,7 @@ def test_coordinator_lost(cluster):
     c = cluster
     c.wait_stable()
     coordinator = c.status('n1')['view']['coordinator']
-    target = other(c, coordinator)
+    target = other_node(c, coordinator)
     c.cli('n1', 'group', 'move', 'web', target, '--wait')
     check(c.wait_stable() == target, 'moved')
     w = c.start_watch()
@@ -220,26 +220,26 @@ def test_coordinator_lost(cluster):
     left = [n for n in c.names if n != coordinator]
     for n in left:
         c.wait_members(n, left)
-    time.sleep(SETTLE)
-    check(c.holders() == [target] or c.wait_owner(left) == target, 'the group moved')
+    time.sleep(SETTLE_TIME)
+    check(c.address_owners() == [target] or c.wait_owner(left) == target, 'the group moved')
     outage = w.outage_ms(since, w.now())
     check_lost_requests(c, w, since, 200)
     report(f'group undisturbed, longest silence {outage:.0f} ms')
 
 
-def test_all_lost_and_back(cluster):
+def test_stop_survives_full_power_loss(cluster):
     c = cluster
     c.wait_stable()
     c.cli('n2', 'group', 'stop', 'web', '--wait')
-    c.wait('the group to stop', lambda: not c.holders())
+    c.wait('the group to stop', lambda: not c.address_owners())
     for n in c.names:
         c.power_off(n)
     for n in c.names:
         c.boot(n)
     for n in c.names:
         c.wait_members(n, c.names)
-    time.sleep(SETTLE)
-    check(not c.holders(), 'an accepted stop was forgotten')
+    time.sleep(SETTLE_TIME)
+    check(not c.address_owners(), 'an accepted stop was forgotten')
     start = time.monotonic()
     c.cli('n3', 'group', 'start', 'web', '--wait')
     owner = c.wait_owner()
@@ -250,34 +250,34 @@ def test_all_lost_and_back(cluster):
 def test_graceful_shutdown(use_cluster):
     """SIGTERM moves the group first; no lease is waited for."""
     c = use_cluster(Cluster(detection='2s').up())
-    owner, heir, outage, since = failover(c, lambda o: c.signal(o, signal.SIGTERM, tree=False))
+    owner, new_owner, outage, since = trigger_failover(c, lambda o: c.signal(o, signal.SIGTERM, tree=False))
     c.wait('the agent to exit', lambda: c.agents[owner].poll() is not None)
     check(c.agents[owner].returncode == 0, f'exit {c.agents[owner].returncode}')
-    check(not c.events(heir, 'node-silent'), 'a leaver was taken for dead')
+    check(not c.events(new_owner, 'node-silent'), 'a leaver was taken for dead')
     check(outage < 2000, f'outage {outage} ms: the lease was waited for')
-    never_two(c.watch, since, c.watch.now())
+    check_single_owner(c.watch, since, c.watch.now())
     report(f'outage {outage:.0f} ms at 2 s detection')
 
 
-def test_commands(cluster):
+def test_basic_commands(cluster):
     c = cluster
     owner = c.wait_stable()
     w = c.start_watch()
     since = w.now()
-    target = other(c, owner)
+    target = other_node(c, owner)
     c.cli(owner, 'group', 'move', 'web', target, '--wait')
-    check(c.holders() == [target], 'group move')
+    check(c.address_owners() == [target], 'group move')
     moved = w.outage_ms(since + 200000, w.now())
     c.cli(target, 'server', 'stop', target, '--wait', '--yes')
     check(c.wait_owner([n for n in c.names if n != target]), 'server stop')
-    c.wait('it to be offline', lambda: state_of(c, owner, target) == 'left')
+    c.wait('it to be offline', lambda: node_state(c, owner, target) == 'left')
     c.cli(owner, 'server', 'start', target, '--wait')
     c.wait_stable()
     for args, code in ((('group', 'move', 'nothing'), 1), (('group', 'start', 'web', 'n9'), 1),
                        (('server', 'stop', 'n9', '--yes'), 1), (('group', 'frob', 'web'), 64)):
         r = c.cli(owner, *args, check=False)
         check(r.returncode == code and r.stderr.strip(), f'{args}: exit {r.returncode}: {r.stderr}')
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     report(f'moved with {moved:.0f} ms of silence')
 
 
@@ -296,8 +296,8 @@ def test_exec_group(use_cluster):
     os.chmod(app, 0o755)
     use_cluster(c.up())
     c.wait_group('n1', 'web')  # the program starts after the address
-    owner, heir, outage, since = failover(c, c.power_off)
-    c.wait('both addresses on the heir', lambda: VIP6 in sh('ip', '-n', c.ns(heir), '-6', '-o', 'addr').stdout)
+    owner, new_owner, outage, since = trigger_failover(c, c.power_off)
+    c.wait('both addresses on the heir', lambda: VIP6 in sh('ip', '-n', c.ns(new_owner), '-6', '-o', 'addr').stdout)
 
     def log():
         with open(f'{c.dir}/app.log', encoding='ascii') as f:
@@ -305,10 +305,10 @@ def test_exec_group(use_cluster):
     c.wait('the program on the heir', lambda: len(log()) > 1)
     check(log() == ['start START HOME web app', 'start FAILOVER OTHER web app'], f'{log()}')
     check(c.run_in('c', 'ping', '-6', '-c', '1', '-W', '5', VIP6).returncode == 0, 'IPv6')
-    never_two(c.watch, since, c.watch.now())
-    c.wait_group(heir, 'web', current=[heir])
-    text = c.cli(heir, 'explain', 'web').stdout
-    check(heir in text and 'ms' in text, f'explain: {text}')
+    check_single_owner(c.watch, since, c.watch.now())
+    c.wait_group(new_owner, 'web', current=[new_owner])
+    text = c.cli(new_owner, 'explain', 'web').stdout
+    check(new_owner in text and 'ms' in text, f'explain: {text}')
     report(f'outage {outage:.0f} ms, environment and order right, IPv6 answers')
 
 
@@ -330,11 +330,11 @@ def test_failing_exec(use_cluster):
     check('exit status 7' in text, 'the reason of the failure is not in the events')
 
 
-def test_address_removed(cluster):
+def test_removed_address_is_restored(cluster):
     c = cluster
     owner = c.wait_stable()
     sh('ip', '-n', c.ns(owner), 'addr', 'del', f'{VIP}/24', 'dev', 'eth0')
-    c.wait('the address to be back', lambda: c.holders() == [owner])
+    c.wait('the address to be back', lambda: c.address_owners() == [owner])
     c.wait('an event', lambda: c.events(owner, 'fip-repaired'))
 
 
@@ -348,7 +348,7 @@ def test_duplicate_address(use_cluster):
     for n in c.names:
         c.start(n)
     c.wait('the group to fail', lambda: any(g['status'] == 'Error' for g in (c.status('n1') or {}).get('groups', [])))
-    check(not c.holders(), 'the address must not be taken')
+    check(not c.address_owners(), 'the address must not be taken')
     failures = c.events('n1', 'resource-start-failed')
     check(any(VIP in e['message'] for e in failures), f'no clear reason: {[e["message"] for e in failures]}')
     time.sleep(2)  # they have asked for it
@@ -374,7 +374,7 @@ def test_config_mismatch(use_cluster):
     c.agents['n2'].wait()
     c.write_config('n2', c.config_text('n2').replace('name = "n1"', 'name = "nx"').replace('"n1"', '"nx"'))
     c.start('n2')
-    c.wait('a node with another node list to be kept out', lambda: state_of(c, 'n1', 'n2') == 'mismatch')
+    c.wait('a node with another node list to be kept out', lambda: node_state(c, 'n1', 'n2') == 'mismatch')
     c.wait_members('n1', ['n1', 'n3'])
 
 
@@ -408,13 +408,13 @@ def test_key_rotation(cluster):
     for n in c.names:
         c.signal(n, signal.SIGHUP, tree=False)
         time.sleep(0.1)
-    time.sleep(SETTLE)
+    time.sleep(SETTLE_TIME)
     check(c.status(owner)['view']['epoch'] == epoch, 'a view was lost')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_clock_step(use_cluster):
+def test_wall_clock_step_has_no_effect(use_cluster):
     c = Cluster()
     shim = f'{c.dir}/clockstep.so'
     source = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'clockstep.c')
@@ -435,20 +435,20 @@ def test_clock_step(use_cluster):
             f.write(str(seconds))
         c.wait('the agent to see the step',
                lambda s=seconds: abs(c.status(owner)['now_wall_us'] - before - s * 1000000) < 3600 * 1000000)
-        time.sleep(SETTLE)
-    check(c.status(owner)['view']['epoch'] == epoch and c.holders() == [owner], 'something happened')
-    never_two(w, since, w.now())
+        time.sleep(SETTLE_TIME)
+    check(c.status(owner)['view']['epoch'] == epoch and c.address_owners() == [owner], 'something happened')
+    check_single_owner(w, since, w.now())
     report(f'a day forth and two back: nothing happened, longest silence {w.outage_ms(since, w.now()):.0f} ms')
 
 
-def test_two_agents(cluster):
+def test_second_daemon_is_rejected(cluster):
     c = cluster
     owner = c.wait_stable()
     second = c.spawn(owner, [f'{BIN}/holdfastd', '--config', f'{c.dir}/{owner}/conf', '--node', owner], 'second.log')
     code = second.wait(timeout=60)
     text = open(f'{c.dir}/second.log', encoding='utf-8').read()
     check(code == 75 and str(c.agents[owner].pid) in text, f'exit {code}: {text}')
-    check(c.holders() == [owner], 'what runs goes on')
+    check(c.address_owners() == [owner], 'what runs goes on')
 
 
 def test_damaged_files(cluster):
@@ -472,11 +472,11 @@ def test_damaged_files(cluster):
     report(f'refused with exit {code}; joins again with the file restored')
 
 
-def test_witness(use_cluster):
+def test_witness_never_runs_groups(use_cluster):
     c = use_cluster(Cluster(witnesses=['n3']).up())
-    owner, heir, outage, since = failover(c, c.power_off)
-    check('n3' not in (owner, heir), 'a witness never hosts')
-    never_two(c.watch, since, c.watch.now())
+    owner, new_owner, outage, since = trigger_failover(c, c.power_off)
+    check('n3' not in (owner, new_owner), 'a witness never hosts')
+    check_single_owner(c.watch, since, c.watch.now())
     report(f'outage {outage:.0f} ms with two servers and a witness')
 
 
@@ -485,12 +485,12 @@ def test_survivors_keep_events(cluster):
     c = cluster
     owner = c.wait_stable()
     c.wait('its events to be copied', lambda: any(
-        e['origin'] == owner for e in c.events(other(c, owner), 'group-online')))
+        e['origin'] == owner for e in c.events(other_node(c, owner), 'group-online')))
     c.power_off(owner)
-    heir = c.wait_owner([n for n in c.names if n != owner])
-    c.wait('the story', lambda: c.cli(heir, 'explain', 'web').stdout)
-    events = [e for e in c.events(heir) if e['origin'] == owner]
-    report(f'{len(events)} events of the dead node; explain has {len(c.cli(heir, "explain", "web").stdout.splitlines())} lines')
+    new_owner = c.wait_owner([n for n in c.names if n != owner])
+    c.wait('the story', lambda: c.cli(new_owner, 'explain', 'web').stdout)
+    events = [e for e in c.events(new_owner) if e['origin'] == owner]
+    report(f'{len(events)} events of the dead node; explain has {len(c.cli(new_owner, "explain", "web").stdout.splitlines())} lines')
 
 
 @pytest.mark.root
@@ -501,7 +501,7 @@ def test_thirty_two_nodes(use_cluster):
     use_cluster(c.up())
     c.wait('32 members', lambda: (c.status('n1') or {}).get('view') and len(c.status('n1')['view']['members']) == 32, 180)
     c.wait_owner()
-    owner, _, outage, since = failover(c, c.power_off)
+    owner, _, outage, since = trigger_failover(c, c.power_off)
     memory = max(c.memory_kb(n) for n in c.names if n != owner)
-    never_two(c.watch, since, c.watch.now())
+    check_single_owner(c.watch, since, c.watch.now())
     report(f'outage {outage:.0f} ms at 3 s detection, at most {memory / 1024:.1f} MB resident')

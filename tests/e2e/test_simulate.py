@@ -12,80 +12,80 @@ from lib import VIP, Cluster, check, report
 
 pytestmark = pytest.mark.netns
 
-SHORT = 8  # orders of each kind of cluster in an ordinary run
+DEFAULT_COMMAND_COUNT = 8  # orders of each kind of cluster in an ordinary run
 
 
-def three():
+def make_three_node_cluster():
     """Four groups on three nodes, each with another list."""
     c = Cluster(extra='flap_limit = 8; flap_window = "5s";')
-    rows = []
+    entries = []
     for i, nodes in enumerate(('"n1", "n2", "n3"', '"n2", "n3", "n1"', '"n3", "n1"', '"n1", "n2"')):
         address = VIP.rpartition('.')[0] + f'.{200 + i}'
-        rows.append(f'{{ name = "g{i}"; nodes = [ {nodes} ]; failover_limit = 0; '
+        entries.append(f'{{ name = "g{i}"; nodes = [ {nodes} ]; failover_limit = 0; '
                     f'resources = ( {{ type = "fip"; name = "ip{i}"; address = "{address}/24"; }} ); }}')
-    c.groups = f'( {", ".join(rows)} )'
+    c.groups = f'( {", ".join(entries)} )'
     return c
 
 
-def where(c, node):
+def stable_placement(c, node):
     """Group -> node; None while something is on its way, or nodes do not agree."""
-    told = []
+    reported = []
     for n in c.names:
         s = c.status(n)
         if not s or any('Pending' in o['status'] for o in s['groups'] + s['servers']):
             return None
         if s['quorate']:
-            told.append({g['name']: g['current'] for g in s['groups']})
-    return told[0] if told and all(t == told[0] for t in told) else None
+            reported.append({g['name']: g['current'] for g in s['groups']})
+    return reported[0] if reported and all(t == reported[0] for t in reported) else None
 
 
-def choose(chance, c, status):
+def choose_command(chance, c, status):
     """An option of simulate, its value, and the command that does the same."""
     up = [s['name'] for s in status['servers'] if s['status'] == 'Online']
     away = [s['name'] for s in status['servers'] if s['status'] == 'Offline']
     group, node = chance.choice(status['groups'])['name'], chance.choice(up)
-    orders = [('move', f'{group}@{node}', ['group', 'move', group, node])] * 4 + [
+    commands = [('move', f'{group}@{node}', ['group', 'move', group, node])] * 4 + [
         ('stop', group, ['group', 'stop', group]), ('start', group, ['group', 'start', group]),
         ('start', f'{group}@{node}', ['group', 'start', group, node])]
     if len(up) == len(c.names):
-        orders += [('leave', node, ['server', 'stop', node, '--yes'])] * 2
+        commands += [('leave', node, ['server', 'stop', node, '--yes'])] * 2
     if away:  # which is not foretold: a way to another state
-        orders += [(None, None, ['server', 'start', chance.choice(away)])] * 3
-    return chance.choice(orders)
+        commands += [(None, None, ['server', 'start', chance.choice(away)])] * 3
+    return chance.choice(commands)
 
 
-def run(c, orders, seed):
+def check_random_commands(c, orders, seed):
     """Returns how many were foretold."""
-    chance, foretold = random.Random(seed), 0
+    rng, prediction_count = random.Random(seed), 0
     for i in range(orders):
-        c.wait('all to be at rest', lambda: where(c, 'n1'))
+        c.wait('all to be at rest', lambda: stable_placement(c, 'n1'))
         member = next(n for n in c.names if (c.status(n) or {}).get('quorate'))
-        option, value, command = choose(chance, c, c.status(member))
-        said = None
+        option, value, command = choose_command(rng, c, c.status(member))
+        predicted = None
         if option:
-            told = json.loads(c.cli(member, 'simulate', f'--{option}', value, '--json').stdout)
-            said = {g['name']: g['after'] for g in told['groups']}
-            foretold += 1
+            reported = json.loads(c.cli(member, 'simulate', f'--{option}', value, '--json').stdout)
+            predicted = {g['name']: g['after'] for g in reported['groups']}
+            prediction_count += 1
         done = c.cli(member, *command, '--wait', check=False)
-        came = c.wait('all to be at rest', lambda: where(c, 'n1'))
-        check(said is None or said == came, f'order {i} of SEED={seed}, {" ".join(command)}: foretold {said}, but {came} came '
+        actual = c.wait('all to be at rest', lambda: stable_placement(c, 'n1'))
+        check(predicted is None or predicted == actual, f'order {i} of SEED={seed}, {" ".join(command)}: foretold {predicted}, but {actual} came '
               f'(exit {done.returncode}: {done.stderr.strip()})')
-    return foretold
+    return prediction_count
 
 
-def many(orders, seed):
-    with three().up() as c:
+def check_both_clusters(orders, seed):
+    with make_three_node_cluster().up() as c:
         for n in c.names:
             c.wait_members(n, c.names)
         for g in range(4):
             c.wait_group('n1', f'g{g}')
-        n = run(c, orders, seed)
+        n = check_random_commands(c, orders, seed)
     with test_arbiter.Pair().up() as c:
         c.wait('all to be well', c.whole)
-        return n + run(c, orders, seed)
+        return n + check_random_commands(c, orders, seed)
 
 
 def test_predictions_match_commands():
     """A short run; the state after each order is the one that was foretold, in a cluster of three and in a pair with an arbiter."""
     seed = int(os.environ.get('SEED') or 1)
-    report(f'{many(int(os.environ.get("ORDERS") or 2 * SHORT) // 2, seed)} orders did what was foretold')
+    report(f'{check_both_clusters(int(os.environ.get("ORDERS") or 2 * DEFAULT_COMMAND_COUNT) // 2, seed)} orders did what was foretold')

@@ -14,7 +14,7 @@ import time
 
 import pytest
 
-from lib import BIN, Cluster, Failure, needs, realtime_priority, report, sh
+from lib import BIN, Cluster, Failure, require_dependency, realtime_priority, report, sh
 
 pytestmark = pytest.mark.root
 
@@ -28,8 +28,8 @@ def check(condition, what):
         raise Failure(what)
 
 
-def find(program):
-    needs('tools')
+def find_test_tool(program):
+    require_dependency('tools')
     return shutil.which(program) or f'{TOOLS}/{program}'
 
 
@@ -59,7 +59,7 @@ class Site(Cluster):
         return False
 
 
-class World:
+class SitesWithEtcd:
     SITE = Site
 
     def __init__(self, more='', scheme='http'):
@@ -78,7 +78,7 @@ class World:
             c.up(start=False)
         self.connect()
         for authority in ('strange', 'known') if self.scheme == 'https' else ():
-            self.certify(authority)
+            self.create_certificate(authority)
         for name in NETS:
             self.start_etcd(name)
         for c in (self.here, self.there):
@@ -159,7 +159,7 @@ class World:
         sh('ip', '-n', self.ns('hub'), 'link', 'set', name, 'down' if cut else 'up')
 
     # ---- etcd ----
-    def certify(self, authority):
+    def create_certificate(self, authority):
         """A certificate for all members of etcd, by that authority."""
         at = f'{self.certificates}/{authority}'
         names = ','.join(f'IP:10.{net}.0.241' for net in NETS.values())
@@ -188,7 +188,7 @@ class World:
         at = f'{self.certificates}/{self.authority}'
         tls = ['--cert-file', f'{at}.pem', '--key-file', f'{at}.key'] if self.scheme == 'https' else []
         members = ','.join(f'{n}=http://10.{net}.0.241:2380' for n, net in NETS.items())
-        args = ['ip', 'netns', 'exec', self.ns(name), find('etcd'), '--name', name, '--data-dir', f'{self.dir}/etcd-{name}',
+        args = ['ip', 'netns', 'exec', self.ns(name), find_test_tool('etcd'), '--name', name, '--data-dir', f'{self.dir}/etcd-{name}',
                 *tls, '--listen-client-urls', f'{self.scheme}://{ip}:2379', '--advertise-client-urls', f'{self.scheme}://{ip}:2379',
                 '--listen-peer-urls', f'http://{ip}:2380', '--initial-advertise-peer-urls', f'http://{ip}:2380',
                 '--initial-cluster', members, '--heartbeat-interval', '100', '--election-timeout', '1000', '--pre-vote']
@@ -208,7 +208,7 @@ class World:
         self.here.wait(f'{what}: site {c.STEM} to serve' if c else f'{what}: no site to serve',
                        lambda: self.active() == ([c] if c else []))
 
-    def never_both(self):
+    def check_single_active(self):
         check(not self.both, f'both sites served, seen {self.both} times')
 
 
@@ -221,7 +221,7 @@ def try_promote(site, node):
 
 def test_site_switch(use_cluster):
     """In good order from both sides, then both toggle at the same moment: one wins."""
-    w = use_cluster(World())
+    w = use_cluster(SitesWithEtcd())
     check('no site is active yet' in w.here.cli('n1', 'site', 'status', check=False).stdout, 'somebody is active')
     w.here.cli('n2', 'site', 'promote', '--wait')
     w.wait_active(w.here, 'first')
@@ -244,13 +244,13 @@ def test_site_switch(use_cluster):
         check(sorted(codes) == [0, 1], f'both toggled: {codes} {errors}')
         won += codes.index(0)
         w.wait_active(w.there if before == [w.here] else w.here, 'toggled')
-    w.never_both()
+    w.check_single_active()
     report(f'in {times[0]:.1f} and {times[1]:.1f} s; {TOGGLES} toggles at both, {won} won by the second site')
 
 
-def test_site_lost(use_cluster):
+def test_isolated_site_fails_over(use_cluster):
     """The active site is cut off, and replaced by itself."""
-    w = use_cluster(World('failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))
+    w = use_cluster(SitesWithEtcd('failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))
     w.here.cli('n1', 'site', 'promote', '--wait')
     w.wait_active(w.here, 'first')
     w.freeze_etcd(['third'])  # one member is slow
@@ -266,11 +266,11 @@ def test_site_lost(use_cluster):
     w.cut('here', False)
     time.sleep(3)
     check(w.active() == [w.there], 'the other one is back, and took the role')
-    w.never_both()
+    w.check_single_active()
     report(f'replaced {took:.1f} s after it was cut off')
 
 
-def stays_active(w, c, lasts, what):
+def check_stays_active(w, c, lasts, what):
     end = time.monotonic() + lasts
     while time.monotonic() < end:
         check(w.active() == [c], f'{what}: {[a.STEM for a in w.active()]} serve')
@@ -280,27 +280,27 @@ def stays_active(w, c, lasts, what):
 @pytest.mark.slow
 def test_site_without_etcd(use_cluster):
     """All of etcd is lost: the active site goes on by the word of the other one, and stops without it."""
-    w = use_cluster(World('lease = "8s"; failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))  # other tests take processor time
+    w = use_cluster(SitesWithEtcd('lease = "8s"; failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))  # other tests take processor time
     w.here.cli('n1', 'site', 'promote', '--wait')
     w.wait_active(w.here, 'first')
     w.there.wait('the other site to have read it', lambda: w.there.events('m1', 'site-passive'))
     w.freeze_etcd(NETS)
-    stays_active(w, w.here, 12, 'without etcd')
+    check_stays_active(w, w.here, 12, 'without etcd')
 
     def says(c, node, *command, words):
         c.wait(f'{" ".join(command)} to say "{words}"', lambda: words in c.cli(node, *command, check=False).stdout)
     says(w.here, 'n2', 'status', words='online without etcd')
     says(w.here, 'n2', 'site', 'status', words='the other one promises to stay passive')
     says(w.there, 'm2', 'site', 'status', words='has promised the other one to stay passive')
-    for c, node, order in ((w.here, 'n1', 'switch'), (w.there, 'm1', 'promote')):
-        r = c.cli(node, 'site', order, check=False)
-        check(r.returncode == 1 and 'nothing was switched' in r.stderr, f'{order}: {r.returncode} {r.stderr}')
+    for c, node, subcommand in ((w.here, 'n1', 'switch'), (w.there, 'm1', 'promote')):
+        r = c.cli(node, 'site', subcommand, check=False)
+        check(r.returncode == 1 and 'nothing was switched' in r.stderr, f'{subcommand}: {r.returncode} {r.stderr}')
     for node in w.there.names:  # who has promised goes, one after the other
         w.there.power_off(node)
-        stays_active(w, w.here, 5, f'{node} is off')
+        check_stays_active(w, w.here, 5, f'{node} is off')
         w.boot(w.there, node)
         w.there.wait_members(node, w.there.names)
-    stays_active(w, w.here, 5, 'both are back')
+    check_stays_active(w, w.here, 5, 'both are back')
 
     w.cut('here')
     w.wait_active(None, 'nor does the other site answer')
@@ -319,17 +319,17 @@ def test_site_without_etcd(use_cluster):
     w.wait_active(w.here, 'promote')
 
     w.freeze_etcd(NETS, False)
-    stays_active(w, w.here, 5, 'etcd is back')
+    check_stays_active(w, w.here, 5, 'etcd is back')
     w.here.wait('the sites to switch', lambda: w.there.cli('m1', 'site', 'promote', '--wait', check=False).returncode == 0)
     w.wait_active(w.there, 'switched')
-    w.never_both()
+    w.check_single_active()
 
 
 @pytest.mark.slow
-def test_site_other_etcd(use_cluster):
+def test_site_etcd_cluster_is_replaced(use_cluster):
     """While the other node is off, a configuration names another etcd: one that does not answer is refused. One that does is taken, and never
     are both sites active, though the other one waits in vain for the record in the old one. The way back is open."""
-    w = use_cluster(World('failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))
+    w = use_cluster(SitesWithEtcd('failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))
     w.here.cli('n1', 'site', 'promote', '--wait')
     w.wait_active(w.here, 'first')
     w.here.power_off('n2')
@@ -343,29 +343,29 @@ def test_site_other_etcd(use_cluster):
         return w.here.cli('n1', 'config', 'apply', path, '--yes', check=False)
     r = apply('http://10.98.0.99:2379')
     check(r.returncode == 1 and 'etcd does not answer this node' in r.stderr, f'a wrong etcd: {r}')
-    stays_active(w, w.here, 4, 'a wrong etcd was refused')
+    check_stays_active(w, w.here, 4, 'a wrong etcd was refused')
     other = f'http://10.{NETS["third"]}.0.241:2479'
     with open(f'{w.dir}/etcd-other.log', 'ab') as out:
         w.etcd['other'] = subprocess.Popen(
-            ['ip', 'netns', 'exec', w.ns('third'), find('etcd'), '--data-dir', f'{w.dir}/etcd-other', '--listen-client-urls', other,
+            ['ip', 'netns', 'exec', w.ns('third'), find_test_tool('etcd'), '--data-dir', f'{w.dir}/etcd-other', '--listen-client-urls', other,
              '--advertise-client-urls', other, '--listen-peer-urls', 'http://127.0.0.1:2480'],
             stdout=out, stderr=out, stdin=subprocess.DEVNULL, start_new_session=True)
     end = time.monotonic() + 30
     while time.monotonic() < end and (r := apply(other)).returncode:  # it has just been started
         time.sleep(1)
     check(r.returncode == 0, f'another etcd: {r}')
-    stays_active(w, w.here, 20, 'it asks another etcd')  # the other site would have replaced a lost one
+    check_stays_active(w, w.here, 20, 'it asks another etcd')  # the other site would have replaced a lost one
     r = apply(None)
     check(r.returncode == 0, f'the way back: {r}')
-    stays_active(w, w.here, 5, 'it asks the same one again')
+    check_stays_active(w, w.here, 5, 'it asks the same one again')
     w.boot(w.here, 'n2')
     w.here.wait_members('n2', w.here.names)
     w.here.wait('the sites to switch', lambda: w.there.cli('m1', 'site', 'promote', '--wait', check=False).returncode == 0)
     w.wait_active(w.there, 'switched')
-    w.never_both()
+    w.check_single_active()
 
 
-def edit_record(w, seen):
+def tamper_with_record(w, seen):
     """Who may write to etcd says that the other site is active; then he puts back what the sites have written before."""
     key = base64.b64encode(b'/holdfast/site/').decode()
     end = base64.b64encode(b'/holdfast/site0').decode()
@@ -385,9 +385,9 @@ def edit_record(w, seen):
 
 
 @pytest.mark.slow
-def test_site_unknown_peers(use_cluster):
+def test_site_distrusts_bad_certificate_and_record(use_cluster):
     """An etcd whose certificate nobody here knows, and a record that somebody has edited: nothing is switched, and why is said."""
-    w = use_cluster(World(scheme='https'))
+    w = use_cluster(SitesWithEtcd(scheme='https'))
     w.here.wait('the status to say why', lambda: 'certificate' in w.here.cli('n1', 'site', 'status', check=False).stdout)
     r = w.here.cli('n1', 'site', 'promote', '--accept-data-loss', check=False)
     check(r.returncode == 1 and 'certificate' in r.stderr, f'promote: {r.stderr}')
@@ -397,9 +397,9 @@ def test_site_unknown_peers(use_cluster):
     w.wait_active(w.here, 'first')
     seen = []
     for _ in range(5):
-        edit_record(w, seen)
+        tamper_with_record(w, seen)
         time.sleep(1)
         check(w.active() == [w.here], 'an edited record has switched the sites')
     w.there.cli('m1', 'site', 'promote', '--wait')
     w.wait_active(w.there, 'promote')
-    w.never_both()
+    w.check_single_active()

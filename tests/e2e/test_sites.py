@@ -53,16 +53,16 @@ class Sites:
         sh('ip', '-n', self.here.ns('sw'), 'link', 'set', 'wan', 'down' if cut else 'up')
 
 
-def sites(c, node):
+def list_sites(c, node):
     return json.loads(c.cli(node, 'site', 'list', '--json').stdout)['sites']
 
 
-def wait_state(c, node, state):
+def wait_site_state(c, node, state):
     return c.wait(f'{node} to see its site {state}',
-                  lambda: next((s for s in sites(c, node) if s['state'] == state), None))
+                  lambda: next((s for s in list_sites(c, node) if s['state'] == state), None))
 
 
-def refused(c, node, *args, words):
+def check_rejected(c, node, *args, words):
     r = c.cli(node, *args, check=False)
     check(r.returncode == 1 and words in r.stderr, f'{args}: {r.returncode} {r.stderr}')
 
@@ -77,10 +77,10 @@ def rotate_key(c):
         with open(f'{c.dir}/{node}/conf', encoding='utf-8') as f:
             return f.read().partition('secret = "')[2][:8]
 
-    former = sealed(c.names[0])
+    old_secret = sealed(c.names[0])
     sh(os.path.join(BIN, 'holdfast'), 'keygen', '--rotate', f'{c.dir}/key')
     reload()
-    c.wait('secrets to be sealed anew', lambda: former not in map(sealed, c.names))
+    c.wait('secrets to be sealed anew', lambda: old_secret not in map(sealed, c.names))
     with open(f'{c.dir}/key', 'r+', encoding='ascii') as f:
         keys = [line for line in f if line[0] != '#' and line.strip()]
         f.seek(0)
@@ -89,7 +89,7 @@ def rotate_key(c):
     reload()
 
 
-def age_keys(c, node):
+def expire_pairing_keys(c, node):
     """As if they had been made years ago."""
     def text():
         with open(f'{c.dir}/{node}/conf', encoding='utf-8') as f:
@@ -115,35 +115,35 @@ def age_keys(c, node):
 def test_pair_sites():
     with Sites() as s:
         key = s.here.cli('n2', 'site', 'pair').stdout.strip()
-        age_keys(s.here, 'n2')
-        refused(s.there, 'm1', 'site', 'pair', s.there.key(key), words='it is older than 24 hours')
+        expire_pairing_keys(s.here, 'n2')
+        check_rejected(s.there, 'm1', 'site', 'pair', s.there.key(key), words='it is older than 24 hours')
         key = s.here.cli('n2', 'site', 'pair').stdout.strip()
-        wait_state(s.here, 'n3', 'waiting')
-        refused(s.here, 'n1', 'site', 'pair', s.here.key(key), words='it was made in this cluster')
-        refused(s.there, 'm1', 'site', 'pair', s.there.key(key[:-7] + ('1' if key[-7] == '0' else '0') + key[-6:]), words='it is damaged')
+        wait_site_state(s.here, 'n3', 'waiting')
+        check_rejected(s.here, 'n1', 'site', 'pair', s.here.key(key), words='it was made in this cluster')
+        check_rejected(s.there, 'm1', 'site', 'pair', s.there.key(key[:-7] + ('1' if key[-7] == '0' else '0') + key[-6:]), words='it is damaged')
         check('paired with e2e' in s.there.cli('m1', 'site', 'pair', s.there.key(key)).stdout, 'not paired')
         for n in s.here.names:
-            site = wait_state(s.here, n, 'connected')
+            site = wait_site_state(s.here, n, 'connected')
             check(site['name'] == 'e2e' and site['address'] == '10.94.0.1', site)
-        refused(s.there, 'm1', 'site', 'pair', s.there.key(key), words='it was used already')
+        check_rejected(s.there, 'm1', 'site', 'pair', s.there.key(key), words='it was used already')
         unused = s.here.cli('n1', 'site', 'pair').stdout.strip()
-        refused(s.there, 'm1', 'site', 'pair', s.there.key(unused), words='is paired with e2e already')
+        check_rejected(s.there, 'm1', 'site', 'pair', s.there.key(unused), words='is paired with e2e already')
 
         rotate_key(s.here)
         s.cut()
-        wait_state(s.here, 'n1', 'disconnected')
-        wait_state(s.there, 'm1', 'disconnected')
+        wait_site_state(s.here, 'n1', 'disconnected')
+        wait_site_state(s.there, 'm1', 'disconnected')
         s.cut(False)
-        wait_state(s.here, 'n1', 'connected')
+        wait_site_state(s.here, 'n1', 'connected')
         s.there.kill_agent('m1')
         s.there.start('m1')
         s.there.wait_members('m1', ['m1'])
-        wait_state(s.there, 'm1', 'connected')
+        wait_site_state(s.there, 'm1', 'connected')
 
         s.there.cli('m1', 'site', 'remove', 'e2e', '--yes')
-        check(not sites(s.there, 'm1'), 'it is still there')
-        site = wait_state(s.here, 'n3', 'misconfigured')
+        check(not list_sites(s.there, 'm1'), 'it is still there')
+        site = wait_site_state(s.here, 'n3', 'misconfigured')
         check('it was removed there' in site['message'], site)
-        for site in sites(s.here, 'n1'):
+        for site in list_sites(s.here, 'n1'):
             s.here.cli('n1', 'site', 'remove', site['name'], '--yes')
-        s.here.wait('n2 to forget the site', lambda: not sites(s.here, 'n2'))
+        s.here.wait('n2 to forget the site', lambda: not list_sites(s.here, 'n2'))

@@ -8,11 +8,11 @@ from lib import VIP, VIP6, Cluster, check, check_lost_requests, realtime_priorit
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-NAME = 'way-to-the-customers'  # an alternative name of eth0, longer than the kernel lets a name be
+ALT_NAME = 'way-to-the-customers'  # an alternative name of eth0, longer than the kernel lets a name be
 GROUPS = f'''( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; accept_split_brain_risk = true; resources = (
-  {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; interface = "{NAME}"; check = "100ms";
+  {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; interface = "{ALT_NAME}"; check = "100ms";
      link_timeout = "30s"; }},
-  {{ type = "fip"; name = "fip6"; address = "{VIP6}/64"; interface = "{NAME}"; check = "100ms";
+  {{ type = "fip"; name = "fip6"; address = "{VIP6}/64"; interface = "{ALT_NAME}"; check = "100ms";
      link_timeout = "30s"; }} ); }} )'''
 ROUTE = 'ip route replace default via 10.90.0.254'
 RESTARTS = (  # the removal, and whether clients must be served before the own address returns
@@ -24,11 +24,11 @@ RESTARTS = (  # the removal, and whether clients must be served before the own a
 )
 
 
-class Named(Cluster):
+class AltNameCluster(Cluster):
     def make_host(self, name):
         super().make_host(name)
         if name != 'c':
-            sh('ip', '-n', self.ns(name), 'link', 'property', 'add', 'dev', 'eth0', 'altname', NAME)
+            sh('ip', '-n', self.ns(name), 'link', 'property', 'add', 'dev', 'eth0', 'altname', ALT_NAME)
 
     def source(self, node, to):
         found = sh('ip', '-j', '-n', self.ns(node), 'route', 'get', to, check=False).stdout
@@ -41,9 +41,9 @@ def wait_served(c, w):
     return c.wait('a reply', lambda: [t for t, who in w.replies(since) if who[0] != '='], 10)[0]
 
 
-def test_own_source(use_cluster):
+def test_own_address_stays_source(use_cluster):
     """On the owner, as restarts of the network do it; heartbeats have a link of their own."""
-    c = Named(groups=GROUPS, links=2)
+    c = AltNameCluster(groups=GROUPS, links=2)
     c.heartbeat = [1]
     use_cluster(c.up())
     owner, w = c.wait_stable(), c.start_watch()
@@ -68,6 +68,6 @@ def test_own_source(use_cluster):
             # who removes it again within 100 ms is waited out (G26): the next one is another command
             ended = w.now()
             c.wait('a pause', lambda: w.now() > ended + 150000)
-    check(c.holders() == [owner] and not c.events(owner, 'group-stopping'), 'the group must not notice')
-    check(w.answering(since, w.now()) == [owner], 'nobody else may answer')
+    check(c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group must not notice')
+    check(w.answering_nodes(since, w.now()) == [owner], 'nobody else may answer')
     report(f'{2 * len(RESTARTS)} restarts of the network, no reply for {longest:.0f} ms at most')

@@ -5,9 +5,9 @@ import shutil
 
 import pytest
 
-from lib import check, never_two, other, report
-from test_hot_restart import ready
-from test_kernel import cluster
+from lib import check, check_single_owner, other_node, report
+from test_hot_restart import wait_datapath_ready
+from test_kernel import make_bpf_cluster
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
@@ -24,45 +24,45 @@ def replace_state(c, node, copy=None):
         os.makedirs(state)
 
 
-def leave(c, node):
+def stop_daemon(c, node):
     c.agents[node].terminate()
     c.agents[node].wait()
 
 
 def test_replaced_node(use_cluster):
     """Each node in turn, the owner too: it joins by itself, and says why it is new."""
-    c = use_cluster(cluster().up())
-    owner, w = ready(c)
+    c = use_cluster(make_bpf_cluster().up())
+    owner, w = wait_datapath_ready(c)
     for n in c.names:  # so that each has a life that others can know of
-        leave(c, n)
+        stop_daemon(c, n)
         c.start(n)
         c.wait_stable()
     since = w.now()
     for n in c.names:
-        leave(c, n)
+        stop_daemon(c, n)
         replace_state(c, n)
         c.start(n)
         c.wait_stable()
         check(c.events(n, 'state-lost'), f'{n} does not say that its state is new')
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())
     report(f'all three joined again, {owner} had the group first')
 
 
 def test_restored_node(use_cluster):
     """An old copy of the state directory."""
-    c = use_cluster(cluster().up())
-    owner, w = ready(c)
-    n = other(c, owner)
-    leave(c, n)
+    c = use_cluster(make_bpf_cluster().up())
+    owner, w = wait_datapath_ready(c)
+    n = other_node(c, owner)
+    stop_daemon(c, n)
     copy = f'{c.dir}/copy'
     shutil.copytree(f'{c.dir}/{n}/state', copy)
     for _ in range(2):
         c.start(n)
         c.wait_stable()
-        leave(c, n)
+        stop_daemon(c, n)
     since = w.now()
     replace_state(c, n, copy)
     c.start(n)
     c.wait_stable()
     check(c.events(n, 'state-lost'), 'it does not say that its state is old')
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())

@@ -7,12 +7,12 @@ import time
 import pytest
 
 from lib import BIN, Cluster, check, sh
-from test_state_loss import leave, replace_state
+from test_state_loss import stop_daemon, replace_state
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 
-def told(c, node, *parts, code=None):
+def wait_status_reason(c, node, *parts, code=None):
     """Waits until one reason has all parts."""
     def so():
         s = c.status(node)
@@ -23,7 +23,7 @@ def told(c, node, *parts, code=None):
                lambda: c.cli(node, 'status', check=False).returncode == code and so())
 
 
-def test_unknown_peers(use_cluster):
+def test_wrong_key_name_or_firewall_is_reported(use_cluster):
     """Of seven nodes one has another key, one another cluster name, one a firewall: each is told which."""
     c = Cluster(nodes=7, extra='startup_wait = "1s";')
     use_cluster(c.up(start=False))
@@ -34,14 +34,14 @@ def test_unknown_peers(use_cluster):
     for n in c.names:
         c.start(n)
     c.wait_owner(c.names[:4])
-    told(c, 'n1', 'node n5 signs its heartbeats with another key', f'Copy {c.dir}/key from n1 to n5')
-    told(c, 'n1', 'node n6 belongs to a cluster of another name')
-    told(c, 'n1', 'node n7 runs, but receives no heartbeats of this node', 'UDP port 7410', code=3)
-    told(c, 'n5', 'node n1 signs its heartbeats with another key', 'from n1 to n5', code=3)
-    told(c, 'n6', 'node n1 belongs to a cluster of another name')
-    told(c, 'n7', 'no heartbeats of other nodes arrive', 'firewall')
-    said = c.cli('n1', 'fence', 'confirm', 'n5', check=False).stderr
-    check('Node n5 answers on the network' in said, f'who says that it is off should know that it is not: {said}')
+    wait_status_reason(c, 'n1', 'node n5 signs its heartbeats with another key', f'Copy {c.dir}/key from n1 to n5')
+    wait_status_reason(c, 'n1', 'node n6 belongs to a cluster of another name')
+    wait_status_reason(c, 'n1', 'node n7 runs, but receives no heartbeats of this node', 'UDP port 7410', code=3)
+    wait_status_reason(c, 'n5', 'node n1 signs its heartbeats with another key', 'from n1 to n5', code=3)
+    wait_status_reason(c, 'n6', 'node n1 belongs to a cluster of another name')
+    wait_status_reason(c, 'n7', 'no heartbeats of other nodes arrive', 'firewall')
+    output = c.cli('n1', 'fence', 'confirm', 'n5', check=False).stderr
+    check('Node n5 answers on the network' in output, f'who says that it is off should know that it is not: {output}')
     # the advice helps
     sh('cp', f'{c.dir}/key', f'{c.dir}/other')
     os.kill(c.agents['n5'].pid, 1)
@@ -49,7 +49,7 @@ def test_unknown_peers(use_cluster):
     c.wait_members('n1', [n for n in c.names if n != 'n6'])
 
 
-def test_misplaced(use_cluster):
+def test_wrong_port_or_address_is_reported(use_cluster):
     """One node listens on another port, one is not where the others look for it, one has stopped."""
     c = Cluster(nodes=7, extra='startup_wait = "1s";')
     use_cluster(c.up(start=False))
@@ -59,33 +59,33 @@ def test_misplaced(use_cluster):
     for n in c.names:
         c.start(n)
     c.wait_owner(c.names[:5])
-    told(c, 'n1', 'node n6 runs, but holdfastd does not, or it uses another port than 7410')
-    told(c, 'n6', 'node n1 runs, but holdfastd does not, or it uses another port than 7510')
-    told(c, 'n1', 'node n7 sends its heartbeats from 10.90.0.7, which is not its address')
+    wait_status_reason(c, 'n1', 'node n6 runs, but holdfastd does not, or it uses another port than 7410')
+    wait_status_reason(c, 'n6', 'node n1 runs, but holdfastd does not, or it uses another port than 7510')
+    wait_status_reason(c, 'n1', 'node n7 sends its heartbeats from 10.90.0.7, which is not its address')
     c.agents['n5'].terminate()
     c.agents['n5'].wait()
-    told(c, 'n1', 'node n5 has stopped cleanly. To start it there: systemctl start holdfast', code=3)
+    wait_status_reason(c, 'n1', 'node n5 has stopped cleanly. To start it there: systemctl start holdfast', code=3)
     c.run_in('n6', 'nft', 'add', 'table', 'inet', 'wall')
     c.run_in('n6', 'nft', 'add', 'chain', 'inet', 'wall', 'in', '{ type filter hook input priority 0; }')
     c.run_in('n6', 'nft', 'add', 'rule', 'inet', 'wall', 'in', 'udp', 'dport', '7410', 'reject', 'with', 'icmpx', 'admin-prohibited')
-    told(c, 'n1', 'the firewall of node n6 rejects heartbeats. Open UDP port 7410 there')
+    wait_status_reason(c, 'n1', 'the firewall of node n6 rejects heartbeats. Open UDP port 7410 there')
 
 
-def test_old_and_deaf(cluster):
+def test_stale_state_behind_firewall_is_reported(cluster):
     """A node with a state directory from a backup, behind a firewall: it cannot learn that its state is old."""
     c = cluster
     c.wait_stable()
-    leave(c, 'n3')
+    stop_daemon(c, 'n3')
     shutil.copytree(f'{c.dir}/n3/state', f'{c.dir}/copy')
     c.start('n3')
     c.wait_stable()
-    leave(c, 'n3')  # one start later: the next life has the number of this one
+    stop_daemon(c, 'n3')  # one start later: the next life has the number of this one
     replace_state(c, 'n3', f'{c.dir}/copy')
     c.deafen('n3')
     c.start('n3')
-    told(c, 'n1', 'node n3 has an old copy of its state directory', 'firewall')
+    wait_status_reason(c, 'n1', 'node n3 has an old copy of its state directory', 'firewall')
     time.sleep(3)  # longer than its last life: its beats have greater numbers by then
-    told(c, 'n1', 'node n3 has an old copy of its state directory', 'firewall')
+    wait_status_reason(c, 'n1', 'node n3 has an old copy of its state directory', 'firewall')
     c.hear('n3')
     c.wait_stable()
     check(c.events('n3', 'state-lost'), 'it does not say that its state is old')
@@ -102,4 +102,4 @@ def test_one_way_link(use_cluster):
     c.run_in('n3', 'nft', 'add', 'chain', 'inet', 'deaf', 'in', '{ type filter hook input priority 0; }')
     c.run_in('n3', 'nft', 'add', 'rule', 'inet', 'deaf', 'in', 'iifname', 'eth1', 'drop')
     for n in c.names:
-        told(c, n, 'link 2 between n3 and n1, n2 is down', code=1)
+        wait_status_reason(c, n, 'link 2 between n3 and n1, n2 is down', code=1)

@@ -12,22 +12,22 @@ from test_rest_storage_apis import KEY, SITES, Clients
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 SIZE = 8 << 20
-CLIENTS_PAIR = 'accept_pairing_by_operators = true; '
+ALLOW_OPERATOR_PAIRING = 'accept_pairing_by_operators = true; '
 
 
-class Here(rig.Served, test_pairs.Site):
+class LocalSite(rig.ApiServerMixin, test_pairs.Site):
     """The site that clients call local."""
-    MORE = CLIENTS_PAIR
+    MORE = ALLOW_OPERATOR_PAIRING
 
 
-class There(rig.Served, test_pairs.Osaka):
+class RemoteSite(rig.ApiServerMixin, test_pairs.Osaka):
     """The remote one."""
-    MORE = CLIENTS_PAIR
+    MORE = ALLOW_OPERATOR_PAIRING
 
 
-class Sites(Clients, test_pairs.Pair):
+class Sites(Clients, test_pairs.SitePair):
     """A gateway of each."""
-    SITES = Here, There
+    SITES = LocalSite, RemoteSite
 
     def __enter__(self):
         self.connect()
@@ -35,7 +35,7 @@ class Sites(Clients, test_pairs.Pair):
             self.route(c, ['c'])
         self.here.enter()
         for c, (name, (_, storage)) in zip(self.both, SITES.items()):
-            self.gateways[name] = rig.Gateway(c, c.names[0], rig.PORT, scheme='https', second_port=23451, storage_id=storage).start()
+            self.gateways[name] = rig.ApiServer(c, c.names[0], rig.PORT, scheme='https', second_port=23451, storage_id=storage).start()
         return self
 
     def must(self, name, method, /, **params):
@@ -54,7 +54,7 @@ class Sites(Clients, test_pairs.Pair):
 
 # ---- Element ----
 
-def element(s):
+def run_element_workflow(s):
     ids = {}
 
     def state(name):
@@ -76,7 +76,7 @@ def element(s):
     check(s.call('local', 'RemoveAccount', {'accountID': account}) == {} and s.must('local', 'ListAccounts') == {'accounts': []}, 'it has gone')
     for name in SITES:
         ids[name] = s.must(name, 'CreateVolume', name='db', accountID=0, totalSize=SIZE)['volumeID']
-    s.here.write(s.here.wait_used(), 'db', b'one')
+    s.here.write(s.here.wait_device(), 'db', b'one')
     key = s.must('local', 'StartVolumePairing', volumeID=ids['local'], mode='Sync')['volumePairingKey']
     s.must('remote', 'CompleteVolumePairing', volumeID=ids['remote'], volumePairingKey=key)  # as Ansible does it: before ...
     access('remote', 'replicationTarget')
@@ -89,16 +89,16 @@ def element(s):
     check(s.call('remote', 'ModifyVolume', {'volumeID': ids['remote'], 'access': 'readWrite'}) == 'xAPINotPermitted', 'it is in use at the source')
     access('local', 'replicationTarget')
     access('remote', 'readWrite')
-    owner = s.there.wait_used()
-    check(not s.here.used_on() and s.there.read(owner, 'db') == b'one', 'other data there')
+    owner = s.there.wait_device()
+    check(not s.here.nodes_with_device() and s.there.read(owner, 'db') == b'one', 'other data there')
     wait_active()
-    s.there.wait('the copies to be in step', lambda: s.there.in_step(owner))  # the state that clients are told is a second old
+    s.there.wait('the copies to be in step', lambda: s.there.is_in_sync(owner))  # the state that clients are told is a second old
     s.there.write(owner, 'db', b'two')
 
     s.cut()
     s.here.wait('the other site to be lost', lambda: s.must('local', 'ListClusterPairs')['clusterPairs'][0]['status'] == 'Disconnected')
     access('local', 'readWrite')
-    check(s.here.read(s.here.wait_used(), 'db') == b'two', 'other data back home')
+    check(s.here.read(s.here.wait_device(), 'db') == b'two', 'other data back home')
     s.cut(False)
     wait_sites()
 
@@ -111,7 +111,7 @@ def element(s):
 
 # ---- Configuration Manager ----
 
-def manager(s):
+def run_config_manager_workflow(s):
     token = {name: s.ask(name, 'POST', '/v1/objects/sessions').data['token'] for name in SITES}
     both = f'Remote-Authorization: Session {token["remote"]}'
     remote = s.there.address(s.there.names[0], 0)
@@ -160,5 +160,5 @@ def manager(s):
 def test_storage_clients():
     """What clients of two storage systems do works on two clusters from the beginning to the end."""
     with Sites() as s:
-        element(s)
-        manager(s)
+        run_element_workflow(s)
+        run_config_manager_workflow(s)

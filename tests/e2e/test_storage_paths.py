@@ -11,8 +11,8 @@ import time
 import pytest
 
 import loop_device
-from lib import BIN, PATIENCE, check, other, sh
-from test_disks import Disk
+from lib import BIN, WAIT_TIMEOUT, check, other_node, sh
+from test_disks import DiskCluster
 
 pytestmark = pytest.mark.root
 
@@ -68,7 +68,7 @@ def attach_paths(image):
     return [loop_device.attach(image, '--read-only') for _ in range(2)]
 
 
-class MultipathDisk(Disk):
+class MultipathDisk(DiskCluster):
     def __init__(self):
         self.path_devices, self.stacks = [], {}
         super().__init__()
@@ -106,7 +106,7 @@ def test_lost_paths(use_cluster):
     c.up()
     c.ready('db')
     owner = c.group('n1', 'db')['current']
-    standby = other(c, owner)
+    standby = other_node(c, owner)
 
     c.stacks[owner].set_working(1)
     c.stacks[standby].stop_multipathd()
@@ -138,7 +138,7 @@ def test_lost_paths(use_cluster):
            lambda: not any(c.group(node, 'db')['failed_on'] for node in c.names))
 
 
-def test_takeover_needs(tmp_path):
+def test_takeover_prerequisites_are_checked(tmp_path):
     """`holdfast-disk paths` finds what would make a start fail, and goes on while LVM hangs."""
     sh('truncate', '-s', '1M', f'{tmp_path}/disk')
     devices = [loop_device.attach(f'{tmp_path}/disk'), *attach_paths(f'{tmp_path}/disk')]
@@ -153,7 +153,7 @@ def test_takeover_needs(tmp_path):
                                 f'echo "  {devices[0]}"; echo "  [unknown]"'}.items():
         stack.write(f'bin/{name}', f'#!/bin/sh\n{script}', 0o755)
     ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-    ours.settimeout(PATIENCE)
+    ours.settimeout(WAIT_TIMEOUT)
 
     def wait_for(*present, absent=()):
         deadline, report = time.monotonic() + 60, ''
@@ -177,7 +177,7 @@ def test_takeover_needs(tmp_path):
         wait_for('blocked 1 multipathd is not running', ' 0 2 lun1\n', 'lost 1 ', 'lost 2 ',
                  absent=['lost 0 ', 'lost 3 '])
         ours.close()
-        check(process.wait(PATIENCE) == 0, 'the process must end with its socket')
+        check(process.wait(WAIT_TIMEOUT) == 0, 'the process must end with its socket')
     finally:
         ours.close()
         os.close(hang)

@@ -10,10 +10,10 @@ from lib import BIN, Cluster, check, report, sh
 
 pytestmark = pytest.mark.netns
 
-LONG = 90 * 86400 * 1000000  # microseconds
+LONG_HISTORY_US = 90 * 86400 * 1000000  # microseconds
 
 
-class Older:
+class LongHistoryProxy:
     """A socket by which everything is as at the agent's, but for how long heartbeats have come."""
 
     def __init__(self, path, agent):
@@ -33,12 +33,12 @@ class Older:
     @staticmethod
     def carry(source, target, change):
         """Whole messages, since a number may come in two parts."""
-        left = b''
+        rest = b''
         while data := source.recv(65536):
-            whole, end, left = (left + data).rpartition(b'\0')
+            complete, end, rest = (rest + data).rpartition(b'\0')
             if change:
-                whole = re.sub(rb'"heard_us": ?\d+', b'"heard_us":%d' % LONG, whole)
-            target.sendall(whole + end)
+                complete = re.sub(rb'"heard_us": ?\d+', b'"heard_us":%d' % LONG_HISTORY_US, complete)
+            target.sendall(complete + end)
         target.shutdown(socket.SHUT_WR)
 
 
@@ -47,14 +47,14 @@ def test_timing_advice(use_cluster):
     c = use_cluster(Cluster(detection='10s', groups='()').up())
     c.wait_members('n1', c.names)
     older = f'{c.dir}/older'
-    Older(older, c.socket('n1'))
+    LongHistoryProxy(older, c.socket('n1'))
 
     def advice(path):
-        told = sh(f'{BIN}/holdfast', '--socket', path, 'config', 'check', f'{c.dir}/n1/conf', check=False).stdout
-        found = re.search(r'In the last 90 days no heartbeat came more than .*\n.* detection_time = "(\d+)ms"', told)
+        output = sh(f'{BIN}/holdfast', '--socket', path, 'config', 'check', f'{c.dir}/n1/conf', check=False).stdout
+        found = re.search(r'In the last 90 days no heartbeat came more than .*\n.* detection_time = "(\d+)ms"', output)
         return int(found[1]) if found else 0
     c.wait('the pause between two heartbeats', lambda: advice(older) > 3900)  # the first ones follow at once
-    could = advice(older)
-    check(could <= 7000, f'{could} ms')
+    suggested_ms = advice(older)
+    check(suggested_ms <= 7000, f'{suggested_ms} ms')
     check(not advice(c.socket('n1')), 'that was measured for some seconds only')
-    report(f'10 s could be {could} ms')
+    report(f'10 s could be {suggested_ms} ms')

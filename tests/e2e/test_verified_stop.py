@@ -53,7 +53,7 @@ exit 0
 """
 
 
-class Liars(Cluster):
+class UnreliableAgentCluster(Cluster):
     """Each node has its own mount namespace. n2 boots with the file system mounted."""
 
     def own_mounts(self, node):
@@ -67,9 +67,9 @@ class Liars(Cluster):
         sh('nsenter', '-m', '-t', str(self.agents[node].pid), 'umount', f'{self.dir}/data')
 
 
-def test_agent_and_script_leave_things_behind(use_cluster):
+def test_leftover_mount_or_address_fails_stop(use_cluster):
     """Case ocf-2, for a probe, the stop of an OCF agent, and the stop of a script."""
-    c = Liars(witnesses=['n3'])
+    c = UnreliableAgentCluster(witnesses=['n3'])
     write(f'{c.dir}/agents/site/Filesystem', AGENT.replace('DIR', c.dir), 0o755)
     write(f'{c.dir}/script', SCRIPT.replace('DIR', c.dir), 0o755)
     os.mkdir(f'{c.dir}/data')
@@ -110,7 +110,7 @@ def test_agent_and_script_leave_things_behind(use_cluster):
 
 # ---- the lease filter ----
 
-ASK = f"""import socket
+QUERY_SCRIPT = f"""import socket
 s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 s.settimeout(0.5)
 s.sendto(b'who', ('{VIP}', {PORT}))
@@ -135,7 +135,7 @@ def test_filter_outlasts_the_address(use_cluster):
     c.run_in('c', 'ip', 'neigh', 'replace', VIP, 'lladdr', c.macs[owner], 'dev', 'eth0')
 
     def answers():
-        return c.run_in('c', '/usr/bin/python3', '-IS', '-c', ASK).stdout.strip() == owner
+        return c.run_in('c', '/usr/bin/python3', '-IS', '-c', QUERY_SCRIPT).stdout.strip() == owner
     c.wait('the owner to answer', answers)
     c.order('app', 'slow-stop')
     c.deafen(owner)
@@ -256,7 +256,7 @@ exit 0
 """
 
 
-class Booted(Cluster):
+class SystemdNode(Cluster):
     """One node on which systemd is PID 1, with D-Bus and logind, in namespaces of its own."""
 
     def __init__(self):
@@ -272,7 +272,7 @@ class Booted(Cluster):
         write(f'{self.dir}/console', '')
         write(f'{self.dir}/boot', BOOT.replace('DIR', self.dir).replace('SYSTEMD -', SYSTEMD + ' -'))
         os.mkdir(self.cgroup)
-        self.agents[node] = self.spawn_here(
+        self.agents[node] = self.spawn_on_host(
             ['sh', '-c', f'echo 0 >{self.cgroup}/cgroup.procs && exec "$@"', 'sh',
              'nsenter', f'--net=/run/netns/{self.ns(node)}', 'unshare', '--pid', '--fork',
              '--mount', '--cgroup', '--ipc', '--uts', 'sh', f'{self.dir}/boot'], f'{node}.log')
@@ -314,7 +314,7 @@ def test_under_systemd(use_cluster):
     if not (os.path.exists(SYSTEMD) and shutil.which('dbus-daemon')
             and any(glob.glob(f'{lib}/security/pam_systemd.so') for lib in ('/lib/*', '/lib64'))):
         raise Skipped('systemd, D-Bus or pam_systemd is not installed')
-    c = Booted()
+    c = SystemdNode()
     write(f'{c.dir}/login', LOGIN, 0o755)
     write(f'{c.dir}/packet', PACKET, 0o755)
     tools = {'su': '7001', 'runuser': '7002'}

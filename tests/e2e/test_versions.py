@@ -10,10 +10,10 @@ import subprocess
 import pytest
 
 import lib
-from lib import check, never_two, report
-from test_kernel import cluster, nothing_lost, ready
-from test_state_loss import leave
-from test_status_reasons import told
+from lib import check, check_single_owner, report
+from test_kernel import make_bpf_cluster, check_no_request_lost, wait_datapath_ready
+from test_state_loss import stop_daemon
+from test_status_reasons import wait_status_reason
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
@@ -21,7 +21,7 @@ COMMIT = '496a503da9ead5a42c6986bb7fbcc37a77afbb9c'  # heartbeats 4, state 5
 NEWEST_CLANG = 14  # that builds it
 
 
-def build_former():
+def build_previous_version():
     """Returns the directory with the programs of the previous version."""
     top = f'{lib.BUILD}/former/{COMMIT[:10]}'
     programs = f'{top}/build/bin'
@@ -42,9 +42,9 @@ def build_former():
     return programs
 
 
-def use(c, node, programs):
+def restart_with_programs(c, node, programs):
     """The node stops in good order, and goes on with the state that the other version has written."""
-    leave(c, node)
+    stop_daemon(c, node)
     c.programs[node] = programs
     c.start(node)
     c.wait_stable()
@@ -53,33 +53,33 @@ def use(c, node, programs):
 
 def test_two_versions(use_cluster):
     """Every other node is of the former one: commands, failovers both ways, upgrades with and without a restart, and one back."""
-    former = build_former()
-    c = use_cluster(cluster(nodes=5).up(start=False))
-    c.programs = {n: former for n in ('n1', 'n3', 'n5')}
+    previous = build_previous_version()
+    c = use_cluster(make_bpf_cluster(nodes=5).up(start=False))
+    c.programs = {n: previous for n in ('n1', 'n3', 'n5')}
     for n in c.names:
         c.start(n)
-    _, w = ready(c)
+    _, w = wait_datapath_ready(c)
     start = w.now()
-    for asked, to in (('n1', 'n2'), ('n2', 'n3'), ('n3', 'n1')):  # a command counts when every node has it on disk
-        c.cli(asked, 'group', 'move', 'web', to, '--wait')
-        c.wait(f'{to} to have the group', lambda to=to: c.holders() == [to])
+    for command_node, to in (('n1', 'n2'), ('n2', 'n3'), ('n3', 'n1')):  # a command counts when every node has it on disk
+        c.cli(command_node, 'group', 'move', 'web', to, '--wait')
+        c.wait(f'{to} to have the group', lambda to=to: c.address_owners() == [to])
     outages = []
     for expected in ('n2', 'n3'):  # the first in the list that is left
         dead = [n for n in c.names if n < expected]
         c.power_off(dead[-1])
         since = w.now()
-        c.wait(f'{expected} to answer', lambda e=expected: w.answering(w.now() - 200000, w.now()) == [e])
+        c.wait(f'{expected} to answer', lambda e=expected: w.answering_nodes(w.now() - 200000, w.now()) == [e])
         outages.append(w.outage_ms(since, w.now()))
     for n in dead:
         c.boot(n)
     c.wait_stable()
     since = w.now()  # a version whose memory is of another form stays, and that is said
-    order = c.run_in('n3', f'{lib.BIN}/holdfastd', '--hand-over', '--config', f'{c.dir}/n3/conf', check=False)
-    check(order.returncode == 75 and 'systemctl restart holdfast' in order.stderr, f'{order}')
-    nothing_lost(c, w, since)
-    use(c, 'n3', lib.BIN)
-    use(c, 'n2', former)
-    never_two(w, start, w.now())
+    upgrade = c.run_in('n3', f'{lib.BIN}/holdfastd', '--hand-over', '--config', f'{c.dir}/n3/conf', check=False)
+    check(upgrade.returncode == 75 and 'systemctl restart holdfast' in upgrade.stderr, f'{upgrade}')
+    check_no_request_lost(c, w, since)
+    restart_with_programs(c, 'n3', lib.BIN)
+    restart_with_programs(c, 'n2', previous)
+    check_single_owner(w, start, w.now())
     report(f'outages {outages[0]:.0f} ms by the new one, {outages[1]:.0f} ms by the old one; one upgraded, and one back')
 
 
@@ -91,8 +91,8 @@ def test_unknown_version(use_cluster):
     for hook, major in (('output', 99), ('input', 1)):
         c.run_in('n3', 'nft', 'add', 'chain', 'inet', 'other', hook, f'{{ type filter hook {hook} priority 0; }}')
         c.run_in('n3', 'nft', 'add', 'rule', 'inet', 'other', hook, 'udp', 'dport', '7410', '@th,64,32', '0x48466862', '@th,96,8', 'set', str(major))
-    told(c, 'n1', 'node n3 runs a newer version of Holdfast', 'Upgrade Holdfast on n1')
-    told(c, 'n3', 'node n1 runs an older version of Holdfast', 'Upgrade Holdfast on n1')
+    wait_status_reason(c, 'n1', 'node n3 runs a newer version of Holdfast', 'Upgrade Holdfast on n1')
+    wait_status_reason(c, 'n3', 'node n1 runs an older version of Holdfast', 'Upgrade Holdfast on n1')
     check(c.wait_owner(['n1', 'n2']) != 'n3', 'it runs the group alone')
     c.run_in('n3', 'nft', 'delete', 'table', 'inet', 'other')
     c.wait_stable()

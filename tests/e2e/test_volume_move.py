@@ -3,37 +3,37 @@
 import pytest
 
 from lib import Varlink, check, report
-from test_member_change import Manager, names
+from test_member_change import FakeServiceManager, known_node_names
 from test_state_loss import replace_state
-from test_volumes import Volumes, ready
+from test_volumes import VolumeCluster, start_cluster
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 
-class Moves(Volumes):
+class VolumeMoveCluster(VolumeCluster):
     """Three nodes with disks, and a witness."""
     DISKS = 3
 
     def make(self, *words):
         """A volume on n1 and n2, in use on n1."""
-        ready(self)
+        start_cluster(self)
         self.cli('n4', 'volume', 'create', 'db', '8M', *words, '--wait')
         if self.wait_group('n4', 'db')['current'] != 'n1':
             self.cli('n4', 'group', 'move', 'db', 'n1', '--wait')
         self.wait_group('n4', 'db', current=['n1'])
-        self.wait_copies('n4', 'db', n1='complete', n2='complete')
+        self.wait_replicas('n4', 'db', n1='complete', n2='complete')
         self.write('n1', 'db', b'precious')
 
     def move(self, *nodes, wait=True, **kw):
         return self.cli('n4', 'volume', 'move', 'db', *nodes, '--yes', *(['--wait', '--timeout', '60'] if wait else []), **kw)
 
-    def has_copy(self, node):
+    def has_replica(self, node):
         return any(name.startswith('vg0/hf-') for name in list(self.drbd.nodes[node].volumes))
 
 
-def test_volume_moves(use_cluster):
+def test_replica_moves_while_in_use(use_cluster):
     """`node remove` names the command that moves a copy; then the node can go, and the volume is used all the time."""
-    c = use_cluster(Moves())
+    c = use_cluster(VolumeMoveCluster())
     c.env['INVOCATION_ID'] = 'test'  # as systemd has it
     c.make()
     refused = c.cli('n4', 'node', 'remove', 'n2', '--yes', check=False)
@@ -42,38 +42,38 @@ def test_volume_moves(use_cluster):
     check(elsewhere.returncode == 1 and 'holdfast group move db n2' in elsewhere.stderr, f'it takes the copy that is in use: {elsewhere}')
     began = len(c.events('n1', 'group-online'))
     c.drbd.resync_s = 7  # it is asked for every 2 s
-    said = c.move('n2', 'n3').stdout
-    check('%' in said and 'done' in said, f'without progress: {said}')
+    output = c.move('n2', 'n3').stdout
+    check('%' in output and 'done' in output, f'without progress: {output}')
     check(c.copies('n4', 'db') == {'n1': 'complete', 'n3': 'complete'}, f'{c.volume("n4", "db")}')
-    check(not c.has_copy('n2'), f'the former copy stays: {c.drbd.nodes["n2"].volumes}')
+    check(not c.has_replica('n2'), f'the former copy stays: {c.drbd.nodes["n2"].volumes}')
     check(len(c.events('n1', 'group-online')) == began, 'the group was restarted')
-    with Manager(c):
+    with FakeServiceManager(c):
         c.cli('n4', 'node', 'remove', 'n2', '--yes')
-        c.wait('all to know that', lambda: all(names(c, n) == ['n1', 'n3', 'n4'] for n in ('n1', 'n3', 'n4')))
+        c.wait('all to know that', lambda: all(known_node_names(c, n) == ['n1', 'n3', 'n4'] for n in ('n1', 'n3', 'n4')))
     c.wait('the cluster', lambda: c.copies('n4', 'db') == {'n1': 'complete', 'n3': 'complete'})
     c.wait_group('n4', 'db', current=['n1'])
     c.power_off('n1')
     c.wait_group('n4', 'db', current=['n3'])
     check(c.read('n3', 'db') == b'precious', 'data are lost')
-    report(said.strip().replace('\n', '; '))
+    report(output.strip().replace('\n', '; '))
 
 
-def test_volume_move_cut(use_cluster):
+def test_volume_move_survives_interruption(use_cluster):
     """The new copy loses its power in the middle, and who was asked is killed: the move goes on. Then the owner fails."""
-    c = use_cluster(Moves())
+    c = use_cluster(VolumeMoveCluster())
     c.make()
     c.drbd.resync_s = 1000  # until the test interrupts it
     c.move('n2', 'n3', wait=False)
     c.wait('it to be copied', lambda: (c.copies('n1', 'db') or {}).get('n3') == 'copying')
-    check(c.has_copy('n2'), 'the former copy is gone before the new one is complete')
+    check(c.has_replica('n2'), 'the former copy is gone before the new one is complete')
     c.kill_agent('n4')
     c.power_off('n3')
     c.write('n1', 'db', b'newer')
     c.drbd.resync_s = 0.05
     c.start('n4')
     c.boot('n3')
-    c.wait_copies('n4', 'db', n1='complete', n3='complete')
-    c.wait('the former copy to be gone', lambda: not c.has_copy('n2'))
+    c.wait_replicas('n4', 'db', n1='complete', n3='complete')
+    c.wait('the former copy to be gone', lambda: not c.has_replica('n2'))
     c.power_off('n1')
     c.wait_group('n4', 'db', current=['n3'])
     check(c.read('n3', 'db') == b'newer', 'old data')
@@ -81,7 +81,7 @@ def test_volume_move_cut(use_cluster):
 
 def test_volume_move_back(use_cluster):
     """Taken back in the middle: the former copy begins with new metadata, since DRBD has counted for another one what it lacks."""
-    c = use_cluster(Moves())
+    c = use_cluster(VolumeMoveCluster())
     c.make()
     c.drbd.resync_s = 1000  # until the test interrupts it
     c.move('n2', 'n3', wait=False)
@@ -92,16 +92,16 @@ def test_volume_move_back(use_cluster):
     c.move('n3', 'n2')
     check(any('create-md' in words for words in c.drbd.nodes['n2'].log[before:]), 'it goes on with old metadata')
     check(c.copies('n4', 'db') == {'n1': 'complete', 'n2': 'complete'}, f'{c.volume("n4", "db")}')
-    check(not c.has_copy('n3'), 'half a copy stays')
+    check(not c.has_replica('n3'), 'half a copy stays')
     c.move('n2', 'n3')  # where all that was known of a copy is void now
     c.power_off('n1')
     c.wait_group('n4', 'db', current=['n3'])
     check(c.read('n3', 'db') == b'newer', 'old data')
 
 
-def test_volume_move_no_room(use_cluster):
+def test_volume_move_without_space(use_cluster):
     """A node without room for the copy: nothing has changed, and who asked is told why."""
-    c = use_cluster(Moves())
+    c = use_cluster(VolumeMoveCluster())
     c.make()
     c.drbd.nodes['n3'].free = 4 << 20
     refused = c.move('n2', 'n3', check=False)
@@ -114,44 +114,44 @@ def test_volume_move_no_room(use_cluster):
     report(refused.stderr.strip())
 
 
-def lose_copy(c):
+def lose_replica(c):
     """A volume on n1 and n2; then n2 is lost for good."""
-    ready(c)
+    start_cluster(c)
     c.cli('n4', 'volume', 'create', 'db', '8M')
-    c.wait_copies('n4', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n4', 'db', n1='complete', n2='complete')
     c.power_off('n2')
     c.wait_members('n4', ['n1', 'n3', 'n4'])
 
 
-def purge(c):
+def purge_volume(c):
     c.cli('n4', 'volume', 'delete', 'db', '--purge', '--yes')
-    c.wait('the copy on n1 to be gone', lambda: not c.has_copy('n1'))
+    c.wait('the copy on n1 to be gone', lambda: not c.has_replica('n1'))
 
 
 def test_purged_node_removed(use_cluster):
     """A lost node can be removed once its volumes are purged, and not while one can be restored."""
-    c = use_cluster(Moves())
+    c = use_cluster(VolumeMoveCluster())
     c.env['INVOCATION_ID'] = 'test'  # as systemd has it
-    lose_copy(c)
+    lose_replica(c)
     c.cli('n4', 'volume', 'delete', 'db', '--yes')
     c.cli('n4', 'fence', 'confirm', 'n2', '--i-checked-that-it-is-off')
     refused = c.cli('n4', 'node', 'remove', 'n2', '--yes', check=False)
     check(refused.returncode == 1 and 'n2 has a copy of volume db' in refused.stderr, f'{refused}')
     with Varlink(c.socket('n4')) as agent:
         refused = agent.call('VolumeDelete', volume='db', purge=True, forget=True)
-    check('error' in refused and c.has_copy('n1'), f'it was forgotten with its data: {refused}')
-    purge(c)
-    with Manager(c):
+    check('error' in refused and c.has_replica('n1'), f'it was forgotten with its data: {refused}')
+    purge_volume(c)
+    with FakeServiceManager(c):
         c.cli('n4', 'node', 'remove', 'n2', '--yes')
-        c.wait('all to know that', lambda: all(names(c, n) == ['n1', 'n3', 'n4'] for n in ('n1', 'n3', 'n4')))
+        c.wait('all to know that', lambda: all(known_node_names(c, n) == ['n1', 'n3', 'n4'] for n in ('n1', 'n3', 'n4')))
     check(not c.volume('n4', 'db'), 'the volume is still listed')
 
 
 def test_purged_node_replaced(use_cluster):
     """What is left of a purged volume is forgotten when a machine with empty disks takes the place of its lost node."""
-    c = use_cluster(Moves())
-    lose_copy(c)
-    purge(c)
+    c = use_cluster(VolumeMoveCluster())
+    lose_replica(c)
+    purge_volume(c)
     c.drbd.nodes['n2'].volumes.clear()
     replace_state(c, 'n2')
     c.boot('n2')

@@ -9,21 +9,21 @@ import time
 import pytest
 
 from lib import BUILD, VIP, Cluster, Varlink, check, report
-from standin import TOOLS, Standin
+from standin import TOOLS, FakeStorage
 
 pytestmark = pytest.mark.root
 
-DATA = 4096
+BLOCK_SIZE = 4096
 
 
-class Volumes(Cluster):
+class VolumeCluster(Cluster):
     """Two nodes with disks, and a witness."""
     DISKS = 2
 
     def __init__(self, more='', storage='storage = { volume_group = "vg0"; thin_pool = "pool"; };', **kw):
         super().__init__(nodes=self.DISKS + 1, witnesses=(f'{self.STEM}{self.DISKS + 1}',), more=storage + more, **kw)
         disks = self.names[:-1]
-        self.drbd = Standin(f'{self.dir}/drbd', disks, build=BUILD, netns={n: self.ns(n) for n in disks})
+        self.drbd = FakeStorage(f'{self.dir}/drbd', disks, build=BUILD, netns={n: self.ns(n) for n in disks})
 
     def own_mounts(self, node):
         """The agent gives its programs an environment of its own, so what plays DRBD stands where the system's programs are."""
@@ -39,7 +39,7 @@ class Volumes(Cluster):
 
     def close(self):
         if self.drbd:
-            self.end_all()
+            self.kill_all_processes()
             self.drbd.close()
             self.drbd = None
         super().close()
@@ -67,7 +67,7 @@ class Volumes(Cluster):
         v = self.volume(node, name)
         return v and {c['server']: c['state'] for c in v['copies']}
 
-    def wait_copies(self, node, name, **wanted):
+    def wait_replicas(self, node, name, **wanted):
         return self.wait(f'{name} to be {wanted}', lambda: self.copies(node, name) == wanted)
 
     def within(self, node, script, data=b''):
@@ -78,25 +78,25 @@ class Volumes(Cluster):
         return r.stdout
 
     def write(self, node, name, data):
-        self.within(node, f'dd of=/dev/holdfast/volume/{name} bs={DATA} conv=notrunc,fsync status=none', data.ljust(DATA, b'\0'))
+        self.within(node, f'dd of=/dev/holdfast/volume/{name} bs={BLOCK_SIZE} conv=notrunc,fsync status=none', data.ljust(BLOCK_SIZE, b'\0'))
 
     def read(self, node, name):
-        return self.within(node, f'dd if=/dev/holdfast/volume/{name} bs={DATA} count=1 status=none').rstrip(b'\0')
+        return self.within(node, f'dd if=/dev/holdfast/volume/{name} bs={BLOCK_SIZE} count=1 status=none').rstrip(b'\0')
 
 
-def ready(c):
+def start_cluster(c):
     c.up()
     for n in c.names:
         c.wait_members(n, c.names)
 
 
 @pytest.mark.slow
-def test_volume(use_cluster):
+def test_volume_lifecycle(use_cluster):
     """One command makes a volume; it moves with its data when its node dies, and a deleted one comes back."""
-    c = use_cluster(Volumes())
-    ready(c)
+    c = use_cluster(VolumeCluster())
+    start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '64M', '--thin', '--wait')
-    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
     owner = c.wait_group('n1', 'db')['current']
     c.write(owner, 'db', b'precious')
     for _ in range(2):  # the second time there is nothing to do
@@ -106,15 +106,15 @@ def test_volume(use_cluster):
             job = agent.call('VolumeSnapshot', volume='db', name=name)['parameters']['job']
             reply = agent.call('JobGet', job=job, wait_us=15000000)['parameters']
             check(reply['job'].get('state') == 'succeeded', f'the job is {reply}')
-    heir = 'n2' if owner == 'n1' else 'n1'
+    peer = 'n2' if owner == 'n1' else 'n1'
     c.power_off(owner)
-    c.wait_group(heir, 'db', current=[heir])
-    check(c.read(heir, 'db') == b'precious', 'data are lost')
-    c.write(heir, 'db', b'newer')
+    c.wait_group(peer, 'db', current=[peer])
+    check(c.read(peer, 'db') == b'precious', 'data are lost')
+    c.write(peer, 'db', b'newer')
     c.boot(owner)
-    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
     c.cli('n3', 'group', 'move', 'db', owner)
-    c.wait_group(heir, 'db', current=[owner])
+    c.wait_group(peer, 'db', current=[owner])
     check(c.read(owner, 'db') == b'newer', 'old data')
     c.cli('n1', 'volume', 'delete', 'db', '--yes', '--wait')
     c.cli('n1', 'volume', 'restore', 'db', '--wait')
@@ -124,36 +124,36 @@ def test_volume(use_cluster):
     c.wait('it to be gone', lambda: c.volume('n1', 'db') is None)
 
 
-def test_volume_cut(use_cluster):
+def test_volume_owner_isolated(use_cluster):
     """An owner that is cut off acknowledges nothing more, gives the volume up, and its copy is brought up to date."""
-    c = use_cluster(Volumes())
-    ready(c)
+    c = use_cluster(VolumeCluster())
+    start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')
     owner = c.wait_group('n3', 'db')['current']
-    heir = 'n2' if owner == 'n1' else 'n1'
+    peer = 'n2' if owner == 'n1' else 'n1'
     c.write(owner, 'db', b'one')
     c.cut(owner)
     c.drbd.cut('n1', 'n2')
-    c.wait_group('n3', 'db', current=[heir])
-    check(c.read(heir, 'db') == b'one', 'data are lost')
-    c.write(heir, 'db', b'two')
+    c.wait_group('n3', 'db', current=[peer])
+    check(c.read(peer, 'db') == b'one', 'data are lost')
+    c.write(peer, 'db', b'two')
     c.wait('the old owner to give it up', lambda: not c.drbd.nodes[owner].tops)
     c.mend(owner)
     c.drbd.mend('n1', 'n2')
-    c.wait_copies('n3', 'db', n1='complete', n2='complete')
-    check(c.read(heir, 'db') == b'two', 'the wrong copy was kept')
+    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    check(c.read(peer, 'db') == b'two', 'the wrong copy was kept')
     report(f'taken over from {owner}, whose copy was brought up to date')
 
 
 @pytest.mark.slow
-def test_volume_kept(use_cluster):
+def test_volume_survives_config_changes(use_cluster):
     """People's changes leave volumes alone, also a file put in place by hand; an order goes on if who was asked dies."""
-    c = use_cluster(Volumes())
-    ready(c)
+    c = use_cluster(VolumeCluster())
+    start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '64M')
     c.kill_agent('n3')
     c.start('n3')
-    c.wait_copies('n1', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n1', 'db', n1='complete', n2='complete')
     c.wait_group('n1', 'db')
     c.detection = '400ms'
     new = f'{c.dir}/new.conf'
@@ -161,34 +161,34 @@ def test_volume_kept(use_cluster):
         f.write(c.config_text('n1'))
     c.wait_members('n1', c.names)
     c.cli('n1', 'config', 'apply', new, '--yes')
-    c.wait_copies('n2', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n2', 'db', n1='complete', n2='complete')
     c.wait_group('n2', 'db')
     c.kill_agent('n2')
     c.write_config('n2')
     c.start('n2')
     c.wait_members('n2', c.names)
-    c.wait_copies('n2', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n2', 'db', n1='complete', n2='complete')
     c.wait_group('n2', 'db')
 
 
 @pytest.mark.slow
-def test_volume_waits(use_cluster):
+def test_volume_creation_waits_for_node(use_cluster):
     """A volume is created while one of its nodes is off: who waits for it is told so, and it is finished when the node is back."""
-    c = use_cluster(Volumes())
-    ready(c)
+    c = use_cluster(VolumeCluster())
+    start_cluster(c)
     c.power_off('n2')
     c.wait_members('n1', ['n1', 'n3'])
     log = f'{c.dir}/create'
-    order = c.spawn('n3', [f'{BUILD}/bin/holdfast', '--socket', c.socket('n3'), 'volume', 'create', 'db', '8M', '--wait'], 'create')
+    creation = c.spawn('n3', [f'{BUILD}/bin/holdfast', '--socket', c.socket('n3'), 'volume', 'create', 'db', '8M', '--wait'], 'create')
 
     def told():
         with open(log, encoding='utf-8') as f:
             return f.read()
     c.wait('the reason', lambda: 'n2' in told())
-    said = told()
+    output = told()
     c.boot('n2')
-    c.wait('its end', lambda: order.poll() == 0)
-    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    c.wait('its end', lambda: creation.poll() == 0)
+    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
     c.power_off('n2')
     c.wait_members('n1', ['n1', 'n3'])
     c.cli('n1', 'volume', 'delete', 'db', '--purge', '--yes')
@@ -197,16 +197,16 @@ def test_volume_waits(use_cluster):
     c.cli('n1', 'volume', 'create', 'db', '16M')  # its name is free, whatever becomes of n2
     check(c.volume('n1', 'db')['bytes'] == 16 << 20, 'that is the old one')
     c.boot('n2')
-    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
     c.wait('the old one to be gone', lambda: len(json.loads(c.cli('n3', 'volume', 'list', '--json').stdout)['volumes']) == 1)
-    report(said.strip())
+    report(output.strip())
 
 
 @pytest.mark.slow
 def test_volume_resize(use_cluster):
     """Without room on one node, or while it is off, a volume keeps its size, and who wants more is told why."""
-    c = use_cluster(Volumes())
-    ready(c)
+    c = use_cluster(VolumeCluster())
+    start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')
     c.wait_group('n3', 'db')
 
@@ -216,22 +216,22 @@ def test_volume_resize(use_cluster):
         check(c.volume('n3', 'db')['bytes'] == 8 << 20, f'the new size stays: {c.volume("n3", "db")}')
         return r.stderr.strip()
     c.drbd.nodes['n2'].free = 12 << 20
-    said = refused('12MiB left')
+    output = refused('12MiB left')
     c.drbd.nodes['n2'].free = 1 << 30
     c.power_off('n2')
     c.wait_members('n1', ['n1', 'n3'])
-    said += '; ' + refused('cannot reach')
+    output += '; ' + refused('cannot reach')
     c.boot('n2')
-    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
     c.cli('n3', 'volume', 'resize', 'db', '64M', '--wait', '--timeout', '60')
-    report(said)
+    report(output)
 
 
 @pytest.mark.slow
-def test_volume_full(use_cluster):
+def test_full_thin_pool_is_reported(use_cluster):
     """A thin pool that is nearly full: its node says so, until there is room again."""
-    c = use_cluster(Volumes())
-    ready(c)
+    c = use_cluster(VolumeCluster())
+    start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
     for percent, status in ((94.6, 'the thin pool of volumes on this node is 95 % full'), (20, 'healthy')):
         c.drbd.nodes['n2'].pool_percent = percent
@@ -240,10 +240,10 @@ def test_volume_full(use_cluster):
 
 
 @pytest.mark.slow
-def test_volume_killed(use_cluster):
+def test_snapshot_fails_when_daemon_is_killed(use_cluster):
     """The agent that makes a snapshot is killed: the next one goes on where it was, and says that the snapshot has failed."""
-    c = use_cluster(Volumes())
-    ready(c)
+    c = use_cluster(VolumeCluster())
+    start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
     owner = c.wait_group('n3', 'db')['current']
     kernel = c.drbd.nodes[owner]
@@ -265,10 +265,10 @@ def test_volume_killed(use_cluster):
 
 
 @pytest.mark.slow
-def test_volume_half_snapshot(use_cluster):
+def test_partial_snapshot_can_be_retried(use_cluster):
     """One that only some copies could make is none, and can be made again."""
-    c = use_cluster(Volumes())
-    ready(c)
+    c = use_cluster(VolumeCluster())
+    start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
     c.wait_group('n3', 'db')
     kernel = c.drbd.nodes['n2']
@@ -284,8 +284,8 @@ def test_volume_half_snapshot(use_cluster):
 @pytest.mark.slow
 def test_volume_duplicate_snapshot_name(use_cluster):
     """A node was away while a snapshot was removed and made anew: its old one is not taken for the new one."""
-    c = use_cluster(Volumes())
-    ready(c)
+    c = use_cluster(VolumeCluster())
+    start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
     c.wait_group('n3', 'db')
     c.cli('n3', 'volume', 'snapshot', 'db', 'nightly', '--wait')
@@ -297,7 +297,7 @@ def test_volume_duplicate_snapshot_name(use_cluster):
         c.cli('n3', 'volume', 'snapshot', 'db', 'nightly', *how, '--wait')
     c.start('n2')
     c.wait('n2 to join', lambda: c.cli('n2', 'server', 'start', 'n2', '--wait', check=False).returncode == 0)
-    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
     c.cli('n3', 'group', 'stop', 'db', '--wait')
 
     def places():
@@ -317,7 +317,7 @@ def test_volume_duplicate_snapshot_name(use_cluster):
 
 
 @contextlib.contextmanager
-def overtaken(c, node, method, words, **parameters):
+def invalidated_job(c, node, method, words, **parameters):
     """An order about db waits for its turn behind a slow snapshot of volume other, whose group is stopped, on `node`. What is done
     meanwhile makes the order wrong: it has to fail with `words`, before any of its steps has touched a copy."""
     kernel = c.drbd.nodes[node]
@@ -335,9 +335,9 @@ def overtaken(c, node, method, words, **parameters):
     check(end['state'] == 'failed' and words in end['message'], f'the job is {end}')
 
 
-def with_other(c):
+def create_two_volumes(c):
     """The volumes that overtaken() needs. Returns who has db."""
-    ready(c)
+    start_cluster(c)
     for name in ('db', 'other'):
         c.cli('n3', 'volume', 'create', name, '8M', '--thin', '--wait')
     c.cli('n3', 'group', 'stop', 'other', '--wait')
@@ -345,15 +345,15 @@ def with_other(c):
 
 
 @pytest.mark.slow
-def test_volume_restore_late(use_cluster):
+def test_queued_restore_fails_if_volume_in_use(use_cluster):
     """While a restore waits for its turn the group is started: the volume keeps its data."""
-    c = use_cluster(Volumes())
-    owner = with_other(c)
+    c = use_cluster(VolumeCluster())
+    owner = create_two_volumes(c)
     c.write(owner, 'db', b'old')
     c.cli('n3', 'volume', 'snapshot', 'db', 'monday', '--wait')
     c.write(owner, 'db', b'new')
     c.cli('n3', 'group', 'stop', 'db', '--wait')
-    with overtaken(c, owner, 'VolumeRestore', 'volume db is in use', snapshot='monday'):
+    with invalidated_job(c, owner, 'VolumeRestore', 'volume db is in use', snapshot='monday'):
         c.cli('n3', 'group', 'start', 'db', owner, '--wait')
     for command in ('stop', 'start'):
         c.cli('n3', 'group', command, 'db', '--wait')
@@ -363,15 +363,15 @@ def test_volume_restore_late(use_cluster):
 @pytest.mark.slow
 def test_volume_restore(use_cluster):
     """Snapshots by a node without a copy: listed, read, and written back, though the agent that does it is killed."""
-    c = use_cluster(Volumes())
-    ready(c)
+    c = use_cluster(VolumeCluster())
+    start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
     owner = c.wait_group('n3', 'db')['current']
-    folder, device = f'{c.dir}/files', '/dev/holdfast/volume/db'
-    os.makedirs(folder)
+    directory, device = f'{c.dir}/files', '/dev/holdfast/volume/db'
+    os.makedirs(directory)
 
     def put(word):
-        c.within(owner, f'mount {device} {folder} && echo {word} > {folder}/word && umount {folder}')
+        c.within(owner, f'mount {device} {directory} && echo {word} > {directory}/word && umount {directory}')
     c.within(owner, f'mkfs.ext4 -q {device}')
     put('old')
     c.cli('n3', 'volume', 'snapshot', 'db', 'monday', '--wait')
@@ -389,9 +389,9 @@ def test_volume_restore(use_cluster):
     c.cli('n3', 'volume', 'snapshot', 'db', '--keep-for', '500ms')
     c.wait('the older one to go', lambda: first not in snapshots())
     check('monday' in snapshots() and len(snapshots()) == 2, f'{snapshots()}')
-    said = c.cli('n3', 'volume', 'snapshot', 'db', 'monday', '--mount', folder).stdout
-    on = 'n1' if ' on n1 ' in said else 'n2'
-    check(c.within(on, f'cat {folder}/word; umount {folder}') == b'old\n', 'the snapshot has other data')
+    output = c.cli('n3', 'volume', 'snapshot', 'db', 'monday', '--mount', directory).stdout
+    on = 'n1' if ' on n1 ' in output else 'n2'
+    check(c.within(on, f'cat {directory}/word; umount {directory}') == b'old\n', 'the snapshot has other data')
     back = ('volume', 'restore', 'db', 'monday', '--yes')
     refused = c.cli('n3', *back, check=False)
     check(refused.returncode == 1 and 'is in use' in refused.stderr, f'{refused}')
@@ -410,8 +410,8 @@ def test_volume_restore(use_cluster):
     c.wait_members(owner, c.names)
     owner = c.wait_group(owner, 'db')['current']
     c.wait('the volume', lambda: os.path.islink(f'{c.drbd.nodes[owner].folder}/holdfast/volume/db'))
-    check(c.within(owner, f'mount {device} {folder}; cat {folder}/word; umount {folder}') == b'old\n', 'it has not got its data back')
-    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    check(c.within(owner, f'mount {device} {directory}; cat {directory}/word; umount {directory}') == b'old\n', 'it has not got its data back')
+    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
     c.wait('the event about the rollback', lambda: c.events(owner, 'volume-back'))
     names = sorted(s['name'] for s in json.loads(c.cli('n3', 'volume', 'snapshots', '--json').stdout)['snapshots'])
     check(len(names) == 3 and names[1].startswith('lost-'), f'what was there before is not kept: {names}')
@@ -421,39 +421,39 @@ def test_volume_restore(use_cluster):
 @pytest.mark.slow
 def test_volume_restore_backing_device(use_cluster):
     """A file system on a volume that gets older data back is mounted when they are there, though a node was off when that was ordered."""
-    c = use_cluster(Volumes())
-    ready(c)
+    c = use_cluster(VolumeCluster())
+    start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '64M', '--thin', '--wait')
     owner = c.wait_group('n3', 'db')['current']
-    folder, device = f'{c.dir}/srv', '/dev/holdfast/volume/db'
-    os.makedirs(folder)
+    directory, device = f'{c.dir}/srv', '/dev/holdfast/volume/db'
+    os.makedirs(directory)
     c.within(owner, f'mkfs.ext4 -q {device}')
     c.groups = (f'( {{ name = "app"; nodes = [ "n1", "n2" ]; resources = ( {{ type = "volume"; name = "disk"; volume = "db"; }}, '
-                f'{{ type = "disk"; name = "files"; device = "{device}"; mount_point = "{folder}"; depends = "disk"; }} ); }} )')
+                f'{{ type = "disk"; name = "files"; device = "{device}"; mount_point = "{directory}"; depends = "disk"; }} ); }} )')
     with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n1'))
     c.cli('n1', 'config', 'apply', f'{c.dir}/new.conf', '--yes', '--stop-groups')
     owner = c.wait_group('n3', 'app')['current']
-    c.within(owner, f'mountpoint -q {folder} && echo old >{folder}/word && sync')
+    c.within(owner, f'mountpoint -q {directory} && echo old >{directory}/word && sync')
     c.cli('n3', 'volume', 'snapshot', 'db', 'monday', '--wait')
-    c.within(owner, f'echo new >{folder}/word && sync')
+    c.within(owner, f'echo new >{directory}/word && sync')
     c.cli('n3', 'group', 'stop', 'app', '--wait')
     c.power_off('n2')
     c.wait_members('n1', ['n1', 'n3'])
     c.cli('n3', 'volume', 'restore', 'db', 'monday', '--yes')
     c.boot('n2')
-    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
     c.cli('n3', 'group', 'start', 'app', 'n1')
-    c.wait('the file system', lambda: os.path.ismount(f'/proc/{c.tree("n1")[0]}/root{folder}'))
-    check(c.within('n1', f'cat {folder}/word') == b'old\n', 'it has other data')
+    c.wait('the file system', lambda: os.path.ismount(f'/proc/{c.tree("n1")[0]}/root{directory}'))
+    check(c.within('n1', f'cat {directory}/word') == b'old\n', 'it has other data')
     check(not c.events('n1', 'resource-start-failed'), 'it was started too early')
 
 
 @pytest.mark.slow
-def test_volume_group_stays(use_cluster):
+def test_volume_group_change_is_rejected(use_cluster):
     """Another volume group would hide the data of a volume: `config check` and `apply` say so."""
-    c = use_cluster(Volumes())
-    ready(c)
+    c = use_cluster(VolumeCluster())
+    start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')
     new = f'{c.dir}/new.conf'
     with open(new, 'w', encoding='utf-8') as f:
@@ -464,10 +464,10 @@ def test_volume_group_stays(use_cluster):
     report(refused.stderr.strip())
 
 
-def test_volume_first(use_cluster):
+def test_first_volume_is_added_online(use_cluster):
     """From a cluster that serves an address to a volume in it: one command, and the address answers all the time."""
-    c = use_cluster(Volumes(storage=''))
-    ready(c)
+    c = use_cluster(VolumeCluster(storage=''))
+    start_cluster(c)
     c.wait_stable()
     refused = c.cli('n3', 'volume', 'create', 'db', '8M', check=False)
     check(refused.returncode == 1 and '--volume-group' in refused.stderr, f'{refused}')
@@ -482,7 +482,7 @@ def test_volume_first(use_cluster):
     # Only lost requests count. A delayed process answers late, but it answers.
     lost, asked = w.lost(since, until)
     check(lost / asked * (until - since) < 300000, f'{lost} of {asked} requests were lost')
-    c.wait_copies('n1', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n1', 'db', n1='complete', n2='complete')
     again = c.cli('n3', 'volume', 'create', 'more', '8M', '--volume-group', 'vg1', check=False)
     check(again.returncode == 1 and 'has volume group "vg0"' in again.stderr, f'{again}')
     gone = c.cli('n3', 'node', 'remove', 'n2', '--yes', check=False)
@@ -491,41 +491,41 @@ def test_volume_first(use_cluster):
 
 
 @pytest.mark.slow
-def test_volume_split(use_cluster):
+def test_volume_split_brain_is_healed(use_cluster):
     """A person has used the older copy: its data stay, once both nodes are in the cluster and he says so."""
-    c = use_cluster(Volumes())
-    owner = with_other(c)
-    heir = 'n2' if owner == 'n1' else 'n1'
-    c.power_off(heir)
+    c = use_cluster(VolumeCluster())
+    owner = create_two_volumes(c)
+    peer = 'n2' if owner == 'n1' else 'n1'
+    c.power_off(peer)
     alone = c.drbd.nodes[owner]
-    c.wait('writes to go on alone', lambda: c.copies('n3', 'db')[heir] != 'complete' and not any(r.frozen for r in alone.resources.values()))
+    c.wait('writes to go on alone', lambda: c.copies('n3', 'db')[peer] != 'complete' and not any(r.frozen for r in alone.resources.values()))
     c.write(owner, 'db', b'lost')
     c.power_off(owner)
-    c.boot(heir)
-    c.wait('it to be taken', lambda: c.cli('n3', 'volume', 'promote', 'db', heir, '--accept-data-loss', check=False).returncode == 0)
-    c.wait_group('n3', 'db', current=[heir])
-    c.write(heir, 'db', b'kept')
+    c.boot(peer)
+    c.wait('it to be taken', lambda: c.cli('n3', 'volume', 'promote', 'db', peer, '--accept-data-loss', check=False).returncode == 0)
+    c.wait_group('n3', 'db', current=[peer])
+    c.write(peer, 'db', b'kept')
     c.boot(owner)
     c.wait('the split to be told', lambda: 'split' in c.copies('n3', 'db').values())
-    heal = ('volume', 'heal', 'db', '--keep', heir, '--wait')
+    heal = ('volume', 'heal', 'db', '--keep', peer, '--wait')
     out = f'node {owner} has a copy of volume db, and is not in the cluster'
-    c.wait_copies('n3', 'other', n1='complete', n2='complete')
-    with overtaken(c, heir, 'VolumeHeal', out, keep=heir):
+    c.wait_replicas('n3', 'other', n1='complete', n2='complete')
+    with invalidated_job(c, peer, 'VolumeHeal', out, keep=peer):
         c.cli('n3', 'server', 'stop', owner, '--yes', '--wait')
-    said = c.cli('n3', *heal, check=False).stderr
-    check(out in said, said)
+    output = c.cli('n3', *heal, check=False).stderr
+    check(out in output, output)
     c.cli('n3', 'server', 'start', owner, '--wait')
     c.wait('both to be there', lambda: c.cli('n3', *heal, check=False).returncode == 0)
-    c.wait_copies('n3', 'db', n1='complete', n2='complete')
-    check(c.read(heir, 'db') == b'kept', 'the wrong copy was kept')
-    report(f'the data of {heir} stay')
+    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    check(c.read(peer, 'db') == b'kept', 'the wrong copy was kept')
+    report(f'the data of {peer} stay')
 
 
 @pytest.mark.slow
-def test_volume_links(use_cluster):
+def test_replication_link_selection(use_cluster):
     """The copies keep off the clients' link; where they are told to use it all the same they leave it when it fails, and the group moves."""
-    c = use_cluster(Volumes(links=2))
-    ready(c)
+    c = use_cluster(VolumeCluster(links=2))
+    start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')
     kernels = [c.drbd.nodes[n] for n in ('n1', 'n2')]
 
@@ -545,15 +545,15 @@ def test_volume_links(use_cluster):
     apply('copy_link = 1;')
     c.wait('the link that was asked for', lambda: goes_by('10.90.'))
     owner = c.wait_group('n3', 'web')['current']
-    heir = 'n2' if owner == 'n1' else 'n1'
+    peer = 'n2' if owner == 'n1' else 'n1'
     c.write(owner, 'db', b'one')
     c.cut(owner, 0)
     c.drbd.cut('n1', 'n2', '10.90.')
     begin = time.monotonic()
-    c.wait_group('n3', 'web', current=[heir])
+    c.wait_group('n3', 'web', current=[peer])
     took = time.monotonic() - begin
-    check(c.read(heir, 'db') == b'one', 'data are lost')
+    check(c.read(peer, 'db') == b'one', 'data are lost')
     c.wait('the other link to be used', lambda: goes_by('10.91.'))
     c.power_off(owner)
-    c.write(heir, 'db', b'two')
+    c.write(peer, 'db', b'two')
     report(f'moved in {took:.1f} s')

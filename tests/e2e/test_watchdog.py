@@ -13,7 +13,7 @@ from lib import BIN, Cluster, Failure, build_helper, report
 
 pytestmark = pytest.mark.root
 
-KEYS = 'watchdog = {{ device = "{}"; timeout = "{}s"; }};'
+WATCHDOG_CONFIG = 'watchdog = {{ device = "{}"; timeout = "{}s"; }};'
 
 
 def check(condition, what):
@@ -21,7 +21,7 @@ def check(condition, what):
         raise Failure(what)
 
 
-class Device:
+class FakeWatchdog:
     """What happened to it, as (microseconds, what, number)."""
 
     def __init__(self, cluster, node, *options):
@@ -52,7 +52,7 @@ class Device:
         self.process.wait(60)
 
 
-class Watched(Cluster):
+class WatchdogCluster(Cluster):
     """Three nodes, each with a watchdog; the hosts may have the group, of one program."""
 
     STARTUP_WAIT = '60s'  # so that the group starts on n1 even if n1 starts late
@@ -65,19 +65,19 @@ class Watched(Cluster):
         self.make_service()
         names = ', '.join(f'"{n}"' for n in hosts)
         self.groups = f'( {{ name = "g"; nodes = [ {names} ]; resources = ( {self.service("svc")} ); }} )'
-        self.devices = {n: Device(self, n, *options) for n in self.names}
+        self.devices = {n: FakeWatchdog(self, n, *options) for n in self.names}
         self.device = self.devices['n1']
 
     def config_text(self, node):
-        return super().config_text(node).replace('agent = {', 'agent = { ' + KEYS.format(self.devices[node].path, self.seconds), 1)
+        return super().config_text(node).replace('agent = {', 'agent = { ' + WATCHDOG_CONFIG.format(self.devices[node].path, self.seconds), 1)
 
     def close(self):
-        self.end_all()  # who has it open
+        self.kill_all_processes()  # who has it open
         while self.devices:
             self.devices.popitem()[1].end()
         super().close()
 
-    def owned(self, feeds=3):
+    def start_and_wait_fed(self, feeds=3):
         """The group on n1, and the device fed."""
         self.up()
         self.wait('the group on n1', lambda: self.running('svc') == ['n1'])
@@ -94,7 +94,7 @@ class Watched(Cluster):
               f'reset {late} ms after it was last fed: {self.device.lines()}')
         return late
 
-    def end_agents(self):
+    def stop_daemons(self):
         for n in self.names:
             if self.agents[n].poll() is None:
                 self.agents[n].send_signal(signal.SIGTERM)
@@ -105,10 +105,10 @@ class Watched(Cluster):
         return self.wait(f'event {name}', lambda: self.events('n1', name))[0]
 
 
-def test_watchdog_frozen(use_cluster):
+def test_watchdog_resets_node_with_hung_daemon(use_cluster):
     """Fed a quarter of its time apart while all is well; not at all when the agent does not run."""
-    c = use_cluster(Watched())
-    c.owned()
+    c = use_cluster(WatchdogCluster())
+    c.start_and_wait_fed()
     check(c.device.all('timeout')[0][2] == 1 and len(c.device.all('open')) == 1, f'{c.device.lines()}')
     feeds = [t for t, _, _ in c.device.all('feed')]
     gaps = sorted((b - a) / 1000 for a, b in zip(feeds, feeds[1:]))
@@ -124,10 +124,10 @@ def test_watchdog_frozen(use_cluster):
 
 
 @pytest.mark.slow
-def test_watchdog_killed(use_cluster):
+def test_watchdog_is_adopted_after_kill(use_cluster):
     """kill -9 leaves it ticking; the next agent takes it over as it is; in good order it is disarmed."""
-    c = use_cluster(Watched(hosts=('n1',), seconds=8))
-    c.owned(feeds=0)
+    c = use_cluster(WatchdogCluster(hosts=('n1',), seconds=8))
+    c.start_and_wait_fed(feeds=0)
     c.kill_agent('n1')
     c.wait('the close', lambda: c.device.all('close'))
     check(c.device.all('close')[0][2] == 0 and not c.device.all('write', 'disable'), f'{c.device.lines()}')
@@ -143,9 +143,9 @@ def test_watchdog_killed(use_cluster):
 
 
 @pytest.mark.slow
-def test_watchdog_killed_permanently(use_cluster):
+def test_watchdog_resets_if_daemon_stays_dead(use_cluster):
     """kill -9, and nobody comes. With nowayout also after the best of ends."""
-    c = use_cluster(Watched(options=['nowayout'], hosts=('n1',), seconds=5))
+    c = use_cluster(WatchdogCluster(options=['nowayout'], hosts=('n1',), seconds=5))
     c.up()
     c.wait('feeding', lambda: c.device.all('feed'))
     c.agents['n1'].send_signal(signal.SIGTERM)
@@ -163,8 +163,8 @@ def test_watchdog_killed_permanently(use_cluster):
 @pytest.mark.slow
 def test_watchdog_lost_lease(use_cluster):
     """What does not stop when the lease is over is reset before another node has it; what stops in time is not."""
-    c = use_cluster(Watched(seconds=4))  # the first stop must end within this time
-    c.owned(feeds=1)
+    c = use_cluster(WatchdogCluster(seconds=4))  # the first stop must end within this time
+    c.start_and_wait_fed(feeds=1)
     c.order('svc', 'slow-stop')
     c.block('n1')
     c.wait_event('watchdog-silent')
@@ -187,41 +187,41 @@ def test_watchdog_lost_lease(use_cluster):
     c.power_off('n1')
     os.unlink(f'{c.dir}/svc.on.n1')  # with the machine
     c.wait('the group on n2', lambda: c.running('svc') == ['n2'])
-    check(not c.doubles(), 'it ran twice')
+    check(not c.double_starts(), 'it ran twice')
     report(f'reset {late:.0f} ms after it was last fed, n2 has it {(time.monotonic() - reset) * 1000:.0f} ms later')
 
 
 @pytest.mark.slow
 def test_watchdog_in_use(use_cluster):
     """By somebody else: said who. Without it only what does not rely on it is run."""
-    c = use_cluster(Watched())
-    mine = os.open(c.device.path, os.O_RDWR)
+    c = use_cluster(WatchdogCluster())
+    device_fd = os.open(c.device.path, os.O_RDWR)
     try:
         c.up()
         check(c.agents['n1'].wait(60) == 75, 'exit status')
         with open(f'{c.dir}/n1.log', encoding='utf-8') as f:
-            said = f.read()
+            log_text = f.read()
         with open('/proc/self/comm', encoding='utf-8') as f:
-            who = f'{c.device.path[:30]} is in use by {f.read().strip()} (pid {os.getpid()})'
-        check(who in said and 'group g requires a watchdog' in said, said)
+            in_use_message = f'{c.device.path[:30]} is in use by {f.read().strip()} (pid {os.getpid()})'
+        check(in_use_message in log_text and 'group g requires a watchdog' in log_text, log_text)
         c.groups = c.groups.replace('nodes =', 'accept_split_brain_risk = true; nodes =')
-        c.end_agents()
+        c.stop_daemons()
         for n in c.names:
             c.write_config(n)
             c.start(n)
         c.wait_members('n1', c.names)
-        check(who in str(c.wait_event('watchdog-refused')), f'{c.events("n1", "watchdog-refused")}')
-        c.wait('the warning', lambda: any(who in w for w in c.status('n1')['warnings']))
+        check(in_use_message in str(c.wait_event('watchdog-refused')), f'{c.events("n1", "watchdog-refused")}')
+        c.wait('the warning', lambda: any(in_use_message in w for w in c.status('n1')['warnings']))
         check(not c.device.all('timeout', 'feed', 'write'), f'{c.device.lines()}')
     finally:
-        os.close(mine)
+        os.close(device_fd)
 
 
 @pytest.mark.slow
-def test_watchdog_final(use_cluster):
+def test_watchdog_reset_on_quorum_loss(use_cluster):
     """on_quorum_loss = "watchdog-reset": not fed again, stopped or not."""
-    c = use_cluster(Watched(loss='watchdog-reset', hosts=('n1',)))
-    c.owned()
+    c = use_cluster(WatchdogCluster(loss='watchdog-reset', hosts=('n1',)))
+    c.start_and_wait_fed()
     c.block('n1')
     late = c.wait_reset()
     for name in ('quorum-loss', 'power-action'):
@@ -233,7 +233,7 @@ def test_watchdog_final(use_cluster):
 @pytest.mark.slow
 def test_watchdog_ignores_timeout(use_cluster):
     """The device reports the timeout that was set, but its countdown shows another one (W6)."""
-    c = use_cluster(Watched(options=['countdown=60'], seconds=2))
+    c = use_cluster(WatchdogCluster(options=['countdown=60'], seconds=2))
     c.up()
     reason = ('group g is not protected if holdfastd hangs on n1: its watchdog fails: '
               'the device does not count down')
@@ -243,7 +243,7 @@ def test_watchdog_ignores_timeout(use_cluster):
     c.wait('the group to run all the same', lambda: c.running('svc'))
 
 
-def inherit(c, node):
+def start_with_open_device(c, node):
     """Starts the agent with the open device, as one that executes itself again does."""
     fd = os.open(c.devices[node].path, os.O_RDWR)
     os.set_inheritable(fd, True)
@@ -259,11 +259,11 @@ def inherit(c, node):
 @pytest.mark.slow
 def test_watchdog_inherited(use_cluster):
     """By its descriptor: never closed in between, its time set with the first feeding; disarmed if nobody wants it any more."""
-    c = use_cluster(Watched(hosts=('n1',), seconds=4))
+    c = use_cluster(WatchdogCluster(hosts=('n1',), seconds=4))
     c.up(start=False)
-    inherit(c, 'n1')
-    c.write_config('n2', c.config_text('n2').replace(KEYS.format(c.devices['n2'].path, c.seconds), '').replace('8008ms', '1s'))
-    inherit(c, 'n2')
+    start_with_open_device(c, 'n1')
+    c.write_config('n2', c.config_text('n2').replace(WATCHDOG_CONFIG.format(c.devices['n2'].path, c.seconds), '').replace('8008ms', '1s'))
+    start_with_open_device(c, 'n2')
     c.start('n3')
     c.wait('feeding', lambda: c.device.all('feed'))
     what = [x[1:] for x in c.device.all('open', 'close', 'timeout', 'write')]

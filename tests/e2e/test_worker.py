@@ -10,29 +10,29 @@ import pytest
 
 import loop_device
 import test_kernel
-from lib import BIN, VIP, Cluster, check, never_two, sh
-from test_groups import Services, group, script
+from lib import BIN, VIP, Cluster, check, check_single_owner, sh
+from test_groups import ServiceCluster, group_config, script_monitor
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-SHUTDOWN, AT_ONCE = 0x8004587d, 2  # of ext4: every later read fails
+EXT4_IOC_SHUTDOWN, EXT4_NOLOGFLUSH = 0x8004587d, 2  # of ext4: every later read fails
 
 
-def cluster():
+def make_monitored_cluster():
     def monitors(c):
-        return [script('own', [f'{c.dir}/svc', 'sapp', 'look'], 'target = "sapp"; restarts = 0; failovers = "nodes";'),
-                script('probe', [f'{c.dir}/svc', 'node', 'look'], 'nodes = [ "n1" ]; recovery = "none";'),
-                script('idle', ['/bin/true'], 'nodes = [ "n2" ]; recovery = "none";')]
-    return Services(lambda c: [group('app', [c.service('sapp')])], monitors=monitors)
+        return [script_monitor('own', [f'{c.dir}/svc', 'sapp', 'look'], 'target = "sapp"; restarts = 0; failovers = "nodes";'),
+                script_monitor('probe', [f'{c.dir}/svc', 'node', 'look'], 'nodes = [ "n1" ]; recovery = "none";'),
+                script_monitor('idle', ['/bin/true'], 'nodes = [ "n2" ]; recovery = "none";')]
+    return ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])], monitors=monitors)
 
 
-def read(path):
+def read_text(path):
     with open(path, encoding='utf-8') as f:
         return f.read()
 
 
-def orders(c):
-    return [told for told in c.told('sapp') if told[1] != 'look']
+def start_stop_actions(c):
+    return [actions for actions in c.told('sapp') if actions[1] != 'look']
 
 
 def copy_programs(c, *programs):
@@ -43,15 +43,15 @@ def copy_programs(c, *programs):
     c.programs['n1'] = f'{c.dir}/bin'
 
 
-def begin(c, *programs):
+def start_with_group_on_n1(c, *programs):
     copy_programs(c, *programs)
     c.up().ready('app')
     c.cli('n2', 'group', 'move', 'app', 'n1', '--wait', check=False)
     c.wait_group('n2', 'app', current=['n1'])
-    return orders(c)
+    return start_stop_actions(c)
 
 
-def kill(c, name):
+def kill_helper(c, name):
     def named(pid):
         try:
             with open(f'/proc/{pid}/comm', encoding='utf-8') as f:
@@ -63,7 +63,7 @@ def kill(c, name):
     c.wait(f'the end of {name} to be told', lambda: len(c.events('n1', 'monitors-died')) > deaths)
 
 
-def still_checks(c):
+def check_monitors_work(c):
     c.order('node', 'look')
     c.wait_monitor('n1', 'probe', 'Error', 'n1')
     c.repair('node', 'look')
@@ -72,8 +72,8 @@ def still_checks(c):
 
 def test_worker_missing(use_cluster):
     """That is said, nothing moves, and the program is found once it is there."""
-    c = use_cluster(cluster())
-    told = begin(c)
+    c = use_cluster(make_monitored_cluster())
+    actions = start_with_group_on_n1(c)
     c.wait('it to be said', lambda: any('cannot run holdfast-work: No such file' in str(e) for e in c.events('n1', 'monitors-died')))
     refused = c.run_in('n1', f'{c.dir}/bin/holdfastd', '--hand-over', '--config', f'{c.dir}/n1/conf', check=False)
     check(refused.returncode == 75 and 'holdfast-work is missing' in refused.stderr, f'{refused}')
@@ -84,50 +84,50 @@ def test_worker_missing(use_cluster):
     shutil.copy(f'{BIN}/holdfast-work', f'{c.dir}/new')
     os.rename(f'{c.dir}/new', f'{c.dir}/bin/holdfast-work')
     c.wait('the next try', lambda: (c.monitor('n1', 'probe')['statistics'] or {}).get('checks'), limit=60)
-    still_checks(c)
-    check(orders(c) == told, f'the service was touched: {orders(c)}')
+    check_monitors_work(c)
+    check(start_stop_actions(c) == actions, f'the service was touched: {start_stop_actions(c)}')
 
 
 def test_worker_replaced(use_cluster):
     """The agent goes on with the program that it began with, whatever has its name now."""
-    c = use_cluster(cluster())
-    told = begin(c, 'holdfast-work')
-    still_checks(c)
+    c = use_cluster(make_monitored_cluster())
+    actions = start_with_group_on_n1(c, 'holdfast-work')
+    check_monitors_work(c)
     os.unlink(f'{c.dir}/bin/holdfast-work')
     shutil.copy('/bin/false', f'{c.dir}/bin/holdfast-work')
     for name in ('holdfast-monitor', 'holdfast-work'):
-        kill(c, name)
-        still_checks(c)
+        kill_helper(c, name)
+        check_monitors_work(c)
     deaths = len(c.events('n1', 'monitors-died'))
     c.apply(c.config_text('n1').replace('"own"', '"renamed"').replace('"idle"', '"n2-only"'))  # the monitors get other numbers
     c.wait_monitor('n1', 'renamed', 'Normal', 'n1')
-    still_checks(c)
+    check_monitors_work(c)
     check(len(c.events('n1', 'monitors-died')) == deaths, 'the change has cost a process')
     c.wait_monitor('n2', 'n2-only', 'Normal', 'n2')  # which has written the text anew, with its own paths
-    check(orders(c) == told, f'the service was touched: {orders(c)}')
+    check(start_stop_actions(c) == actions, f'the service was touched: {start_stop_actions(c)}')
 
 
 def test_worker_without_disk(use_cluster):
     """The file system with the programs is gone: checks go on, also in a new process."""
-    c = use_cluster(cluster())
-    c.spares_managers = True  # without the disk no next one can start, and this test asks one what the checks find
-    folder, image = f'{c.dir}/bin', f'{c.dir}/image'
+    c = use_cluster(make_monitored_cluster())
+    c.exempt_from_manager_faults = True  # without the disk no next one can start, and this test asks one what the checks find
+    directory, image = f'{c.dir}/bin', f'{c.dir}/image'
     # Mounted for n1 alone: nodes of other scenarios would inherit the mount, and keep it.
-    mounts = (f'mkfs.ext4 -q -d {folder} {image} 64M && loop=$({loop_device.__file__} {image}) && '
-              f'mount $loop {folder} && losetup -d $loop &&')
+    mounts = (f'mkfs.ext4 -q -d {directory} {image} 64M && loop=$({loop_device.__file__} {image}) && '
+              f'mount $loop {directory} && losetup -d $loop &&')
     c.own_mounts = lambda node: mounts if node == 'n1' else ''
-    told = begin(c, 'holdfast-work')
+    actions = start_with_group_on_n1(c, 'holdfast-work')
     c.wait_monitor('n1', 'probe', 'Normal', 'n1')
-    program = f'/proc/{c.agents["n1"].pid}/root{folder}/holdfast-work'
-    check(os.stat(program).st_dev != os.stat(folder).st_dev, 'n1 has no disk of its own')
+    program = f'/proc/{c.agents["n1"].pid}/root{directory}/holdfast-work'
+    check(os.stat(program).st_dev != os.stat(directory).st_dev, 'n1 has no disk of its own')
     with open(program, 'rb') as f:
         os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-        fcntl.ioctl(f, SHUTDOWN, struct.pack('I', AT_ONCE))
+        fcntl.ioctl(f, EXT4_IOC_SHUTDOWN, struct.pack('I', EXT4_NOLOGFLUSH))
     check(sh('sh', '-c', program, check=False).returncode in (126, 127), 'the program can still be started')
-    still_checks(c)
-    kill(c, 'holdfast-monitor')
-    still_checks(c)
-    check(orders(c) == told, f'the service was touched: {orders(c)}')
+    check_monitors_work(c)
+    kill_helper(c, 'holdfast-monitor')
+    check_monitors_work(c)
+    check(start_stop_actions(c) == actions, f'the service was touched: {start_stop_actions(c)}')
 
 
 def edit_file(c, node):
@@ -173,11 +173,11 @@ def test_admin_tool_missing(use_cluster):
 
 def test_admin_tool_hangs(use_cluster):
     """After a kill nothing waits for it, if the text is the one in force. For another text it is given up after 30 s."""
-    c = use_cluster(test_kernel.cluster())
+    c = use_cluster(test_kernel.make_bpf_cluster())
     copy_programs(c, 'holdfast-work')
     c.up().wait_stable()
     c.cli('n2', 'group', 'move', 'web', 'n1', '--wait', check=False)
-    _, w = test_kernel.ready(c)
+    _, w = test_kernel.wait_datapath_ready(c)
     os.unlink(f'{c.dir}/bin/holdfast-once')
     with open(f'{c.dir}/bin/holdfast-once', 'w', encoding='ascii') as f:
         f.write(f'#!/bin/sh\necho $$ >>{c.dir}/hung\nexec sleep 300\n')
@@ -197,16 +197,16 @@ def test_admin_tool_hangs(use_cluster):
         check(ended('--cleanup', cleanup('signal'), 25) == 0 and c.has_address('n1'), 'the address was not left to the next agent')
         c.start('n1')
         c.wait('the next agent to go on', lambda: c.status('n1') and len(c.events('n1', 'agent-resumed')) > before, limit=25)
-        test_kernel.path_on(c)
+        test_kernel.wait_datapath_active(c)
     since = w.now()
     restart()
     with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n2').replace('"web"', '"web"; comment = "new"', 1))
     c.cli('n2', 'config', 'apply', f'{c.dir}/new.conf', '--yes')
-    c.wait('the new file on n1', lambda: '"new"' in read(f'{c.dir}/n1/conf') and not os.path.exists(f'{c.dir}/n1/state/config.pending'))
+    c.wait('the new file on n1', lambda: '"new"' in read_text(f'{c.dir}/n1/conf') and not os.path.exists(f'{c.dir}/n1/state/config.pending'))
     restart()
-    check(c.holders() == ['n1'] and not os.path.exists(f'{c.dir}/hung'), 'the group has moved, or holdfast-once was asked')
-    test_kernel.nothing_lost(c, w, since)
+    check(c.address_owners() == ['n1'] and not os.path.exists(f'{c.dir}/hung'), 'the group has moved, or holdfast-once was asked')
+    test_kernel.check_no_request_lost(c, w, since)
 
     c.kill_agent('n1')
     edit_file(c, 'n1')
@@ -214,8 +214,8 @@ def test_admin_tool_hangs(use_cluster):
     c.wait('the address to go', lambda: not c.has_address('n1'))
     check(cleaner.poll() is None, 'the address went only after the check')
     c.start('n1')  # beside it, to wait only once
-    check(ended('the agent', c.agents['n1'], 60) == 1 and 'cannot run holdfast-once' in read(f'{c.dir}/n1.log'), 'the agent did not give up')
+    check(ended('the agent', c.agents['n1'], 60) == 1 and 'cannot run holdfast-once' in read_text(f'{c.dir}/n1.log'), 'the agent did not give up')
     check(ended('--cleanup', cleaner, 60) == 0, '--cleanup has failed')
-    check(not any(os.path.exists(f'/proc/{pid}') for pid in read(f'{c.dir}/hung').split()), 'holdfast-once was left')
+    check(not any(os.path.exists(f'/proc/{pid}') for pid in read_text(f'{c.dir}/hung').split()), 'holdfast-once was left')
     c.wait_owner(['n2', 'n3'])
-    never_two(w, since, w.now())
+    check_single_owner(w, since, w.now())

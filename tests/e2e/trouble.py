@@ -8,7 +8,7 @@ import resource
 import signal
 import threading
 
-done = collections.Counter()  # by this process
+fault_counts = collections.Counter()  # by this process
 
 
 def find_manager(agent):
@@ -28,10 +28,10 @@ def starve(pid):
     resource.prlimit(pid, resource.RLIMIT_AS, (1 << 23, 1 << 23))
 
 
-TROUBLES = {'kill': lambda pid: os.kill(pid, signal.SIGKILL), 'freeze': lambda pid: os.kill(pid, signal.SIGSTOP), 'starve': starve}
+MANAGER_FAULTS = {'kill': lambda pid: os.kill(pid, signal.SIGKILL), 'freeze': lambda pid: os.kill(pid, signal.SIGSTOP), 'starve': starve}
 
 
-class Trouble(threading.Thread):
+class ManagerFaultInjector(threading.Thread):
     def __init__(self, cluster, seed):
         super().__init__(daemon=True)
         self.cluster, self.random, self.over = cluster, random.Random(seed), threading.Event()
@@ -41,11 +41,11 @@ class Trouble(threading.Thread):
         while not self.over.wait(self.random.uniform(0, 1)):
             agents = list(self.cluster.agents.values())
             manager = find_manager(self.random.choice(agents).pid) if agents else None
-            what = self.random.choice(list(TROUBLES))
+            what = self.random.choice(list(MANAGER_FAULTS))
             if manager:
                 with contextlib.suppress(ProcessLookupError):
-                    TROUBLES[what](manager)
-                    done[what] += 1
+                    MANAGER_FAULTS[what](manager)
+                    fault_counts[what] += 1
 
     def end(self):
         self.over.set()

@@ -65,7 +65,7 @@ class Bmc17(threading.Thread):
             self.sealed += 1
             aes = Cipher(algorithms.AES(self.k2[:16]), modes.CBC(payload[:16])).decryptor()
             clear = aes.update(payload[16:]) + aes.finalize()
-            return [self.seal(self.command(clear[:-1 - clear[-1]]))]
+            return [self.encrypt_reply(self.command(clear[:-1 - clear[-1]]))]
         return []
 
     def open(self, p):
@@ -88,7 +88,7 @@ class Bmc17(threading.Thread):
         self.k1, self.k2, self.sequence = mac(sik, b'\x01' * 20), mac(sik, b'\x02' * 20), 0
         return bytes((p[0], 0, 0, 0)) + self.console + mac(sik, self.client_random, struct.pack('<I', SID), GUID)[:16]
 
-    def seal(self, clear):
+    def encrypt_reply(self, clear):
         pad = -(len(clear) + 1) % 16
         vector = os.urandom(16)
         aes = Cipher(algorithms.AES(self.k2[:16]), modes.CBC(vector)).encryptor()
@@ -102,16 +102,16 @@ class Bmc17(threading.Thread):
     def command(self, m):
         function, number = m[1] >> 2, m[5]
         if (function, number) == (6, 0x38):
-            said = bytes((0, 1, 0x80, 4, 2, 0, 0, 0, 0))
+            response = bytes((0, 1, 0x80, 4, 2, 0, 0, 0, 0))
         elif (function, number) == (6, 0x3b):
-            said = bytes((0, m[6]))
+            response = bytes((0, m[6]))
         elif (function, number) == (0, 1):
-            said = bytes((0, self.power, 0, 0))
+            response = bytes((0, self.power, 0, 0))
         elif (function, number) == (0, 2):
             self.orders.append(m[6])
             self.power = {0: 0, 1: 1}.get(m[6], self.power)
-            said = b'\0'
+            response = b'\0'
         else:
-            said = b'\0' if (function, number) == (6, 0x3c) else self.refusal
-        head, rest = bytes((m[3], (function | 1) << 2)), bytes((m[0], m[4], number)) + said
+            response = b'\0' if (function, number) == (6, 0x3c) else self.refusal
+        head, rest = bytes((m[3], (function | 1) << 2)), bytes((m[0], m[4], number)) + response
         return head + checksum(head) + rest + checksum(rest)

@@ -76,9 +76,9 @@ class Bmc:
             start_new_session=True)
         if not wait_for(self.answers):
             with open(self.dir + '/log', encoding='utf-8') as f:
-                said = f.read()
+                output = f.read()
             self.stop()
-            raise RuntimeError('ipmi_sim does not answer: ' + said)
+            raise RuntimeError('ipmi_sim does not answer: ' + output)
 
     def answers(self):
         """RMCP presence ping."""
@@ -119,7 +119,7 @@ class Bmc:
         shutil.rmtree(self.dir)
 
 
-class Udp(threading.Thread):
+class UdpProxy(threading.Thread):
     """A UDP port. `spoil(datagram, n)` gets the nth answer of `server` and returns a list of
     (seconds to wait, datagram) to pass on. Without a server: it says nothing."""
 
@@ -155,12 +155,12 @@ class Udp(threading.Thread):
                         continue
                     self.answered += 1
                     for wait, out in self.spoil(data, self.answered):
-                        threading.Timer(wait, self.back_to, (out, backs[s])).start()
+                        threading.Timer(wait, self.send_to_client, (out, backs[s])).start()
         for b in backs:
             b.close()
         self.front.close()
 
-    def back_to(self, data, peer):
+    def send_to_client(self, data, peer):
         try:
             self.front.sendto(data, peer)
         except OSError:
@@ -171,7 +171,7 @@ class Udp(threading.Thread):
         self.join()
 
 
-def noise(seed):
+def reply_corrupter(seed):
     """A spoiler: random bytes, or the answer with some of its bytes changed."""
     rng = random.Random(seed)
 
@@ -185,7 +185,7 @@ def noise(seed):
     return spoil
 
 
-class Tcp(threading.Thread):
+class TcpResponder(threading.Thread):
     """A TCP port that answers each request with what `answer(request)` makes of it."""
 
     def __init__(self, answer):
@@ -250,7 +250,7 @@ class Pdu:
         self.process.wait()
 
 
-class Line:
+class SerialLine:
     """Two pseudo-terminals joined by socat: a serial line."""
 
     def __init__(self):

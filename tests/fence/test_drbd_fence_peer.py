@@ -11,7 +11,7 @@ import pytest
 from harness import TOP
 
 HANDLER = f'{TOP}/resource/holdfast-fence-peer'
-PLAY = """#!/bin/sh
+FAKE_TOOL = """#!/bin/sh
 # Each order has a file with what it says, and perhaps one with its exit status
 case "$0 $*" in
 *drbdsetup*) what=policy ;; *dstate*) what=disks ;; *script*) what=script ;; *events*) what=events ;; *status*) what=status ;;
@@ -22,7 +22,7 @@ cat HERE/$what 2>/dev/null
 exit $(cat HERE/$what.exit 2>/dev/null || echo 0)
 """
 SAFE, WEAK = 'net { fencing resource-and-stonith; }', 'net { fencing resource-only; }'
-WHOLE = 'UpToDate/DUnknown'
+UP_TO_DATE = 'UpToDate/DUnknown'
 
 
 def status(state, off=False, quorate=True, members=('n1',), **more):
@@ -61,14 +61,14 @@ CASES = [
 ]
 
 
-def ask(files):
+def run_handler(files):
     """(exit status, what it said and ordered)"""
     with tempfile.TemporaryDirectory() as here:
         for name in ('holdfast', 'drbdadm', 'drbdsetup'):
             with open(f'{here}/{name}', 'w', encoding='utf-8') as file:
-                file.write(PLAY.replace('HERE', here))
+                file.write(FAKE_TOOL.replace('HERE', here))
             os.chmod(f'{here}/{name}', 0o755)
-        for name, text in {'policy': SAFE, 'disks': WHOLE, 'events': {'events': []}, **files}.items():
+        for name, text in {'policy': SAFE, 'disks': UP_TO_DATE, 'events': {'events': []}, **files}.items():
             with open(f'{here}/{name}', 'w', encoding='utf-8') as file:
                 text = text() if callable(text) else text
                 file.write(text if isinstance(text, str) else json.dumps(text))
@@ -77,14 +77,14 @@ def ask(files):
         end = time.monotonic() + 30
         while True:  # the last order goes on after it
             with open(f'{here}/orders', encoding='utf-8') as file:
-                orders = file.read()
-            if 'fence off' not in orders or done.returncode != 7 or 'fence on' in orders or time.monotonic() > end:
-                return done.returncode, done.stderr + orders
+                commands = file.read()
+            if 'fence off' not in commands or done.returncode != 7 or 'fence on' in commands or time.monotonic() > end:
+                return done.returncode, done.stderr + commands
             time.sleep(0.02)
 
 
 @pytest.mark.parametrize('files, code, word', [pytest.param(*row, id=name) for name, *row in CASES])
-def test_answer(files, code, word):
-    found, said = ask(files)
-    assert found == code, said
-    assert word in said
+def test_handler_exit_status(files, code, word):
+    found, output = run_handler(files)
+    assert found == code, output
+    assert word in output

@@ -18,7 +18,7 @@ from harness import BUILD
 RNG = '/usr/share/cluster/relaxng/metadata.rng'
 # To prove that an agent does not wait for a timeout, a test sets timeouts of a minute and expects
 # the result within PROMPT seconds. That leaves a wide margin for a loaded machine.
-PATIENT = dict(power_timeout=60, login_timeout=60)
+LONG_TIMEOUTS = dict(power_timeout=60, login_timeout=60)
 PROMPT = 15
 # A power_timeout that is meant to expire, but only after the agent has read the power state.
 EXPIRING = 5
@@ -82,10 +82,10 @@ def ipmilan(**params):
 def expect(result, code, *words, within=None):
     """The exit code, words in what was said (one sentence on standard error), and the time."""
     __tracebackhide__ = True
-    said = result.out + '\n' + result.err
+    output = result.out + '\n' + result.err
     assert result.code == code, f'exit {code} expected: {result}'
     for w in words:
-        assert w in said, f'{w!r} expected: {result}'
+        assert w in output, f'{w!r} expected: {result}'
     assert code != 1 or result.err.count('\n') == 0 and result.err, f'one sentence expected: {result}'
     assert within is None or result.seconds < within, f'{within} s expected: {result}'
     return result
@@ -135,7 +135,7 @@ def test_ipmi_identify(start_peer):
     expect(agent('ipmi', action='metadata'), 0, '<action name="identify"')
 
 
-def cycled(bmc, **params):
+def run_power_cycle(bmc, **params):
     bmc.reset()
     r = agent('ipmi', **params)
     assert peers.wait_for(lambda: bmc.lines('orders')[-1:] == ['power 1']), 'the cycle did not end'
@@ -144,8 +144,8 @@ def cycled(bmc, **params):
 
 @pytest.mark.slow
 def test_ipmi_cycle(bmc):
-    expect(cycled(bmc, action='cycle', **lan(bmc)), 0, 'seen off')
-    expect(cycled(bmc, action='reboot', method='cycle', **lan(bmc)), 0, 'seen off')
+    expect(run_power_cycle(bmc, action='cycle', **lan(bmc)), 0, 'seen off')
+    expect(run_power_cycle(bmc, action='reboot', method='cycle', **lan(bmc)), 0, 'seen off')
     assert bmc.lines('orders') == ['power 0', 'power 1']
     bmc.reset('lie')
     expect(agent('ipmi', action='cycle', **lan(bmc, power_timeout=EXPIRING)), 1, 'never read as off')
@@ -165,8 +165,8 @@ def test_ipmi_1_5(bmc):
 def test_ipmi_ciphers(bmc):
     for suite in (1, 2, 3):
         expect(agent('ipmi', action='status', **lan(bmc, cipher=suite)), 0, 'ON')
-    expect(agent('ipmi', action='status', **lan(bmc, cipher='auto', **PATIENT)), 0, 'ON', within=PROMPT)
-    expect(agent('ipmi', action='status', **lan(bmc, cipher=17, **PATIENT)), 1, 'cipher suite 17', within=PROMPT)
+    expect(agent('ipmi', action='status', **lan(bmc, cipher='auto', **LONG_TIMEOUTS)), 0, 'ON', within=PROMPT)
+    expect(agent('ipmi', action='status', **lan(bmc, cipher=17, **LONG_TIMEOUTS)), 1, 'cipher suite 17', within=PROMPT)
     expect(agent('ipmi', action='off', **lan(bmc, cipher=17, power_timeout=2)), 1, 'not confirmed off')
     assert bmc.power() == '1' and not bmc.lines('orders')
     expect(agent('ipmi', action='off', **lan(bmc, cipher='auto')), 0)
@@ -179,27 +179,27 @@ def test_ipmi_cipher_17(start_peer):
     bmc = start_peer(bmc17.Bmc17)
     for suite in ('17', 'auto'):
         bmc.power, bmc.orders, bmc.sealed = 1, [], 0
-        params = lan(bmc, cipher=suite, workaround_flags='none', **PATIENT)
+        params = lan(bmc, cipher=suite, workaround_flags='none', **LONG_TIMEOUTS)
         expect(agent('ipmi', action='status', **params), 0, 'Status: ON', within=PROMPT)
         expect(agent('ipmi', action='off', **params), 0, 'Powered OFF', within=PROMPT)
         assert bmc.orders == [0] and bmc.sealed >= 8, f'{bmc.orders}, {bmc.sealed}'
-    expect(agent('ipmi', action='status', **lan(bmc, cipher=3, **PATIENT)), 1, 'cipher suite 3', within=PROMPT)
+    expect(agent('ipmi', action='status', **lan(bmc, cipher=3, **LONG_TIMEOUTS)), 1, 'cipher suite 3', within=PROMPT)
     assert not expect(agent('ipmi', action='identify', **params), 0).out  # it has no such command
     for bmc.refusal, status in ((b'\xc0', 1), (b'\xd4', 0), (b'\xff', 0), (b'\xc1', 0)):
         assert not expect(agent('ipmi', action='identify', **params), status).out  # c0: busy
     bmc.power = 1
     # It is refused by suite 17, and 3 is not there: it must say so, and not try for ever.
-    expect(agent('ipmi', action='off', **lan(bmc, cipher='auto', password='wrong', workaround_flags='none', **PATIENT)), 1, within=PROMPT)
-    expect(agent('ipmi', action='off', **lan(bmc, cipher=17, username='nobody', workaround_flags='none', **PATIENT)), 1, within=PROMPT)
+    expect(agent('ipmi', action='off', **lan(bmc, cipher='auto', password='wrong', workaround_flags='none', **LONG_TIMEOUTS)), 1, within=PROMPT)
+    expect(agent('ipmi', action='off', **lan(bmc, cipher=17, username='nobody', workaround_flags='none', **LONG_TIMEOUTS)), 1, within=PROMPT)
     assert bmc.orders == [0] and bmc.power == 1
     r = run(['ipmitool', '-I', 'lanplus', '-C', '17', '-H', '127.0.0.1', '-p', str(bmc.port), '-U', 'admin', '-P', 'secret',
              '-N', '1', '-R', '10', 'chassis', 'power', 'status'])
     expect(r, 0, 'Chassis Power is on')
 
 
-def test_ipmi_auto_when_17_is_met_with_silence(bmc, start_peer):
+def test_ipmi_auto_cipher_falls_back_on_no_reply(bmc, start_peer):
     # A BMC that does not answer to an Open Session request for a suite it does not know.
-    silent = start_peer(peers.Udp, bmc.port, lambda data, n: [] if data[4:6] == b'\x06\x11' and b'\x03\x08\x00\x00\x00' not in data and
+    silent = start_peer(peers.UdpProxy, bmc.port, lambda data, n: [] if data[4:6] == b'\x06\x11' and b'\x03\x08\x00\x00\x00' not in data and
                         data[17:18] != b'\x00' else [(0, data)])
     bmc.reset()
     r = agent('ipmi', action='off', **lan(silent, cipher='auto', power_timeout=60, login_timeout=4))
@@ -208,11 +208,11 @@ def test_ipmi_auto_when_17_is_met_with_silence(bmc, start_peer):
 
 def test_ipmi_credentials(bmc):
     # A wrong password is not tried again and again: the next level of fencing waits.
-    expect(agent('ipmi', action='off', **lan(bmc, password='wrong', **PATIENT)), 1, 'password', within=PROMPT)
-    expect(agent('ipmi', action='off', **lan(bmc, username='nobody', **PATIENT)), 1, within=PROMPT)
-    params = lan(bmc, username='watcher', password='looking', lanplus=0, workaround_flags='none', **PATIENT)
+    expect(agent('ipmi', action='off', **lan(bmc, password='wrong', **LONG_TIMEOUTS)), 1, 'password', within=PROMPT)
+    expect(agent('ipmi', action='off', **lan(bmc, username='nobody', **LONG_TIMEOUTS)), 1, within=PROMPT)
+    params = lan(bmc, username='watcher', password='looking', lanplus=0, workaround_flags='none', **LONG_TIMEOUTS)
     expect(agent('ipmi', action='off', **params), 1, 'privilege', within=PROMPT)  # ipmi_sim checks it in 1.5 only
-    expect(agent('ipmi', action='off', **lan(bmc, hexadecimal_kg='00112233', **PATIENT)), 1, within=PROMPT)
+    expect(agent('ipmi', action='off', **lan(bmc, hexadecimal_kg='00112233', **LONG_TIMEOUTS)), 1, within=PROMPT)
     assert bmc.power() == '1' and not bmc.lines('orders')
     expect(agent('ipmi', action='status', **lan(bmc, username='watcher', password='looking', privlvl='user')), 0, 'ON')
 
@@ -234,18 +234,18 @@ def test_ipmi_ipv6(start_peer):
 
 
 @pytest.mark.slow
-def test_ipmi_silent(start_peer):
-    sink = start_peer(peers.Udp)
+def test_ipmi_unresponsive_bmc_times_out(start_peer):
+    sink = start_peer(peers.UdpProxy)
     for params in ({}, {'cipher': 'auto'}, {'lanplus': 0, 'workaround_flags': 'none'}):
         expect(agent('ipmi', action='status', **lan(sink, login_timeout=1, **params)), 1, 'timeout', within=5)  # the default login_timeout
     expect(agent('ipmi', action='off', **lan(sink, power_timeout=3, login_timeout=1)), 1, 'not confirmed off', within=PROMPT)
-    expect(agent('ipmi', action='off', **lan(sink, deadline=1, **PATIENT)), 1, 'deadline of 1 s', within=PROMPT)
+    expect(agent('ipmi', action='off', **lan(sink, deadline=1, **LONG_TIMEOUTS)), 1, 'deadline of 1 s', within=PROMPT)
     assert sink.heard > 0
 
 
 @pytest.mark.slow
 def test_ipmi_slow_network(bmc, start_peer):
-    slow = start_peer(peers.Udp, bmc.port, lambda data, n: [(0.3, data)])
+    slow = start_peer(peers.UdpProxy, bmc.port, lambda data, n: [(0.3, data)])
     expect(agent('ipmi', action='off', **lan(slow, power_timeout=60, login_timeout=10)), 0, within=35)
     assert bmc.power() == '0'
 
@@ -259,7 +259,7 @@ def test_ipmi_slow_machine(bmc):
 @pytest.mark.slow
 def test_ipmi_late_power_off(bmc):
     bmc.reset('late 3')
-    r = expect(agent('ipmi', action='off', **lan(bmc, **PATIENT)), 0, within=PROMPT)
+    r = expect(agent('ipmi', action='off', **lan(bmc, **LONG_TIMEOUTS)), 0, within=PROMPT)
     assert r.seconds > 3 and bmc.power() == '0'
 
 
@@ -288,7 +288,7 @@ def test_ipmi_ignored_power_on(bmc):
 
 
 @pytest.mark.slow
-def test_ipmi_dies(bmc):
+def test_ipmi_dead_bmc_is_not_confirmed_off(bmc):
     """Unreachable is never off: the BMC goes after it took the order, before it was read twice."""
     bmc.reset('late 60')
     p = subprocess.Popen([f'{BUILD}/bin/fence_holdfast_ipmi'], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
@@ -301,19 +301,19 @@ def test_ipmi_dies(bmc):
     assert 'not confirmed off' in p.stderr.read()
 
 
-def test_ipmi_broken_machine(bmc):
+def test_ipmi_chassis_error_is_not_confirmed_off(bmc):
     bmc.reset('broken')
     expect(agent('ipmi', action='status', **lan(bmc)), 1)
     expect(agent('ipmi', action='off', **lan(bmc, power_timeout=2)), 1, 'not confirmed off')
 
 
 @pytest.mark.slow
-def test_ipmi_noise(bmc):
+def test_ipmi_corrupt_replies_never_confirm_off(bmc):
     """Answers with bytes changed, or random ones: the machine is on, so off must never be confirmed."""
     bmc.reset('lie')
 
     def ask(seed):
-        bad = peers.Udp(bmc.port, peers.noise(seed))
+        bad = peers.UdpProxy(bmc.port, peers.reply_corrupter(seed))
         params = lan(bad, power_timeout=1, login_timeout=1, lanplus=seed % 3 != 0,
                      workaround_flags='none' if seed % 3 == 0 else 'opensesspriv')
         r = agent('ipmi', action='off' if seed % 2 else 'status', **params)
@@ -349,7 +349,7 @@ def test_ipmi_in_band(tmp_path):
 
 @pytest.mark.root  # reads /proc/PID/environ of a process that is not dumpable
 def test_ipmi_password_is_not_exposed(start_peer, tmp_path):
-    sink = start_peer(peers.Udp)
+    sink = start_peer(peers.UdpProxy)
     d = str(tmp_path)
     highest = resource.getrlimit(resource.RLIMIT_CORE)[1]
     with subprocess.Popen(['prlimit', f'--core={highest}', f'{BUILD}/bin/fence_holdfast_ipmi'], cwd=d,
@@ -406,13 +406,13 @@ def process_state(pid):
         return None
 
 
-def copies(pid, word):
+def find_in_memory(pid, word):
     """Where a process has `word` in its memory."""
     found = []
     with open(f'/proc/{pid}/maps', encoding='utf-8') as maps, open(f'/proc/{pid}/mem', 'rb', 0) as mem:
         for line in maps:
-            begin, end, rights, name = re.match(r'(\w+)-(\w+) (\S+) \S+ \S+ \d+ *(.*)', line).groups()
-            if rights[0] != 'r' or name.startswith('[v'):
+            begin, end, permissions, name = re.match(r'(\w+)-(\w+) (\S+) \S+ \S+ \d+ *(.*)', line).groups()
+            if permissions[0] != 'r' or name.startswith('[v'):
                 continue
             mem.seek(int(begin, 16))
             found += [name or 'anonymous'] * mem.read(int(end, 16) - int(begin, 16)).count(word)
@@ -422,7 +422,7 @@ def copies(pid, word):
 @pytest.mark.root  # reads the memory of a process that is not dumpable
 @pytest.mark.parametrize('params', [{}, dict(lanplus=0, workaround_flags='none')], ids=['2.0', '1.5'])
 @pytest.mark.slow
-def test_ipmi_memory(bmc, params):
+def test_ipmi_password_only_in_locked_memory(bmc, params):
     """Between two sessions the password is in the locked memory, and nowhere else."""
     p = subprocess.Popen([f'{BUILD}/bin/fence_holdfast_ipmi'], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     p.stdin.write(lines(lan(bmc, action='off', username='keeper', password='hF9-zQ-pass', confirm_wait=3, power_timeout=30) |
@@ -434,7 +434,7 @@ def test_ipmi_memory(bmc, params):
     p.send_signal(signal.SIGSTOP)  # the search may take longer than confirm_wait
     try:
         for part in (b'hF9-zQ-pass', b'hF9-z', b'9-zQ-', b'Q-pass'):  # registers leave fragments
-            assert copies(p.pid, part) == ['anonymous'], f'{part}: {copies(p.pid, part)}'
+            assert find_in_memory(p.pid, part) == ['anonymous'], f'{part}: {find_in_memory(p.pid, part)}'
     finally:
         p.send_signal(signal.SIGCONT)
     assert p.wait(30) == 0
@@ -541,11 +541,11 @@ def test_modbus_registers(pdu):
     expect(agent('modbus', action='status', **both), 2)
     expect(agent('modbus', action='off', **outlets(pdu, read_table='discrete', read_offset=100)), 0)
     expect(agent('modbus', action='status', **outlets(pdu, unit=7)), 2)  # TCP: this server does not care
-    expect(agent('modbus', action='off', **outlets(pdu, plug='20', **PATIENT)), 1, 'address 20', 'Illegal data address', within=PROMPT)
+    expect(agent('modbus', action='off', **outlets(pdu, plug='20', **LONG_TIMEOUTS)), 1, 'address 20', 'Illegal data address', within=PROMPT)
 
 
 @pytest.mark.slow
-def test_modbus_liars(pdu):
+def test_modbus_faulty_outlet_is_not_confirmed_off(pdu):
     reset_pdu(pdu, 'lie 1')
     expect(agent('modbus', action='off', **outlets(pdu, power_timeout=EXPIRING)), 1, 'accepted, but power is on')
     assert pdu.say('get') == '01111111'
@@ -562,14 +562,14 @@ def test_modbus_liars(pdu):
 
 
 @pytest.mark.slow
-def test_modbus_silent(pdu):
+def test_modbus_unresponsive_pdu_times_out(pdu):
     reset_pdu(pdu, 'silent 1')
     expect(agent('modbus', action='status', **outlets(pdu, shell_timeout=1)), 1, 'timed out', within=5)
     expect(agent('modbus', action='off', **outlets(pdu, shell_timeout=1, power_timeout=2)), 1, 'not confirmed off', within=PROMPT)
-    expect(agent('modbus', action='off', **outlets(pdu, deadline=1, shell_timeout=60, **PATIENT)), 1, 'deadline of 1 s', within=PROMPT)
+    expect(agent('modbus', action='off', **outlets(pdu, deadline=1, shell_timeout=60, **LONG_TIMEOUTS)), 1, 'deadline of 1 s', within=PROMPT)
 
 
-def test_modbus_slow(pdu):
+def test_modbus_tolerates_slow_replies(pdu):
     reset_pdu(pdu, 'slow 300')
     expect(agent('modbus', action='off', **outlets(pdu)), 0)
 
@@ -582,13 +582,13 @@ def test_modbus_connection_refused(pdu):
         expect(agent('modbus', action='monitor', **params), 1, 'refused')
 
 
-def test_modbus_noise(pdu, start_peer):
+def test_modbus_rejects_corrupt_replies(pdu, start_peer):
     """Answers that are none must not be taken for off; the one that they are made from must."""
-    good = start_peer(peers.Tcp, lambda q: q[:4] + bytes((0, 4, q[6], q[7], 1, 0)))
+    good = start_peer(peers.TcpResponder, lambda q: q[:4] + bytes((0, 4, q[6], q[7], 1, 0)))
     expect(agent('modbus', action='status', **outlets(pdu, ipport=good.port)), 2)
 
     def ask(seed):
-        bad = peers.Tcp(peers.modbus_noise(seed))
+        bad = peers.TcpResponder(peers.modbus_noise(seed))
         r = agent('modbus', action='off' if seed % 2 else 'status',
                   **outlets(pdu, ipport=bad.port, power_timeout=1, shell_timeout=0.5, login_timeout=1))
         heard = peers.wait_for(lambda: bad.heard)  # the server's thread may be late
@@ -601,7 +601,7 @@ def test_modbus_noise(pdu, start_peer):
 
 @pytest.mark.slow
 def test_modbus_serial(start_peer):
-    line = start_peer(peers.Line)
+    line = start_peer(peers.SerialLine)
     pdu = start_peer(peers.Pdu, f'{BUILD}/test/fence_pdu', 'rtu', line.ends[0])
     params = dict(device=line.ends[1], plug='2,3', power_timeout=20, shell_timeout=10)
     expect(agent('modbus', action='status', **params), 0, 'ON')
@@ -628,7 +628,7 @@ def test_modbus_serial(start_peer):
 # ---- scripts ---------------------------------------------------------------------------------------------
 
 @needs_uid_0
-def test_script(tmp_path):
+def test_script_agent_runs_force_stop_script(tmp_path):
     d = str(tmp_path)
     path = d + '/forcestop.sh'
 

@@ -42,7 +42,7 @@ def isolate_cluster_test(request):
     if not request.node.nodeid.startswith(DIRECTORIES):
         yield
         return
-    variables, offset = dict(os.environ), execs.size()
+    variables, offset = dict(os.environ), execs.log_size()
     execs.secrets.clear()
     yield
     os.environ.clear()
@@ -66,7 +66,7 @@ def start_monitors(test_ids):
             subprocess.Popen([lib.build_helper('probe'), 'still'], stdout=log))
     monitors.callback(detector.terminate)
     if environment.has_full_root():
-        monitors.enter_context(execs.recorded(lib.build_helper('execs', '-lbpf'),
+        monitors.enter_context(execs.record_execs(lib.build_helper('execs', '-lbpf'),
                                               f'{lib.TOP}/tests/e2e/execs.bpf.c'))
 
 
@@ -101,11 +101,11 @@ def pytest_runtest_protocol(item, nextitem):
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
     for tries_left in reversed(range(stalls.TRIES)):
         item._report_sections.clear()  # an earlier attempt's output must not excuse this one
-        since = time.monotonic_ns() // 1000
+        since_us = time.monotonic_ns() // 1000
         reports = runtestprotocol(item, log=False, nextitem=nextitem)
         failures = ''.join(report.longreprtext for report in reports if report.failed)
         output = f'{failures}\n{reports[-1].capstderr}'
-        pause = failures and stalls.explaining_pause_ms(output, since)
+        pause = failures and stalls.explaining_pause_ms(output, since_us)
         if not pause or not tries_left:
             break
         error = next((line[1:].strip() for line in failures.splitlines() if line[:2] == 'E '), '')

@@ -31,7 +31,7 @@ SUMMARY = re.compile(r'\[=+\] (?:\S+: )?\d+ test\(s\) run\.\n(?:.*\n)*?(?=\[=+\]
 Run = collections.namedtuple('Run', 'status output results outputs')
 
 
-def parse(output):
+def parse_cmocka_output(output):
     """Returns two dicts by case name: the result of each time that it ran, and its output."""
     results, outputs = collections.defaultdict(list), collections.defaultdict(str)
     output = SUMMARY.sub('', output)
@@ -71,7 +71,7 @@ def run_program(program, excluded, idle):
     if not excluded:  # tests/quick selects programs by this duration
         with contextlib.suppress(OSError), open(f'{program}.ms', 'w', encoding='ascii') as file:
             print(round((time.monotonic() - begin) * 1000), file=file)
-    return Run(status, output, *parse(output))
+    return Run(status, output, *parse_cmocka_output(output))
 
 
 class Program(pytest.File):
@@ -82,16 +82,16 @@ class Program(pytest.File):
         stem = f'test_story_{self.path.stem}' if is_story else self.path.stem
         self.executable = os.path.join(BUILD, 'test', stem)
         self.names, self.runs = [], {}
-        common, own = [], []
+        common, case_markers = [], []
         for number, line in enumerate(self.path.read_text(encoding='utf-8').split('\n')):
             if found := MARKERS.match(line):
-                (common if found[1] else own).extend(found[2].split(', '))
+                (common if found[1] else case_markers).extend(found[2].split(', '))
             elif found := CASE[self.path.suffix].match(line):
                 name = found[1].strip() if is_story else f'test_{found[1]}'
                 if name in self.names:
                     raise self.CollectError(f'{self.path} has two cases named "{name}"')
                 self.names.append(name)
-                markers, own = sorted({*common, *own}), []
+                markers, case_markers = sorted({*common, *case_markers}), []
                 yield Case.from_parent(self, name=name, line=number, markers=markers,
                                        batch='-'.join([stem, *markers]))
         if not self.names:

@@ -37,7 +37,7 @@ def path_with_sbin():
     return ':'.join(path + [d for d in ('/usr/local/sbin', '/usr/sbin', '/sbin') if d not in path])
 
 
-def _succeeds(*command):
+def _command_succeeds(*command):
     try:
         return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=False,
                               env={**os.environ, 'PATH': path_with_sbin()}).returncode == 0
@@ -51,7 +51,7 @@ def _try_ebpf():
     licence = ctypes.create_string_buffer(b'GPL')
     attributes = struct.pack('IIQQ', 3, 2, ctypes.addressof(code), ctypes.addressof(licence))
     number = {'x86_64': 321, 'ppc64le': 361, 's390x': 351}.get(os.uname().machine, 280)
-    namespace.call('syscall', number, 5, attributes, len(attributes))
+    namespace.call_libc('syscall', number, 5, attributes, len(attributes))
 
 
 def _try_loop_devices():
@@ -92,7 +92,7 @@ def _works_in_child(attempt):
     return os.waitpid(child, 0)[1] == 0
 
 
-def _credentials():
+def _credentials_cache_key():
     """Identifies the privileges of this process, so that it ignores a result cached with others."""
     with open('/proc/self/status', encoding='utf-8', errors='replace') as file:
         fields = [line.split()[1] for line in file if line.startswith(('CapEff', 'Seccomp'))]
@@ -100,15 +100,15 @@ def _credentials():
 
 
 @functools.lru_cache(None)
-def _probe():
+def _probe_privileges():
     """Returns the level of privileges and the names of the ROOT_FEATURES that are missing."""
-    credentials = _credentials()
+    credentials = _credentials_cache_key()
     cached = os.environ.get(CACHE_VARIABLE, '').split(':')
     if len(cached) == 3 and cached[0] == credentials:
         return cached[1], cached[2]
     missing = ', '.join(name for name, attempt in ROOT_FEATURES.items()
                         if not _works_in_child(attempt))
-    if not _succeeds('unshare', '--net', '--mount', 'sh', '-ec', NETWORK_PROBE):
+    if not _command_succeeds('unshare', '--net', '--mount', 'sh', '-ec', NETWORK_PROBE):
         found = NONE
     else:
         found = NAMESPACES if missing else FULL_ROOT
@@ -116,32 +116,32 @@ def _probe():
     return found, missing
 
 
-def level():
+def privilege_level():
     """Returns FULL_ROOT, NAMESPACES or NONE."""
-    return _probe()[0]
+    return _probe_privileges()[0]
 
 
 def has_full_root():
-    return level() == FULL_ROOT
+    return privilege_level() == FULL_ROOT
 
 
 def has_namespaces():
     """Returns whether this process, as it is, can create network and mount namespaces."""
-    return level() != NONE
+    return privilege_level() != NONE
 
 
 def has_other_users():
     """Returns whether this process can switch to another user ID."""
-    return 'other user IDs' not in _probe()[1]
+    return 'other user IDs' not in _probe_privileges()[1]
 
 
 @functools.lru_cache(None)
 def can_enter_user_namespace():
     """Returns whether tests/run-in-namespace can provide the namespaces that this process lacks."""
-    return _succeeds(sys.executable, RUN_IN_NAMESPACE, '--force', 'sh', '-ec', NETWORK_PROBE)
+    return _command_succeeds(sys.executable, RUN_IN_NAMESPACE, '--force', 'sh', '-ec', NETWORK_PROBE)
 
 
-def _sysctl(name):
+def _read_sysctl(name):
     try:
         with open('/proc/sys/' + name.replace('.', '/'), encoding='ascii') as file:
             return file.read().strip()
@@ -153,7 +153,7 @@ def _how_to_allow_user_namespaces():
     for name, denying, allowing in (('kernel.unprivileged_userns_clone', '0', '1'),
                                     ('user.max_user_namespaces', '0', '10000'),
                                     ('kernel.apparmor_restrict_unprivileged_userns', '1', '0')):
-        if _sysctl(name) == denying:
+        if _read_sysctl(name) == denying:
             return f' (most of them also run after `sysctl {name}={allowing}`)'
     return ''
 
@@ -163,7 +163,7 @@ def skip_reason(marker):
 
     The sentence is the same for both markers, so that one line can summarize all skips.
     """
-    found, missing = _probe()
+    found, missing = _probe_privileges()
     if found == FULL_ROOT or (found == NAMESPACES and marker == 'netns'):
         return None
     remedy = 'run them as root on a host or in a virtual machine, or with `docker run --privileged`'

@@ -31,7 +31,7 @@ FORWARDED_SIGNALS = {signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTER
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 
-def call(function, *arguments):
+def call_libc(function, *arguments):
     """Calls a function of the C library and raises OSError if it returns a negative number."""
     result = getattr(LIBC, function)(*(os.fsencode(a) if isinstance(a, str) else a
                                        for a in arguments))
@@ -43,11 +43,11 @@ def call(function, *arguments):
 
 
 def prctl(option, value):
-    call('prctl', option, *map(ctypes.c_ulong, (value, 0, 0, 0)))
+    call_libc('prctl', option, *map(ctypes.c_ulong, (value, 0, 0, 0)))
 
 
 def mount(source, target, kind=None, flags=0, options=None):
-    call('mount', source, target, kind, ctypes.c_ulong(flags), options)
+    call_libc('mount', source, target, kind, ctypes.c_ulong(flags), options)
 
 
 def mount_tmpfs(target, mode=0o755, flags=0):
@@ -55,16 +55,16 @@ def mount_tmpfs(target, mode=0o755, flags=0):
     mount('tmpfs', target, 'tmpfs', flags, f'mode={mode:o}')
 
 
-def bind(source, target):
+def bind_mount(source, target):
     """Makes a file, or a directory with the mounts below it, appear at `target`."""
     if os.path.isdir(source):
         os.makedirs(target, exist_ok=True)
     elif not os.path.exists(target):
-        write(target, '')
+        write_file(target, '')
     mount(source, target, flags=MS_BIND | MS_REC)
 
 
-def write(path, text):
+def write_file(path, text):
     with open(path, 'w', encoding='utf-8') as file:
         file.write(text)
 
@@ -72,11 +72,11 @@ def write(path, text):
 def unshare(flags):
     """Enters new namespaces. A new mount namespace does not propagate mounts to the old one."""
     uid, gid = os.geteuid(), os.getegid()
-    call('unshare', flags)
+    call_libc('unshare', flags)
     if flags & CLONE_NEWUSER:
-        write('/proc/self/setgroups', 'deny')
-        write('/proc/self/uid_map', f'0 {uid} 1')
-        write('/proc/self/gid_map', f'0 {gid} 1')
+        write_file('/proc/self/setgroups', 'deny')
+        write_file('/proc/self/uid_map', f'0 {uid} 1')
+        write_file('/proc/self/gid_map', f'0 {gid} 1')
     if flags & CLONE_NEWNS:
         mount('none', '/', flags=MS_REC | MS_PRIVATE)
     if flags & CLONE_NEWNET:
@@ -113,7 +113,7 @@ def fork_and_supervise(cleanup=lambda: None):
                 os._exit(code if code >= 0 else 128 - code)
 
 
-def execute(command, environment):
+def exec_command(command, environment):
     """Replaces this process with `command`, or exits with status 127 as a shell does."""
     for ignored_by_python in (signal.SIGPIPE, signal.SIGXFSZ):
         signal.signal(ignored_by_python, signal.SIG_DFL)

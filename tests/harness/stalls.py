@@ -10,8 +10,8 @@ import re
 from harness import session_path
 
 TRIES = 3
-SPOILS_A_MEASUREMENT_MS = 50
-SPOILS_A_WAIT_MS = 150  # about the time after which a node counts as lost
+MEASUREMENT_PAUSE_LIMIT_MS = 50
+WAIT_PAUSE_LIMIT_MS = 150  # about the time after which a node counts as lost
 
 
 def paused_ms(since_us):
@@ -25,5 +25,5 @@ def explaining_pause_ms(output, since_us):
     """Returns the pause that can explain a failure with this output, or 0 if there is none."""
     starved = re.findall(r'^agents had no processor for (\d+) ms$', output, re.M)
     pause = paused_ms(since_us) + max(map(int, starved), default=0)
-    limit = SPOILS_A_WAIT_MS if 'Failure: waited' in output else SPOILS_A_MEASUREMENT_MS
+    limit = WAIT_PAUSE_LIMIT_MS if 'Failure: waited' in output else MEASUREMENT_PAUSE_LIMIT_MS
     return pause if pause >= limit else 0

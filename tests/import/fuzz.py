@@ -17,8 +17,8 @@ import traceback
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, f'{TOP}/tools/import')
 import command  # noqa: E402
-from repair import settle  # noqa: E402
-from target import List, Refused, Writer  # noqa: E402
+from repair import validate_and_repair  # noqa: E402
+from target import ImportReport, ImportRejected, ConfigWriter  # noqa: E402
 
 LIMIT_S = 10  # CPU time of one round
 TOOL = os.path.join(TOP, os.environ.get('BUILD', 'build'), 'bin/holdfast-tool')
@@ -59,16 +59,16 @@ def mutate(data, rng):
 
 def convert(files, judged):
     """`judged`: whatever stands in the files, `config check` accepts the result."""
-    notes = List()
+    notes = ImportReport()
     try:
-        source = command.find_source(files, notes, False)
+        source = command.select_converter(files, notes, False)
         config = source.convert()
-        assert Writer(source.head, config).text() and all(note[3] for note in notes.notes)
+        assert ConfigWriter(source.head, config).text() and all(note[3] for note in notes.notes)
         if judged and config.get('nodes'):
-            errors = [text for _, kind, text in settle(TOOL, source, config)[1] if kind == 'error']
+            errors = [text for _, kind, text in validate_and_repair(TOOL, source, config)[1] if kind == 'error']
             assert not errors, errors[0]
         return 'imported'
-    except (Refused, command.Failed) as error:
+    except (ImportRejected, command.Failed) as error:
         assert error.text
         return 'refused'
 

@@ -3,7 +3,7 @@
 import pytest
 
 import command
-from target import List, Refused, Said
+from target import ImportReport, ImportRejected, Commented
 
 
 def dummy(name, inner=''):
@@ -18,16 +18,16 @@ def prefers(resource, node, score):
     return f'<rsc_location id="l-{resource}-{node}" rsc="{resource}" node="{node}" score="{score}"/>'
 
 
-def tied(resource, other, score='INFINITY'):
+def colocation(resource, other, score='INFINITY'):
     return f'<rsc_colocation id="c-{resource}-{other}" rsc="{resource}" with-rsc="{other}" score="{score}"/>'
 
 
-def fails(resource, node, count):
+def fail_count(resource, node, count):
     return (f'<node_state uname="{node}" crmd="online"><transient_attributes id="t"><instance_attributes id="i"><nvpair id="f" '
             f'name="fail-count-{resource}#start_0" value="{count}"/></instance_attributes></transient_attributes></node_state>')
 
 
-def runs(node, *resources):
+def running_state(node, *resources):
     history = ''.join(f'<lrm_resource id="{r}"><lrm_rsc_op id="o" operation="start" rc-code="0" call-id="3"/></lrm_resource>' for r in resources)
     return f'<node_state uname="{node}" crmd="online"><lrm id="x"><lrm_resources>{history}</lrm_resources></lrm></node_state>'
 
@@ -40,11 +40,11 @@ def cib(resources, constraints='', status='', nodes='abc', schema='3.9', options
 
 
 R1, R2 = dummy('r1'), dummy('r2')
-WISHES = prefers('r1', 'b', 100) + prefers('r2', 'a', 50)
+PREFERENCES = prefers('r1', 'b', 100) + prefers('r2', 'a', 50)
 UPSTART = '<primitive id="gone" class="upstart" type="x"/>'
 
 
-def life(score, end):
+def location_with_lifetime(score, end):
     return (f'<rsc_location id="l" rsc="r1" node="a" score="{score}"><lifetime><rule id="r" score="INFINITY">'
             f'<date_expression id="d" operation="lt" end="{end}"/></rule></lifetime></rsc_location>')
 
@@ -52,41 +52,41 @@ def life(score, end):
 # What, the file, and for each resource the nodes that may run it, best first; "-": only by command; None: not imported.
 PACEMAKER = [
     ('groups spread', cib(f'<group id="g">{dummy("x")}{dummy("y")}</group>{R1}{R2}', nodes='ab'), {'x': 'ab', 'y': 'ab', 'r1': 'ba', 'r2': 'ba'}),
-    ('together', cib(R1 + R2, WISHES + tied('r1', 'r2'), nodes='ab'), {'r1': 'ba', 'r2': 'ba'}),
-    ('together, the other way', cib(R1 + R2, WISHES + tied('r2', 'r1'), nodes='ab'), {'r1': 'ba', 'r2': 'ba'}),
-    ('a low score', cib(R1 + R2, WISHES + tied('r1', 'r2', 60), nodes='ab'), {'r1': 'ba', 'r2': 'ab'}),
-    ('a middle score: both on the other node', cib(R1 + R2, WISHES + tied('r1', 'r2', 110), nodes='ab'), {'r1': 'ab', 'r2': 'ab'}),
-    ('a high score', cib(R1 + R2, WISHES + tied('r1', 'r2', 505000), nodes='ab'), {'r1': 'ba', 'r2': 'ba'}),
-    ('it stays where it is', cib(f'<group id="g">{R1}{R2}{meta("resource-stickiness", 50)}</group>', prefers('g', 'a', 100), runs('b', 'r1', 'r2'),
+    ('together', cib(R1 + R2, PREFERENCES + colocation('r1', 'r2'), nodes='ab'), {'r1': 'ba', 'r2': 'ba'}),
+    ('together, the other way', cib(R1 + R2, PREFERENCES + colocation('r2', 'r1'), nodes='ab'), {'r1': 'ba', 'r2': 'ba'}),
+    ('a low score', cib(R1 + R2, PREFERENCES + colocation('r1', 'r2', 60), nodes='ab'), {'r1': 'ba', 'r2': 'ab'}),
+    ('a middle score: both on the other node', cib(R1 + R2, PREFERENCES + colocation('r1', 'r2', 110), nodes='ab'), {'r1': 'ab', 'r2': 'ab'}),
+    ('a high score', cib(R1 + R2, PREFERENCES + colocation('r1', 'r2', 505000), nodes='ab'), {'r1': 'ba', 'r2': 'ba'}),
+    ('it stays where it is', cib(f'<group id="g">{R1}{R2}{meta("resource-stickiness", 50)}</group>', prefers('g', 'a', 100), running_state('b', 'r1', 'r2'),
                                  'ab'), {'r1': 'ba', 'r2': 'ba'}),
     ('both stay, since what is not imported is the load of the other node', cib(
-        R1 + R2 + dummy('gone').replace('class="ocf"', 'class="nagios"'), status=runs('a', 'r1', 'r2') + runs('b', 'gone'), nodes='ab'), {'r1': 'ab', 'r2': 'ab'}),
-    ('it failed there', cib(dummy('r1', meta('migration-threshold', 1)), prefers('r1', 'a', 'INFINITY'), fails('r1', 'a', 1), 'ab'), {'r1': 'ba'}),
-    ('it may fail again', cib(dummy('r1', meta('migration-threshold', 3)), prefers('r1', 'a', 'INFINITY'), fails('r1', 'a', 1), 'ab'), {'r1': 'ab'}),
-    ('with a clone', cib(f'<clone id="c">{dummy("d")}</clone>{R1}', prefers('c', 'a', '-INFINITY') + tied('r1', 'c') + prefers('r1', 'a', 1000)),
+        R1 + R2 + dummy('gone').replace('class="ocf"', 'class="nagios"'), status=running_state('a', 'r1', 'r2') + running_state('b', 'gone'), nodes='ab'), {'r1': 'ab', 'r2': 'ab'}),
+    ('it failed there', cib(dummy('r1', meta('migration-threshold', 1)), prefers('r1', 'a', 'INFINITY'), fail_count('r1', 'a', 1), 'ab'), {'r1': 'ba'}),
+    ('it may fail again', cib(dummy('r1', meta('migration-threshold', 3)), prefers('r1', 'a', 'INFINITY'), fail_count('r1', 'a', 1), 'ab'), {'r1': 'ab'}),
+    ('with a clone', cib(f'<clone id="c">{dummy("d")}</clone>{R1}', prefers('c', 'a', '-INFINITY') + colocation('r1', 'c') + prefers('r1', 'a', 1000)),
      {'r1': 'bc', 'd-b': 'b', 'd-c': 'c', 'd-a': None}),
     ('first one has no node', cib(R1 + R2, ''.join(prefers('r1', n, '-INFINITY') for n in 'abc') + '<rsc_order id="o" first="r1" then="r2"/>'),
      {'r1': None, 'r2': '-abc'}),
     ('a group loses a member', cib(f'<group id="g">{R1}{UPSTART}{R2}</group>'), {'r1': '-abc', 'gone': None, 'r2': '-abc'}),
-    ('a chain of needs', cib(f'{UPSTART}{R1}{R2}', '<rsc_order id="o" first="gone" then="r1"/>' + tied('r2', 'r1')), {'r1': '-abc', 'r2': '-abc'}),
-    ('a ban that ends later', cib(R1, life('-INFINITY', '2999-01-01')), {'r1': 'bc'}),
-    ('a ban that has ended', cib(R1, life('-INFINITY', '2020-01-01')), {'r1': 'abc'}),
+    ('a chain of needs', cib(f'{UPSTART}{R1}{R2}', '<rsc_order id="o" first="gone" then="r1"/>' + colocation('r2', 'r1')), {'r1': '-abc', 'r2': '-abc'}),
+    ('a ban that ends later', cib(R1, location_with_lifetime('-INFINITY', '2999-01-01')), {'r1': 'bc'}),
+    ('a ban that has ended', cib(R1, location_with_lifetime('-INFINITY', '2020-01-01')), {'r1': 'abc'}),
     ('a ban by the hour', cib(R1, '<rsc_location id="l" rsc="r1"><rule id="r" score="-INFINITY"><date_expression id="e" operation="date_spec">'
                                   '<date_spec id="d" hours="9-16"/></date_expression></rule></rsc_location>'), {'r1': '-abc'}),
     ('two rules', cib(R1, '<rsc_location id="l" rsc="r1">' + ''.join(
         f'<rule id="r{n}" score="-INFINITY"><expression id="e{n}" attribute="#uname" operation="eq" value="{n}"/></rule>' for n in 'ab')
         + '</rsc_location>'), {'r1': 'c'}),
-    ('roles', cib(f'<clone id="p">{meta("promotable", "true")}{dummy("s")}</clone>{R1}', tied('r1', 'p')), {'s': 'abc', 'r1': 'abc'}),
-    ('roles, rather together', cib(f'<master id="p">{dummy("s")}</master>{R1}', tied('r1', 'p', 2000) + prefers('p', 'c', 50)), {'s': 'cab', 'r1': 'cab'}),
-    ('roles, beside a standby', cib(f'<master id="p">{dummy("s")}</master>{R1}', tied('r1', 'p').replace('/>', ' with-rsc-role="Slave"/>')),
+    ('roles', cib(f'<clone id="p">{meta("promotable", "true")}{dummy("s")}</clone>{R1}', colocation('r1', 'p')), {'s': 'abc', 'r1': 'abc'}),
+    ('roles, rather together', cib(f'<master id="p">{dummy("s")}</master>{R1}', colocation('r1', 'p', 2000) + prefers('p', 'c', 50)), {'s': 'cab', 'r1': 'cab'}),
+    ('roles, beside a standby', cib(f'<master id="p">{dummy("s")}</master>{R1}', colocation('r1', 'p').replace('/>', ' with-rsc-role="Slave"/>')),
      {'s': 'abc', 'r1': '-bca'}),
-    ('roles after what moves', cib(f'<master id="p">{dummy("s")}</master>{R1}', tied('r1', 'p') + '<rsc_order id="o" first="r1" then="p"/>'),
+    ('roles after what moves', cib(f'<master id="p">{dummy("s")}</master>{R1}', colocation('r1', 'p') + '<rsc_order id="o" first="r1" then="p"/>'),
      {'s': '-abc', 'r1': '-abc'}),
-    ('two promoted', cib(f'<master id="p">{meta("master-max", "2")}{dummy("s")}</master>{R1}', tied('r1', 'p')), {'s': None, 'r1': '-abc'}),
+    ('two promoted', cib(f'<master id="p">{meta("master-max", "2")}{dummy("s")}</master>{R1}', colocation('r1', 'p')), {'s': None, 'r1': '-abc'}),
     ('a disk on all nodes', cib('<clone id="c"><primitive id="f" class="ocf" provider="heartbeat" type="Filesystem"><instance_attributes id="i">'
                                 '<nvpair id="i1" name="device" value="/dev/sdb"/><nvpair id="i2" name="directory" value="/srv/x"/>'
-                                f'</instance_attributes></primitive></clone>{R1}', tied('r1', 'c')), {'f-a': None, 'f-b': None, 'r1': '-abc'}),
-    ('a clone beside one', cib(f'<clone id="c">{dummy("d")}</clone>{R1}', tied('c', 'r1'), nodes='ab'), {'d-a': '-a', 'd-b': '-b', 'r1': 'ab'}),
+                                f'</instance_attributes></primitive></clone>{R1}', colocation('r1', 'c')), {'f-a': None, 'f-b': None, 'r1': '-abc'}),
+    ('a clone beside one', cib(f'<clone id="c">{dummy("d")}</clone>{R1}', colocation('c', 'r1'), nodes='ab'), {'d-a': '-a', 'd-b': '-b', 'r1': 'ab'}),
     ('a clone on two of three', cib(f'<clone id="c">{meta("clone-max", "2")}{dummy("d")}</clone>'), {'d-a': 'a', 'd-b': 'b', 'd-c': None}),
     ('a clone where nodes are named', cib(f'<clone id="c">{dummy("d")}</clone>{R1}', prefers('c', 'b', 100) + prefers('r1', 'a', 0),
                                           options='<nvpair id="s" name="symmetric-cluster" value="false"/>'), {'d-a': None, 'd-b': 'b', 'r1': 'a'}),
@@ -96,14 +96,14 @@ PACEMAKER = [
      {'r1': '-abc', 'r2': '-bca'}),
     ('a group in maintenance', cib(f'<group id="g">{R1}{meta("maintenance", "true")}</group>{R2}', nodes='ab'), {'r1': '-ab', 'r2': 'ba'}),
     ('a cluster in maintenance', cib(R1, options='<nvpair id="s" name="maintenance-mode" value="true"/>'), {'r1': '-abc'}),
-    ('a node in maintenance', cib(R1 + R2, status=runs('b', 'r1') + runs('a', 'r2')).replace(
+    ('a node in maintenance', cib(R1 + R2, status=running_state('b', 'r1') + running_state('a', 'r2')).replace(
         '<node id="b" uname="b"/>', '<node id="b" uname="b"><instance_attributes id="k"><nvpair id="k1" name="maintenance" value="on"/>'
                                     '</instance_attributes></node>'), {'r1': '-acb', 'r2': 'acb'}),
     ('all resources are stopped', cib(R1, options='<nvpair id="s" name="stop-all-resources" value="true"/>'), {'r1': '-abc'}),
     ('a pattern of names', cib(R1 + R2, '<rsc_location id="l" rsc-pattern="^r[13]$" node="a" score="-INFINITY"/>'), {'r1': 'bc', 'r2': 'acb'}),
     ('all but a pattern', cib(R1 + R2, '<rsc_location id="l" rsc-pattern="!1$" node="a" score="-INFINITY"/>'), {'r1': 'abc', 'r2': 'bc'}),
     ('a pattern that takes long', cib(R1, '<rsc_location id="l" rsc-pattern="(r*)*$" node="a" score="-INFINITY"/>'), {'r1': '-abc'}),
-    ('tied to a site', cib(R1 + R2, tied('r1', 'r2').replace('/>', ' node-attribute="site"/>')), {'r1': '-abc', 'r2': 'bca'}),
+    ('tied to a site', cib(R1 + R2, colocation('r1', 'r2').replace('/>', ' node-attribute="site"/>')), {'r1': '-abc', 'r2': 'bca'}),
     ('not a role', cib(R1, '<rsc_location id="l" rsc="r1" node="b" score="100" role="Startet"/>'), 'role = "Startet" is not valid'),
     ('not a score', cib(R1, prefers('r1', 'b', '1OO')), 'score = "1OO" is not valid'),
     ('master in a new schema', cib('<master id="p"><primitive id="s" class="ocf" provider="x" type="y"/></master>', schema='4.0'),
@@ -212,18 +212,18 @@ KEEPALIVED = [
 ]
 
 
-def placed(config):
+def placement_summary(config):
     """{resource: nodes}, as the table has them."""
     found = {}
     for group in config.get('groups', []):
-        alone = group.get('autostart', True)
-        waits = (alone.value if isinstance(alone, Said) else alone) is False
+        autostart = group.get('autostart', True)
+        waits = (autostart.value if isinstance(autostart, Commented) else autostart) is False
         for resource in group['resources']:
             found[resource['name']] = '-' * waits + ''.join(group['nodes'])
     return found
 
 
-def has(config, words):
+def has_setting(config, words):
     """'key = value' somewhere in a group, resource or monitor; 'not key' nowhere."""
     if words == 'one monitor':
         return len(config['monitors']) == 1
@@ -232,34 +232,34 @@ def has(config, words):
     return any(key in part and repr(part[key]) == value for part in parts) if value else not any(key[4:] in part for part in parts)
 
 
-def named(table):
+def as_parameters(table):
     return [pytest.param(*row, id=name) for name, *row in table]
 
 
 def convert(files):
-    return command.find_source(files, List(), False).convert()
+    return command.select_converter(files, ImportReport(), False).convert()
 
 
 def check(files, expected, words=()):
     """`expected` is the placement of the resources, or a part of the message of a refusal."""
     if isinstance(expected, str):
-        with pytest.raises((Refused, command.Failed)) as refusal:
+        with pytest.raises((ImportRejected, command.Failed)) as refusal:
             convert(files)
         assert expected in refusal.value.text
         return
     config = convert(files)
-    placement = placed(config)
+    placement = placement_summary(config)
     assert {name: placement.get(name) for name in expected} == expected
     for one in words:
-        assert has(config, one)
+        assert has_setting(config, one)
 
 
-@pytest.mark.parametrize('text, expected', named(PACEMAKER))
+@pytest.mark.parametrize('text, expected', as_parameters(PACEMAKER))
 def test_pacemaker(text, expected):
     check([('cib.xml', text.encode())], expected)
 
 
-@pytest.mark.parametrize('devices, expected', named(FENCING))
+@pytest.mark.parametrize('devices, expected', as_parameters(FENCING))
 def test_pacemaker_fencing(devices, expected):
     text = cib(devices + R1, nodes='ab').replace('<resources></resources>', '')
     config = convert([('cib.xml', text.replace('<constraints></constraints>', '').encode())])
@@ -267,6 +267,6 @@ def test_pacemaker_fencing(devices, expected):
             for node in config['nodes'] if 'fence' in node} == expected
 
 
-@pytest.mark.parametrize('files, expected, words', named(KEEPALIVED))
+@pytest.mark.parametrize('files, expected, words', as_parameters(KEEPALIVED))
 def test_keepalived(files, expected, words):
     check(files, expected, words)

@@ -10,22 +10,22 @@ import clusterpro
 import oldcluster
 import repair
 from harness import BIN, TOP
-from target import List, Refused, Writer
+from target import ImportReport, ImportRejected, ConfigWriter
 
-FOLDER = f'{TOP}/tests/golden/import'
+GOLDEN_DIR = f'{TOP}/tests/golden/import'
 XML = '<?xml version="1.0" encoding="UTF-8"?>\n'
 
 
 def read(name):
-    with open(f'{FOLDER}/{name}', 'rb') as file:
+    with open(f'{GOLDEN_DIR}/{name}', 'rb') as file:
         return file.read()
 
 
 def convert(data):
     """(text of the result, lines of the list)."""
-    notes = List()
-    source = clusterpro.Clusterpro('clp.conf', clptree.parse(data), notes)
-    text = Writer(source.head, source.convert()).text()
+    notes = ImportReport()
+    source = clusterpro.Clusterpro('clp.conf', clptree.parse_clp_conf(data), notes)
+    text = ConfigWriter(source.head, source.convert()).text()
     found, words = notes.sorted()
     return text, [f'{note[0]}:{note[1]}: {words(note)}' for note in found]
 
@@ -34,11 +34,11 @@ def convert(data):
 def test_result_is_accepted(name):
     """Also before people have completed it, and no risk is accepted for them."""
     text, _ = convert(read(f'{name}.conf'))
-    errors = [one for one in repair.judge(f'{BIN}/holdfast-tool', text) if one[1] == 'error']
+    errors = [one for one in repair.list_config_problems(f'{BIN}/holdfast-tool', text) if one[1] == 'error']
     assert not errors and 'accept_split_brain_risk' not in text, f'{name}: it is refused: {errors}'
 
 
-def test_nothing_dropped():
+def test_no_element_is_dropped_silently():
     """An element that nobody knows behind each start of an element."""
     text = read('two-servers.conf').decode()
     more, count = re.subn(r'<[^/?!][^>]*(?<!/)>', lambda m: m.group() + '<zzz/>', text)
@@ -47,7 +47,7 @@ def test_nothing_dropped():
     assert count > 200 and listed == count, f'{listed} of {count} unknown elements are on the list'
 
 
-def test_unknown_file():
+def test_unknown_elements_are_listed():
     _, notes = convert((XML + '<root>\n<a b="1"><c/><c>2</c></a>\n<d name="x" id="y">\n<e>3</e>text</d>\n</root>\n').encode())
     for line in ('clp.conf:3: a/@b: not imported: ', 'clp.conf:3: a/c: not imported: ', 'clp.conf:4: d@x: not imported: ',
                  'clp.conf:4: d@x/@id: not imported: ', 'clp.conf:5: d@x/e: not imported: '):
@@ -55,7 +55,7 @@ def test_unknown_file():
     assert len(notes) == 6, f'{len(notes)} notes instead of 6'
 
 
-def test_no_secrets():
+def test_passwords_are_not_shown():
     text, notes = convert(read('two-servers.conf'))
     for secret in ('8f3a99aa77', 'c0ffee77'):
         assert secret.encode() in read('two-servers.conf') and secret not in text + ''.join(notes), \
@@ -67,7 +67,7 @@ def test_utf_16():
     assert 'name = "sixteen";' in text, 'UTF-16'
 
 
-BAD = [
+INVALID_FILES = [
     (b'', 'this is not XML: no element found', 1),
     (b'cluster = { };', 'this is not XML', 1),
     (XML + '<root>\n<a>\n</root>\n', 'this is not XML: mismatched tag', 4),
@@ -89,17 +89,17 @@ BAD = [
 ]
 
 
-@pytest.mark.parametrize('data, text, line', BAD, ids=[text for _, text, _ in BAD])
-def test_bad_file(data, text, line):
-    with pytest.raises(Refused) as refusal:
-        clptree.parse(data if isinstance(data, bytes) else data.encode())
+@pytest.mark.parametrize('data, text, line', INVALID_FILES, ids=[text for _, text, _ in INVALID_FILES])
+def test_invalid_file_is_rejected(data, text, line):
+    with pytest.raises(ImportRejected) as refusal:
+        clptree.parse_clp_conf(data if isinstance(data, bytes) else data.encode())
     assert text in refusal.value.text
     assert refusal.value.line == line
 
 
 def test_exit_status(tmp_path):
     def run(file, output=None):
-        return subprocess.run([f'{BIN}/holdfast-import', *(['--output', output] if output else []), '--', file], cwd=FOLDER,
+        return subprocess.run([f'{BIN}/holdfast-import', *(['--output', output] if output else []), '--', file], cwd=GOLDEN_DIR,
                               capture_output=True, check=False).returncode
     path = f'{tmp_path}/new'
     rows = [(run('one-server.conf', path), 0, 'a new file'), (run('two-servers.conf', path), 73, 'a file that exists')]
@@ -114,16 +114,16 @@ def test_exit_status(tmp_path):
 def test_stopped_option():
     """With --stopped nothing starts by itself, and all else is the same. How it goes on is told for these groups."""
     def run(*options):
-        found = subprocess.run([f'{BIN}/holdfast-import', *options, '--', 'two-servers.conf'], cwd=FOLDER, capture_output=True, text=True,
+        found = subprocess.run([f'{BIN}/holdfast-import', *options, '--', 'two-servers.conf'], cwd=GOLDEN_DIR, capture_output=True, text=True,
                                check=False).stdout
         return found, re.findall(r'autostart = (\w+)', found)
     (plain, _), (text, starts) = run(), run('--stopped')
-    groups = len(clusterpro.Clusterpro('clp.conf', clptree.parse(read('two-servers.conf')), List()).convert()['groups'])
+    groups = len(clusterpro.Clusterpro('clp.conf', clptree.parse_clp_conf(read('two-servers.conf')), ImportReport()).convert()['groups'])
     assert starts == ['false'] * groups, f'--stopped: autostart is {starts} in {groups} groups'
 
     def rest(result):
         return re.sub(r'\n\t+autostart = [^\n]*', '', result)
     assert rest(text) == rest(plain), '--stopped changes more than autostart'
-    said = oldcluster.by_hand({'web': {'start_after': ['db']}, 'db': {}})
-    assert re.findall(r'group (\w+ \w+)', said) == ['start db', 'start web', 'stop web', 'stop db'], \
-        f'the steps by hand: {said}'
+    steps = oldcluster.format_manual_cutover_steps({'web': {'start_after': ['db']}, 'db': {}})
+    assert re.findall(r'group (\w+ \w+)', steps) == ['start db', 'start web', 'stop web', 'stop db'], \
+        f'the steps by hand: {steps}'

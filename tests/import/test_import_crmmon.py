@@ -14,7 +14,7 @@ FAILED = '<failure op_key="db_monitor_10000" node="a" call="7" task="monitor" ex
 BROKEN = '<failure op_key="db_start_0" node="b" call="9" task="start" exitstatus="not installed" exitcode="5" interval="0"/>'
 
 # Each answer: where the group runs, state of node a, failures, role that is wanted. Then each change of its owner: from, to, reason, question.
-STORIES = [
+SCENARIOS = [
     ('always one', [('a', UP), ('a', UP)], []),
     ('never started', [('', UP), ('', UP)], []),
     ('its node fails', [('a', UP), ('a', DOWN), ('', DOWN), ('b', DOWN)], [('a', 'b', 'a was lost', 'down=a')]),
@@ -28,47 +28,47 @@ STORIES = [
 ]
 
 
-def answer(where, node, failures='', role=''):
+def crm_mon_output(where, node, failures='', role=''):
     places = ''.join(f'<node name="{name}"/>' for name in where)
-    return xmltree.parse(f'''<r><nodes><node name="a" {node}/><node name="b" {UP}/></nodes><resources><resource id="db"
+    return xmltree.parse_xml(f'''<r><nodes><node name="a" {node}/><node name="b" {UP}/></nodes><resources><resource id="db"
         role="{'Started' if where else 'Stopped'}" {role}>{places}</resource></resources><failures>{failures}</failures></r>'''.encode())
 
 
 def groups(operations=''):
-    made = types.SimpleNamespace(at=xmltree.parse(f'<primitive id="db">{operations}</primitive>'.encode()))
+    made = types.SimpleNamespace(at=xmltree.parse_xml(f'<primitive id="db">{operations}</primitive>'.encode()))
     group = types.SimpleNamespace(made={'name': 'db'}, units=[types.SimpleNamespace(at=None, resources=[made])])
-    return crmmon.Groups(types.SimpleNamespace(names=None, groups=[group]), lambda _: lambda *_: None)
+    return crmmon.PacemakerTracker(types.SimpleNamespace(names=None, groups=[group]), lambda _: lambda *_: None)
 
 
-def tell(answers):
+def detect_owner_changes(answers):
     followed = groups()
     for at, one in enumerate(answers):
-        followed.poll.said.put((at, answer(*one)))
-        followed.step()
+        followed.poll.said.put((at, crm_mon_output(*one)))
+        followed.process_events()
     followed.finish(len(answers))
     one = followed.followed[0]
     return [(before, after, reason.text, reason.ask) for (_, _, before, after), reason in zip(one.owners.changes, one.reasons)]
 
 
-@pytest.mark.parametrize('answers, changes', [pytest.param(*row, id=name) for name, *row in STORIES])
+@pytest.mark.parametrize('answers, changes', [pytest.param(*row, id=name) for name, *row in SCENARIOS])
 def test_owner_changes(answers, changes):
-    assert tell(answers) == changes
+    assert detect_owner_changes(answers) == changes
 
 
-def test_problems():
+def test_resource_problems_are_reported():
     """A resource without a recurring monitor, or one that cannot run on a node, is reported."""
     found = []
     for operations in ('', '<op name="monitor" interval="0"/>', '<op name="monitor" interval="0s"/>', '<op name="monitor" interval="10s"/>'):
         followed = groups(operations)
         found.append(list(followed.problems()))
-    followed.poll.said.put((0, answer('a', UP, BROKEN)))
-    followed.step()
+    followed.poll.said.put((0, crm_mon_output('a', UP, BROKEN)))
+    followed.process_events()
     assert found == [['db'], ['db'], ['db'], []]
     assert list(followed.problems().values()) == ['it cannot run on b: not installed']
 
 
 def test_prediction_texts():
-    words = [foresight.words(types.SimpleNamespace(made={'resources': [{'type': kind}]}), found, 'a') for kind, found in (
+    words = [foresight.describe_prediction(types.SimpleNamespace(made={'resources': [{'type': kind}]}), found, 'a') for kind, found in (
         ('fip', ('b', 0.4)), ('ocf', ('b', 0.4)), ('fip', ('a', 0)), ('fip', (None, None)), ('fip', None))]
     assert words == ['it would run on b after 400 ms',
                      'it would run on b after 400 ms and the time that its programs take',

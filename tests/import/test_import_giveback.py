@@ -6,15 +6,15 @@ import pytest
 
 import oldcluster
 
-END = ['refresh', 'wait', 'delete']
+FINAL_STEPS = ['refresh', 'wait', 'delete']
 # what fails; then what is done
-STORIES = [
-    ('', ['stop', 'disk', 'database', 'address', *END]),
-    ('disk', ['stop', 'disk', *END]),  # a database would begin anew below the mount point
-    ('address', ['stop', 'disk', 'database', 'address', *END]),
+SCENARIOS = [
+    ('', ['stop', 'disk', 'database', 'address', *FINAL_STEPS]),
+    ('disk', ['stop', 'disk', *FINAL_STEPS]),  # a database would begin anew below the mount point
+    ('address', ['stop', 'disk', 'database', 'address', *FINAL_STEPS]),
     ('stop', ['stop']),
 ]
-PLAY = '''#!/bin/sh
+FAKE_TOOL = '''#!/bin/sh
 for word; do case $word in stop | --refresh | --wait | --delete-parameter | disk | database | address)
     word=${word#--} word=${word%-parameter}
     echo "$word" >>HERE/done; [ "$word" != "$FAILS" ]; exit ;; esac; done
@@ -31,12 +31,12 @@ class Holdfast:
         return {'db': {'current': 'n1'}}
 
 
-@pytest.mark.parametrize('fails, steps', STORIES, ids=[fails or 'nothing' for fails, _ in STORIES])
+@pytest.mark.parametrize('fails, steps', SCENARIOS, ids=[fails or 'nothing' for fails, _ in SCENARIOS])
 def test_return_group(fails, steps, tmp_path, monkeypatch):
     here = str(tmp_path)
     for name in ('holdfast', 'crm_resource', 'crm_node', 'agent'):
         with open(f'{here}/{name}', 'w', encoding='ascii') as file:
-            file.write(PLAY.replace('HERE', here))
+            file.write(FAKE_TOOL.replace('HERE', here))
         os.chmod(f'{here}/{name}', 0o755)
     monkeypatch.setenv('PATH', here, prepend=':')
     monkeypatch.setenv('FAILS', fails)
@@ -44,9 +44,9 @@ def test_return_group(fails, steps, tmp_path, monkeypatch):
     old.lock, old.holdfast, old.multiple, old.ids = os.open('/dev/null', os.O_RDONLY), Holdfast(here), set(), {'db': ['top']}
     old.starters = {'db': [f'agent {one}' for one in ('disk', 'database', 'address')]}
     try:
-        old.return_group('db')
+        old.return_group_to_pacemaker('db')
         stopped = False
-    except oldcluster.Stopped:
+    except oldcluster.CutoverAborted:
         stopped = True
     with open(f'{here}/done', encoding='ascii') as file:
         assert file.read().split() == steps

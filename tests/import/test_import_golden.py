@@ -15,7 +15,7 @@ import pytest
 from harness import BIN, TOP
 from harness.process import run_idle
 
-FOLDER = f'{TOP}/tests/golden/import'
+GOLDEN_DIR = f'{TOP}/tests/golden/import'
 PROGRAM = f'{BIN}/holdfast-import'
 
 
@@ -26,9 +26,9 @@ def golden_text(folder, files):
 
 def clp_text(path):
     """Of clp.conf, from the JSON object."""
-    with tempfile.TemporaryDirectory() as folder:
-        os.symlink(path, f'{folder}/clp.conf')
-        done = subprocess.run([PROGRAM, '--json', 'clp.conf'], cwd=folder, capture_output=True, text=True, check=False, timeout=60)
+    with tempfile.TemporaryDirectory() as directory:
+        os.symlink(path, f'{directory}/clp.conf')
+        done = subprocess.run([PROGRAM, '--json', 'clp.conf'], cwd=directory, capture_output=True, text=True, check=False, timeout=60)
     found = json.loads(done.stdout)
     notes = ''.join(f'{n["file"]}:{n["line"]}: {n["path"]}: {"" if n["imported"] else "not imported: "}{n["text"]}\n' for n in found['list'])
     problems = ''.join(f'result:{p["line"]}: {p["severity"]}: {p["text"]}\n' for p in found['problems'])
@@ -43,15 +43,15 @@ def compare(path, got):
         assert got == file.read(), 'to see the difference: GOLDEN_UPDATE=1, then git diff'
 
 
-@pytest.mark.parametrize('name', sorted(path[:-1] for path in glob.glob('*/', root_dir=FOLDER)))
+@pytest.mark.parametrize('name', sorted(path[:-1] for path in glob.glob('*/', root_dir=GOLDEN_DIR)))
 def test_pacemaker_or_keepalived(name):
-    path = f'{FOLDER}/{name}'
+    path = f'{GOLDEN_DIR}/{name}'
     compare(f'{path}.out', golden_text(path, sorted(os.listdir(path))))
 
 
-@pytest.mark.parametrize('name', sorted(glob.glob('*.conf', root_dir=FOLDER)))
+@pytest.mark.parametrize('name', sorted(glob.glob('*.conf', root_dir=GOLDEN_DIR)))
 def test_clusterpro(name):
-    compare(f'{FOLDER}/{name.removesuffix(".conf")}.out', clp_text(f'{FOLDER}/{name}'))
+    compare(f'{GOLDEN_DIR}/{name.removesuffix(".conf")}.out', clp_text(f'{GOLDEN_DIR}/{name}'))
 
 
 @pytest.mark.compute

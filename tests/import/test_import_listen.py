@@ -9,27 +9,27 @@ import types
 import pytest
 
 import listen
-from owners import Owners
+from owners import OwnershipTracker
 
-FOUR, SIX = '192.0.2.100', '2001:db8::100'
+IPV4_ADDRESS, IPV6_ADDRESS = '192.0.2.100', '2001:db8::100'
 
 
-def claim(address, mac):
+def address_announcement(address, mac):
     if ':' in address:
         return struct.pack('!BBHI16sBB6s', 136, 0, 0, 0, socket.inet_pton(socket.AF_INET6, address), 2, 1, mac)
     return struct.pack('!HHBBH6s4s10x', 1, 0x800, 6, 4, 2, mac, socket.inet_aton(address))
 
 
-class Wire:
+class FakeNetwork:
     """A listener for one address, whose network is a pair of sockets."""
 
     def __init__(self, address):
         self.questions = 0
-        self.ear = object.__new__(listen.Neighbours if ':' in address else listen.Arp)
+        self.ear = object.__new__(listen.NdpProber if ':' in address else listen.ArpProber)
         self.ear.sock, self.other = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
-        self.ear.mac, self.ear.ask = bytes(6), self.asked
+        self.ear.mac, self.ear.send_probe = bytes(6), self.asked
         self.listener = listen.Listener([], {})
-        self.watched = listen.Watched(Owners(address, lambda _, text, *machines: text.format(*machines)), 1, self.ear, 0)
+        self.watched = listen.WatchedAddress(OwnershipTracker(address, lambda _, text, *machines: text.format(*machines)), 1, self.ear, 0)
         self.listener.watched[address] = self.watched
         self.listener.floating.add(address)
 
@@ -38,31 +38,31 @@ class Wire:
 
     def send(self, packet):
         self.other.send(packet)
-        self.listener.take(self.ear)
+        self.listener.process_input(self.ear)
 
     def turn(self):
         now = listen.time.monotonic()
-        self.listener.judge(now)
-        self.watched.ask(now)
+        self.listener.expire_silent_owners(now)
+        self.watched.send_probe(now)
 
     def close(self):
         for one in (self.listener, self.ear.sock, self.other):
             one.close()
 
 
-def damage(data, rng):
+def corrupt_packet(data, rng):
     data = bytearray(data)
     for _ in range(rng.choice((0, 0, 1, 4))):
         data[rng.randrange(len(data))] = rng.randrange(256)
     return bytes(rng.choice((data, data, data[:rng.randrange(len(data))], data + rng.randbytes(40))))
 
 
-def damaged_packets(rng):
-    address = rng.choice((FOUR, SIX))
-    wire = Wire(address)
+def feed_corrupt_packets(rng):
+    address = rng.choice((IPV4_ADDRESS, IPV6_ADDRESS))
+    wire = FakeNetwork(address)
     for _ in range(200):
-        wire.send(damage(claim(address, bytes([2, 0, 0, 0, 0, rng.randrange(4)])), rng))
-        for _ in range(rng.choice((0, 0, 1, listen.SILENT + 1))):
+        wire.send(corrupt_packet(address_announcement(address, bytes([2, 0, 0, 0, 0, rng.randrange(4)])), rng))
+        for _ in range(rng.choice((0, 0, 1, listen.MISSED_PROBES_MAX + 1))):
             wire.turn()
     wire.watched.owners.finish(listen.time.monotonic())
     wire.close()
@@ -72,28 +72,28 @@ def test_damaged_packets():
     """No packet makes the listener raise an exception."""
     for seed in range(1, 101):
         print(f'seed {seed}')
-        damaged_packets(random.Random(seed))
+        feed_corrupt_packets(random.Random(seed))
 
 
-@pytest.mark.parametrize('address', [FOUR, SIX])
-def test_many_machines(address):
+@pytest.mark.parametrize('address', [IPV4_ADDRESS, IPV6_ADDRESS])
+def test_probes_are_limited_with_many_macs(address):
     """One stranger with many MAC addresses does not have this node fill the network with questions."""
-    wire = Wire(address)
+    wire = FakeNetwork(address)
     for n in range(1000):
-        wire.send(claim(address, struct.pack('!HI', 0x200, n)))
+        wire.send(address_announcement(address, struct.pack('!HI', 0x200, n)))
     wire.turn()
     assert 2 <= wire.questions <= 20, f'{wire.questions} questions at once'
     wire.close()
 
 
-def test_too_many_changes():
+def test_netlink_overrun_rereads_addresses():
     """The kernel has dropped some: all addresses are read anew."""
     def overrun(_):
         raise OSError(errno.ENOBUFS, 'No buffer space available')
-    kernel = listen.Kernel()
-    kernel.addresses[FOUR, 0] = 24
+    kernel = listen.NetlinkMonitor()
+    kernel.addresses[IPV4_ADDRESS, 0] = 24
     kernel.sock = types.SimpleNamespace(recv=overrun, close=kernel.sock.close)
-    assert list(kernel.changes()), 'nobody is told'
-    assert (FOUR, 0) not in kernel.addresses, 'an address that has gone meanwhile is still there'
-    list(kernel.changes())
+    assert list(kernel.read_changes()), 'nobody is told'
+    assert (IPV4_ADDRESS, 0) not in kernel.addresses, 'an address that has gone meanwhile is still there'
+    list(kernel.read_changes())
     kernel.sock.close()

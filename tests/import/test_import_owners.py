@@ -2,11 +2,11 @@
 """Who was heard with an address, and what `holdfast beside` makes of it."""
 import pytest
 
-from owners import Owners
+from owners import OwnershipTracker
 
 # "a5": a is heard at 5 tenths of a second. "a-": a is gone. "?9": the link of this node fails. "!9": the end.
 # Then who had it before and after nobody did, since when and for how long; and how long two had it, since when.
-STORIES = [
+SCENARIOS = [
     ('always one', 'a0 a1 a2 !3', [], []),
     ('it fails, another one takes over', 'a0 a1 a- b6 !9', [('a', 'b', 1, 5)], []),
     ('the other one is heard before the silence counts', 'a0 a1 b3 a- b4 !9', [('a', 'b', 1, 2)], []),
@@ -21,20 +21,20 @@ STORIES = [
 ]
 
 
-def tell(story):
-    owners = Owners('10.0.0.1', lambda at, text, *machines: text.format(*machines))
-    for who, at in (step for step in story.split()):
+def replay_scenario(story):
+    owners = OwnershipTracker('10.0.0.1', lambda at, text, *machines: text.format(*machines))
+    for host, at in (step for step in story.split()):
         if at == '-':
-            owners.gone(who)
-        elif who in '?!':
-            (owners.finish if who == '!' else owners.lost_sight)(int(at) / 10)
+            owners.record_gone(host)
+        elif host in '?!':
+            (owners.finish if host == '!' else owners.reset_observation)(int(at) / 10)
         else:
-            owners.heard(who, int(at) / 10)
+            owners.record_seen(host, int(at) / 10)
     return ([(before, after, round(at * 10), round(seconds * 10)) for at, seconds, before, after in owners.changes],
             [(round(at * 10), round(seconds * 10)) for at, seconds, *_ in owners.both])
 
 
 @pytest.mark.parametrize('story, changes, overlaps',
-                         [pytest.param(*row, id=name) for name, *row in STORIES])
-def test_owners(story, changes, overlaps):
-    assert tell(story) == (changes, overlaps)
+                         [pytest.param(*row, id=name) for name, *row in SCENARIOS])
+def test_owner_changes_and_overlaps(story, changes, overlaps):
+    assert replay_scenario(story) == (changes, overlaps)

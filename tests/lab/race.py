@@ -10,18 +10,18 @@ from vm_service import lab, wait
 REPS = int(os.environ.get('REPS') or 3)
 
 
-def say(text):
+def log(text):
     print(f'{os.path.basename(sys.argv[0])}: {text}', flush=True)
 
 
-def hurry(now, processes):
+def set_realtime(now, processes):
     """Whatever else computes on this host must not count: with some compilers at work it would be most of the time."""
-    how = os.SCHED_FIFO | os.SCHED_RESET_ON_FORK if now else os.SCHED_OTHER
+    policy = os.SCHED_FIFO | os.SCHED_RESET_ON_FORK if now else os.SCHED_OTHER
     for thread in (t for p in processes for t in os.listdir(f'/proc/{p}/task')):
-        os.sched_setscheduler(int(thread), how, os.sched_param(int(now)))
+        os.sched_setscheduler(int(thread), policy, os.sched_param(int(now)))
 
 
-def measure(name, client, begin, ready, end):
+def measure_power_loss(name, client, begin, ready, end):
     """The median of the times without service."""
     def owner_of():
         wait(f'{name} to be ready', ready)
@@ -33,13 +33,13 @@ def measure(name, client, begin, ready, end):
         owner = owner_of()
         i = int(owner[2:])
         needed = [os.getpid(), lab.pid(i, 'bmc')] + [lab.pid(k) for k in lab.vms() if k != i]
-        hurry(True, needed)
+        set_realtime(True, needed)
         since = time.monotonic()
         lab.power(i, 'off')
         wait('the takeover', lambda o=owner, s=since: [n for n in client.served_since(s) if n != o])
         times.append(client.silence(since))
-        hurry(False, needed)
-        say(f'{name}: {owner} lost its power, {times[-1]:.1f} s without service')
+        set_realtime(False, needed)
+        log(f'{name}: {owner} lost its power, {times[-1]:.1f} s without service')
         lab.power(i, 'on')
         lab.wait(i)
     owner_of()

@@ -8,13 +8,13 @@ import subprocess
 
 os.environ['LAB'] = os.environ.get('LAB', '/tmp/lab') + '-bench'
 
-from race import REPS, measure, say  # noqa: E402
+from race import REPS, measure_power_loss, log  # noqa: E402
 from vm_service import HERE, NODES, Client, guest, install, lab, on_both, wait  # noqa: E402
 
 ADDRESS = '10.77.0.201'
-FOLDER = '/srv/shared'
+MOUNT_POINT = '/srv/shared'
 UNIT = f"""[Service]
-ExecStart=/usr/local/sbin/ledger {FOLDER} {ADDRESS}
+ExecStart=/usr/local/sbin/ledger {MOUNT_POINT} {ADDRESS}
 """
 COROSYNC = """totem {
   version: 2
@@ -46,7 +46,7 @@ GROUP = f"""<group id="db">
 <primitive id="ip" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="i"><nvpair id="i1" name="ip" value="{ADDRESS}"/>
 <nvpair id="i2" name="cidr_netmask" value="24"/></instance_attributes></primitive>
 <primitive id="disk" class="ocf" provider="heartbeat" type="Filesystem"><instance_attributes id="d"><nvpair id="d1" name="device" value="%s"/>
-<nvpair id="d2" name="directory" value="{FOLDER}"/><nvpair id="d3" name="fstype" value="ext4"/></instance_attributes></primitive>
+<nvpair id="d2" name="directory" value="{MOUNT_POINT}"/><nvpair id="d3" name="fstype" value="ext4"/></instance_attributes></primitive>
 <primitive id="ledger" class="systemd" type="ledger"/>
 </group>"""
 
@@ -83,7 +83,7 @@ def stop_pacemaker(services):
 
 # ---- the race ----
 
-def race(machines, set_up, products):
+def compare_products(machines, set_up, products):
     """`products` have (begin, ready, end) each, Pacemaker's the last one, which RIVAL=no leaves out. `machines` are for `lab up`."""
     if os.environ.get('RIVAL') == 'no':
         products.popitem()
@@ -98,10 +98,10 @@ def race(machines, set_up, products):
         on_both('systemctl daemon-reload')
         set_up()
         client = Client(ADDRESS)
-        medians = {name: measure(name, client, *product) for name, product in products.items()}
+        medians = {name: measure_power_loss(name, client, *product) for name, product in products.items()}
     finally:
         lab.down()
-    rival = list(medians.values())[-1]
+    baseline = list(medians.values())[-1]
     for name, median in medians.items():
-        say(f'{name}: {median:.1f} s (median of {REPS})' + (f', {median / rival:.2f} of the time of Pacemaker' if len(medians) > 1 else ''))
+        log(f'{name}: {median:.1f} s (median of {REPS})' + (f', {median / baseline:.2f} of the time of Pacemaker' if len(medians) > 1 else ''))
     return 0

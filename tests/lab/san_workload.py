@@ -11,11 +11,11 @@ import time
 
 import vm_san as san
 from vm_failover import verify
-from vm_service import NODES, Client, Failure, each, guest, lab, on_both, status
+from vm_service import NODES, Client, Failure, map_nodes, guest, lab, on_both, status
 
 TRACED_WRITE = re.compile(r'lab:(vm\d) <- LUN (\d+) ')
-PATIENCE = 240  # seconds
-TAKEOVER_PATIENCE = 1000  # commit a331a953 needs 12 minutes after the loss of all paths
+TIMEOUT = 240  # seconds
+TAKEOVER_TIMEOUT = 1000  # commit a331a953 needs 12 minutes after the loss of all paths
 
 
 class Violation(Failure):
@@ -30,7 +30,7 @@ class SlowClient(Client):
         return super().ask(number)
 
 
-def wait(what, condition, seconds=PATIENCE, interval=1):
+def wait(what, condition, seconds=TIMEOUT, interval=1):
     """Polls `condition`. A node that does not answer may be rebooting, so that is no error."""
     end = time.monotonic() + seconds
     while time.monotonic() < end:
@@ -45,7 +45,7 @@ def peer(i):
     return 3 - i
 
 
-def runs(sequence):
+def collapse_repeats(sequence):
     return [item for item, _ in itertools.groupby(sequence)]
 
 
@@ -88,7 +88,7 @@ class Workload:
 
     # ---- observation ----
 
-    def owner(self, group, other_than=None, seconds=PATIENCE):
+    def owner(self, group, other_than=None, seconds=TIMEOUT):
         """Waits for a new acknowledgement, and returns the number of the node that sent it."""
         now = time.monotonic()
 
@@ -140,8 +140,8 @@ class Workload:
         writers = self.accepted_writes()
         for group, client in self.clients.items():
             first = [f'vm{self.first_owner[group]}']
-            served = runs(first + client.served_since(self.since))
-            wrote = runs(first + writers[group])
+            served = collapse_repeats(first + client.served_since(self.since))
+            wrote = collapse_repeats(first + writers[group])
             if wrote != served:
                 raise Violation(f'{group} was served by {", ".join(served)}, '
                                 f'but the array accepted writes from {", ".join(wrote)}')
@@ -192,19 +192,19 @@ class Workload:
     def move(self, group):
         """A normal move: the first start on the other node succeeds."""
         source = self.owner(group)
-        guest(source, f'holdfast group move {group} vm{peer(source)} --wait', PATIENCE)
+        guest(source, f'holdfast group move {group} vm{peer(source)} --wait', TIMEOUT)
         self.owner(group, other_than=source)
 
     @contextlib.contextmanager
     def stopped(self, i):
         """Stops all groups from node `i`. No node may write until the enclosed work has ended."""
         guest(i, ' '.join(f'holdfast group stop {g} --wait & p="$p $!";' for g in self.clients)
-              + ' for p in $p; do wait $p || exit; done', PATIENCE)
+              + ' for p in $p; do wait $p || exit; done', TIMEOUT)
         self.check_writers()
         yield
         late = [f'{len(nodes)} writes from {" and ".join(sorted(set(nodes)))} to the disks of '
                 f'{group}' for group, nodes in self.accepted_writes().items() if nodes]
-        code, out, err = lab.run(san.TARGET, 'san-target check', PATIENCE)
+        code, out, err = lab.run(san.TARGET, 'san-target check', TIMEOUT)
         problems = [f'the array accepted {", ".join(late)} after `group stop`'] if late else []
         if code:
             problems.append(f'a file system is damaged:\n{(out + err).decode()}')
@@ -270,7 +270,7 @@ class Workload:
         # If there are keys, it prints "N registered reservation keys follow".
         keys = f'mpathpersist --in -k /dev/mapper/lun{lun}'
         wait(f'lun{lun} to be released', lambda: 'follow' not in guest(self.owner('xfs'), keys))
-        each(lambda i: guest(i, f'san-node remove {lun}'))
+        map_nodes(lambda i: guest(i, f'san-node remove {lun}'))
         guest(san.TARGET, f'san-target remove {lun}')
 
     # ---- faults ----
@@ -281,5 +281,5 @@ class Workload:
         since = time.monotonic()
         san.lose_paths(i)
         for group in groups:
-            self.owner(group, other_than=i, seconds=TAKEOVER_PATIENCE)
+            self.owner(group, other_than=i, seconds=TAKEOVER_TIMEOUT)
         return max(self.clients[group].silence(since) for group in groups)

@@ -15,18 +15,18 @@ import time
 
 import pytest
 
-from vm_service import NODES, each, guest, lab, on_both, package, together, wait
+from vm_service import NODES, map_nodes, guest, lab, on_both, package, is_cluster_online, wait
 
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
 ADDRESS = '10.77.0.100'
-DESK = lab.LAB + '-ansible/run/desk'  # what the administrator has on his own machine
-EXAMPLES = DESK + '/usr/share/doc/holdfast'
+WORKSTATION = lab.LAB + '-ansible/run/desk'  # what the administrator has on his own machine
+EXAMPLES = WORKSTATION + '/usr/share/doc/holdfast'
 MONITOR = 'holdfast_more=monitors=({type="ping";name="gateway";addresses="10.77.0.254";});'
 # Heartbeats of an emulated machine that runs Python may be late.
 TIMES = 'holdfast_detection_time=2s'
 # What a new machine has, and the image has not, to boot faster. No archive answers here.
-FRESH = """useradd -m -s /bin/bash admin && install -d -o admin ~admin/.ssh && echo '%s' >~admin/.ssh/authorized_keys
+PREPARE_MACHINE = """useradd -m -s /bin/bash admin && install -d -o admin ~admin/.ssh && echo '%s' >~admin/.ssh/authorized_keys
 echo 'admin ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/admin
 rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*
 ip route add default via 10.77.0.254
@@ -41,57 +41,57 @@ def cluster(machines):
 
 
 def set_up():
-    os.makedirs(DESK)
-    lab.sh(['dpkg-deb', '-x', package(), DESK])
-    lab.sh(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', DESK + '/key'])
-    with open(DESK + '/key.pub', encoding='ascii') as key:
-        on_both(FRESH % key.read().strip())
-    told = {'ansible_user': 'admin', 'ansible_ssh_private_key_file': DESK + '/key', 'ansible_python_interpreter': '/usr/bin/python3',
+    os.makedirs(WORKSTATION)
+    lab.sh(['dpkg-deb', '-x', package(), WORKSTATION])
+    lab.sh(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', WORKSTATION + '/key'])
+    with open(WORKSTATION + '/key.pub', encoding='ascii') as key:
+        on_both(PREPARE_MACHINE % key.read().strip())
+    reported = {'ansible_user': 'admin', 'ansible_ssh_private_key_file': WORKSTATION + '/key', 'ansible_python_interpreter': '/usr/bin/python3',
             'ansible_ssh_common_args': '-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null',
             'holdfast_package': os.path.realpath(package()), 'holdfast_cluster': 'front', 'holdfast_ip': ADDRESS + '/24',
             'holdfast_arbiter': '10.77.0.254' if len(NODES) == 2 else ''}
-    with open(DESK + '/inventory.json', 'w', encoding='ascii') as inventory:
-        json.dump({'front': {'hosts': {f'vm{i}': {'ansible_host': f'10.77.0.{i}'} for i in NODES}, 'vars': told}}, inventory)
+    with open(WORKSTATION + '/inventory.json', 'w', encoding='ascii') as inventory:
+        json.dump({'front': {'hosts': {f'vm{i}': {'ansible_host': f'10.77.0.{i}'} for i in NODES}, 'vars': reported}}, inventory)
 
 
-def play(book, *variables):
+def run_playbook(book, *variables):
     """How many changes were told of each machine, the least first."""
-    env = dict(os.environ, ANSIBLE_ROLES_PATH=DESK + '/usr/share/ansible/roles', ANSIBLE_HOME=DESK + '/home', ANSIBLE_PIPELINING='1', ANSIBLE_TIMEOUT='60',
+    env = dict(os.environ, ANSIBLE_ROLES_PATH=WORKSTATION + '/usr/share/ansible/roles', ANSIBLE_HOME=WORKSTATION + '/home', ANSIBLE_PIPELINING='1', ANSIBLE_TIMEOUT='60',
                ANSIBLE_NOCOLOR='1', LC_ALL='C.UTF-8')
-    said = lab.sh([*lab.ns('ansible-playbook'), '-i', DESK + '/inventory.json', f'{EXAMPLES}/{book}', *('-e' + v for v in variables)], env=env)
-    return sorted(int(n) for n in re.findall(r'(?m)^vm\d +: ok=.* changed=(\d+)', said))
+    output = lab.sh([*lab.ns('ansible-playbook'), '-i', WORKSTATION + '/inventory.json', f'{EXAMPLES}/{book}', *('-e' + v for v in variables)], env=env)
+    return sorted(int(n) for n in re.findall(r'(?m)^vm\d +: ok=.* changed=(\d+)', output))
 
 
 @contextlib.contextmanager
 def pinged(address):
     """A list that gets the longest time without an answer, as from when and to when."""
     longest, begin = [], time.time()
-    with tempfile.TemporaryFile('w+') as said, subprocess.Popen(lab.ns(f'ping -D -i 0.2 {address}'), stdout=said, stderr=subprocess.DEVNULL) as ping:
+    with tempfile.TemporaryFile('w+') as output, subprocess.Popen(lab.ns(f'ping -D -i 0.2 {address}'), stdout=output, stderr=subprocess.DEVNULL) as ping:
         try:
             yield longest
         finally:
             ping.send_signal(signal.SIGINT)
             ping.wait()
-        said.seek(0)
-        times = [begin, *map(float, re.findall(r'\[([\d.]+)\] \d+ bytes from', said.read())), time.time()]
+        output.seek(0)
+        times = [begin, *map(float, re.findall(r'\[([\d.]+)\] \d+ bytes from', output.read())), time.time()]
         longest += max(itertools.pairwise(times), key=lambda gap: gap[1] - gap[0])
 
 
-def boot(i):
+def read_boot_id(i):
     with contextlib.suppress(lab.Fail):
         return guest(i, 'cat /proc/sys/kernel/random/boot_id', 10, check=False)
     return None
 
 
 @contextlib.contextmanager
-def each_reboots():
+def expect_rolling_reboot():
     """All machines do, never two at once, and clients do not wait for any of them."""
-    before = each(boot)
+    before = map_nodes(read_boot_id)
     with contextlib.ExitStack() as pings:
         service, *machines = (pings.enter_context(pinged(address)) for address in (ADDRESS, *(f'10.77.0.{i}' for i in NODES)))
         yield
-        wait('each machine to reboot', lambda: all(now and now != then for now, then in zip(each(boot), before)))
-        wait('the cluster', together)
+        wait('each machine to reboot', lambda: all(now and now != then for now, then in zip(map_nodes(read_boot_id), before)))
+        wait('the cluster', is_cluster_online)
     for one, other in itertools.pairwise(sorted(machines)):
         assert one[1] < other[0], f'two machines were away together for {one[1] - other[0]:.0f} s'
     silence, away = service[1] - service[0], min(end - begin for begin, end in machines)
@@ -100,48 +100,48 @@ def each_reboots():
     print(f'each machine was away for {away:.0f} s or more, clients waited for {silence:.1f} s at most', flush=True)
 
 
-def agents():
+def daemon_pids():
     return on_both('systemctl show -P MainPID holdfast')
 
 
 # ---- the cases, each on what the last one has left ----
 
-def test_create():
+def test_playbook_creates_cluster():
     """The playbook of the manual makes a cluster with a floating IP of fresh machines"""
-    told = play('ansible/site.yml', TIMES)
-    assert len(told) == len(NODES) and told[0], f'a new cluster is told as {told} changes'
+    reported = run_playbook('ansible/site.yml', TIMES)
+    assert len(reported) == len(NODES) and reported[0], f'a new cluster is told as {reported} changes'
     lab.sh(lab.ns(f'ping -c 1 -w 5 {ADDRESS}'))
 
 
-def test_change():
+def test_change_is_applied_only_once():
     """A new monitor is one change and restarts no agent; the same once more is none"""
-    before = agents()
-    told = play('ansible/site.yml', TIMES, MONITOR)
-    assert sum(told) == 1, f'one change is told as {told}'
-    assert all('gateway' in said for said in on_both('holdfast monitor list')), \
+    before = daemon_pids()
+    reported = run_playbook('ansible/site.yml', TIMES, MONITOR)
+    assert sum(reported) == 1, f'one change is told as {reported}'
+    assert all('gateway' in output for output in on_both('holdfast monitor list')), \
         'not every node has the new monitor'
-    told = play('ansible/site.yml', TIMES, MONITOR)
-    assert told == [0] * len(NODES), f'no change is told as {told}'
-    assert agents() == before, 'an agent was restarted'
+    reported = run_playbook('ansible/site.yml', TIMES, MONITOR)
+    assert reported == [0] * len(NODES), f'no change is told as {reported}'
+    assert daemon_pids() == before, 'an agent was restarted'
 
 
-def test_library_update():
+def test_needrestart_skips_the_daemon():
     """After the update of a library needrestart restarts other services that use it, and not the agent"""
     units = 'systemctl show -P MainPID holdfast neighbour'
     guest(1, 'systemd-run --unit neighbour -E LD_PRELOAD=$(ls /usr/lib/*/libconfig.so.*[0-9] | head -n 1) sleep infinity')
     agent, other = guest(1, units).split()
-    said = guest(1, '''file=$(realpath /usr/lib/*/libconfig.so.*[0-9] | head -n 1) && cp $file $file.new && mv $file.new $file
+    output = guest(1, '''file=$(realpath /usr/lib/*/libconfig.so.*[0-9] | head -n 1) && cp $file $file.new && mv $file.new $file
         needrestart -l -r a 2>&1''')
     now = guest(1, units).split()
-    assert 'holdfast.service' in said and now[0] == agent and now[1] != other, \
-        f'the agent and another service were {agent} and {other}, and are {now}: {said}'
+    assert 'holdfast.service' in output and now[0] == agent and now[1] != other, \
+        f'the agent and another service were {agent} and {other}, and are {now}: {output}'
 
 
 def test_rolling_reboot():
     """The playbook for updates reboots one machine after the other"""
     on_both('touch /run/reboot-required')
-    with each_reboots():
-        play('examples/reboot-ansible.yml')
+    with expect_rolling_reboot():
+        run_playbook('examples/reboot-ansible.yml')
 
 
 def test_simultaneous_kernel_update():
@@ -149,18 +149,18 @@ def test_simultaneous_kernel_update():
     start = 'systemctl start --no-block holdfast-reboot'
     path, = glob.glob(lab.CACHE + '/kernel/boot/vmlinuz-*')
     release = path.rpartition('vmlinuz-')[2].encode()
-    with open(path, 'rb') as old, open(DESK + '/vmlinuz', 'wb') as new:
+    with open(path, 'rb') as old, open(WORKSTATION + '/vmlinuz', 'wb') as new:
         new.write(old.read().replace(release, b'9' + release[1:]))
     guest(NODES[0], '/etc/kernel/postinst.d/unattended-upgrades')
     for i in NODES[1:]:
-        lab.put(i, DESK + '/vmlinuz', '/boot/vmlinuz-new')
-    with each_reboots():
+        lab.put(i, WORKSTATION + '/vmlinuz', '/boot/vmlinuz-new')
+    with expect_rolling_reboot():
         on_both(start)
 
 
 def test_reboots_only_once():
     """A machine that has booted its old kernel again does not reboot each night"""
-    before = each(boot)
+    before = map_nodes(read_boot_id)
     assert 'KSTA: 3' in guest(2, 'needrestart -b -k'), 'needrestart sees no newer kernel'
     guest(2, 'systemctl start holdfast-reboot')
-    assert together() and each(boot) == before, 'it has left the cluster'
+    assert is_cluster_online() and map_nodes(read_boot_id) == before, 'it has left the cluster'

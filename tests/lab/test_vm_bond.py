@@ -54,7 +54,7 @@ def wait_for_status(level, text):
     wait(f'the status {level} with "{text}"', matches)
 
 
-def test_bond():
+def test_bond_redundancy_is_reported():
     shared = 'heartbeat links 1 and 2 share device bond1'
     wait_for_status('healthy', shared)
     guest(1, 'ip link set switch1 down')

@@ -73,21 +73,21 @@ def expect(i, command, code):
     assert got == str(code), f'vm{i}: {command}: exit status {got}, not {code}'
 
 
-def same(what, a, b):
+def assert_equal(what, a, b):
     assert a == b, f'{what}: {a!r} and {b!r}'
 
 
-def cut():
+def cut_replication_link():
     """The link of DRBD; returns when the promoted copy at vm1 is frozen."""
     lab.cut(1, 0, 'drop')
     on(1, 'await state suspended:fencing')
 
 
-def complete():
+def assert_replicas_identical():
     """Both copies are the same, also by what is on the disks."""
     on(1, 'await state peer-disk:UpToDate; pkill writer; await eval "! pgrep -x writer"; umount /srv 2>/dev/null; dmsetup remove top 2>/dev/null; drbd secondary db')
     on(2, 'umount /srv 2>/dev/null; dmsetup remove top 2>/dev/null; drbd secondary db')
-    same('the copies', on(1, 'sum'), on(2, 'sum'))
+    assert_equal('the copies', on(1, 'sum'), on(2, 'sum'))
 
 
 # ---- the machines ----
@@ -117,30 +117,30 @@ def new_replicas():
 
 # ---- the cases ----
 
-def test_frozen():
+def test_primary_suspends_io_without_peer():
     """U2: a promoted copy that loses the other one acknowledges nothing, and goes on when that is back"""
     on(1, 'use && write_to /dev/mapper/top')
-    cut()
+    cut_replication_link()
     before = on(1, 'written')
-    same('written while it was frozen', before, on(1, 'sleep 1; written'))
+    assert_equal('written while it was frozen', before, on(1, 'sleep 1; written'))
     lab.mend(1, 0)
     on(1, 'more; ! state suspended:fencing')
-    complete()
+    assert_replicas_identical()
 
 
-def test_leave():
+def test_suspended_primary_resumes_standalone():
     """U4: frozen, it can be cut off for good and told to go on alone; later the other one is brought up to date"""
     on(1, 'use && write_to /dev/mapper/top')
-    cut()
+    cut_replication_link()
     on(1, 'drbd disconnect --force db; state suspended:fencing && drbd resume-io db && more && drbd connect db')
     lab.mend(1, 0)
-    complete()
+    assert_replicas_identical()
 
 
-def test_thaw():
+def test_reconnect_acknowledges_pending_writes():
     """U8: a frozen copy that meets one which was attached anew acknowledges what waits, before that one has it"""
     on(1, 'use && write_to /dev/mapper/top')
-    cut()
+    cut_replication_link()
     before = on(1, 'written')
     on(2, 'drbd disconnect --force db; drbd down db; attach db; state disk:Consistent')
     lab.mend(1, 0)
@@ -149,34 +149,34 @@ def test_thaw():
         sleep 0.5; drbd connect db; wait; state disk:UpToDate''')
     on(1, f'[ "$(written)" -gt {before} ] && state suspended:fencing')
     on(2, 'drbd connect db')
-    complete()
+    assert_replicas_identical()
 
 
-def test_stop():
+def test_suspended_volume_can_be_stopped():
     """U7: a frozen volume is stopped, while the other node uses it; what only the old disk has is overwritten"""
     on(1, 'use && mkfs.ext4 -q /dev/mapper/top && mount /dev/mapper/top /srv && write_to /srv/numbers')
-    cut()
+    cut_replication_link()
     on(2, '''echo 4 >/run/answer.fence-peer; drbd disconnect --force db && use && mount /dev/mapper/top /srv && echo mine >/srv/new && sync &&
         drbd connect db''')
-    let_go('umount /srv && dmsetup remove top')
+    stop_suspended_volume('umount /srv && dmsetup remove top')
     lab.mend(1, 0)
     on(1, 'drbd connect db; await state replication:Established')
-    same('the new file', 'mine', on(2, 'await state peer-disk:UpToDate; cat /srv/new'))
-    complete()
+    assert_equal('the new file', 'mine', on(2, 'await state peer-disk:UpToDate; cat /srv/new'))
+    assert_replicas_identical()
 
 
-def let_go(how):
+def stop_suspended_volume(how):
     """The order of U7. With writes that the disk still owes an answer, detach would crash the kernel."""
     on(1, f'''pkill -KILL writer; await state lower-pending:0; drbd detach --force db; await state disk:Diskless; drbd resume-io db
         await eval "! pgrep -x writer"; {how} && drbd secondary db && drbd down db && attach db''')
 
 
-def test_holder():
+def test_open_device_gives_errors_after_stop():
     """U7: who does not let go keeps a device that only gives errors; and U8: the last that was promoted is copied from"""
     on(1, '''use && mkfs.ext4 -q /dev/mapper/top && mount /dev/mapper/top /srv && truncate -s 4M /srv/disk && losetup -f /srv/disk
         write_to /srv/numbers''')
-    cut()
-    let_go(f'''! umount /srv 2>/dev/null && umount -l /srv && dmsetup rename top gone && dmsetup reload gone --table "0 {SECTORS} error" &&
+    cut_replication_link()
+    stop_suspended_volume(f'''! umount /srv 2>/dev/null && umount -l /srv && dmsetup rename top gone && dmsetup reload gone --table "0 {SECTORS} error" &&
         dmsetup suspend --noflush --nolockfs gone && dmsetup resume gone''')
     lab.mend(1, 0)
     on(2, 'await state connection:Connecting; echo 1 >/run/answer.before-resync-target')
@@ -185,10 +185,10 @@ def test_holder():
     expect(2, 'drbdsetup primary 7207', 17)
     on(2, 'rm /run/answer.*; drbd connect db')
     on(1, 'state connection:Connecting || drbd connect db; losetup -D; await dmsetup remove gone 2>/dev/null')
-    complete()
+    assert_replicas_identical()
 
 
-def test_promote():
+def test_promotion_rules_and_split_brain():
     """U6: who may be promoted, and a split that DRBD leaves to us"""
     on(1, 'drbd primary db')
     expect(2, 'drbdsetup primary 7207', 11)
@@ -200,20 +200,20 @@ def test_promote():
     on_both(TOOLS + 'await eval "! state connection:Connec"; state disk:UpToDate')
     on(2, 'drbd connect --discard-my-data db')
     on(1, 'drbd connect db')
-    complete()
+    assert_replicas_identical()
 
 
-def test_below():
+def test_layer_is_inserted_below_mounted_fs():
     """U1: a layer is put below a mounted file system, and taken away again"""
     on(1, '''use && mkfs.ext4 -q /dev/mapper/top && mount /dev/mapper/top /srv && write_to /srv/numbers
         dmsetup create below --table "0 $(blockdev --getsz /dev/drbd7207) linear /dev/drbd7207 0"
         drbd create-md --force site && attach site && drbd primary --force site && layer /dev/drbd7307 && more && echo new >/srv/new && sync
         dmsetup deps top | grep -q 7307 && layer /dev/drbd7207 && more && drbd secondary site && drbd down site && dmsetup remove below
         pkill writer; await eval "! pgrep -x writer"; umount /srv && e2fsck -fn /dev/mapper/top''')
-    complete()
+    assert_replicas_identical()
 
 
-def test_relay():
+def test_dead_proxy_blocks_no_write():
     """Y3: both connections of DRBD go through a relay at 127.0.0.1, and a relay that ends holds up no write"""
     calls = {1: (7602, 7601, 2), 2: (7601, 7602, 1)}
     for i, (other, own, peer) in calls.items():
@@ -226,16 +226,16 @@ def test_relay():
     on_both(TOOLS + 'pkill -KILL socat; drbd secondary site; drbd down site; dmsetup remove below; attach db; drbd connect db')
 
 
-def disk_below(i, table):
+def replace_backing_table(i, table):
     """The logical volume under the copy there gets another table while it is in use; {0} is its disk and where it begins."""
     on(i, f'''set -- $(dmsetup table vg0-db); [ $3 = delay ] || echo "$4 $5" >/run/disk
         dmsetup reload vg0-db --table "0 $2 {table.format('$(cat /run/disk)')}" && dmsetup suspend vg0-db && dmsetup resume vg0-db''')
 
 
-def test_flush():
+def test_fsync_does_not_wait_for_peer_flush():
     """U15: fsync waits for the other copy to have the data, and not for its disk to have flushed them"""
     on(1, 'use')
-    disk_below(2, 'delay {0} 0 {0} 0 {0} 5000')
+    replace_backing_table(2, 'delay {0} 0 {0} 0 {0} 5000')
     took = on(1, """python3 -c '
 import mmap, os, time
 volume = os.open("/dev/mapper/top", os.O_RDWR | os.O_DIRECT)
@@ -243,12 +243,12 @@ begin = time.monotonic()
 os.pwrite(volume, mmap.mmap(-1, 4096), 0)
 os.fsync(volume)
 print(time.monotonic() - begin)'""")
-    disk_below(2, 'linear {0}')
+    replace_backing_table(2, 'linear {0}')
     assert float(took) < 5, f'it took {took} s'
-    complete()
+    assert_replicas_identical()
 
 
-def test_former():
+def test_former_replica_needs_new_metadata():
     """U17a: a copy that another one has replaced for a while counts as complete when it is back with its old metadata, and is not"""
     on(1, 'use; dd if=/dev/urandom of=/dev/mapper/top bs=1M count=58 oflag=direct status=none')
     on(2, 'drbd down db; lvrename vg0 db former; lvcreate -q -y -Wn -Zn -n db -L 64M vg0; drbd create-md --force db; attach db')
@@ -260,20 +260,20 @@ def test_former():
     on(1, '! state suspended:fencing || drbd resume-io db; drbdsetup disk-options 7207 --resync-rate=100M')
     on(2, 'drbd connect db; await state replication:Established; await state disk:UpToDate')
     on(1, 'await state peer-disk:UpToDate')
-    said = on(1, 'dmesg | grep "syncUUID did not get through" | tail -n 1')
+    message = on(1, 'dmesg | grep "syncUUID did not get through" | tail -n 1')
     assert on(1, 'sync; sum') != on(2, 'sum'), \
-        f'both are the same, so a former copy needs no new metadata any more. The kernel said: {said}'
+        f'both are the same, so a former copy needs no new metadata any more. The kernel said: {message}'
     on(2, 'drbd down db; drbd create-md --force db; attach db; drbd connect db; await state disk:UpToDate')
-    complete()
+    assert_replicas_identical()
 
 
-def test_hang():
+def test_hung_command_blocks_other_volumes():
     """All volumes: a command that hangs on a dead disk holds up those for other volumes"""
     on(1, 'use && write_to /dev/mapper/top')
     on(2, 'dmsetup suspend --noflush --nolockfs vg0-db')
     time.sleep(1)  # for a write to get there
     held = on(2, '''drbdadm -c /root/volumes.res disconnect --force db >/dev/null 2>&1 & sleep 1; drbdsetup new-resource other >/dev/null 2>&1 & sleep 3
         kill -0 $! 2>/dev/null && echo held; dmsetup resume vg0-db; wait; drbdsetup down other''')
-    same('another command', 'held', held)
+    assert_equal('another command', 'held', held)
     on(2, 'drbd connect db')
-    complete()
+    assert_replicas_identical()

@@ -7,7 +7,7 @@ import time
 import pytest
 
 import ledger
-from vm_service import each, guest, install, lab, on_both, start_cluster, status, together, wait
+from vm_service import map_nodes, guest, install, lab, on_both, start_cluster, status, is_cluster_online, wait
 from volume import FENCED_NODES, SECRET
 
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
@@ -33,65 +33,65 @@ printf "ledger.node = '%s'\\nshared_buffers = 16MB\\njit = off\\n" $(hostname) >
 rm -f /etc/systemd/system-generators/postgresql-generator  # the image has none, to boot faster
 systemctl enable holdfast postgresql && systemctl restart postgresql""")
     start_cluster(f'cluster = {{ name = "lab"; takeover = "fence"; detection_time = "3s"; }};\n{FENCED_NODES}\ngroups = ();')
-    wait('the cluster', together)
+    wait('the cluster', is_cluster_online)
 
 
-def ask(text):
+def run_query(text):
     def answered():
         with contextlib.suppress(OSError):
-            return [ledger.ask(lab.NS, ADDRESS, text, patience=20)]
+            return [ledger.run_query(lab.NS, ADDRESS, text, patience=20)]
         return None
     return wait(f'an answer to {text}', answered)[0]
 
 
-def written(by=('vm1', 'vm2')):
+def wait_for_write(by=('vm1', 'vm2')):
     since = time.monotonic()
     return wait(f'a row to be written by {by}', lambda: [row[2] for row in rows.since(since, 'client') if row[2] in by])[0]
 
 
-def primary():
+def wait_for_primary():
     """Once its standby has everything."""
     def whole():
-        told = {(d.get('status'), d.get('current')) for s in each(status) for d in (s or {}).get('databases') or [{}]}
-        return len(told) == 1 and told.copy().pop()[0] == 'Normal' and told.pop()[1]
+        states = {(d.get('status'), d.get('current')) for s in map_nodes(status) for d in (s or {}).get('databases') or [{}]}
+        return len(states) == 1 and states.copy().pop()[0] == 'Normal' and states.pop()[1]
     if not rows.threads:
-        ask(ledger.Ledger.TABLE.replace('TABLE', 'TABLE IF NOT EXISTS') + '; TRUNCATE ledger')
+        run_query(ledger.Ledger.TABLE.replace('TABLE', 'TABLE IF NOT EXISTS') + '; TRUNCATE ledger')
         rows.add_writer('client', lab.NS, ADDRESS, patience=3, pause=0.1)
-    written()
+    wait_for_write()
     return int(wait('a primary with its standby', whole)[2:])
 
 
 def check_rows():
-    lost = rows.lost(ask)
+    lost = rows.lost(run_query)
     assert not lost, f'{len(lost)} acknowledged rows are lost: {lost[:5]}'
 
 
 # ---- the cases, each on what the last one has left ----
 
-def test_create():
+def test_one_command_creates_pair():
     """One command makes a pair of two servers that systemd runs"""
-    wait('both servers', lambda: all('online' in said for said in on_both('pg_lsclusters')))
+    wait('both servers', lambda: all('online' in output for output in on_both('pg_lsclusters')))
     guest(1, "cd /; runuser -u postgres -- psql -c 'CREATE TABLE before AS SELECT 1'")
     guest(1, f'holdfast postgres create --address {ADDRESS}/24 --yes')
-    assert primary() == 1 and ask('SELECT count(*) FROM before') == ['1'], \
+    assert wait_for_primary() == 1 and run_query('SELECT count(*) FROM before') == ['1'], \
         'the data of vm1 are not served'
 
 
 def test_switchover():
     """The other machine becomes the primary while a client writes"""
-    other = 3 - primary()
+    other = 3 - wait_for_primary()
     guest(1, f'holdfast group move db vm{other} --wait')
-    written([f'vm{other}'])
+    wait_for_write([f'vm{other}'])
     check_rows()
 
 
 def test_power_cut():
     """The primary loses its power: no row is lost, and it comes back as the standby"""
-    lost = primary()
+    lost = wait_for_primary()
     lab.power(lost, 'off')
-    written([f'vm{3 - lost}'])
+    wait_for_write([f'vm{3 - lost}'])
     check_rows()
     lab.power(lost, 'on')  # if fencing has not
-    assert primary() != lost and 'active' not in guest(lost, "systemctl is-active 'postgresql@*'", check=False).split(), \
+    assert wait_for_primary() != lost and 'active' not in guest(lost, "systemctl is-active 'postgresql@*'", check=False).split(), \
         'it is not the standby, or Debian has started a server, too'
     test_switchover()

@@ -16,10 +16,10 @@ pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.ti
 
 MACHINES = (1, 2, 3)
 ADDRESS = '10.77.0.100'
-APART = 0.2  # seconds between pings
+PING_INTERVAL = 0.2  # seconds between pings
 # An agent that needs longer than stall_timeout to start loses its groups for a moment. It takes 0.1 s, but five on an emulated
 # machine. That no reply is lost is shown where nothing is emulated: tests/e2e/test_hot_restart.py.
-EMULATED = 20
+MAX_RESTART_OUTAGE = 20
 # As holdfast-from-pacemaker(7) says
 DRBD = '''global { usage-count no; }
 resource r0 {
@@ -71,19 +71,19 @@ def wait_members(*machines):
     wait(f'{len(machines)} nodes to be a cluster', lambda: members() == [f'vm{i}' for i in machines])
 
 
-def bring_in(i, command):
+def join_node(i, command):
     """A command on vm1 that prints what the new machine needs."""
     guest(1, f"setsid --fork sh -c '{command} >/root/said 2>&1; echo exit $? >>/root/said' >/dev/null 2>&1 </dev/null")
     address, code = wait('a code', lambda: JOIN.search(guest(1, 'cat /root/said'))).groups()
     guest(i, f'echo {code} | holdfast join {address} --yes')
-    said = wait('the first machine to be ready', lambda: re.search(r'(?s).*exit (\d+)$', guest(1, 'cat /root/said').strip()))
-    assert said.group(1) == '0', f'{command}: {said.group(0)}'
+    output = wait('the first machine to be ready', lambda: re.search(r'(?s).*exit (\d+)$', guest(1, 'cat /root/said').strip()))
+    assert output.group(1) == '0', f'{command}: {output.group(0)}'
 
 
 @contextlib.contextmanager
-def served(restart=False):
+def expect_service(restart=False):
     """A client gets an answer to each of its pings meanwhile; where agents restart, none is lost for longer than EMULATED."""
-    with subprocess.Popen(lab.ns(f'ping -i {APART} {ADDRESS}'), stdout=subprocess.PIPE, text=True) as ping:
+    with subprocess.Popen(lab.ns(f'ping -i {PING_INTERVAL} {ADDRESS}'), stdout=subprocess.PIPE, text=True) as ping:
         try:
             yield
         finally:
@@ -91,7 +91,7 @@ def served(restart=False):
             sent, answered = map(int, re.search(r'(\d+) packets transmitted, (\d+) received', ping.communicate()[0]).groups())
     if sent < 2 or answered < sent - 1:  # the last one may be under way
         lost = f'{sent - answered} of {sent} pings had no answer'
-        assert sent >= 2 and restart and (sent - answered) * APART <= EMULATED, lost
+        assert sent >= 2 and restart and (sent - answered) * PING_INTERVAL <= MAX_RESTART_OUTAGE, lost
         print(f'{lost}, as agents start slowly here', flush=True)
 
 
@@ -103,11 +103,11 @@ def fencing_is_verified():
     return False
 
 
-def answers():
+def is_address_reachable():
     return not subprocess.run(lab.ns(f'ping -c 1 -W 1 {ADDRESS}'), stdout=subprocess.DEVNULL, check=False).returncode
 
 
-def apply(change):
+def apply_config(change):
     """A changed copy of the configuration, on all nodes."""
     text = change(guest(1, 'cat /etc/holdfast/holdfast.conf'))
     guest(1, f"umask 077; cat >/root/new.conf <<'EOF'\n{text}\nEOF\nholdfast config apply /root/new.conf --yes")
@@ -115,11 +115,11 @@ def apply(change):
 
 # ---- the cases, each on what the last one has left ----
 
-def test_two_commands():
+def test_setup_and_join_create_cluster():
     """Two fresh machines are a cluster with a floating IP after one command on each"""
-    bring_in(2, f'holdfast setup --yes --ip {ADDRESS}/24 --arbiter 10.77.0.254')
+    join_node(2, f'holdfast setup --yes --ip {ADDRESS}/24 --arbiter 10.77.0.254')
     wait_members(1, 2)
-    with served():
+    with expect_service():
         guest(1, 'holdfast config check /etc/holdfast/holdfast.conf')
 
 
@@ -133,24 +133,24 @@ def test_compat_commands():
 
 def test_add_node():
     """A third machine comes in while a client is served"""
-    with served():  # with the short times of setup each emulated machine needs up to half a processor when idle: three starve on two
-        apply(lambda text: re.sub(r'detection_time = "\w+"', f'detection_time = "1s"; stall_timeout = "{EMULATED}s"', text))
-    with served(restart=True):
-        bring_in(3, 'holdfast node add')
+    with expect_service():  # with the short times of setup each emulated machine needs up to half a processor when idle: three starve on two
+        apply_config(lambda text: re.sub(r'detection_time = "\w+"', f'detection_time = "1s"; stall_timeout = "{MAX_RESTART_OUTAGE}s"', text))
+    with expect_service(restart=True):
+        join_node(3, 'holdfast node add')
         wait_members(1, 2, 3)
 
 
 def test_enable_fencing():
     """Takeover changes to fencing while a client is served; the owner loses its power, and another one answers"""
-    with served(restart=True):
-        apply(lambda text: re.sub(r'name = "vm(\d)";', r'name = "vm\1"; fence = ( { devices = "bmc\1"; } );', text).replace(
+    with expect_service(restart=True):
+        apply_config(lambda text: re.sub(r'name = "vm(\d)";', r'name = "vm\1"; fence = ( { devices = "bmc\1"; } );', text).replace(
             'cluster = {', fence_devices(MACHINES) + '\ncluster = {\n takeover = "fence";', 1))
         wait_members(1, 2, 3)
     wait('the fence devices to be verified', fencing_is_verified)
-    told = guest(1, 'holdfast status --json || [ $? = 1 ]')  # 1: degraded, as while an agent that has just restarted takes no commands yet
-    owner = int(json.loads(told)['groups'][0]['current'][2:])
+    output = guest(1, 'holdfast status --json || [ $? = 1 ]')  # 1: degraded, as while an agent that has just restarted takes no commands yet
+    owner = int(json.loads(output)['groups'][0]['current'][2:])
     lab.power(owner, 'off')
-    wait('another node to answer', answers)
+    wait('another node to answer', is_address_reachable)
     lab.power(owner, 'on')
     wait_members(1, 2, 3)
 
@@ -160,7 +160,7 @@ def write(i, word):
     guest(i, f'echo {word} | dd of=/dev/drbd0 bs=4k conv=sync oflag=direct status=none')
 
 
-def wait_copies(i, state):
+def wait_disk_state(i, state):
     wait(f'{state} at vm{i}', lambda: guest(i, 'drbdadm dstate r0', check=False).strip() == state)
 
 
@@ -171,14 +171,14 @@ def test_external_drbd():
 {DRBD}END
 install -D /usr/share/holdfast/import/scripts/drbd-outdate /etc/holdfast/scripts/drbd-outdate.r0
 modprobe drbd && drbdadm create-md --force r0 && drbdadm up r0''')
-    wait_copies(1, 'Inconsistent/Inconsistent')
+    wait_disk_state(1, 'Inconsistent/Inconsistent')
     guest(1, 'drbdadm new-current-uuid --clear-bitmap r0/0 && drbdadm primary r0')
     guest(2, 'nft add table ip cut && nft "add chain ip cut in { type filter hook input priority 0; }" && nft add rule ip cut in meta l4proto tcp th dport 7788 drop '
              '&& nft add rule ip cut in meta l4proto tcp th sport 7788 drop')
     write(1, 'first')
-    wait_copies(1, 'UpToDate/Outdated')
+    wait_disk_state(1, 'UpToDate/Outdated')
     guest(2, 'nft delete table ip cut')
-    wait_copies(1, 'UpToDate/UpToDate')
+    wait_disk_state(1, 'UpToDate/UpToDate')
     lab.power(1, 'off')
     guest(2, 'until drbdadm primary r0; do sleep 0.5; done')  # it refuses until it has noticed: start_retries
     assert guest(2, 'head -c 5 /dev/drbd0') == 'first', 'what was acknowledged is not there'
@@ -190,7 +190,7 @@ modprobe drbd && drbdadm create-md --force r0 && drbdadm up r0''')
 
 def test_remove_node():
     """A machine leaves for good while a client is served"""
-    with served(restart=True):
+    with expect_service(restart=True):
         guest(1, 'holdfast node remove vm3 --yes')
         wait_members(1, 2)
 
@@ -199,9 +199,9 @@ def test_replace_node():
     """A machine is lost, and a new one takes its place"""
     lab.power(2, 'off')
     lab.renew(2)
-    wait('another node to answer', answers)
+    wait('another node to answer', is_address_reachable)
     wait('the new machine, which fencing has started', lambda: is_up(2))
     install(2)
-    with served(restart=True):
-        bring_in(2, 'holdfast node replace vm2')
+    with expect_service(restart=True):
+        join_node(2, 'holdfast node replace vm2')
         wait_members(1, 2)

@@ -7,7 +7,7 @@ import os
 import pytest
 
 from vm_service import guest, install, lab, wait
-from volume import SECRET, STORAGE, VOLUME, fenced
+from volume import SECRET, STORAGE, VOLUME, fenced_nodes_config
 
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
@@ -60,7 +60,7 @@ def cluster(machines):
 def set_up():
     for site, nodes in SITES.items():
         install(nodes)
-        text = CONFIG % (site, nodes[0]) + fenced(nodes) + STORAGE
+        text = CONFIG % (site, nodes[0]) + fenced_nodes_config(nodes) + STORAGE
         for i in nodes:
             guest(i, f"""{SECRET}; vgcreate -q copies $(readlink -f /dev/disk/by-id/virtio-data); systemctl -q enable holdfast
                 cat >/etc/holdfast/holdfast.conf <<'EOF'\n{text}\nEOF\nsync; systemctl start holdfast""")
@@ -82,7 +82,7 @@ def active_in_tokyo():
         wait_pair('active')
 
 
-def test_there_and_back():
+def test_switchover_in_both_directions():
     """What is written at one site is read at the other, and back"""
     for site, other in (('osaka', 'tokyo'), ('tokyo', 'osaka')):
         owner = switch(site)
@@ -100,12 +100,12 @@ def lose_tokyo(mode, more=0):
     wait(f'DRBD to copy in mode {mode}', lambda: ('protocol A;' in ' '.join(guest(owner, 'drbdsetup show hf-1-site').split())) == (mode == 'Async'))
     wait_pair('active')
     guest(owner, WRITER)
-    told = f'{lab.vmdir(owner)}/share/last'
+    last_path = f'{lab.vmdir(owner)}/share/last'
 
     def last():
-        with open(told, encoding='ascii') as f:
+        with open(last_path, encoding='ascii') as f:
             return int(f.read() or 0)
-    wait('numbers to be written', lambda: os.path.exists(told) and last() > 100)
+    wait('numbers to be written', lambda: os.path.exists(last_path) and last() > 100)
     assert 'Connected ->' not in guest(owner, 'dmesg'), 'the link was cut for the other mode'
     if more:
         lab.cut(owner, 0, 'drop')
@@ -115,19 +115,19 @@ def lose_tokyo(mode, more=0):
         lab.power(i, 'off')
     if more:  # else what is not copied yet would be waited for
         wait('osaka to miss tokyo', lambda: json.loads(guest(3, 'holdfast site list --json'))['sites'][0]['state'] == 'disconnected')
-    heir = switch('osaka', '--accept-data-loss')
-    found = [int(n) for n in guest(heir, f'mount {VOLUME} /mnt && cat /mnt/numbers && umount /mnt').split()]
+    successor = switch('osaka', '--accept-data-loss')
+    found = [int(n) for n in guest(successor, f'mount {VOLUME} /mnt && cat /mnt/numbers && umount /mnt').split()]
     assert found == list(range(1, len(found) + 1)), \
         f'osaka has {len(found)} numbers, and not from the first to the last'
     acknowledged = last()
-    os.unlink(told)
+    os.unlink(last_path)
     lab.mend(owner, 0)
     for i in SITES['tokyo']:
         lab.power(i, 'on')
     return len(found), acknowledged
 
 
-def test_lost_site():
+def test_lost_site_in_sync_mode_keeps_all_writes():
     """A site loses its power while it writes in mode Sync: the other one has every acknowledged write, and the first one becomes its copy"""
     found, acknowledged = lose_tokyo('Sync')
     assert found >= acknowledged, \
@@ -136,7 +136,7 @@ def test_lost_site():
     assert not used_on('tokyo'), 'both sites use it'
 
 
-def test_lost_link():
+def test_lost_link_in_async_mode_splits_the_sites():
     """In mode Async a site loses its link, goes on, and loses its power: the other one says what it lacks; of two states a person chooses"""
     found, acknowledged = lose_tokyo('Async', more=50)
     assert found < acknowledged, 'nothing was written without the other site'

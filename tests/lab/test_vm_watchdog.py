@@ -40,7 +40,7 @@ def guest(command, limit=60, check=True):
     return text
 
 
-def step(what, ok, detail=''):
+def check_step(what, ok, detail=''):
     __tracebackhide__ = True
     print(what, detail)
     assert ok, f'{what}: {detail}'
@@ -55,7 +55,7 @@ def wait(condition, limit=30.0):
     return False
 
 
-class Resets:
+class ResetListener:
     """Listens to QEMU until the machine is reset, or for so long. `fired`: when a watchdog of QEMU's own did, which may
     be seconds before the machine is seen to be reset, on a busy host."""
 
@@ -105,7 +105,7 @@ def install():
           'systemctl daemon-reload; sync')
 
 
-def up():
+def prepare_vm():
     """The VM answers, with the drivers and no agent."""
     lab.wait(1)
     guest('systemctl stop holdfast; systemctl reset-failed holdfast; modprobe i6300esb; modprobe softdog; true', check=False)
@@ -137,27 +137,27 @@ def boot_id():
     return guest('cat /proc/sys/kernel/random/boot_id')
 
 
-def test_watchdog(driver):
-    up()
+def test_watchdog_resets_only_a_frozen_daemon(driver):
+    prepare_vm()
     device, boot = device_of(driver), boot_id()
     start(device)
-    said = journal()
-    step(f'armed on /dev/{device}', state(device).startswith(f'active {TIMEOUT}') and 'does not respond for' in said,
-         next((line for line in said.splitlines() if 'does not respond for' in line), said[-300:]))
+    log_text = journal()
+    check_step(f'armed on /dev/{device}', state(device).startswith(f'active {TIMEOUT}') and 'does not respond for' in log_text,
+         next((line for line in log_text.splitlines() if 'does not respond for' in line), log_text[-300:]))
     time.sleep(2 * TIMEOUT)
-    step(f'{2 * TIMEOUT} s later it has not been reset', boot_id() == boot and agent_pid(), state(device))
+    check_step(f'{2 * TIMEOUT} s later it has not been reset', boot_id() == boot and agent_pid(), state(device))
 
     guest(f'systemctl stop {SERVICE}')
-    step('orderly stop: disarmed', state(device).startswith('inactive'), state(device))
+    check_step('orderly stop: disarmed', state(device).startswith('inactive'), state(device))
     time.sleep(TIMEOUT + 2)
-    step(f'{TIMEOUT + 2} s later it has not been reset', boot_id() == boot)
+    check_step(f'{TIMEOUT + 2} s later it has not been reset', boot_id() == boot)
 
     guest(f'(setsid python3 -c \'{HOLD % ("/dev/" + device)}\' >/dev/null 2>&1 & echo $! >/tmp/holder)')
     held = wait(lambda: state(device).startswith('active'))
     holder = guest('pgrep -f os.open.*watchdog | head -1')
     start(device)
     words = f'/dev/{device} is in use by python3 (pid {holder})'
-    step('held by another process: refused, with its name', held and words in journal(),
+    check_step('held by another process: refused, with its name', held and words in journal(),
          next((x for x in journal().splitlines() if 'in use by' in x), journal()[-300:]))
     guest(f'systemctl stop {SERVICE}')
     # it says no good-bye: its driver would reset the machine
@@ -165,35 +165,35 @@ def test_watchdog(driver):
 
     start(device)
     wait(lambda: state(device).startswith('active'))
-    resets = Resets(60)
+    resets = ResetListener(60)
     pid = agent_pid()
     before = time.monotonic()
     guest(f'kill -STOP {pid}')
     after = time.monotonic()
     at = resets.wait()
     first = resets.fired or at
-    step('agent frozen (SIGSTOP): reset', at is not None and first - after < TIMEOUT + 3,
+    check_step('agent frozen (SIGSTOP): reset', at is not None and first - after < TIMEOUT + 3,
          at and f'{"device fired" if resets.fired else "reset"} {first - after:.2f} to {first - before:.2f} s after the freeze; '
                 + (f'reset seen {at - first:.2f} s later' if resets.fired else ''))
     lab.wait(1)
-    step('it has booted anew', boot_id() != boot)
+    check_step('it has booted anew', boot_id() != boot)
 
 
-def test_agent_crash(driver):
+def test_restarted_daemon_takes_over_watchdog(driver):
     """The service manager keeps the device open and starts the next agent, which takes a while in such a VM."""
-    up()
+    prepare_vm()
     device, boot = device_of(driver), boot_id()
     start(device, CRASH_TIMEOUT)
     pid = agent_pid()
     guest(f'kill -KILL {pid}')
-    step('kill -9: ticks on', state(device).startswith('active'), state(device))
+    check_step('kill -9: ticks on', state(device).startswith('active'), state(device))
 
     def taken():
         return next((x for x in journal().splitlines() if f'/dev/{device}, ' in x and 'taken over' in x), None)
 
     came = wait(lambda: agent_pid() not in (0, pid) and taken())
-    step('the next agent takes it over', came, taken())
+    check_step('the next agent takes it over', came, taken())
     time.sleep(CRASH_TIMEOUT + 2)
-    step(f'{CRASH_TIMEOUT + 2} s later it has not been reset', boot_id() == boot, state(device))
+    check_step(f'{CRASH_TIMEOUT + 2} s later it has not been reset', boot_id() == boot, state(device))
     guest(f'systemctl stop {SERVICE}')
-    step('orderly stop: disarmed', state(device).startswith('inactive'), state(device))
+    check_step('orderly stop: disarmed', state(device).startswith('inactive'), state(device))

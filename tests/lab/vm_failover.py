@@ -7,8 +7,8 @@ machine must take over with every number that was acknowledged, and nothing may 
 import collections
 import time
 
-from vm_service import each, guest, healthy, install, lab, start_cluster, together, wait
-from volume import complete, FENCED_NODES, SECRET, STORAGE, VOLUME, make_volume
+from vm_service import map_nodes, guest, healthy, install, lab, start_cluster, is_cluster_online, wait
+from volume import are_replicas_in_sync, FENCED_NODES, SECRET, STORAGE, VOLUME, make_volume
 
 TARGET = 3
 FIRST, RELEASES = 1, ['12', '13']  # of Debian: the first machine has the older one until it is upgraded, the others have the newer one
@@ -17,10 +17,10 @@ QUORUM = DISK + 'lio-lun-1'
 ADDRESS = {'shared': '10.77.0.201', 'san': '10.77.0.202', 'lvm': '10.77.0.203', 'copied': '10.77.0.204'}
 # Clusters: how one node knows that the other is off the disk
 # They fail one after the other, far more often than nodes do that are let in again.
-COPIED = """cluster = { name = "check"; takeover = "fence"; detection_time = "2s"; flap_limit = 8; };
+REPLICATED = """cluster = { name = "check"; takeover = "fence"; detection_time = "2s"; flap_limit = 8; };
 %(quorum)s
 """ + FENCED_NODES + STORAGE
-FENCED = COPIED + 'groups = ( %(shared)s, %(san)s );'
+FENCED = REPLICATED + 'groups = ( %(shared)s, %(san)s );'
 RESERVED = """cluster = { name = "check"; detection_time = "2s"; flap_limit = 8; };
 agent = { watchdog = { device = "/dev/watchdog0"; }; };
 %(quorum)s
@@ -61,7 +61,7 @@ def group(name, device, more='', first=''):
     return GROUP % {'name': name, 'address': ADDRESS[name], 'device': device, 'more': more, 'first': first}
 
 
-def filled_in(text):
+def expand_config(text):
     return text % {'quorum': guest(1, 'grep ^quorum_disk /root/quorum'),
                    'shared': group('shared', '/dev/disk/by-id/virtio-shared'), 'san': group('san', 'LABEL=san'),
                    'reserved': group('san', 'LABEL=san', 'reservation = true;'),
@@ -69,10 +69,10 @@ def filled_in(text):
 
 
 def start(cluster):
-    if cluster != COPIED:
-        start_cluster(filled_in(cluster))
+    if cluster != REPLICATED:
+        start_cluster(expand_config(cluster))
     elif not guest(1, 'vgs copies', check=False):  # else it is there, and runs
-        make_volume(filled_in(COPIED), group('copied', VOLUME, 'depends = [ "volume" ];', '{ type = "volume"; name = "volume"; volume = "data"; },'), 'true')
+        make_volume(expand_config(REPLICATED), group('copied', VOLUME, 'depends = [ "volume" ];', '{ type = "volume"; name = "volume"; volume = "data"; },'), 'true')
 
 
 def attach(i):
@@ -85,7 +85,7 @@ def set_up():
     guest(TARGET, 'mkfs.ext4 -q -L san /dev/disk/by-id/virtio-data && lab-target start')
     guest(1, 'mkfs.ext4 -q /dev/disk/by-id/virtio-shared')
     install()
-    each(attach)
+    map_nodes(attach)
     guest(1, 'pvcreate -q /dev/mapper/paths && vgcreate -q --setautoactivation n lab /dev/mapper/paths && '
              'lvcreate -q -Wn -l 100%FREE -n data lab && mkfs.ext4 -q /dev/lab/data && vgchange -q -an lab')
     guest(1, f'holdfast disk init {QUORUM} --cluster check >/root/quorum')
@@ -98,7 +98,7 @@ def cut(i, links, how):
         lab.cut(i, k, how)
 
 
-def mend(i):
+def restore_links(i):
     for k in range(lab.LINKS):
         lab.mend(i, k)
 
@@ -126,7 +126,7 @@ def restart_target(_):
     guest(TARGET, 'lab-target stop; sleep 5; lab-target start')
 
 
-def restart_without_memory(_):
+def restart_target_losing_reservations(_):
     guest(TARGET, 'lab-target stop; lab-target forget; sleep 5; lab-target start')
 
 
@@ -153,39 +153,39 @@ CASES = {
     'reboot': Case(FENCED, ADDRESS, 'is restarted in good order', reboot, nothing),
     'power': Case(FENCED, ADDRESS, 'loses its power', lambda i: lab.power(i, 'off'), nothing),
     'frozen': Case(FENCED, ADDRESS, 'stands still, its clock goes on', lambda i: lab.freeze(i, 0, 'stop'), nothing),
-    'lan': Case(FENCED, ADDRESS, 'loses the network, not the disks', lambda i: cut(i, (0, 1), 'carrier'), mend),
+    'lan': Case(FENCED, ADDRESS, 'loses the network, not the disks', lambda i: cut(i, (0, 1), 'carrier'), restore_links),
     'target': Case(FENCED, [], 'sees the iSCSI target restart', restart_target, nothing),
-    'san': Case(FENCED, ['san'], 'loses the iSCSI disks, not the network', lambda i: cut(i, (2,), 'drop'), mend),
+    'san': Case(FENCED, ['san'], 'loses the iSCSI disks, not the network', lambda i: cut(i, (2,), 'drop'), restore_links),
     'unfenced-power': Case(RESERVED, ADDRESS, 'loses its power', lambda i: lab.power(i, 'off'), lambda i: lab.power(i, 'on')),
     'unfenced-pause': Case(RESERVED, ADDRESS, 'stands still with its clock, then goes on', lambda i: lab.freeze(i, 0, 'pause'), lab.thaw),
-    'unfenced-lan': Case(RESERVED, ADDRESS, 'loses the network, not the disks', lambda i: cut(i, (0, 1), 'carrier'), mend),
+    'unfenced-lan': Case(RESERVED, ADDRESS, 'loses the network, not the disks', lambda i: cut(i, (0, 1), 'carrier'), restore_links),
     'unfenced-target': Case(RESERVED, [], 'sees the iSCSI target restart', restart_target, nothing),
-    'unfenced-amnesia': Case(RESERVED, [], 'sees it restart without its reservations', restart_without_memory, nothing),
-    'unfenced-paths': Case(RESERVED, ['san'], 'loses one of two paths to a disk, then the other one', lose_paths, mend, ['lvm']),
-    'volume-power': Case(COPIED, ['copied'], 'loses its power', lambda i: lab.power(i, 'off'), nothing),
-    'volume-lan': Case(COPIED, ['copied'], 'loses the network', lambda i: cut(i, (0, 1), 'carrier'), mend),
-    'volume-upgrade': Case(COPIED, ['copied'], f'is upgraded from Debian {" to ".join(RELEASES)}', upgrade, nothing),
+    'unfenced-amnesia': Case(RESERVED, [], 'sees it restart without its reservations', restart_target_losing_reservations, nothing),
+    'unfenced-paths': Case(RESERVED, ['san'], 'loses one of two paths to a disk, then the other one', lose_paths, restore_links, ['lvm']),
+    'volume-power': Case(REPLICATED, ['copied'], 'loses its power', lambda i: lab.power(i, 'off'), nothing),
+    'volume-lan': Case(REPLICATED, ['copied'], 'loses the network', lambda i: cut(i, (0, 1), 'carrier'), restore_links),
+    'volume-upgrade': Case(REPLICATED, ['copied'], f'is upgraded from Debian {" to ".join(RELEASES)}', upgrade, nothing),
 }
 
 
-def look_at_files(i, name, acknowledged):
+def verify_files(i, name, acknowledged):
     """What is wrong with them; '' if nothing is."""
     text = guest(i, f"cat /srv/{name}/records; dd if=/srv/{name}/counts bs=4096 iflag=direct status=none | tr -d '\\0'")
     return verify(text.split('\n'), acknowledged)
 
 
-def judge(name, client, since, former):
+def verify_service(name, client, since, former):
     """What is wrong with a service after a fault, else who has it."""
-    who = client.served_since(since)
-    if len(who) > 1 and who != [f'vm{former}', who[-1]]:
-        return f'{name} was served by {", ".join(who)}'
+    servers = client.served_since(since)
+    if len(servers) > 1 and servers != [f'vm{former}', servers[-1]]:
+        return f'{name} was served by {", ".join(servers)}'
     acknowledged = client.numbers()  # before the look at the disk
-    owner = int(who[-1][2:])
-    wrong = look_at_files(owner, name, acknowledged)
+    owner = int(servers[-1][2:])
+    wrong = verify_files(owner, name, acknowledged)
     return wrong and f'{name}: {wrong}'
 
 
-def judge_upgrade(name, client, silence):
+def verify_upgrade_outage(name, client, silence):
     """It costs no more than a move by command, which is tried now: '' if so. Machines that are emulated are not punctual."""
     since = time.monotonic()
     guest(FIRST, f'holdfast group move {name} vm{FIRST} --wait')
@@ -210,11 +210,11 @@ def run_case(name, clients):
             n for n in clients[s].served_since(time.monotonic() - 2) if s not in case.moved or n != f'vm{owner}'])
     silences = {s: clients[s].silence(since) for s in before}
     case.heal(owner)
-    wait('both machines to be in the cluster', together)
-    wrong = [w for w in (judge(s, clients[s], since, owner) for s in before) if w]
+    wait('both machines to be in the cluster', is_cluster_online)
+    wrong = [w for w in (verify_service(s, clients[s], since, owner) for s in before) if w]
     if case.fault is upgrade:
-        wait('both copies to be complete', complete)
-        wrong += [w for w in (judge_upgrade(s, clients[s], silences[s]) for s in before) if w]
+        wait('both copies to be complete', are_replicas_in_sync)
+        wrong += [w for w in (verify_upgrade_outage(s, clients[s], silences[s]) for s in before) if w]
     wrong += [f'{s} has moved' for s in case.stay if clients[s].served_since(since) != [f'vm{owner}']]
     assert not wrong, '; '.join(wrong)
     gone = ', '.join(f'{s} {seconds:.0f} s' for s, seconds in silences.items())

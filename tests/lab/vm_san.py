@@ -15,7 +15,7 @@ import tempfile
 os.environ.setdefault('LAB', '/tmp/lab-san')
 os.environ.setdefault('LABNS', os.path.basename(os.environ['LAB']))
 
-from vm_service import BUILD, HERE, NODES, each, guest, lab, on_both, together, wait  # noqa: E402
+from vm_service import BUILD, HERE, NODES, map_nodes, guest, lab, on_both, is_cluster_online, wait  # noqa: E402
 
 PACKAGES = 'xfsprogs pacemaker pacemaker-cli-utils corosync sbd fence-agents resource-agents'
 TARGET = 3
@@ -132,7 +132,7 @@ def prepare_nodes(tree, policy):
             lab.put(i, f'{directory}/key', '/etc/holdfast/key')
             for name, address in ADDRESS.items():
                 write(i, f'/etc/systemd/system/ledger-{name}.service', UNIT % (name, address))
-        each(prepare)
+        map_nodes(prepare)
     install_build(tree)
 
 
@@ -154,9 +154,9 @@ def quorum_section():
 def start_holdfast(groups=tuple(ADDRESS)):
     text = ',\n'.join(GROUP % {'name': g, 'address': ADDRESS[g], 'disk': DISK[g]} for g in groups)
     text = f'{CLUSTER}{quorum_section()}\ngroups = ( {text} );'
-    each(lambda i: write(i, '/etc/holdfast/holdfast.conf', text))
+    map_nodes(lambda i: write(i, '/etc/holdfast/holdfast.conf', text))
     on_both('systemctl -q enable holdfast; sync -f /etc; systemctl start holdfast')
-    wait('the cluster to start', together)
+    wait('the cluster to start', is_cluster_online)
 
 
 def start_machines(tree, policy):

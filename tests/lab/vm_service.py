@@ -19,7 +19,7 @@ import time
 HERE = os.path.dirname(os.path.realpath(__file__))
 BUILD = os.path.join(HERE, '../..', os.environ.get('BUILD', 'build'))
 NODES = tuple(range(1, 1 + int(os.environ.get('MACHINES', '2'))))  # of the cluster
-PATIENCE = 400  # seconds, for whatever has to happen: a busy host may stand still for minutes
+WAIT_TIMEOUT = 400  # seconds, for whatever has to happen: a busy host may stand still for minutes
 
 
 def load_lab():
@@ -36,31 +36,31 @@ class Failure(Exception):
     pass
 
 
-def guest(i, command, limit=PATIENCE, check=True):
+def guest(i, command, limit=WAIT_TIMEOUT, check=True):
     code, out, err = lab.run(i, command, limit)
     if check and code:
         raise Failure(f'vm{i}: {command}: exit {code}: {(err or out).decode(errors="replace").strip()[-500:]}')
     return out.decode(errors='replace')
 
 
-def each(function):
+def map_nodes(function):
     """What it returns for both nodes, at the same time."""
     with concurrent.futures.ThreadPoolExecutor() as pool:
         return list(pool.map(function, NODES))
 
 
 def on_both(command):
-    return each(lambda i: guest(i, command))
+    return map_nodes(lambda i: guest(i, command))
 
 
 def wait(what, condition):
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + WAIT_TIMEOUT
     while time.monotonic() < end:
         value = condition()
         if value:
             return value
         time.sleep(0.5)
-    raise Failure(f'waited {PATIENCE} s for {what}')
+    raise Failure(f'waited {WAIT_TIMEOUT} s for {what}')
 
 
 # ---- Holdfast ----
@@ -79,12 +79,12 @@ def healthy():
     def good(seen):
         return seen and seen.get('verdict', {}).get('level') == 'healthy'
     first = status(NODES[0])
-    return good(first) and all(map(good, each(status))) and first
+    return good(first) and all(map(good, map_nodes(status))) and first
 
 
-def together():
+def is_cluster_online():
     """Both are in one cluster, and all groups are online."""
-    seen = each(status)
+    seen = map_nodes(status)
     return all(s and s.get('view') and len(s['view']['members']) == len(NODES) and
                all(g['status'] == 'Online' for g in s['groups']) for s in seen)
 
@@ -95,7 +95,7 @@ def start_cluster(text):
     on_both(f"systemctl stop holdfast; umask 077; cat >/etc/holdfast/holdfast.conf <<'EOF'\n{text}\nEOF\nsync; systemctl start holdfast")
 
 
-def tell_more():
+def dump_diagnostics():
     """For who looks for the cause. The end is read most."""
     for command in ('dmesg | tail -n 20', 'journalctl -b -u holdfast -n 20 --no-pager', 'holdfast status --long', 'holdfast volume list; drbdsetup status --verbose', 'holdfast events -n 60'):
         for i in NODES:
@@ -122,10 +122,10 @@ def install_package(i):
 
 def install(nodes=NODES):
     """The package, a key of theirs and the service that checks use, on these nodes; not started yet."""
-    with tempfile.TemporaryDirectory() as folder, concurrent.futures.ThreadPoolExecutor() as pool:
-        key = f'{folder}/key'
+    with tempfile.TemporaryDirectory() as directory, concurrent.futures.ThreadPoolExecutor() as pool:
+        key = f'{directory}/key'
         subprocess.run([f'{BUILD}/bin/holdfast', 'keygen', key], check=True, stdout=subprocess.DEVNULL)
-        ledger = f'{folder}/ledger'
+        ledger = f'{directory}/ledger'
         subprocess.run(['gcc', '-std=gnu17', '-O2', '-D_GNU_SOURCE', '-static', '-o', ledger, HERE + '/ledger.c'], check=True)
 
         def one(i):
@@ -159,13 +159,13 @@ class Client(threading.Thread):
                 self.link = self.link or self.connect()
                 node = self.ask(self.first + len(self.acknowledged))
             except OSError:  # nobody there, or not yet
-                self.hang_up()
+                self.disconnect()
                 node = None
                 time.sleep(self.PAUSE)
             if node:
                 self.acknowledged.append((time.monotonic(), node))
             time.sleep(0.05)
-        self.hang_up()
+        self.disconnect()
 
     def stop(self):
         self.stopped = True
@@ -177,7 +177,7 @@ class Client(threading.Thread):
         service.connect((self.address, 7000))
         return service
 
-    def hang_up(self):
+    def disconnect(self):
         with contextlib.suppress(OSError):  # what is not sent yet
             if self.link:
                 self.link.close()
@@ -211,8 +211,8 @@ class Database(Client):
     def connect(self):
         with socket.create_connection((self.address, 5432), timeout=5) as service:
             link = service.makefile('rwb')
-        who = b'\0\3\0\0user\0postgres\0\0'
-        link.write(struct.pack('!i', len(who) + 4) + who)
+        startup = b'\0\3\0\0user\0postgres\0\0'
+        link.write(struct.pack('!i', len(startup) + 4) + startup)
         self.answer(link)
         return link
 

@@ -2,10 +2,10 @@
 """What vm_failover.py, soak-volume and bench-volume share: a replicated volume in two machines, which fence each other."""
 import json
 
-from vm_service import NODES, each, guest, lab, start_cluster, together, wait
+from vm_service import NODES, map_nodes, guest, lab, start_cluster, is_cluster_online, wait
 
 VOLUME = '/dev/holdfast/volume/data'
-COPIES = 2
+REPLICA_COUNT = 2
 
 
 def fence_devices(nodes):
@@ -14,13 +14,13 @@ def fence_devices(nodes):
   secrets = {{ password = "/etc/holdfast/bmc.secret"; }}; }}""" for i in nodes) + ' ); };'
 
 
-def fenced(nodes):
+def fenced_nodes_config(nodes):
     """The configuration of nodes that fence each other."""
     return fence_devices(nodes) + '\nnodes = ( ' + ', '.join(
         f'{{ name = "vm{i}"; links = [ "10.77.0.{i}", "10.78.0.{i}" ]; fence = ( {{ devices = "bmc{i}"; }} ); }}' for i in nodes) + ' );'
 
 
-FENCED_NODES = fenced(NODES)
+FENCED_NODES = fenced_nodes_config(NODES)
 SECRET = 'umask 077; echo secret >/etc/holdfast/bmc.secret'
 # Copies have a link of their own, without clients.
 STORAGE = 'storage = { volume_group = "copies"; copy_link = 2; };'
@@ -33,14 +33,14 @@ def make_volume(cluster, groups, fill):
     for i in NODES:
         guest(i, 'vgs copies 2>/dev/null || vgcreate -q copies $(readlink -f /dev/disk/by-id/virtio-data)')
     start_cluster(cluster + 'groups = ();\n')
-    wait('the cluster', together)
+    wait('the cluster', is_cluster_online)
     guest(1, 'holdfast volume create data 200M --wait')
     owner = wait('the volume', lambda: next((i for i in NODES if guest(i, f'[ ! -b {VOLUME} ] || echo here')), 0))
     guest(owner, f'mkfs.ext4 -q {VOLUME} && mount {VOLUME} /mnt && {{ {fill}; }} && umount /mnt')
     guest(1, f"cat >/root/new.conf <<'EOF'\n{cluster}groups = ( {groups} );\nEOF\nholdfast config apply /root/new.conf --yes --stop-groups")
 
 
-def complete():
+def are_replicas_in_sync():
     """Every copy of the volume has every acknowledged write, as all machines say."""
     def says(i):
         try:
@@ -48,5 +48,5 @@ def complete():
         except (ValueError, lab.Fail):
             return False
         volumes = volumes['volumes'] if isinstance(volumes, dict) else volumes
-        return bool(volumes) and all(len(v['copies']) == COPIES and all(c['state'] == 'complete' for c in v['copies']) for v in volumes)
-    return all(each(says))
+        return bool(volumes) and all(len(v['copies']) == REPLICA_COUNT and all(c['state'] == 'complete' for c in v['copies']) for v in volumes)
+    return all(map_nodes(says))

@@ -13,12 +13,12 @@ from rig import check
 
 PATHS = ('cluster', 'cluster/toratio', 'servers', 'servers/server1', 'groups', 'groups/failover1', 'groups?select=name',
          'resources', 'monitors', 'metrics/groups/uptime', 'metrics/config/last-applied-date', '/metrics')
-WRONG = (('GET', 'nothing', None, 400), ('GET', 'groups/nothing', None, 400), ('DELETE', 'cluster', None, 405),
+INVALID_REQUESTS = (('GET', 'nothing', None, 400), ('GET', 'groups/nothing', None, 400), ('DELETE', 'cluster', None, 405),
          ('POST', 'groups/start', '{"target": ', 400), ('POST', 'groups/nothing/stop', None, 400))
 GROWTH_KB = 1024  # that is let pass as noise
 
 
-def ask(gateway, client, chance):
+def send_random_request(gateway, client, chance):
     """One of them, drawn by its share: the reply (None: nobody waited for it), and what its status may be."""
     kind = chance.random()
     if kind < 0.877:  # polling, on a connection that is kept
@@ -27,25 +27,25 @@ def ask(gateway, client, chance):
         with rig.Client(gateway, look=False) as c:
             return c.ask('GET', 'groups'), (200,)
     if kind < 0.967:
-        method, path, body, status = chance.choice(WRONG)
+        method, path, body, status = chance.choice(INVALID_REQUESTS)
         return client.ask(method, path, body), (status,)
     if kind < 0.97:  # each is held up for a second
         with rig.Client(gateway, 'intruder', 'guess', look=False) as c:
             return c.ask('GET', 'cluster'), (401,)
     if kind < 0.98:  # one may come while that of another process is under way
         return client.ask('POST', f'monitors/spare2/{chance.choice(("suspend", "resume"))}', '{"target": "server2"}'), (200, 409)
-    with contextlib.suppress(ConnectionError), rig.Gateway.raw(gateway) as s:
-        s.sendall(rig.head()[:chance.randrange(100)] if kind < 0.99 else rig.head() + b'\r\n')
+    with contextlib.suppress(ConnectionError), rig.ApiServer.raw(gateway) as s:
+        s.sendall(rig.request_head()[:chance.randrange(100)] if kind < 0.99 else rig.request_head() + b'\r\n')
     return None, ()
 
 
-def work(address, port, scheme, n, seed):
+def run_worker(address, port, scheme, n, seed):
     """In a process of its own."""
     gateway = types.SimpleNamespace(address=address, port=int(port), tls=scheme == 'https')
     chance = random.Random(int(seed))
     with rig.Client(gateway, look=False) as client:
         for i in range(int(n)):
-            reply, allowed = ask(gateway, client, chance)
+            reply, allowed = send_random_request(gateway, client, chance)
             if reply and reply.status not in allowed:
                 sys.exit(f'request {i} of seed {seed}: {allowed} expected: {reply}')
     return 0
@@ -58,10 +58,10 @@ def soak(r, requests):
     def batch(n):
         workers = [subprocess.Popen([sys.executable, __file__, g.address, str(g.port), g.keys['scheme'], str(n // 2), str(next(seeds))],
                                     stderr=subprocess.PIPE, text=True) for g in both]
-        said = [w.communicate()[1] for w in workers]
-        check(not any(w.returncode for w in workers), ''.join(said)[-1000:])
-    with r.gateway() as plain, r.gateway(scheme='https') as secret:
-        both = (plain, secret)
+        errors = [w.communicate()[1] for w in workers]
+        check(not any(w.returncode for w in workers), ''.join(errors)[-1000:])
+    with r.gateway() as plain, r.gateway(scheme='https') as tls_server:
+        both = (plain, tls_server)
         batch(max(requests // 10, 1000))
         before = [g.usage() for g in both]
         batch(requests)
@@ -74,4 +74,4 @@ def soak(r, requests):
 
 
 if __name__ == '__main__':
-    sys.exit(work(*sys.argv[1:]))
+    sys.exit(run_worker(*sys.argv[1:]))

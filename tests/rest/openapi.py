@@ -18,11 +18,11 @@ TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))
 # Of the package openapi-specification. There is none of 3.1, which differs mostly in what a schema is.
 OFFICIAL = '/usr/share/openapi-specification/schemas/v3.0/schema.yaml'
 # What any request may be answered with, though there is no such path, or no such method of it.
-REFUSALS = (400, 401, 403, 405, 413, 431, 503)
+GENERIC_ERRORS = (400, 401, 403, 405, 413, 431, 503)
 warnings.filterwarnings('ignore', category=DeprecationWarning, module='jsonschema|openapi')
 
 
-class Wrong(AssertionError):
+class SpecViolation(AssertionError):
     pass
 
 
@@ -32,18 +32,18 @@ def document():
         return json.load(f)
 
 
-def follow(part):
+def resolve_reference(part):
     """What a part stands for, if it is a reference."""
     while '$ref' in part:
         where, part = part['$ref'], document()
         for key in where.removeprefix('#/').split('/'):
             if key not in part:
-                raise Wrong(f'{where}: there is none')
+                raise SpecViolation(f'{where}: there is none')
             part = part[key]
     return part
 
 
-def fault(schema, value):
+def schema_violation(schema, value):
     """The first thing in which `value` is not as `schema` says; None: it fits."""
     resolver = jsonschema.RefResolver('', document())
     error = jsonschema.exceptions.best_match(jsonschema.Draft202012Validator(schema, resolver=resolver).iter_errors(value))
@@ -55,7 +55,7 @@ def fault(schema, value):
 
 # ---- replies ----
 
-def find(method, path):
+def find_operation(method, path):
     """The operation for a request, or None. What is written out goes before what has a name in it."""
     path = path.partition('?')[0].removesuffix('/')
     for pattern in sorted(document()['paths'], key=lambda p: p.count('{')):
@@ -69,27 +69,27 @@ def find(method, path):
 def check_reply(method, path, http_status, content_type, body):
     """Raises Wrong if the document does not have this reply, or has another. Requests that it does not have must be refused."""
     what = f'{method} {path}: HTTP {http_status}'
-    operation = find(method, path)
+    operation = find_operation(method, path)
     if operation:
         response = operation['responses'].get(str(http_status))
         if not response:
-            raise Wrong(f'{what} is not described; there are {", ".join(operation["responses"])}')
-    elif http_status in REFUSALS:
+            raise SpecViolation(f'{what} is not described; there are {", ".join(operation["responses"])}')
+    elif http_status in GENERIC_ERRORS:
         response = {'content': {'application/json': {'schema': {'$ref': '#/components/schemas/Failure'}}}}
     else:
-        raise Wrong(f'{what}, but it is not described')
-    content = follow(response)['content']
+        raise SpecViolation(f'{what}, but it is not described')
+    content = resolve_reference(response)['content']
     kind = content_type.partition(';')[0].strip().lower()
     if kind not in content:
-        raise Wrong(f'{what} is {content_type or "of no type"}, described as {", ".join(content)}')
+        raise SpecViolation(f'{what} is {content_type or "of no type"}, described as {", ".join(content)}')
     text = body.decode() if isinstance(body, bytes) else body
     try:
         value = json.loads(text) if kind == 'application/json' else text
     except ValueError as error:
-        raise Wrong(f'{what}: no JSON, {error}: {text[:500]}') from None
-    why = fault(content[kind]['schema'], value)
-    if why:
-        raise Wrong(f'{what}: {why}\n{text[:2000]}')
+        raise SpecViolation(f'{what}: no JSON, {error}: {text[:500]}') from None
+    violation = schema_violation(content[kind]['schema'], value)
+    if violation:
+        raise SpecViolation(f'{what}: {violation}\n{text[:2000]}')
 
 
 # ---- the document ----
@@ -133,7 +133,7 @@ def references(part):
         yield from references(value)
 
 
-def faults_of_form():
+def find_schema_errors():
     """By the official schemas: of OpenAPI, and of JSON Schema for each schema in it."""
     if document()['openapi'] != '3.1.0':
         yield 'it is not OpenAPI 3.1.0'
@@ -147,12 +147,12 @@ def faults_of_form():
             yield f'{place}: {error.message}'
 
 
-def faults_of_references():
+def find_reference_errors():
     used = set()
     for part in references(document()):
         try:
-            follow(part)
-        except Wrong as error:
+            resolve_reference(part)
+        except SpecViolation as error:
             yield str(error)
         used.add(part['$ref'])
     for kind in ('parameters', 'responses', 'schemas'):
@@ -161,14 +161,14 @@ def faults_of_references():
                 yield f'{kind} {name}: not used'
 
 
-def faults_of_examples():
+def find_example_errors():
     for path, part in walk(document()):
-        why = fault(part['schema'], part['example']) if 'example' in part else None
-        if why:
-            yield f'{"/".join(map(str, path))}: example: {why}'
+        violation = schema_violation(part['schema'], part['example']) if 'example' in part else None
+        if violation:
+            yield f'{"/".join(map(str, path))}: example: {violation}'
 
 
-def faults_of_operations():
+def find_operation_errors():
     seen = set()
     for path, operations in document()['paths'].items():
         for method, operation in operations.items():
@@ -176,14 +176,14 @@ def faults_of_operations():
             if operation['operationId'] in seen:
                 yield f'{what}: operationId {operation["operationId"]} is not the only one'
             seen.add(operation['operationId'])
-            given = {p['name'] for p in map(follow, operation.get('parameters', [])) if p['in'] == 'path'}
+            given = {p['name'] for p in map(resolve_reference, operation.get('parameters', [])) if p['in'] == 'path'}
             if given != set(re.findall(r'{(\w+)}', path)):
                 yield f'{what}: parameters {given}'
 
 
 def faults():
     """All that is wrong with the document, or as much as can be told."""
-    return [*faults_of_form(), *faults_of_references()] or [*faults_of_examples(), *faults_of_operations()]
+    return [*find_schema_errors(), *find_reference_errors()] or [*find_example_errors(), *find_operation_errors()]
 
 
 # ---- whether check_reply() would notice ----
@@ -214,8 +214,8 @@ def unnoticed():
     for *reply, wrong in REPLIES:
         try:
             check_reply(*reply)
-            said = None
-        except Wrong as error:
-            said = str(error)
-        if (wrong is None) != (said is None) or wrong and wrong not in said:
-            yield f'check_reply{tuple(reply)}: {said}, not {wrong}'
+            message = None
+        except SpecViolation as error:
+            message = str(error)
+        if (wrong is None) != (message is None) or wrong and wrong not in message:
+            yield f'check_reply{tuple(reply)}: {message}, not {wrong}'

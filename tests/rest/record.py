@@ -15,7 +15,7 @@ import sys
 import threading
 
 TOKEN = re.compile(r'"token":"([0-9a-f-]{36})"')
-said, tokens, lock = [], {}, threading.Lock()
+exchanges, tokens, lock = [], {}, threading.Lock()
 
 
 def read_message(stream):
@@ -50,7 +50,7 @@ def listen(name, place, to, context):
                     if token := TOKEN.search(reply.decode()):
                         tokens[token[1]] = name
                     if b'/objects/holdfast ' not in request:  # one gateway to another
-                        said.append({'to': name, 'request': without_tokens(request.decode()), 'status': int(reply.split()[1]),
+                        exchanges.append({'to': name, 'request': without_tokens(request.decode()), 'status': int(reply.split()[1]),
                                      'reply': without_tokens(reply.decode().partition('\r\n\r\n')[2])})
                 client.sendall(reply)
                 if b' HTTP/1.0\r\n' in request:
@@ -72,7 +72,7 @@ def main():
         listen(name, *((host, int(port)) for host, port in (b.split(':') for b in both)), context)
     signal.sigwait({signal.SIGTERM})
     with open(path, 'w', encoding='utf-8') as f:
-        f.write('[\n' + ',\n'.join(json.dumps(s, ensure_ascii=False) for s in said) + '\n]\n')
+        f.write('[\n' + ',\n'.join(json.dumps(s, ensure_ascii=False) for s in exchanges) + '\n]\n')
 
 
 main()

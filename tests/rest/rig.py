@@ -22,12 +22,12 @@ sys.path[:0] = [os.path.join(TOP, 'tests/e2e'), os.path.join(TOP, 'tests/rest')]
 import lib  # noqa: E402
 import openapi  # noqa: E402
 from lib import Failure  # noqa: E402
-from test_operations import Operated, check, group, names  # noqa: E402
+from test_operations import FlagFileCluster, check, group_config, config_list  # noqa: E402
 
 PORT = 29009
 V1 = '/api/v1/'
 PASSWORD = '$6$holdfast$v2gLVv90syKCvBuMP7DKe7QAE.xHYBmV9hJ8TaTkf3H04uDkmhyWo83feSxbPNHZ0joKsHatCr0p1An0Q0LeJ0'  # password
-ODD = 'p:ä ß"'  # a password that a careless parser would cut
+ODD_PASSWORD = 'p:ä ß"'  # a password that a careless parser would cut
 ODD_HASH = '$6$holdfast$sNlH7n2zZSnWBPd0zMG6Ano/j71Vy/jhTYQIDjmoW8.inD88Gjy6VvpACq/gOPhJzMbIamDOQqwSrZD15REZ51'
 USERS = {  # name: group, password, day on which the account ends
     'holdfast-rest': ('holdfast', '!', ''),
@@ -72,7 +72,7 @@ CLONE_NEWNET = 0x40000000
 def groups(c):
     def one(n, *nodes):
         fip = f'{{ type = "fip"; name = "fip{n}"; address = "10.0.0.{100 + n}/24"; check = 0; }}'
-        return group(f'failover{n}', fip, c.program(f'exec{n}', depends=names(f'fip{n}')), nodes=names(*nodes))
+        return group_config(f'failover{n}', fip, c.program(f'exec{n}', depends=config_list(f'fip{n}')), nodes=config_list(*nodes))
     return ('( ' + one(1, 'server1', 'server2', 'server3') + ', ' + one(2, 'server2', 'server3', 'server1') + ', '
             + one(3, 'server3', 'server1') + ' )')
 
@@ -84,7 +84,7 @@ def monitors(_):
     return ', '.join(fips + spares)
 
 
-class Served:
+class ApiServerMixin:
     """What a cluster needs for gateways: users on its nodes, and a place for clients."""
 
     def __init__(self, *args, **kw):
@@ -139,7 +139,7 @@ class Served:
         super().close()
 
 
-class Rig(Served, Operated):
+class RestCluster(ApiServerMixin, FlagFileCluster):
     STEM, NET = 'server', 0
 
     def __init__(self, **kw):
@@ -196,11 +196,11 @@ class Rig(Served, Operated):
     # ---- gateways ----
     def gateway(self, node='server2', **keys):
         """One for who wants to do as he likes with it."""
-        return Gateway(self, node, next(self.ports), **keys)
+        return ApiServer(self, node, next(self.ports), **keys)
 
     def serve(self):
         """One on each server, as a user has them; the last by https."""
-        self.main = {n: Gateway(self, n, PORT, **({'scheme': 'https'} if n == 'server3' else {})).start() for n in self.names}
+        self.main = {n: ApiServer(self, n, PORT, **({'scheme': 'https'} if n == 'server3' else {})).start() for n in self.names}
 
     def ran(self, script):
         """The server on which a script of ours has run last."""
@@ -247,7 +247,7 @@ class Reply:
         return f'HTTP {self.status}, {self.body[:500]!r}'
 
 
-def examine(method, path, reply):
+def validate_reply(method, path, reply):
     """What holds for every reply: the envelope, and what the gateway's own description says of it."""
     kind = reply.headers.get('Content-Type', '')
     openapi.check_reply(method, path, reply.status, kind, reply.body)
@@ -270,7 +270,7 @@ def make_certificate(certificate, key, kind=('ec', '-pkeyopt', 'ec_paramgen_curv
     lib.sh('openssl', 'req', '-x509', '-newkey', *kind, '-nodes', '-days', '2', '-subj', '/CN=own', '-out', certificate, '-keyout', key)
 
 
-def trusting():
+def insecure_tls_context():
     """TLS that takes any certificate."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
@@ -281,8 +281,8 @@ class Client:
     """One connection, which is kept as long as the gateway lets it."""
 
     def __init__(self, gateway, user='user', password='password', source=None, look=True):
-        kind, more = (http.client.HTTPSConnection, {'context': trusting()}) if gateway.tls else (http.client.HTTPConnection, {})
-        self.http = kind(gateway.address, gateway.port, timeout=lib.PATIENCE, source_address=source and (source, 0), **more)
+        kind, more = (http.client.HTTPSConnection, {'context': insecure_tls_context()}) if gateway.tls else (http.client.HTTPConnection, {})
+        self.http = kind(gateway.address, gateway.port, timeout=lib.WAIT_TIMEOUT, source_address=source and (source, 0), **more)
         self.headers = {} if user is None else {'Authorization': basic(user, password)}
         self.look = look
 
@@ -291,7 +291,7 @@ class Client:
         body = json.dumps(body) if isinstance(body, dict) else body
         self.http.request(method, path, body, {**self.headers, **(headers or {})})
         reply = Reply.read(self.http.getresponse())
-        return examine(method, path, reply) if self.look else reply
+        return validate_reply(method, path, reply) if self.look else reply
 
     def get(self, path):
         return self.ask('GET', path)
@@ -309,7 +309,7 @@ class Client:
         self.close()
 
 
-class Gateway:
+class ApiServer:
     """`holdfast-rest` on one server, with port, settings and memory of its own."""
 
     def __init__(self, rig, node, port, **keys):
@@ -340,7 +340,7 @@ class Gateway:
     def listens(self):
         if self.process.poll() is not None:
             raise Failure(f'{self.name} ended with {self.process.returncode}: {self.log()[-500:]}')
-        with contextlib.suppress(OSError), socket.create_connection((self.address, self.port), lib.PATIENCE):
+        with contextlib.suppress(OSError), socket.create_connection((self.address, self.port), lib.WAIT_TIMEOUT):
             return True
         return False
 
@@ -350,7 +350,7 @@ class Gateway:
     def stop(self):
         """Its exit code."""
         self.process.terminate()
-        return self.process.wait(lib.PATIENCE)
+        return self.process.wait(lib.WAIT_TIMEOUT)
 
     def log(self):
         with open(f'{self.rig.dir}/{self.name}.log', encoding='utf-8', errors='replace') as f:
@@ -381,9 +381,9 @@ class Gateway:
 
     def raw(self, data=b'', source=None):
         """A connection for who does not keep to the protocol."""
-        s = socket.create_connection((self.address, self.port), lib.PATIENCE, source and (source, 0))
+        s = socket.create_connection((self.address, self.port), lib.WAIT_TIMEOUT, source and (source, 0))
         if self.tls:
-            s = trusting().wrap_socket(s)
+            s = insecure_tls_context().wrap_socket(s)
         s.sendall(data)
         return s
 
@@ -398,13 +398,13 @@ class Gateway:
             self.process.wait()
 
 
-def head(method='GET', path=V1 + 'cluster', user='user', *lines):
+def request_head(method='GET', path=V1 + 'cluster', user='user', *lines):
     """The bytes of a request's head without the empty line."""
     rows = [f'{method} {path} HTTP/1.1', 'Host: x', f'Authorization: {basic(user, "password")}', *lines]
     return ''.join(f'{row}\r\n' for row in rows).encode()
 
 
-def answer(sock):
+def read_reply(sock):
     """One reply from a raw connection."""
     response = http.client.HTTPResponse(sock)
     response.begin()
@@ -417,7 +417,7 @@ def expect(reply, status, reason=None):
     return reply
 
 
-def once_free(rig, ask):
+def retry_while_busy(rig, ask):
     """An order, again as long as an operation that was given before has not ended."""
     def settled():
         reply = ask()

@@ -18,7 +18,7 @@ pytestmark = pytest.mark.root
 RULES = os.path.join(lib.TOP, 'packaging/prometheus/holdfast.rules.yml')
 STEP_S = 15
 STAGE_MIN = 12
-LOOKS = (3, 11)  # minutes into a stage: alerts of moments, and those that wait for long
+CHECK_MINUTES = (3, 11)  # minutes into a stage: alerts of moments, and those that wait for long
 
 
 def scrape(r, used):
@@ -49,24 +49,24 @@ def quoted(text):
 def rule_test(stages):
     """A file for `promtool test rules`; stages: (what all say, the alerts that are to ring)."""
     n = STAGE_MIN * 60 // STEP_S
-    every = sorted({s for said, _ in stages for s in said})
+    every = sorted({s for samples, _ in stages for s in samples})
     lines = [f'rule_files: [{RULES}]', f'evaluation_interval: {STEP_S}s', 'tests:', f'  - interval: {STEP_S}s', '    input_series:']
     for s in every:
-        values = ' '.join(f'{said[s]}+0x{n - 1}' if s in said else f'_x{n}' for said, _ in stages)
+        values = ' '.join(f'{samples[s]}+0x{n - 1}' if s in samples else f'_x{n}' for samples, _ in stages)
         lines += [f'      - series: {quoted(s)}', f'        values: {quoted(values)}']
     lines.append('    promql_expr_test:')
     for i, (_, wanted) in enumerate(stages):
-        for minute in LOOKS:
-            rings = [a for a, late in wanted if minute == LOOKS[-1] or not late]
-            rings = [a for a in rings if a != 'HoldfastFailover' or minute == LOOKS[0]]
+        for minute in CHECK_MINUTES:
+            firing = [a for a, late in wanted if minute == CHECK_MINUTES[-1] or not late]
+            firing = [a for a in firing if a != 'HoldfastFailover' or minute == CHECK_MINUTES[0]]
             lines += ["      - expr: 'count by (alertname) (ALERTS{alertstate=\"firing\"})'", f'        eval_time: {i * STAGE_MIN + minute}m',
-                      '        exp_samples:' + ('' if rings else ' []')]
-            for a in sorted(set(rings)):
-                lines += [f"          - labels: '{{alertname=\"{a}\"}}'", f'            value: {rings.count(a)}']
+                      '        exp_samples:' + ('' if firing else ' []')]
+            for a in sorted(set(firing)):
+                lines += [f"          - labels: '{{alertname=\"{a}\"}}'", f'            value: {firing.count(a)}']
     return '\n'.join(lines) + '\n'
 
 
-def test_alerts(r):
+def test_alerts_fire_only_for_real_faults(r):
     """Planned work rings nothing; a node that is cut off, and the loss of the quorum, ring what they are."""
     tool = shutil.which('promtool') or PROMTOOL
     if not os.path.exists(tool):
@@ -78,9 +78,9 @@ def test_alerts(r):
 
     def stage(*wanted):
         down = any(alert == 'HoldfastGroupDown' for alert, _ in wanted)
-        said = r.wait('the groups to be served' if not down else 'the groups to be down',
+        samples = r.wait('the groups to be served' if not down else 'the groups to be down',
                       lambda: (lambda s: s if all_served(s) != down else None)(scrape(r, used)))
-        stages.append((said, wanted))
+        stages.append((samples, wanted))
     stage()
     r.do('server1', 'group', 'move', 'failover1', 'server2')
     stage()
@@ -110,6 +110,6 @@ def test_alerts(r):
     path = f'{r.dir}/alerts.yml'
     with open(path, 'w', encoding='utf-8') as f:
         f.write(rule_test(stages))
-    said = subprocess.run([tool, 'test', 'rules', path], capture_output=True, text=True, check=False)
-    check(said.returncode == 0, f'promtool: {said.stdout}{said.stderr}')
+    samples = subprocess.run([tool, 'test', 'rules', path], capture_output=True, text=True, check=False)
+    check(samples.returncode == 0, f'promtool: {samples.stdout}{samples.stderr}')
     report(f'{len(stages)} stages, {len(stages[0][0])} series')

@@ -21,8 +21,8 @@ from rig import V1, check, expect, lib
 
 pytestmark = pytest.mark.root
 
-CONNECTIONS, TOLD = 64, 16  # served, and those that are only told that there is no place
-GET = rig.head() + b'\r\n'
+CONNECTIONS, OVERFLOW_SLOTS = 64, 16  # served, and those that are only told that there is no place
+GET = rig.request_head() + b'\r\n'
 
 
 def test_nec_client(r):
@@ -32,7 +32,7 @@ def test_nec_client(r):
         request = urllib.request.Request(base + path, body and json.dumps(body).encode(), method=method,
                                          headers={'Authorization': rig.basic('user', password)})
         try:
-            with urllib.request.urlopen(request, timeout=lib.PATIENCE) as response:
+            with urllib.request.urlopen(request, timeout=lib.WAIT_TIMEOUT) as response:
                 data = json.load(response)
         except urllib.error.HTTPError as error:
             data = json.load(error)
@@ -48,9 +48,9 @@ def test_nec_client(r):
 
 
 @pytest.mark.slow
-def test_protocol(r):
+def test_http_features_are_supported(r):
     """What HTTP allows, and curl and proxies do."""
-    post = rig.head('POST', f'{V1}groups/nothing/stop', 'user')  # 400, but only for who understood the request
+    post = rig.request_head('POST', f'{V1}groups/nothing/stop', 'user')  # 400, but only for who understood the request
     with r.gateway() as g:
         with g.raw(GET + GET) as s:  # pipelined
             text = b''
@@ -61,13 +61,13 @@ def test_protocol(r):
         for more, body in ((b'Transfer-Encoding: chunked\r\n', b'2\r\n{}\r\n0\r\n\r\n'), (b'Content-Length: 2\r\n', b'{}'),
                            (b'Expect: 100-continue\r\nContent-Length: 2\r\n', b'{}'), (b'Connection: close\r\n', b'')):
             with g.raw(post + more + b'\r\n' + body) as s:
-                expect(rig.answer(s), 400)
-        with g.raw(rig.head().replace(b'HTTP/1.1', b'HTTP/1.0') + b'\r\n') as s:
-            expect(rig.answer(s), 200)
+                expect(rig.read_reply(s), 400)
+        with g.raw(rig.request_head().replace(b'HTTP/1.1', b'HTTP/1.0') + b'\r\n') as s:
+            expect(rig.read_reply(s), 200)
             check(s.recv(1) == b'', 'HTTP/1.0 ends with the connection')
         expect(g.get('servers/%73erver1'), 200)
         with g.raw(b'no such language\r\n\r\n') as s:
-            check(rig.answer(s).status == 400, 'what is no HTTP')
+            check(rig.read_reply(s).status == 400, 'what is no HTTP')
         expect(g.get('cluster'), 200)
 
 
@@ -78,7 +78,7 @@ def alive(sock):
 
 
 @pytest.mark.slow
-def test_connections(r):
+def test_connection_limit(r):
     """64 that have logged in are served, idle or not; the next are told so; one that ends makes room."""
     with r.gateway() as g, contextlib.ExitStack() as stack:
         held = []
@@ -87,21 +87,21 @@ def test_connections(r):
             held[:] = [s for s in held if alive(s)]  # on a slow machine idle ones may have been cut meanwhile
             while len(held) < CONNECTIONS:
                 held.append(stack.enter_context(g.raw(GET)))
-                expect(rig.answer(held[-1]), 200)
+                expect(rig.read_reply(held[-1]), 200)
             with g.raw(GET) as s:
-                reply = rig.answer(s)
+                reply = rig.read_reply(s)
                 check(reply.status in (200, 503), reply)
-                return reply.status == 503 and rig.examine('GET', f'{V1}cluster', reply)
+                return reply.status == 503 and rig.validate_reply('GET', f'{V1}cluster', reply)
         r.wait('all connections to be taken', all_taken)
         before = g.usage()
         for _ in range(20):  # never a reset instead of the answer
             with g.raw(GET) as s:
-                expect(rig.answer(s), 503)
+                expect(rig.read_reply(s), 503)
         crowd = [stack.enter_context(g.raw()) for _ in range(100)]
         grown = g.usage()[1] - before[1]
-        check(grown <= TOLD, f'{grown} descriptors for those that are not served')
+        check(grown <= OVERFLOW_SLOTS, f'{grown} descriptors for those that are not served')
         held[1].sendall(GET)
-        expect(rig.answer(held[1]), 200)
+        expect(rig.read_reply(held[1]), 200)
         for s in [*crowd, held.pop()]:
             s.close()
         r.wait('a place to be free', lambda: g.get('cluster').status == 200)
@@ -109,9 +109,9 @@ def test_connections(r):
 
 
 @pytest.mark.slow
-def test_listeners(r):
+def test_event_stream_limit_per_user(r):
     """Eight of one user may wait for events; those that leave make room, long before a comment would have shown that they are gone."""
-    ask = rig.head('GET', f'{V1}events', 'user', 'Accept: text/event-stream') + b'\r\n'
+    ask = rig.request_head('GET', f'{V1}events', 'user', 'Accept: text/event-stream') + b'\r\n'
 
     def status(s):
         return int(s.makefile('rb').readline().split()[1])
@@ -132,13 +132,13 @@ def test_listeners(r):
 
 
 @pytest.mark.slow
-def test_one_source(r):
+def test_one_source_cannot_take_all_connections(r):
     """Who takes all connections, silently or with wrong passwords, leaves one to who comes from elsewhere."""
     r.add_sources('10.0.0.249')
     with r.gateway(connections=8) as g:
-        for first in (lambda _: b'', lambda n: rig.head(user=f'guess{n}') + b'\r\n'):
+        for first in (lambda _: b'', lambda n: rig.request_head(user=f'guess{n}') + b'\r\n'):
             with contextlib.ExitStack() as stack:
-                for n in range(8 + TOLD):
+                for n in range(8 + OVERFLOW_SLOTS):
                     stack.enter_context(g.raw(first(n)))
                 for _ in range(10):
                     expect(g.get('cluster', source='10.0.0.249'), 200)
@@ -151,37 +151,37 @@ def test_unauthenticated_clients(r):
     r.add_sources(*sources)
     with r.gateway() as g:
         for few in (2, len(sources)):
-            for first in (lambda _: b'', lambda n: rig.head(user=f'guess{n}') + b'\r\n'):
+            for first in (lambda _: b'', lambda n: rig.request_head(user=f'guess{n}') + b'\r\n'):
                 with contextlib.ExitStack() as stack:
-                    for n in range(CONNECTIONS + 2 * TOLD):
+                    for n in range(CONNECTIONS + 2 * OVERFLOW_SLOTS):
                         stack.enter_context(g.raw(first(n), source=sources[n % few]))
                     for source in (*sources[:3], None):  # also from where strangers are
                         expect(g.get('cluster', source=source), 200)
     report(f'{len(sources)} sources, each user served')
 
 
-def come_and_go(g, n):
+def churn_connections(g, n):
     """Connections that end anywhere, half of them with a reset."""
-    chance, refused = random.Random(n), 0
+    rng, refused = random.Random(n), 0
     for _ in range(n):
         try:
             with g.raw() as s:
-                if chance.random() < 0.5:
+                if rng.random() < 0.5:
                     s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 1, 0))
-                s.sendall(GET[:chance.randrange(len(GET) + 1)])
+                s.sendall(GET[:rng.randrange(len(GET) + 1)])
         except ConnectionError:
             refused += 1
     return refused
 
 
 @pytest.mark.slow
-def test_flood(r):
+def test_connection_flood_leaks_nothing(r):
     """Thousands of connections: who is connected is served all the while, and nothing is left of them."""
     with r.gateway() as g, g.client(look=False) as c:
         expect(c.get('cluster'), 200)
         before, served, worst = g.usage(), 0, 0
         with ThreadPoolExecutor(2) as pool:
-            floods = [pool.submit(come_and_go, g, n) for n in (1500, 1501)]
+            floods = [pool.submit(churn_connections, g, n) for n in (1500, 1501)]
             while not all(f.done() for f in floods):
                 start = time.monotonic()
                 expect(c.get('cluster'), 200)
@@ -194,7 +194,7 @@ def test_flood(r):
 
 
 @pytest.mark.slow
-def test_handshakes(r):
+def test_tls_handshakes_do_not_block_clients(r):
     """Who does nothing but begin TLS, where that costs us most, holds up nobody who is connected."""
     own = (f'{r.dir}/rsa.pem', f'{r.dir}/rsa.key')
     rig.make_certificate(*own, ('rsa:4096',))
@@ -223,10 +223,10 @@ def test_handshakes(r):
 
 
 @pytest.mark.slow
-def test_slow_clients(r):
+def test_slow_clients_time_out(r):
     """Each is cut when its time is over and not before, whatever it does to look alive; others are served."""
-    post = rig.head('POST', f'{V1}groups/nothing/stop', 'user', 'Content-Length: 60000') + b'\r\n{'
-    many = rig.head(path='/openapi.json') + b'\r\n'
+    post = rig.request_head('POST', f'{V1}groups/nothing/stop', 'user', 'Content-Length: 60000') + b'\r\n{'
+    many = rig.request_head(path='/openapi.json') + b'\r\n'
     kinds = {  # what is sent first, what then goes on for ever, its limit in seconds
         'silent': (b'', b'', 12), 'half a head': (GET[:-2], b'', 12), 'head byte by byte': (GET[:-2] + b'X: ', b'x', 12),
         'idle': (GET, b'', 35), 'body byte by byte': (post, b' ', 30), 'does not read': (many * 200, many, 35)}

@@ -26,13 +26,13 @@ EXAMPLES = [  # as printed; the reply and its status
     (f'curl -X POST --location {AT}/demote"', 'passive', 200),  # the document has the path of promote here
     (f'curl -X GET --location {AT}/status"', 'passive', 200),
 ]
-CHECKS = [  # of HAProxy, by "option httpchk" alone, with an URI, and with http-check
+HAPROXY_CHECKS = [  # of HAProxy, by "option httpchk" alone, with an URI, and with http-check
     b'OPTIONS /tcf/is_active HTTP/1.0\r\n\r\n',
     b'GET /tcf/is_active HTTP/1.0\r\n\r\n',
 ]
 
 
-def ask(command):
+def run_curl(command):
     """The reply, and its status."""
     done = subprocess.run(['sh', '-c', f'{command} -s -w " %{{http_code}}"'], capture_output=True, text=True, check=False)
     text, _, status = done.stdout.rpartition(' ')
@@ -40,38 +40,38 @@ def ask(command):
 
 
 def expect(command, *wanted):
-    got = ask(command)
+    got = run_curl(command)
     check(got == wanted, f'{command}: {got}, not {wanted}')
 
 
-def balanced(gateway, status):
-    for request in CHECKS:
+def expect_health_check_status(gateway, status):
+    for request in HAPROXY_CHECKS:
         with gateway.raw(request) as s:
-            reply = rig.answer(s)
+            reply = rig.read_reply(s)
         check(reply.status == status, f'{request}: {reply}')
 
 
-def test_federation(r):
+def test_federation_examples_and_health_checks(r):
     rig.lib.sh('ip', '-n', r.ns('server1'), 'addr', 'add', f'{ADDRESS}/32', 'dev', 'lo')
     rig.lib.sh('ip', '-n', r.ns('c'), 'route', 'add', ADDRESS, 'via', r.address('server1', 0))
-    world = two_sites.World(cluster1=ADDRESS, cluster2='192.168.64.10')
+    world = two_sites.FakeSites(cluster1=ADDRESS, cluster2='192.168.64.10')
     server = world.sites['cluster1'].serve(f'{r.dir}/federation.sock')
-    with rig.Gateway(r, 'server1', 8080, socket=f'{r.dir}/federation.sock', anonymous_role='admin') as gateway:
+    with rig.ApiServer(r, 'server1', 8080, socket=f'{r.dir}/federation.sock', anonymous_role='admin') as gateway:
         for command, text, status in EXAMPLES:
             expect(command, text, status)
-        balanced(gateway, 418)
-        ask(f'curl -X POST {AT}/toggle"')
-        balanced(gateway, 200)
+        expect_health_check_status(gateway, 418)
+        run_curl(f'curl -X POST {AT}/toggle"')
+        expect_health_check_status(gateway, 200)
         world.active = None
-        r.wait('nobody to be told that it is active', lambda: ask(EXAMPLES[1][0])[1] != 200)
+        r.wait('nobody to be told that it is active', lambda: run_curl(EXAMPLES[1][0])[1] != 200)
         for command, _, _ in EXAMPLES:
             expect(command, '{"error":"etcd cannot be reached"}', 500)
-        balanced(gateway, 500)
+        expect_health_check_status(gateway, 500)
         gateway.configure(anonymous_role='info')
         gateway.reload()
-        r.wait('orders to need a login', lambda: ask(EXAMPLES[3][0])[1] == 401)
+        r.wait('orders to need a login', lambda: run_curl(EXAMPLES[3][0])[1] == 401)
         world.active = 'cluster1'
-        r.wait('load balancers to need none', lambda: ask(EXAMPLES[1][0])[1] == 200)
+        r.wait('load balancers to need none', lambda: run_curl(EXAMPLES[1][0])[1] == 200)
     server.shutdown()
     server.server_close()
     report(f'{len(EXAMPLES)} examples')

@@ -9,7 +9,7 @@ import pytest
 
 import rig
 from lib import report
-from rig import check, once_free
+from rig import check, retry_while_busy
 
 pytestmark = pytest.mark.root
 
@@ -111,10 +111,10 @@ def curl(r, line):
         f.write('silent\nshow-error\nmax-time = 60\nwrite-out = "\\n%{http_code} %{content_type}"\n')
     out = subprocess.run(['sh', '-c', line], env={**os.environ, 'CURL_HOME': r.dir}, capture_output=True, text=True, check=False)
     check(out.returncode == 0, f'{line}: exit {out.returncode}: {out.stderr}')
-    body, _, told = out.stdout.rpartition('\n')
-    code, _, kind = told.partition(' ')
+    body, _, trailer = out.stdout.rpartition('\n')
+    code, _, kind = trailer.partition(' ')
     method, path = 'POST' if ' -X POST ' in line else 'GET', '/api' + line.partition('/api')[2].partition(' ')[0]
-    return rig.examine(method, path, rig.Reply(int(code), {'Content-Type': kind}, body.encode()))
+    return rig.validate_reply(method, path, rig.Reply(int(code), {'Content-Type': kind}, body.encode()))
 
 
 def test_guide_reads(r):
@@ -130,7 +130,7 @@ def test_guide_reads(r):
     report(f'{len(READ)} examples')
 
 
-def seen(r, path, values):
+def has_values(r, path, values):
     """Whether a client sees these values by now, in every object of the reply."""
     if path == 'power':
         return all(r.powered(n) == done for n, done in values.items())
@@ -154,18 +154,18 @@ def test_guide_operations(r):
         path, _, body = line.partition(' ')
         return curl(r, line) if path == 'curl' else r.main['server1'].ask('POST', path, body)
     for line, path, values in OPERATE:
-        reply = once_free(r, lambda line=line: order(line))
+        reply = retry_while_busy(r, lambda line=line: order(line))
         check(reply.status == 200 and json.loads(reply.body) == {'result': OK}, f'{line}: {reply}')
-        r.wait(f'{path} to be {values} after {line}', lambda path=path, values=values: seen(r, path, values))
+        r.wait(f'{path} to be {values} after {line}', lambda path=path, values=values: has_values(r, path, values))
     report(f'{sum(row[0].startswith("curl") for row in OPERATE)} examples')
 
 
 @pytest.mark.slow
-def test_stopped_cluster(r):
+def test_stopped_cluster_reports_offline(r):
     """Of a cluster that was stopped it is known that nothing runs: a client waits for that."""
     main = r.main['server1']
-    rig.expect(once_free(r, lambda: main.post('cluster/stop')), 200)
+    rig.expect(retry_while_busy(r, lambda: main.post('cluster/stop')), 200)
     for kind in ('servers', 'groups', 'resources', 'monitors'):
-        r.wait(f'{kind} to be offline', lambda kind=kind: seen(r, kind, {'status': 'Offline'}))
-    rig.expect(once_free(r, lambda: main.post('cluster/start')), 200)
-    r.wait('the servers to be online', lambda: seen(r, 'servers', {'status': 'Online'}))
+        r.wait(f'{kind} to be offline', lambda kind=kind: has_values(r, kind, {'status': 'Offline'}))
+    rig.expect(retry_while_busy(r, lambda: main.post('cluster/start')), 200)
+    r.wait('the servers to be online', lambda: has_values(r, 'servers', {'status': 'Online'}))

@@ -13,7 +13,7 @@ pytestmark = pytest.mark.root
 
 
 @pytest.mark.slow
-def test_lock_out(r):
+def test_wrong_passwords_cause_lockout(r):
     """Five wrong passwords: this user is refused from there, with the right one as well; nobody else is."""
     r.add_sources('10.0.0.250')
     with r.gateway(lockout_time='20s') as g:
@@ -37,7 +37,7 @@ def test_lock_out(r):
 
 
 @pytest.mark.slow
-def test_old_password(r):
+def test_repeated_old_password_causes_no_lockout(r):
     """A program that polls with an old password, and keeps nobody from the host that it runs on."""
     with r.gateway(lockout_failures=2) as g:
         for _ in range(4):
@@ -60,7 +60,7 @@ def test_failure_count_survives_reload(r):
 
 
 @pytest.mark.slow
-def test_lost_directory(r):
+def test_unknown_user_is_not_locked_out(r):
     """A user whom this system does not know for a while may try what he likes."""
     with r.gateway(lockout_failures=2) as g:
         r.rename_user(g.node, 'nomad', 'nobody-else')
@@ -71,7 +71,7 @@ def test_lost_directory(r):
 
 
 @pytest.mark.slow
-def test_guesses(r):
+def test_parallel_guesses_do_not_bypass_lockout(r):
     """Many wrong passwords at once are no way around the lock-out."""
     with r.gateway(lockout_failures=2) as g, ThreadPoolExecutor(8) as pool:
         for reply in pool.map(lambda n: g.get('cluster', user='guessed', password=f'guess{n}'), range(8)):
@@ -104,11 +104,11 @@ def test_changed_password(r):
         expect(g.get('cluster', user='fickle'), 200)
         r.change_password(g.node, 'fickle', rig.PASSWORD, rig.ODD_HASH)
         r.wait('the old one to be refused', lambda: g.get('cluster', user='fickle').status == 401)
-        expect(g.get('cluster', user='fickle', password=rig.ODD), 200)
+        expect(g.get('cluster', user='fickle', password=rig.ODD_PASSWORD), 200)
 
 
 @pytest.mark.slow
-def test_hanging_login(r):
+def test_hanging_login_blocks_no_other_user(r):
     """PAM hangs for one: who is known is served, and so is who comes from elsewhere."""
     r.add_sources('10.0.0.251')
     with r.gateway() as g, ThreadPoolExecutor(1) as pool:
@@ -124,7 +124,7 @@ def test_hanging_login(r):
 
 
 @pytest.mark.slow
-def test_renewed_login(r):
+def test_login_is_renewed_in_background(r):
     """Who polls waits for PAM once: it is asked again while the old answer still holds."""
     with r.gateway(login_cache='36s') as g:
         expect(g.get('cluster', user='regular'), 200)

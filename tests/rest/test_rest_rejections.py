@@ -52,32 +52,32 @@ BODIES = [  # path, body, what the reason names
 ]
 
 
-def named(what, reply, status, word):
+def expect_reason(what, reply, status, word):
     check(reply.status == status, f'{what}: {status} expected: {reply}')
     result = reply.data['result']
-    said = result['message'] if what.startswith('POST') else result.get('detail', '')
-    check(word in said and said not in rig.MESSAGES[400], f'{what}: the reason should name {word}: {reply}')
+    reported = result['message'] if what.startswith('POST') else result.get('detail', '')
+    check(word in reported and reported not in rig.MESSAGES[400], f'{what}: the reason should name {word}: {reply}')
 
 
-def test_wrong_requests(r):
+def test_invalid_requests_are_rejected(r):
     """Each by the documented status and message, on one connection, which outlives them."""
     with r.gateway() as g, g.client() as c:
         for path, status, word in READS:
-            named(f'GET {path}', c.get(path), status, word)
+            expect_reason(f'GET {path}', c.get(path), status, word)
         for method, path, allowed in METHODS:
             reply = expect(c.ask(method, path), 405)
             check(reply.headers.get('Allow') == allowed, f'{method} {path}: Allow: {reply.headers.get("Allow")}')
         for path, body, word in BODIES:
-            named(f'POST {path} {body[:80]!r}', c.ask('POST', path, body), 400, word)
+            expect_reason(f'POST {path} {body[:80]!r}', c.ask('POST', path, body), 400, word)
         body = '{"target": "server1"' + ' ' * 65536 + '}'
         expect(g.ask('POST', 'groups/start', body), 413)
         expect(g.ask('POST', 'groups/start', iter([body.encode()])), 413)  # in chunks: nobody says before how much it is
         for large in (b' ' * 5000000, iter([b' ' * 50000] * 100)):  # Python looks for the answer only when it has sent all
             expect(g.ask('POST', 'groups/start', large), 413)
-        with g.raw(rig.head('GET', V1 + 'cluster', 'user', 'X-Long: ' + 'x' * 9000) + b'\r\n') as s:
-            rig.examine('GET', V1 + 'cluster', expect(rig.answer(s), 431))
-        with g.raw(rig.head('GET', V1 + 'cluster', 'user', *['X-Long: ' + 'x' * 1000] * 40) + b'\r\n') as s:
-            check(rig.answer(s).status in (413, 431), 'a head over all limits')
+        with g.raw(rig.request_head('GET', V1 + 'cluster', 'user', 'X-Long: ' + 'x' * 9000) + b'\r\n') as s:
+            rig.validate_reply('GET', V1 + 'cluster', expect(rig.read_reply(s), 431))
+        with g.raw(rig.request_head('GET', V1 + 'cluster', 'user', *['X-Long: ' + 'x' * 1000] * 40) + b'\r\n') as s:
+            check(rig.read_reply(s).status in (413, 431), 'a head over all limits')
         expect(g.get('cluster'), 200)
     report(f'{len(READS) + len(METHODS) + len(BODIES) + 4} requests')
 
@@ -88,14 +88,14 @@ LOGINS = [  # header, status
     (rig.basic('', 'password'), 401), (rig.basic('nobody-at-all', 'password'), 401), (rig.basic('locked', 'password'), 401),
     (rig.basic('u' * 300, 'password'), 401), (rig.basic('user', 'p' * 600), 401), (rig.basic('user\0', 'password'), 401),
     (rig.basic('stranger', 'password'), 403), (rig.basic('closed', 'password'), 403),
-    (rig.basic('reader', 'password'), 200), (rig.basic('odd', rig.ODD), 200), (rig.basic('user', 'password'), 200),
+    (rig.basic('reader', 'password'), 200), (rig.basic('odd', rig.ODD_PASSWORD), 200), (rig.basic('user', 'password'), 200),
 ]
-NOTHING = 'groups/nothing/stop'  # who may operate is told that there is none, whatever the cluster does meanwhile
-MAY = 400
+MISSING_GROUP_STOP = 'groups/nothing/stop'  # who may operate is told that there is none, whatever the cluster does meanwhile
+STATUS_IF_PERMITTED = 400
 
 
 @pytest.mark.slow
-def test_users(r):
+def test_permissions_follow_groups(r):
     """Who may read, who may operate, who neither; by the groups of the system or those that are configured."""
     with r.gateway(lockout_failures=0) as g:
         for header, status in LOGINS:
@@ -103,22 +103,22 @@ def test_users(r):
                 reply = expect(c.ask('GET', 'servers', headers={'Authorization': header} if header is not None else {}), status)
                 check(status != 401 or reply.headers.get('WWW-Authenticate', '').startswith('Basic '), f'{header}: {reply.headers}')
         expect(g.get('nothing', user=None), 401)  # who is not logged in learns nothing
-        for user, status in (('reader', 403), ('stranger', 403), ('closed', 403), ('user', MAY)):
+        for user, status in (('reader', 403), ('stranger', 403), ('closed', 403), ('user', STATUS_IF_PERMITTED)):
             with g.client(user) as c:
-                expect(c.post(NOTHING), status)
-                line = f'{V1}{NOTHING} by user {user} from 10.0.0.254: refused'
-                if status != MAY:
+                expect(c.post(MISSING_GROUP_STOP), status)
+                line = f'{V1}{MISSING_GROUP_STOP} by user {user} from 10.0.0.254: refused'
+                if status != STATUS_IF_PERMITTED:
                     r.wait(f'the log line "{line}"', lambda line=line: line in g.log())
     with r.gateway(read_groups=['stranger'], operate_groups=['reader', 'nobody-at-all']) as g:  # their own, primary groups
-        for user, read, operate in (('stranger', 200, 403), ('reader', 200, MAY), ('user', 403, 403)):
+        for user, read, operate in (('stranger', 200, 403), ('reader', 200, STATUS_IF_PERMITTED), ('user', 403, 403)):
             with g.client(user) as c:
                 expect(c.get('cluster'), read)
-                expect(c.post(NOTHING), operate)
+                expect(c.post(MISSING_GROUP_STOP), operate)
     report(f'{len(LOGINS)} logins')
 
 
 @pytest.mark.slow
-def test_scheme(r):
+def test_wrong_scheme_is_rejected(r):
     """The wrong one of http and https is answered in its own language."""
     for served, tried in (('http', 'https'), ('https', 'http')):
         with r.gateway(scheme=served) as g:
@@ -128,7 +128,7 @@ def test_scheme(r):
             expect(g.post('monitors/spare1/resume'), 405)
 
 
-SINCE = {  # what came with which version
+ADDED_IN_VERSION = {  # what came with which version
     1: [('GET', 'groups/failover1?select=resources', None)],
     2: [('GET', 'cluster/toratio', None), ('POST', 'cluster/toratio/set', {'ratio': 1}), ('POST', 'cluster/toratio/reset', None),
         ('POST', 'scripts/run', {'script': 'true', 'target': '10.0.0.2'})],
@@ -138,16 +138,16 @@ SINCE = {  # what came with which version
 
 
 @pytest.mark.slow
-def test_versions(r):
+def test_older_api_version_hides_later_paths(r):
     """Of an older version later paths and fields are unknown."""
     r.script(f'{r.dir}/scripts/true', 'true\n')
     for version in range(4):
         with r.gateway(api_version=f'1.{version}') as g, g.client() as c:
             group, resource = c.get('groups/failover1').data['groups'][0], c.get('resources/fip1').data['resources'][0]
             check(('resources' in group, 'group' in resource) == (version > 0, version > 0), f'1.{version}: {group}, {resource}')
-            for since, requests in SINCE.items():
+            for since, requests in ADDED_IN_VERSION.items():
                 for method, path, body in requests:
-                    reply = rig.once_free(r, lambda a=(method, path, body): c.ask(*a))
+                    reply = rig.retry_while_busy(r, lambda a=(method, path, body): c.ask(*a))
                     check(reply.status == (200 if version >= since else 400), f'1.{version}: {method} {path}: {reply}')
 
 
@@ -157,12 +157,12 @@ def test_rejected_operations(r):
     main = r.main['server1']
 
     def post(path, **parameters):
-        return rig.once_free(r, lambda: main.post(path, **parameters))
+        return rig.retry_while_busy(r, lambda: main.post(path, **parameters))
 
     def no(reason, path, **parameters):
         reply = (main.post if reason == 'busy' else post)(path, **parameters)
-        said = reply.data['result'].get('reason')
-        check(reply.status == 409 and reason in (None, said), f'{path} should be refused, {reason}: {reply}')
+        reported = reply.data['result'].get('reason')
+        check(reply.status == 409 and reason in (None, reported), f'{path} should be refused, {reason}: {reply}')
 
     r.tidy()
     for path, flag in (('groups/failover1/stop', 'slow-stop-exec1'), ('groups/failover1/start', 'slow-start-exec1')):
@@ -208,11 +208,11 @@ def test_concurrent_operations(r):
     with r.main['server1'].client() as c:
         while True:
             r.wait('server2 to stop', lambda: r.state('servers/server2')['status'] == 'Offline')
-            expect(rig.once_free(r, lambda: c.post('servers/server2/start')), 200)
+            expect(rig.retry_while_busy(r, lambda: c.post('servers/server2/start')), 200)
             reply = c.post('servers/server2/stop')
             if reply.status != 200:  # else a view had it already: we were too slow
                 break
         expect(reply, 409, 'busy')  # it is heard, and no view has it yet
     r.wait('server2 to start', lambda: r.state('servers/server2')['status'] == 'Online')
     main = r.main['server1']
-    expect(rig.once_free(r, lambda: main.post('groups/failover1/start', target='server1')), 200)
+    expect(rig.retry_while_busy(r, lambda: main.post('groups/failover1/start', target='server1')), 200)

@@ -17,15 +17,15 @@ import pytest
 import rig
 from lib import report
 from rig import V1, check, expect, lib
-from test_joining import memory
-from test_local_security import ASK, FIND, outcome, run_as
+from test_joining import process_memory
+from test_local_security import CALL_SCRIPT, FIND_ACCESSIBLE_SCRIPT, error_name, run_as
 
 pytestmark = pytest.mark.root
 
 PROMTOOL = '/usr/local/lib/holdfast-test/promtool'
 
 
-def test_reload(r):
+def test_reload_loses_no_request(r):
     """Settings change under clients that never pause, and none of their requests is lost; a wrong file changes nothing."""
     with r.gateway(operate_groups=['holdfast', 'admims']) as g, ThreadPoolExecutor(2) as pool:
         r.wait('the misspelt group to be told', lambda: 'operate_groups: there is no group "admims"' in g.log())
@@ -76,23 +76,23 @@ def test_graceful_stop(r):
         r.wait('it to listen no more', closed)
         r.flag('wait-end')
         expect(running.result(), 200)
-        check(g.process.wait(lib.PATIENCE) == 0, f'exit code {g.process.returncode}')
+        check(g.process.wait(lib.WAIT_TIMEOUT) == 0, f'exit code {g.process.returncode}')
 
 
-def facts(pid):
+def read_proc_status(pid):
     with open(f'/proc/{pid}/status', encoding='ascii') as f:
         return {key: value.split() for key, _, value in (line.partition(':') for line in f)}
 
 
 @pytest.mark.slow
-def test_processes(r):
+def test_worker_is_unprivileged_and_restarted(r):
     """Who reads what clients send has no rights, and when it dies another takes its place."""
     own = str(rig.ID + len(rig.GROUPS) + list(rig.USERS).index('holdfast-rest'))
     with r.gateway() as g:
         expect(g.get('cluster'), 200)
 
         def workers():
-            return {pid: facts(pid) for pid in r.tree(g.name) if facts(pid)['Uid'][0] == own}
+            return {pid: read_proc_status(pid) for pid in r.tree(g.name) if read_proc_status(pid)['Uid'][0] == own}
         (pid, about), = workers().items()
         check(about['Uid'] == [own] * 4 and about['Gid'] == [own] * 4, f'{about["Uid"]} {about["Gid"]}')
         check(about['NoNewPrivs'] == ['1'] and all(int(about[c][0], 16) == 0 for c in ('CapEff', 'CapPrm', 'CapInh', 'CapAmb')),
@@ -111,28 +111,28 @@ def test_compromised_process(r):
              ('Lower', {'access': 'admin', 'origin': 'server1', 'uid': 0}), ('PeerPair', {})]
     with r.gateway() as g:
         expect(g.get('cluster'), 200)
-        (pid, about), = ((pid, facts(pid)) for pid in r.tree(g.name) if facts(pid)['Uid'][0] != '0')
-        for part in memory(pid):
+        (pid, about), = ((pid, read_proc_status(pid)) for pid in r.tree(g.name) if read_proc_status(pid)['Uid'][0] != '0')
+        for part in process_memory(pid):
             check(key.encode() not in part and bytes.fromhex(key) not in part, 'the key of the cluster is in its memory')
-        who = int(about['Uid'][0]), int(about['Gid'][0])
-        said = run_as(*who, ASK, r.socket(g.node), groups=[int(n) for n in about['Groups']], told=calls)
-        check([outcome(s) for s in said] == ['', ''] + ['PermissionDenied'] * 5, said)
+        ids = int(about['Uid'][0]), int(about['Gid'][0])
+        output = run_as(*ids, CALL_SCRIPT, r.socket(g.node), groups=[int(n) for n in about['Groups']], told=calls)
+        check([error_name(s) for s in output] == ['', ''] + ['PermissionDenied'] * 5, output)
         r.wait('the order, as that of root', lambda: [e for e in r.events(g.node, 'request-received') if e['text'] == 'root'])
-        found = run_as(*who, FIND, r.dir, groups=[int(n) for n in about['Groups']])
+        found = run_as(*ids, FIND_ACCESSIBLE_SCRIPT, r.dir, groups=[int(n) for n in about['Groups']])
         check(f'{r.dir}/key' not in found['read'] and not found['write'], f'it can write to {found["write"]}')
 
 
-def shown(g):
+def server_certificate(g):
     """The certificate that a client sees."""
     return ssl.get_server_certificate((g.address, g.port))
 
 
-def test_certificate(r):
+def test_certificate_is_kept_and_reloaded(r):
     """Made at first start and kept; replaced by a reload, without a word to who is connected."""
     own = {'certificate': f'{r.dir}/own.pem', 'key': f'{r.dir}/own.key'}
     rig.make_certificate(*own.values())
     with r.gateway(scheme='https') as g:
-        made = shown(g)
+        made = server_certificate(g)
         context = ssl.create_default_context(cadata=made)
         context.check_hostname = False
         with socket.create_connection((g.address, g.port)) as s, context.wrap_socket(s) as tls:  # valid, and by itself
@@ -140,14 +140,14 @@ def test_certificate(r):
         for path in glob.glob(f'{g.keys["state_directory"]}/**', recursive=True):
             check(os.path.isdir(path) or os.stat(path).st_mode & 0o077 == 0 or 'PRIVATE' not in open(path, encoding='ascii').read(),
                   f'others may read {path}')
-        check(g.stop() == 0 and g.start() and shown(g) == made, 'it must be the same after a restart')
+        check(g.stop() == 0 and g.start() and server_certificate(g) == made, 'it must be the same after a restart')
         with g.client() as c:
             expect(c.get('cluster'), 200)
             g.configure(**own)
             g.reload()
             with open(own['certificate'], encoding='ascii') as f:
                 wanted = f.read()
-            r.wait('the new one', lambda: shown(g).split() == wanted.split())
+            r.wait('the new one', lambda: server_certificate(g).split() == wanted.split())
             expect(c.get('cluster'), 200)
         g.configure(key=f'{r.dir}/key')  # no PEM at all
         g.reload()
@@ -165,26 +165,26 @@ def metrics(r, gateway):
     return r.wait(f'{gateway.name} to report holdfast_up 1', scrape)
 
 
-def test_metrics(r):
+def test_metrics_format_is_valid(r):
     """In the format of Prometheus, by its own tool."""
     tool = shutil.which('promtool') or PROMTOOL
     text = metrics(r, r.main['server1'])
     lines = f'{text.count(chr(10))} lines'
     if not os.path.exists(tool):
         pytest.skip('promtool is missing: packaging/install-deps tools')
-    said = subprocess.run([tool, 'check', 'metrics'], input=text, capture_output=True, text=True, check=False)
-    check(said.returncode == 0 and not said.stdout + said.stderr, f'promtool: {said.stdout}{said.stderr}')
+    output = subprocess.run([tool, 'check', 'metrics'], input=text, capture_output=True, text=True, check=False)
+    check(output.returncode == 0 and not output.stdout + output.stderr, f'promtool: {output.stdout}{output.stderr}')
     report(lines)
 
 
 @pytest.mark.slow
-def test_events(r):
+def test_event_stream_resumes_without_gaps(r):
     """As they happen; who comes back with the last number he has misses none."""
     main = r.main['server1']
 
     def stream(last=None):
         more = [f'Last-Event-ID: {last}'] if last is not None else []
-        s = main.raw(rig.head('GET', f'{V1}events', 'user', 'Accept: text/event-stream', *more) + b'\r\n')
+        s = main.raw(rig.request_head('GET', f'{V1}events', 'user', 'Accept: text/event-stream', *more) + b'\r\n')
         response = rig.http.client.HTTPResponse(s)
         response.begin()
         kind = response.headers['Content-Type']
@@ -234,31 +234,31 @@ def test_events(r):
     oldest = [main.get(f'events?since={n}&limit=2').data['events'] for n in (0, 1)]
     check(oldest[0] == oldest[1], f'{oldest}: who reads page by page begins with 0')
     expect(main.get('explain?number=5'), 400)
-    told = main.get('events').data['events']
-    check(told[-1]['number'] >= last, f'{told[-1]}')
+    result = main.get('events').data['events']
+    check(result[-1]['number'] >= last, f'{result[-1]}')
     report(f'{len(seen)} live, {len(again)} after a pause, {len(every)} at once')
 
 
 @pytest.mark.slow
-def test_stopped_node(r):
+def test_stopped_node_still_serves_api(r):
     """The gateway of a server that was stopped tells of the whole cluster, and takes orders for it."""
     here, there = r.main['server3'], r.main['server1']
     r.tidy()
-    expect(rig.once_free(r, lambda: there.post('servers/server3/stop')), 200)
+    expect(rig.retry_while_busy(r, lambda: there.post('servers/server3/stop')), 200)
     r.wait('server3 to be stopped', lambda: r.state('servers/server3')['status'] == 'Offline')
     for path in ('cluster', 'servers', 'groups', 'resources'):
         r.wait(f'{path} to be the same', lambda path=path: here.get(path).data == there.get(path).data)
     expect(here.get('/healthz', user=None), 500)
     r.wait('both nodes to show the same timeline',  # events are replicated asynchronously
            lambda: here.get('explain').data['title'] == there.get('explain').data['title'])
-    expect(rig.once_free(r, lambda: here.post('groups/failover1/move', target='server2')), 200)
+    expect(rig.retry_while_busy(r, lambda: here.post('groups/failover1/move', target='server2')), 200)
     r.wait('the group to move', lambda: r.state('groups/failover1', 'server3')['current'] == 'server2')
-    expect(rig.once_free(r, lambda: here.post('servers/server3/start')), 200)
+    expect(rig.retry_while_busy(r, lambda: here.post('servers/server3/start')), 200)
     r.wait('server3 to be back', lambda: here.get('/healthz').status == 200)
 
 
 @pytest.mark.slow
-def test_cut_off(r):
+def test_isolated_node_serves_health_checks(r):
     """Who watches a server that reaches no other one is not kept waiting while its gateway looks for them."""
     here = r.main['server3']
     r.tidy()
@@ -332,7 +332,7 @@ def test_agent_unresponsive(r):
 
 
 @pytest.mark.slow
-def test_settings(r):
+def test_config_check_json_matches_text(r):
     """What programs are told of a file: the problems that people see, and else every setting."""
     wrong, good = f'{r.dir}/wrong.conf', f'{r.dir}/good.conf'
     for path, text in (wrong, 'port = 0;\nprot = "\\xff";\n'), (good, 'port = 5;\n'):
@@ -341,19 +341,19 @@ def test_settings(r):
 
     def run(*options):
         return subprocess.run([f'{lib.BIN}/holdfast-rest', *options], capture_output=True, text=True, check=False)
-    told, shown_to_people = run('--check', '--json', '-c', wrong), run('--check', '-c', wrong)
-    data = json.loads(told.stdout)
+    result, shown_to_people = run('--check', '--json', '-c', wrong), run('--check', '-c', wrong)
+    data = json.loads(result.stdout)
     lines = [f'{data["file"]}:{p["line"]}: {p["severity"]}: {p["text"]}' for p in data['problems']]
-    check(told.returncode == shown_to_people.returncode == 78 and not data['valid'], f'{told}')
+    check(result.returncode == shown_to_people.returncode == 78 and not data['valid'], f'{result}')
     check(len(lines) == 2 and lines == shown_to_people.stderr.splitlines(), f'{lines} {shown_to_people}')
-    told = run('--print', '--json', '-c', good)
-    data = json.loads(told.stdout)
-    check(told.returncode == 0 and data['valid'] and not data['problems'], f'{told}')
+    result = run('--print', '--json', '-c', good)
+    data = json.loads(result.stdout)
+    check(result.returncode == 0 and data['valid'] and not data['problems'], f'{result}')
     check('port = 5;' in data['config'] and data['config'] == run('--print', '-c', good).stdout, data['config'])
     with open(good, 'w', encoding='ascii') as f:
         f.write('user = "nobody"; certificate = "/etc/hostname"; key = "/etc/hostname";\n')
-    told = run('--check', '--json', '-c', good)
-    why = ''.join(f'{good}: {p["severity"]}: {p["text"]}\n' for p in json.loads(told.stdout)['problems'])
-    check(told.returncode == 65 and '/etc/hostname' in why and why == run('--check', '-c', good).stderr, f'no certificate: {told}')
+    result = run('--check', '--json', '-c', good)
+    problems_text = ''.join(f'{good}: {p["severity"]}: {p["text"]}\n' for p in json.loads(result.stdout)['problems'])
+    check(result.returncode == 65 and '/etc/hostname' in problems_text and problems_text == run('--check', '-c', good).stderr, f'no certificate: {result}')
     check(run('--print', '-c', good).returncode == 0, 'the settings themselves are right')
     check(run('--json').returncode == 64, '--json without --check is no way to start')

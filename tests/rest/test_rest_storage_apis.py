@@ -32,19 +32,19 @@ class Clients:
     def say(self, name, request):
         """The raw bytes of a request; its reply."""
         with self.gateways[name].raw(request) as s:
-            return rig.answer(s)
+            return rig.read_reply(s)
 
     def call(self, name, method, params=None, user='user', path='/json-rpc/12.3', **more):
         """Of Element: the result, or the name of the error."""
         body = json.dumps({'method': method, 'params': params or {}, 'id': 7, **more}).encode()
-        reply = self.say(name, rig.head('POST', path, user, f'Content-Length: {len(body)}') + b'\r\n' + body)
+        reply = self.say(name, rig.request_head('POST', path, user, f'Content-Length: {len(body)}') + b'\r\n' + body)
         check(reply.status == 200 and reply.data.get('id') == 7, reply)
         return reply.data.get('result', reply.data.get('error', {}).get('name'))
 
     def ask(self, name, method, path, body=None, *headers, user='user'):
         """Of Configuration Manager."""
         data = json.dumps(body).encode() if body is not None else b''
-        return self.say(name, rig.head(method, f'/ConfigurationManager{path}', user, f'Content-Length: {len(data)}', *headers) + b'\r\n' + data)
+        return self.say(name, rig.request_head(method, f'/ConfigurationManager{path}', user, f'Content-Length: {len(data)}', *headers) + b'\r\n' + data)
 
 
 class Pair(Clients, contextlib.ExitStack):
@@ -53,7 +53,7 @@ class Pair(Clients, contextlib.ExitStack):
     def __init__(self, r):
         super().__init__()
         self.rig = r
-        self.world = two_sites.World(**{name: address for name, (address, _) in SITES.items()})
+        self.world = two_sites.FakeSites(**{name: address for name, (address, _) in SITES.items()})
         for name, (address, storage) in SITES.items():
             path = f'{r.dir}/site-{name}.sock'
             server = self.world.sites[name].serve(path)
@@ -78,7 +78,7 @@ def masked(text):
     return re.sub(r'\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ|[a-z]+-[0-9a-f]{8}(?![0-9a-f-])', 'NEW', text)
 
 
-def repeat(pair, path):
+def replay_recording(pair, path):
     """All that a client has said, with its order and bytes."""
     with open(path, encoding='utf-8') as f:
         steps, tokens = json.load(f), {}
@@ -99,15 +99,15 @@ def repeat(pair, path):
 KEY = 'clusterPairingKey'
 
 
-def damage(key):
+def corrupt_key_variants(key):
     """What happens to keys on their way, and what is none."""
     return [key[:-1], key[:-2], key + '2d', key[:40] + '\n' + key[40:], key.upper(), 'key', '7b7d', key.replace('22', '27', 1)]
 
 
-def wrong_keys(pair):
+def check_invalid_keys(pair):
     key = pair.call('local', 'StartClusterPairing')[KEY]
     before = pair.state()
-    for bad in damage(key):
+    for bad in corrupt_key_variants(key):
         check(pair.call('remote', 'CompleteClusterPairing', {KEY: bad}) == 'xInvalidPairingKey', f'{bad!r}')
     check(pair.call('local', 'CompleteClusterPairing', {KEY: key}) == 'xInvalidPairingKey', 'its own key')
     check(pair.state() == before, 'a key that is refused changes nothing')
@@ -115,7 +115,7 @@ def wrong_keys(pair):
     check(pair.call('remote', 'CompleteClusterPairing', {KEY: key}) == 'xInvalidPairingKey', 'for one use')
 
 
-def wrong_calls(pair):
+def check_element_errors(pair):
     """Errors of Element have its own names."""
     volume = pair.call('local', 'CreateVolume', {'name': 'a', 'accountID': 0, 'totalSize': 1 << 30})['volumeID']
     before = pair.state()
@@ -133,12 +133,12 @@ def wrong_calls(pair):
     check(pair.call('local', 'DeleteVolume', {'volumeID': volume}, user='reader') == 'xPermissionDenied', 'who may only read')
     check(len(pair.call('local', 'ListVolumes', user='reader')['volumes']) == 1, 'he may read')
     for path, user, status, text in (('/json-rpc/x', 'user', 404, '404 Not Found'), ('/json-rpc/12.3/', 'nobody', 401, '401 Unauthorized.')):
-        reply = pair.say('local', rig.head('POST', path, user, 'Content-Length: 2') + b'\r\n{}')
+        reply = pair.say('local', rig.request_head('POST', path, user, 'Content-Length: 2') + b'\r\n{}')
         check(reply.status == status and text in reply.body.decode(), reply)
     check(pair.state() == before, 'a wrong call changes nothing')
 
 
-def failover(pair):
+def check_site_failover(pair):
     """In order: the source first, then the target. Without the source: only the target, and only if nothing is heard of it."""
     pair.call('remote', 'CompleteClusterPairing', {KEY: pair.call('local', 'StartClusterPairing')[KEY]})
     volumes = {site: pair.call(site, 'CreateVolume', {'name': 'db', 'accountID': 0, 'totalSize': 1 << 30})['volumeID'] for site in SITES}
@@ -168,7 +168,7 @@ def failover(pair):
     check(access('local', 'readWrite') == 'readWrite', 'without the other site')
 
 
-def take_over(pair):
+def check_repeated_takeover(pair):
     """Who repeats the order to use the copy does not give it back."""
     pair.call('remote', 'CompleteClusterPairing', {KEY: pair.call('local', 'StartClusterPairing')[KEY]})
     volume, target = ({'volumeID': pair.call(site, 'CreateVolume', {'name': 'db', 'accountID': 0, 'totalSize': 1 << 30})['volumeID']} for site in SITES)
@@ -183,7 +183,7 @@ def take_over(pair):
         check(used['target'] == (site == 'local'), f'{action} at {site}: it is in use elsewhere')
 
 
-def tidy_up(pair):
+def check_deletion_rules(pair):
     """As clients do it: accounts that have volumes stay, a paired volume goes with its pair, a cluster is paired once."""
     pair.call('remote', 'CompleteClusterPairing', {KEY: pair.call('local', 'StartClusterPairing')[KEY]})
     check(pair.call('remote', 'CompleteClusterPairing', {KEY: pair.call('local', 'StartClusterPairing')[KEY]}) == 'xPairingAlreadyExists', 'a second pair')
@@ -207,7 +207,7 @@ def tidy_up(pair):
     check(pair.call('local', 'RemoveAccount', account) == {} and pair.call('local', 'RemoveAccount', account) == 'xUnknownAccount', 'now it goes')
 
 
-def numbers(pair):
+def check_ldev_numbers(pair):
     """LDEVs have the number that a client chooses, if nothing had it."""
     base = '/v1/objects/ldevs'
     free = pair.ask('local', 'GET', f'{base}?ldevOption=undefined&count=1').data['data'][0]['ldevId']
@@ -221,7 +221,7 @@ def numbers(pair):
     check(pair.state() == before, 'none of them was made')
 
 
-def wrong_requests(pair):
+def check_manager_errors(pair):
     """Errors of Configuration Manager have all its members, and its numbers."""
     base = f'/v1/objects/storages/{SITES["local"][1]}'
     before = pair.state()
@@ -267,55 +267,55 @@ def sessions(pair):
     pair.rig.wait('the session of a closed account to end', lambda: pair.say('local', ask).status in (401, 403))
 
 
-def parts():
+def check_helper_functions():
     """Names and sizes that clients choose, what they attach, and how a gateway proves that it is the one whose token was shown."""
     sys.path.insert(0, f'{rig.TOP}/rest/clients')
     import common
     import remote
     for wanted in ('db', '12', '', '-x', 'UUID-6f1c1f5a-1b2c-4d3e-8f90-a1b2c3d4e5f6', 'ä b/c', '..', 'a,b'):
-        names = [common.agent_name(wanted, salt) for salt in range(3)]
-        check(len(set(names)) == 3 and names[0] == common.agent_name(wanted), f'{wanted}: {names}')
+        names = [common.make_valid_name(wanted, salt) for salt in range(3)]
+        check(len(set(names)) == 3 and names[0] == common.make_valid_name(wanted), f'{wanted}: {names}')
         check(all(re.fullmatch('[A-Za-z0-9_][A-Za-z0-9_.-]{0,30}', name) and not name.isdigit() for name in names), f'{wanted}: {names}')
-    check(common.agent_name('db') == 'db', 'a good name stays')
+    check(common.make_valid_name('db') == 'db', 'a good name stays')
     for size, value in (('10G', 10 << 30), ('1.5 T', 3 << 39), ('1073741824', 1 << 30), ('1K', 1024), *((wrong, 0) for wrong in ('', 'G', '1 banana', '-1G', 'nan', '1e99', '10GB', ' 1G'))):
-        check(common.bytes_of(size) == value, size)
+        check(common.parse_size(size) == value, size)
     for notes, known in (('', {}), ('none', {}), ('[]', {}), ('{"name":"x"}', {'name': 'x'}), (None, {})):
-        check(common.notes_of({'notes': notes}) == known, notes)
-    check((common.shown_time(1466780519000000), common.shown_time(None)) == ('2016-06-24T15:01:59Z', ''), 'times')
-    check(len({remote.proof(token, certificate) for token in 'ab' for certificate in (b'ours', b'of who stands between')} | {remote.name_of('a')}) == 5, 'a proof is for one token and one certificate')
+        check(common.decode_notes({'notes': notes}) == known, notes)
+    check((common.format_timestamp(1466780519000000), common.format_timestamp(None)) == ('2016-06-24T15:01:59Z', ''), 'times')
+    check(len({remote.compute_certificate_proof(token, certificate) for token in 'ab' for certificate in (b'ours', b'of who stands between')} | {remote.derive_session_name('a')}) == 5, 'a proof is for one token and one certificate')
 
 
-def places():
+def check_session_expiry():
     """Sessions end by themselves, and make room."""
     import sessions as module
 
     def begin(n):
         r = types.SimpleNamespace(user=f'user{n // 16}', ask=lambda *_, **__: {'login': ''})
-        return module.post(types.SimpleNamespace(body={}, r=r))
+        return module.create_session(types.SimpleNamespace(body={}, r=r))
     made = [begin(n) for n in range(64)]
-    for n, seconds in ((0, {'used': module.ALIVE_S}), (1, {'end': module.END_S})):
+    for n, seconds in ((0, {'used': module.IDLE_TIMEOUT_S}), (1, {'end': module.MAX_LIFETIME_S})):
         try:
             begin(64)
             check(False, 'there are 64 places')
         except module.Failure as f:
             check(f.reason == 'too-many', f)
-        session = module.use(made[n]['token'])
+        session = module.touch_session(made[n]['token'])
         for name, s in seconds.items():
             setattr(session, name, getattr(session, name) - s)
-        check(module.use(made[n]['token']) is None, f'not for ever: {seconds}')
+        check(module.touch_session(made[n]['token']) is None, f'not for ever: {seconds}')
         begin(64)
 
 
 def test_storage_apis(r):
     """One after the other, each with new clusters."""
-    parts()
-    places()
+    check_helper_functions()
+    check_session_expiry()
     make_addresses(r)
-    said = 0
+    replayed = 0
     for path in sorted(glob.glob(f'{HERE}/recorded/*.json')):
         with Pair(r) as pair:
-            said += repeat(pair, path)
-    for scenario in (wrong_keys, wrong_calls, failover, take_over, tidy_up, numbers, wrong_requests, sessions):
+            replayed += replay_recording(pair, path)
+    for scenario in (check_invalid_keys, check_element_errors, check_site_failover, check_repeated_takeover, check_deletion_rules, check_ldev_numbers, check_manager_errors, sessions):
         with Pair(r) as pair:
             scenario(pair)
-    report(f'{said} recorded requests answered as ever')
+    report(f'{replayed} recorded requests answered as ever')

@@ -32,9 +32,9 @@ class Browser:
     def hear(self):
         line = self.process.stdout.readline()
         check(line, 'the browser has ended')
-        said = json.loads(line)
-        check('error' not in said, said.get('error'))
-        return said['value']
+        reply = json.loads(line)
+        check('error' not in reply, reply.get('error'))
+        return reply['value']
 
     def do(self, script):
         self.process.stdin.write(json.dumps(script) + '\n')
@@ -58,7 +58,7 @@ class Browser:
         self.go_to(name)
         self.do('await page.keyboard.press("Enter")')
 
-    def suits_all(self, what):
+    def check_accessibility(self, what):
         """Whoever sees little, hears the page, has no mouse or a narrow screen can use what is shown now."""
         faults = self.do('return await audit()')
         self.audited = faults is not None
@@ -75,7 +75,7 @@ class Browser:
         self.do(f'await page.goto("http{"s" if gateway.tls else ""}://{gateway.address}:{gateway.port}/")')
         self.do(f'await page.fill("[name=user]", "{user}"); await page.fill("[name=password]", "{password}"); await page.press("[name=password]", "Enter")')
 
-    def picture(self, name, full=True):
+    def screenshot(self, name, full=True):
         if PICTURES:
             self.do(f'await page.waitForTimeout(900); await page.screenshot({{path: "{PICTURES}/{name}.png", fullPage: {str(full).lower()}}})')
 
@@ -84,71 +84,71 @@ class Browser:
 
     def __exit__(self, *_):
         self.process.stdin.close()
-        self.process.wait(rig.lib.PATIENCE)
+        self.process.wait(rig.lib.WAIT_TIMEOUT)
 
 
-def runs_on(b, group, node):
+def expect_group_on_node(b, group, node):
     b.see(f'.node:has(h3:has-text("{node}")) .pill:not(.ghost)', group)
 
 
-def look_and_move(r, b):
+def check_login_and_move(r, b):
     """Logged in, by the keyboard alone; a group is moved, and the events say by whom."""
     b.log_in(r.main['server1'], 'user', 'wrong')
     b.see('#login-why', 'Authentication failed.')
-    b.suits_all('the login')
+    b.check_accessibility('the login')
     b.log_in(r.main['server1'], 'user')
     b.see('.verdict', 'healthy')
     for n in (1, 2, 3):
-        runs_on(b, f'failover{n}', f'server{n}')
+        expect_group_on_node(b, f'failover{n}', f'server{n}')
     check(b.do('return await page.evaluate("document.activeElement.tagName")') == 'H1', 'after the login the keyboard is nowhere')
     b.go_to('server2')
     b.see('.future [aria-busy=false]', 'If server2 fails: group failover2 will probably move to')
-    b.suits_all('the overview')
+    b.check_accessibility('the overview')
     b.do('await page.hover(".node")')
     b.see('.future', 'If server1 fails: group failover1 will probably move to')
     b.do('await page.mouse.move(2, 2)')
-    b.picture('page-light', full=False)
+    b.screenshot('page-light', full=False)
     b.press('failover1')
     b.see('dialog', 'Startup order')
     b.press('Move to server2')
     b.see('dialog .causes', 'group failover1 will probably move to server2')
-    b.suits_all('an order')
+    b.check_accessibility('an order')
     b.press('Move to server2')
-    runs_on(b, 'failover1', 'server2')
+    expect_group_on_node(b, 'failover1', 'server2')
     b.see('.given', 'done in')
     b.see('.events', 'from user: group move failover1')
 
 
-def children(pid):
+def process_tree(pid):
     with contextlib.suppress(OSError):
         for task in os.listdir(f'/proc/{pid}/task'):
             with open(f'/proc/{pid}/task/{task}/children', encoding='ascii') as f:
                 for child in f.read().split():
-                    yield from children(int(child))
+                    yield from process_tree(int(child))
     yield pid
 
 
 @contextlib.contextmanager
-def before_others(*pids):
+def raised_priority(*pids):
     """These processes and their children do not wait for what else this machine does."""
-    were = {}
-    for pid in (p for top in pids for p in children(top)):
+    old_priorities = {}
+    for pid in (p for top in pids for p in process_tree(top)):
         with contextlib.suppress(OSError):
             for task in map(int, os.listdir(f'/proc/{pid}/task')):
-                were[task] = os.getpriority(os.PRIO_PROCESS, task)
+                old_priorities[task] = os.getpriority(os.PRIO_PROCESS, task)
                 os.setpriority(os.PRIO_PROCESS, task, -15)
     try:
         yield
     finally:
-        for task, nice in were.items():
+        for task, nice in old_priorities.items():
             with contextlib.suppress(OSError):
                 os.setpriority(os.PRIO_PROCESS, task, nice)
 
 
-def first_view(r, b):
+def measure_first_view(r, b):
     """From the request until the cluster is seen, in ms, of who is logged in."""
     seen = 'new Promise(done => { const look = () => document.querySelector(".verdict") ? done(performance.now()) : requestAnimationFrame(look); look(); })'
-    with before_others(b.process.pid, r.main['server1'].process.pid):
+    with raised_priority(b.process.pid, r.main['server1'].process.pid):
         took = [b.do(f'await page.reload({{waitUntil: "commit"}}); return await page.evaluate({json.dumps(seen)})') for _ in range(6)]
     files = b.do('return await page.evaluate(`["navigation", "resource"].flatMap(t => performance.getEntriesByType(t)).map(e => [e.name, e.transferSize]).filter(([name]) => !name.includes("/api/"))`)')
     # 300 bytes: it was asked whether the file has changed, and has not. What that takes depends on the machine
@@ -168,7 +168,7 @@ def pause_monitor(b):
     b.see('.given', 'Resume spare3 on server3 done in')
 
 
-def refuse(r, b):
+def check_rejected_command(r, b):
     """The page says what the cluster says."""
     r.flag('slow-stop-exec1')
     expect(r.main['server2'].post('groups/failover1/move', target='server3'), 200)
@@ -178,44 +178,44 @@ def refuse(r, b):
     b.see('dialog .refusal', 'group failover1: another operation is under way')
     b.do('await page.keyboard.press("Escape")')
     r.flag('slow-stop-exec1', False)
-    runs_on(b, 'failover1', 'server3')
+    expect_group_on_node(b, 'failover1', 'server3')
 
 
-def lose(r, b):
+def check_node_loss(r, b):
     """The node that serves the page goes, with a group: the page says so, goes on with another node, and shows the failover."""
-    expect(rig.once_free(r, lambda: r.main['server2'].post('groups/failover1/move', target='server1')), 200)
-    runs_on(b, 'failover1', 'server1')
+    expect(rig.retry_while_busy(r, lambda: r.main['server2'].post('groups/failover1/move', target='server1')), 200)
+    expect_group_on_node(b, 'failover1', 'server1')
     r.settle_group('failover1')
     r.cut('server1')
     b.see('.source', 'live from server2, since server1 did not answer')
     b.do('await page.locator(".node:has(h3:has-text(\\"server1\\")) .pill").waitFor({state: "detached"})')
     b.see('.failovers', 'group failover1 failed over from server1 to')
-    b.picture('page-lost', full=False)
+    b.screenshot('page-lost', full=False)
     b.do('await page.locator(".failovers a", {hasText: "group failover1 failed over"}).first().click()')
     b.see('.story', 'last heartbeat from server1')
     b.see('.story .outage', 'Out of service for')
     b.do('await page.click("summary")')
-    b.suits_all('a story')
-    b.picture('page-story')
+    b.check_accessibility('a story')
+    b.screenshot('page-story')
     r.mend('server1')
     r.wait('server1 to be back', lambda: r.status('server2')['verdict']['level'] == 'healthy')
 
 
-def reader(r, b):
+def check_read_only_user(r, b):
     """Sees everything, and has nothing to press; who asks all the same is refused."""
     b.do('await look({colorScheme: "dark"})')
     b.log_in(r.main['server2'], 'reader')
     b.see('.verdict', 'healthy')
-    b.suits_all('the overview in the dark')
+    b.check_accessibility('the overview in the dark')
     b.open_group('failover2')
     b.see('dialog', 'Startup order')
     check(b.do('return await page.locator("dialog .buttons button").allInnerTexts()') == ['Close'], 'a reader has buttons')
     b.do('await page.keyboard.press("Escape")')
-    b.picture('page-dark')
+    b.screenshot('page-dark')
     expect(r.main['server2'].ask('POST', 'groups/failover2/stop', user='reader'), 403)
 
 
-def database(r, b):
+def check_database_card(r, b):
     """The card of a pair, as an agent of `pytest tests/e2e/test_postgres.py::test_postgres_faults` has told it."""
     with r.main['server2'].client(look=False) as c:
         status = c.get('status').data['status']
@@ -227,11 +227,11 @@ def database(r, b):
     b.do('await page.reload()')
     for text in ('Caution, primary on server2, lag 4096 bytes', 'only one complete copy', 'complete'):
         b.see('[aria-label=Databases]', text)
-    b.picture('page-database')
+    b.screenshot('page-database')
     b.do('await page.unroute("**/api/v1/status")')
 
 
-def strangers(r, b):
+def check_hostile_input(r, b):
     """Names and texts of strangers are text; no script but our own runs; no other page can ask, or show this one in itself."""
     g = r.main['server2']
     with g.client(look=False) as c:
@@ -260,10 +260,10 @@ def strangers(r, b):
           'a text has become more than that')
 
 
-def crowd(r):
+def measure_open_pages_cost(r):
     """So many open pages cost the agent next to nothing."""
     with r.gateway() as g:
-        head = rig.head('GET', f'{rig.V1}status', 'user', 'Accept: text/event-stream') + b'\r\n'
+        head = rig.request_head('GET', f'{rig.V1}status', 'user', 'Accept: text/event-stream') + b'\r\n'
         pages = [g.raw(head) for _ in range(OPEN_PAGES)]
         try:
             for p in pages:
@@ -295,13 +295,13 @@ def test_web_ui(r):
         pytest.skip('chromium, playwright-core or axe-core is missing: packaging/install-deps page')
     r.tidy()
     with Browser() as b:
-        look_and_move(r, b)
-        view = first_view(r, b)
+        check_login_and_move(r, b)
+        view = measure_first_view(r, b)
         pause_monitor(b)
-        for part in (refuse, lose, reader, database, strangers):
+        for part in (check_rejected_command, check_node_loss, check_read_only_user, check_database_card, check_hostile_input):
             part(r, b)
         check(not b.do('return complaints'), f'{b.do("return complaints")}')
         took = b.do('return Math.round(performance.now())')
     r.tidy()
     check(b.audited, 'the accessibility audit did not run')
-    report(f'seen, moved, refused, lost and found in {took / 1000:.0f} s; {view}; {crowd(r)}')
+    report(f'seen, moved, refused, lost and found in {took / 1000:.0f} s; {view}; {measure_open_pages_cost(r)}')

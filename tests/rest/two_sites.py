@@ -16,7 +16,7 @@ CLUSTER_KEY = {'clusterPairID': int, 'clusterPairUUID': str, 'clusterUniqueID': 
 VOLUME_KEY = {'mvip': str, 'volumeID': int, 'volumeName': str, 'volumePairUUID': str}
 
 
-class Refusal(Exception):
+class VarlinkError(Exception):
     """An error of the interface."""
 
     def __init__(self, name, **parameters):
@@ -25,7 +25,7 @@ class Refusal(Exception):
 
 
 def refused(answer, message):
-    return Refusal('Refused', answer=answer, message=message)
+    return VarlinkError('Refused', answer=answer, message=message)
 
 
 def write_key(fields):
@@ -38,9 +38,9 @@ def read_key(text, wanted, other):
     except ValueError:
         fields = None
     if not isinstance(fields, dict):
-        raise Refusal('KeyRefused', reason='damaged')
+        raise VarlinkError('KeyRefused', reason='damaged')
     if fields.keys() != wanted.keys() or any(type(fields[k]) is not t for k, t in wanted.items()):
-        raise Refusal('KeyRefused', reason='other' if fields.keys() == other.keys() else 'damaged')
+        raise VarlinkError('KeyRefused', reason='other' if fields.keys() == other.keys() else 'damaged')
     return fields
 
 
@@ -58,7 +58,7 @@ class Site:
         self.last += 1
         return self.last
 
-    def made_up(self):
+    def deterministic_uuid(self):
         """The same in each run: recordings have them."""
         return str(uuid.uuid5(uuid.NAMESPACE_DNS, f'{self.name} {self.number()}'))
 
@@ -67,13 +67,13 @@ class Site:
         for v in self.volumes.values():
             if name in (v['name'], str(v['id'])):
                 return v
-        raise Refusal('NoSuchVolume', volume=name)
+        raise VarlinkError('NoSuchVolume', volume=name)
 
     def site(self, name):
         for s in self.sites.values():
             if name in (s['name'], str(s['id'])):
                 return s
-        raise Refusal('NoSuchSite', site=name)
+        raise VarlinkError('NoSuchSite', site=name)
 
     def pair(self, v):
         if not v['pair']:
@@ -93,7 +93,7 @@ class Site:
 
     def shown_job(self, n):
         if n not in self.jobs:
-            raise Refusal('NoSuchJob', job=n)
+            raise VarlinkError('NoSuchJob', job=n)
         j = dict(self.jobs[n])
         if j.pop('looks') > 0:
             self.jobs[n]['looks'] -= 1
@@ -154,9 +154,9 @@ class Site:
 
     def SiteStart(self, notes=''):
         if len(self.sites) == 4:
-            raise Refusal('TooMany', limit=4)
+            raise VarlinkError('TooMany', limit=4)
         n = self.number()
-        key = write_key({'clusterPairID': n, 'clusterPairUUID': self.made_up(), 'clusterUniqueID': self.uuid[:4], 'mvip': self.address, 'name': self.name,
+        key = write_key({'clusterPairID': n, 'clusterPairUUID': self.deterministic_uuid(), 'clusterUniqueID': self.uuid[:4], 'mvip': self.address, 'name': self.name,
                          'password': 'p' * 16, 'rpcConnectionID': n, 'username': '__SF_pair_' + 'u' * 16})
         self.sites[n] = {'id': n, 'name': f'waiting-{n}', 'uuid': read_key(key, CLUSTER_KEY, VOLUME_KEY)['clusterPairUUID'], 'cluster_uuid': '', 'address': '', 'version': '',
                          'state': 'waiting', 'latency_us': None, 'volumes': 0, 'message': None, 'notes': notes}
@@ -166,10 +166,10 @@ class Site:
         k = read_key(key, CLUSTER_KEY, VOLUME_KEY)
         other = self.world.at(k['mvip'])
         if other is self:
-            raise Refusal('KeyRefused', reason='own')
+            raise VarlinkError('KeyRefused', reason='own')
         theirs = other and other.sites.get(k['clusterPairID'])
         if not theirs or theirs['uuid'] != k['clusterPairUUID'] or theirs['state'] != 'waiting':
-            raise Refusal('KeyRefused', reason='used')
+            raise VarlinkError('KeyRefused', reason='used')
         if any(s['cluster_uuid'] == other.uuid for s in self.sites.values()):
             raise refused('exists', f'this cluster is paired with {other.name} already')
         n = self.number()
@@ -190,8 +190,8 @@ class Site:
     def PairStart(self, volume, mode='Async', notes=''):
         v = self.volume(volume)
         if v['pair'] and v['pair']['state'] != 'waiting':
-            raise Refusal('AlreadyPaired', volume=v['name'])
-        v['pair'] = {'uuid': self.made_up(), 'site': '', 'site_id': 0, 'remote_id': 0, 'remote_name': '', 'mode': mode, 'when_cut': 'continue', 'source': True,
+            raise VarlinkError('AlreadyPaired', volume=v['name'])
+        v['pair'] = {'uuid': self.deterministic_uuid(), 'site': '', 'site_id': 0, 'remote_id': 0, 'remote_name': '', 'mode': mode, 'when_cut': 'continue', 'source': True,
                      'state': 'waiting', 'since_wall_us': now(), 'paused': None, 'percent': None, 'message': None, 'notes': notes}
         return {'key': write_key({'mvip': self.address, 'volumeID': v['id'], 'volumeName': v['name'], 'volumePairUUID': v['pair']['uuid']})}
 
@@ -200,9 +200,9 @@ class Site:
         there = next((s for s in self.sites.values() if s['address'] == k['mvip']), None)
         theirs = there and self.world.at(k['mvip']).volumes.get(k['volumeID'])
         if not theirs or not theirs['pair'] or theirs['pair']['uuid'] != k['volumePairUUID']:
-            raise Refusal('KeyRefused', reason='used')
+            raise VarlinkError('KeyRefused', reason='used')
         if v['pair']:
-            raise Refusal('AlreadyPaired', volume=v['name'])
+            raise VarlinkError('AlreadyPaired', volume=v['name'])
         if not overwrite:
             raise refused('data-loss', f'all data of volume {v["name"]} will be overwritten')
         here = next(s for s in self.world.at(k['mvip']).sites.values() if s['address'] == self.address)
@@ -293,7 +293,7 @@ class Site:
                 if not hasattr(Site, method) or not method[0].isupper():
                     return {'error': 'org.varlink.service.MethodNotFound', 'parameters': {'method': method}}
                 return {'parameters': getattr(self, method)(**message.get('parameters', {}))}
-            except Refusal as r:
+            except VarlinkError as r:
                 return {'error': AGENT + r.error, 'parameters': r.parameters}
 
     def serve(self, path):
@@ -316,7 +316,7 @@ class Site:
         return server
 
 
-class World:
+class FakeSites:
     """Sites by the addresses that they have for each other."""
 
     def __init__(self, **addresses):
@@ -332,7 +332,7 @@ def main():
     """For clients that are tried by hand: two_sites.py SOCKET SOCKET [ADDRESS ADDRESS]"""
     import sys
     addresses = sys.argv[3:] or ['192.0.2.100', '192.0.2.200']
-    world = World(local=addresses[0], remote=addresses[1])
+    world = FakeSites(local=addresses[0], remote=addresses[1])
     for site, path in zip(world.sites.values(), sys.argv[1:]):
         site.serve(path)
     threading.Event().wait()

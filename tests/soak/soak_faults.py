@@ -19,7 +19,7 @@ DIRECTIONS = {'inbound': ['oifname'], 'outbound': ['iifname'], 'both': ['iifname
 HEAVY_LOSS_PERCENT = 90
 LOSS_NOTICE = 3                             # seconds that a node may need to measure heavy loss
 FENCE_NOTICE = FENCE_CHECK_INTERVAL + 3     # a check takes time, and its result must spread
-BOOT_ALONE = 13                             # longer than the default startup_wait and a takeover
+STANDALONE_BOOT_TIME = 13                             # longer than the default startup_wait and a takeover
 
 
 class Fault:
@@ -41,18 +41,18 @@ class Fault:
         return f'{type(self).__name__}({", ".join(parameters)})'
 
 
-def draw_links(rng, rig):
+def choose_links(rng, rig):
     """Link 0 is the clients' network."""
     return rng.choice([[0], [1], [0, 1], [0, 1]]) if rig.link_count == 2 else [0]
 
 
-def ports(hosts, links):
+def switch_ports(hosts, links):
     return port_set(f'p{host}-{link}' for host in hosts for link in links)
 
 
-def between(side, other_side, links, match=''):
+def drop_rules(side, other_side, links, match=''):
     """Rules that drop the frames from one set of hosts to another one."""
-    return [f'iifname {ports(side, links)} oifname {ports(other_side, links)} {match} drop']
+    return [f'iifname {switch_ports(side, links)} oifname {switch_ports(other_side, links)} {match} drop']
 
 
 def while_file_exists(path):
@@ -68,10 +68,10 @@ class Loss(Fault):
 
     def draw(self, rng, rig):
         return {'percent': rng.choice([10, 30, 50, 70, 80, 90, 90, 95, 95, 99]),
-                'direction': rng.choice(list(DIRECTIONS)), 'links': draw_links(rng, rig)}
+                'direction': rng.choice(list(DIRECTIONS)), 'links': choose_links(rng, rig)}
 
     def active(self, rig, oracles):
-        rules = [f'{side} {ports([self.node], self.links)} numgen random mod 100 < {self.percent} '
+        rules = [f'{side} {switch_ports([self.node], self.links)} numgen random mod 100 < {self.percent} '
                  'drop' for side in DIRECTIONS[self.direction]]
         is_heavy = self.percent >= HEAVY_LOSS_PERCENT and 0 in self.links
         with rig.switch.rules(*rules):
@@ -85,10 +85,10 @@ class DeadPort(Fault):
 
     def draw(self, rng, rig):
         return {'direction': rng.choice(['inbound', 'outbound', 'both', 'both']),
-                'links': draw_links(rng, rig)}
+                'links': choose_links(rng, rig)}
 
     def active(self, rig, oracles):
-        with rig.switch.rules(*(f'{side} {ports([self.node], self.links)} drop'
+        with rig.switch.rules(*(f'{side} {switch_ports([self.node], self.links)} drop'
                                 for side in DIRECTIONS[self.direction])):
             with oracles.exposed(self, holds=lambda: 0 in self.links):
                 yield
@@ -98,7 +98,7 @@ class PulledCable(Fault):
     weight = 2
 
     def draw(self, rng, rig):
-        return {'links': draw_links(rng, rig)}
+        return {'links': choose_links(rng, rig)}
 
     def active(self, rig, oracles):
         for link in self.links:
@@ -118,10 +118,10 @@ class Delay(Fault):
     def draw(self, rng, rig):
         return {'ms': rng.choice([20, 100, 200, 400, 800, 1500, 60000]),
                 'jitter': rng.choice([0, 0, 0.5]), 'direction': rng.choice(list(DIRECTIONS)),
-                'links': draw_links(rng, rig)}
+                'links': choose_links(rng, rig)}
 
     def active(self, rig, oracles):
-        matches = [f'{side} {ports([self.node], self.links)}'
+        matches = [f'{side} {switch_ports([self.node], self.links)}'
                    for side in DIRECTIONS[self.direction]]
         with rig.switch.delay(matches, lambda: self.ms / 1000 * random.uniform(1 - self.jitter, 1)):
             yield
@@ -146,7 +146,7 @@ class HeartbeatFilter(Fault):
         return {'direction': rng.choice(list(DIRECTIONS))}
 
     def active(self, rig, oracles):
-        with rig.switch.rules(*(f'{side} {ports([self.node], range(rig.links))} udp dport 7410 drop'
+        with rig.switch.rules(*(f'{side} {switch_ports([self.node], range(rig.links))} udp dport 7410 drop'
                                 for side in DIRECTIONS[self.direction])), oracles.exposed(self):
             yield
 
@@ -156,9 +156,9 @@ class SplitWithClient(Fault):
     weight, is_local = 2, False
 
     def active(self, rig, oracles):
-        near, links = [self.node, 'c'], range(rig.links)
-        far = [host for host in [*rig.names, 'g'] if host not in near]
-        with rig.switch.rules(*between(near, far, links), *between(far, near, links)):
+        local_side, links = [self.node, 'c'], range(rig.links)
+        remote_side = [host for host in [*rig.names, 'g'] if host not in local_side]
+        with rig.switch.rules(*drop_rules(local_side, remote_side, links), *drop_rules(remote_side, local_side, links)):
             with oracles.exposed(self):
                 yield
 
@@ -168,11 +168,11 @@ class IsolatedPorts(Fault):
     is_local = False
 
     def active(self, rig, oracles):
-        near, links = [self.node], range(rig.links)
-        far = [node for node in rig.names if node != self.node]
+        local_side, links = [self.node], range(rig.links)
+        remote_side = [node for node in rig.names if node != self.node]
         if rig.has_arbiter:
             oracles.allow_split_brain()
-        with rig.switch.rules(*between(near, far, links), *between(far, near, links)):
+        with rig.switch.rules(*drop_rules(local_side, remote_side, links), *drop_rules(remote_side, local_side, links)):
             with oracles.exposed(self):
                 yield
 
@@ -281,13 +281,13 @@ class BmcReadsOff(Fault):
 
     def active(self, rig, oracles):
         rig.reads_off.add(self.node)
-        rig.bmc[self.node].behave('lie')
+        rig.bmc[self.node].set_behaviour('lie')
         rig.update_power_reading(self.node, False)
         with oracles.exposed(self, FENCE_NOTICE):
             yield
         rig.reads_off.remove(self.node)
         rig.update_power_reading(self.node, rig.has_power(self.node))
-        rig.bmc[self.node].behave('honest')
+        rig.bmc[self.node].set_behaviour('honest')
 
 
 class BmcMisbehaves(Fault):
@@ -298,10 +298,10 @@ class BmcMisbehaves(Fault):
         return {'behaviour': rng.choice(['lie', 'broken'])}
 
     def active(self, rig, oracles):
-        rig.bmc[self.node].behave(self.behaviour)
+        rig.bmc[self.node].set_behaviour(self.behaviour)
         with oracles.exposed(self, FENCE_NOTICE, lambda: self.behaviour == 'broken'):
             yield
-        rig.bmc[self.node].behave('honest')
+        rig.bmc[self.node].set_behaviour('honest')
 
 
 class StopLies(Fault):
@@ -453,7 +453,7 @@ class Plan:
         """A node reboots, and its peer has a network fault when it returns."""
         self.add(Reboot, self.standby, 0, 1.5)
         self.add(self.rng.choice([DeadPort, DeadPort, Loss, HeartbeatFilter]), self.owner, 1,
-                 BOOT_ALONE if self.rig.has_arbiter else 4)
+                 STANDALONE_BOOT_TIME if self.rig.has_arbiter else 4)
 
     def limited_probes(self):
         self.add(StormControl, self.owner, 0, 4.5)

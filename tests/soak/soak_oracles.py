@@ -11,8 +11,8 @@ import typing
 
 SECOND = 1000000
 PROBE_PERIOD_US = 10000
-HOLE_US = 25000         # a node that misses two of the observer's requests has stopped answering
-REUNION_US = SECOND     # holdfast-two-nodes(7): after a split, one node stops within a second
+MAX_REPLY_GAP_US = 25000         # a node that misses two of the observer's requests has stopped answering
+SPLIT_RESOLUTION_US = SECOND     # holdfast-two-nodes(7): after a split, one node stops within a second
 
 
 @dataclasses.dataclass
@@ -38,7 +38,7 @@ class Oracles:
     def note(self, text, at=None):
         self.timeline.append(f'{((at or self.watch.now()) - self.start) / SECOND:7.3f} {text}')
 
-    def violated(self, oracle, text):
+    def record_violation(self, oracle, text):
         if oracle not in self.violations:
             self.violations[oracle] = text
             self.note(f'VIOLATION {oracle}: {text}')
@@ -67,13 +67,13 @@ class Oracles:
 
     def client_log_end(self):
         """The time up to which the client has written its log; 0 if it lags far behind."""
-        asked = self.watch.questions(self.watch.now() - SECOND)
-        return asked[-1][0] if asked else 0
+        samples = self.watch.questions(self.watch.now() - SECOND)
+        return samples[-1][0] if samples else 0
 
     def is_unanswered(self, since, until):
         """Whether the client asked all the time, and got no reply."""
-        stalled = sum(us for t, us in self.watch.stood_still() if since < t <= until)
-        return all(who[0] == '=' for _, who in self.watch.replies(since - stalled, until))
+        stalled = sum(us for t, us in self.watch.client_stalls() if since < t <= until)
+        return all(responder[0] == '=' for _, responder in self.watch.replies(since - stalled, until))
 
     def due_exposures(self, at):
         for exposure in list(self.exposures):
@@ -88,9 +88,9 @@ class Oracles:
 
         A reason against "healthy" counts only if it held from before the query until after it.
         """
-        asked, logged = self.watch.now(), self.client_log_end()
+        queried_at, logged = self.watch.now(), self.client_log_end()
         unanswered = logged and self.is_unanswered(logged - self.notice_us, logged)
-        if not unanswered and not any(self.due_exposures(asked)):
+        if not unanswered and not any(self.due_exposures(queried_at)):
             return
         for node in self.rig.names:
             status = self.rig.quick_status(node)
@@ -98,14 +98,14 @@ class Oracles:
             self.status_checks += bool(status)
             if not status or status['verdict']['level'] != 'healthy':
                 continue
-            for exposure in self.due_exposures(asked):
-                if asked - self.rig.running_since[node] >= exposure.measure_us:
-                    self.violated('healthy-exposed', f'{node} says healthy during {exposure.fault}')
+            for exposure in self.due_exposures(queried_at):
+                if queried_at - self.rig.running_since[node] >= exposure.measure_us:
+                    self.record_violation('healthy-exposed', f'{node} says healthy during {exposure.fault}')
             # If the service has just returned, the client finds out with its next requests.
             until = answered + 5 * PROBE_PERIOD_US
             if (unanswered and wait(lambda: self.client_log_end() > until)
                     and self.is_unanswered(logged - self.notice_us, self.client_log_end())):
-                self.violated('healthy-unanswered', f'{node} says healthy, but the client has had '
+                self.record_violation('healthy-unanswered', f'{node} says healthy, but the client has had '
                               f'no answer for {self.notice_us / SECOND} s')
 
     # ---- one owner ----
@@ -115,47 +115,47 @@ class Oracles:
         now = self.watch.now()
         periods = [(self.start, now)]
         if self.split_since:
-            periods = [(self.start, self.split_since), (repaired + REUNION_US, now)]
-        both = sum(self.watch.both_ms(since, until, HOLE_US) for since, until in periods)
+            periods = [(self.start, self.split_since), (repaired + SPLIT_RESOLUTION_US, now)]
+        both = sum(self.watch.overlap_ms(since, until, MAX_REPLY_GAP_US) for since, until in periods)
         if both:
-            self.violated('two-owners', f'two nodes answered for the floating IP for {both:.0f} ms')
+            self.record_violation('two-owners', f'two nodes answered for the floating IP for {both:.0f} ms')
         if nodes := self.rig.service_conflicts():
-            self.violated('two-services', f'{nodes[0]} started the service while it ran elsewhere')
+            self.record_violation('two-services', f'{nodes[0]} started the service while it ran elsewhere')
 
     # ---- the service stays, or returns ----
 
     def check_undisturbed(self, owner):
         """For rounds whose faults are confined to a standby node."""
         now = self.watch.now()
-        others = set(self.watch.answering(self.start, now)) - {owner}
+        others = set(self.watch.answering_nodes(self.start, now)) - {owner}
         outage = self.watch.outage_ms(self.start, now)
         if others:
-            self.violated('needless-outage', f'{min(others)} took over from the healthy {owner}')
+            self.record_violation('needless-outage', f'{min(others)} took over from the healthy {owner}')
         elif outage * 1000 > self.notice_us:
-            self.violated('needless-outage', f'the healthy {owner} was silent for {outage:.0f} ms')
+            self.record_violation('needless-outage', f'the healthy {owner} was silent for {outage:.0f} ms')
 
     def is_served(self):
         now = self.watch.now()
         since = now - SECOND // 3
-        return (len(self.watch.answering(since, now)) == 1
+        return (len(self.watch.answering_nodes(since, now)) == 1
                 and self.watch.outage_ms(since, now) < 150 and self.rig.service_runs())
 
     def check_crashes(self):
         for node, daemon in self.rig.daemons:
             if (daemon.poll() or 0) < 0 and -daemon.returncode not in (signal.SIGKILL,
                                                                        signal.SIGTERM):
-                self.violated('crash', f'holdfastd on {node} died of signal {-daemon.returncode}')
+                self.record_violation('crash', f'holdfastd on {node} died of signal {-daemon.returncode}')
 
-    def note_answers(self):
+    def record_reply_periods(self):
         """Adds to the timeline when each node began and ceased to answer."""
         periods = {}
-        for t, who in self.watch.replies(self.start):
-            mine = periods.setdefault(who, [])
-            if mine and t - mine[-1][1] <= (HOLE_US if who[0] == '=' else SECOND // 2):
-                mine[-1][1] = t
+        for t, responder in self.watch.replies(self.start):
+            node_periods = periods.setdefault(responder, [])
+            if node_periods and t - node_periods[-1][1] <= (MAX_REPLY_GAP_US if responder[0] == '=' else SECOND // 2):
+                node_periods[-1][1] = t
             else:
-                mine.append([t, t])
-        for who, mine in periods.items():
-            text = f'{who.lstrip("=")} answers the {"observer" if who[0] == "=" else "client"}'
-            for since, until in mine:
+                node_periods.append([t, t])
+        for responder, node_periods in periods.items():
+            text = f'{responder.lstrip("=")} answers the {"observer" if responder[0] == "=" else "client"}'
+            for since, until in node_periods:
                 self.note(f'{text} until {(until - self.start) / SECOND:.3f}', since)

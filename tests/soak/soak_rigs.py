@@ -213,7 +213,7 @@ class Trio(Rig):
     detection_ms = 250
 
 
-class FencedTrio(Rig, power.Powered):
+class FencedTrio(Rig, power.PoweredCluster):
     title = 'three nodes with two links, BMCs and a service'
     link_count, has_fencing = 2, True
     detection_ms = 1000
@@ -228,7 +228,7 @@ class FencedTrio(Rig, power.Powered):
             self.program(f'{directory}/service', OCF_AGENT)
             self.program(f'{directory}/node', node)
 
-    locked = power.Powered.locked
+    locked = power.PoweredCluster.locked
 
     def own_mounts(self, node):
         return (f'{super().own_mounts(node)} '

@@ -59,7 +59,7 @@ class Round:
     def statuses(self):
         return {node: self.rig.quick_status(node) for node in self.rig.names}
 
-    def complaints(self, statuses):
+    def unhealthy_reasons(self, statuses):
         """What keeps the nodes from saying "healthy"."""
         return [f'{node}: ' + ('; '.join(status['verdict']['reasons']) if status else 'no status')
                 for node, status in statuses.items()
@@ -72,14 +72,14 @@ class Round:
 
         def wait(what, condition):
             try:
-                rig.wait(what, lambda: condition() and not self.complaints(self.statuses()))
+                rig.wait(what, lambda: condition() and not self.unhealthy_reasons(self.statuses()))
             except lib.Failure as failure:
-                raise lib.Failure(f'{failure}: {self.complaints(self.statuses())}') from None
+                raise lib.Failure(f'{failure}: {self.unhealthy_reasons(self.statuses())}') from None
 
         wait('a healthy cluster', self.oracles.is_served)
         # The command also resets the count for failover_limit.
         self.oracles.note(rig.command(owner, 'group', 'move', 'main', owner, '--wait', timeout=30))
-        wait(f'{owner} to serve', lambda: self.oracles.is_served() and watch.answering(
+        wait(f'{owner} to serve', lambda: self.oracles.is_served() and watch.answering_nodes(
             watch.now() - 300000, watch.now()) == [owner])
         self.oracles = Oracles(rig, watch)
 
@@ -98,7 +98,7 @@ class Round:
             for step in steps:
                 step.result()
 
-    def operate(self, statuses):
+    def act_as_operator(self, statuses):
         """Does what is an administrator's job by design. Nothing here hurries a recovery."""
         for node, status in statuses.items():
             if not self.rig.has_power(node):
@@ -123,19 +123,19 @@ class Round:
             was_served |= is_served
             if is_served or elapsed > OPERATOR_DELAY:
                 statuses = self.statuses()
-                complaints = self.complaints(statuses)
+                complaints = self.unhealthy_reasons(statuses)
                 if is_served and not complaints:
                     return
                 if elapsed > OPERATOR_DELAY:
                     if complaints != noted:
                         oracles.note(f'status: {complaints}')
                     noted = complaints
-                    self.operate(statuses)
+                    self.act_as_operator(statuses)
                 if not is_served and elapsed > (HEALTHY_LIMIT if was_served else SERVICE_LIMIT):
-                    oracles.violated('no-recovery', f'no service after {elapsed:.0f} s: '
+                    oracles.record_violation('no-recovery', f'no service after {elapsed:.0f} s: '
                                      f'{complaints}')
                 elif elapsed > HEALTHY_LIMIT:
-                    oracles.violated('no-recovery', f'not healthy after {elapsed:.0f} s: '
+                    oracles.record_violation('no-recovery', f'not healthy after {elapsed:.0f} s: '
                                      f'{complaints}')
             time.sleep(TICK if elapsed < OPERATOR_DELAY else 3 * TICK)
 
@@ -157,7 +157,7 @@ class Round:
         shutil.copy(f'{self.rig.dir}/n1/conf', f'{directory}/holdfast.conf')
         with open(f'{directory}/status.json', 'w', encoding='utf-8') as file:
             json.dump(self.statuses(), file, indent=1)
-        self.oracles.note_answers()
+        self.oracles.record_reply_periods()
         wall_offset = time.time_ns() // 1000 - self.rig.watch.now()
         for node in self.rig.names:
             with contextlib.suppress(Exception):  # the daemon may be dead or hung
@@ -192,7 +192,7 @@ def run_rounds(seeds, name, logs, keep_all=False):
                 rig = rig or start_rig(name)
                 current = Round(rig, plan)
                 current.run()
-                result.moved = rig.watch.answering(current.oracles.start,
+                result.moved = rig.watch.answering_nodes(current.oracles.start,
                                                    rig.watch.now()) != [plan.owner]
             except Exception:
                 result.violations['error'] = traceback.format_exc()

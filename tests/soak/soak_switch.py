@@ -142,15 +142,15 @@ class Switch:
                 if error := -struct.unpack_from('i', log.recv(4096), 16)[0]:
                     raise OSError(error, f'cannot bind to NFLOG: {os.strerror(error)}')
                 ready.set()
-                held = []
+                delayed = []
                 while not done.is_set():
-                    wait = min(0.05, max(0, held[0][0] - time.monotonic())) if held else 0.05
+                    wait = min(0.05, max(0, delayed[0][0] - time.monotonic())) if delayed else 0.05
                     if select.select([log], [], [], wait)[0]:
                         for index, frame in logged_frames(log.recv(65536)):
-                            heapq.heappush(held, (time.monotonic() + seconds(), index, frame))
-                    while held and held[0][0] <= time.monotonic():
-                        send(*heapq.heappop(held)[1:])
-                for _, index, frame in sorted(held):
+                            heapq.heappush(delayed, (time.monotonic() + seconds(), index, frame))
+                    while delayed and delayed[0][0] <= time.monotonic():
+                        send(*heapq.heappop(delayed)[1:])
+                for _, index, frame in sorted(delayed):
                     send(index, frame)
 
         rules = [f'{match} {protocol} log group {group} drop' for match in matches

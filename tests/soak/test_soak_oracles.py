@@ -11,7 +11,7 @@ from soak_rigs import RIGS
 from soak_rounds import rig_name
 
 
-class World:
+class OracleFixture:
     def __init__(self, path):
         self.time, self.level, self.conflicts = 10 * SECOND, 'healthy', []
         self.path = path
@@ -42,7 +42,7 @@ class World:
 
 @pytest.fixture
 def world(tmp_path):
-    world = World(tmp_path / 'watch')
+    world = OracleFixture(tmp_path / 'watch')
     world.run(2, 'n1', '=n1')
     return world
 
@@ -55,7 +55,7 @@ def test_handover_is_not_an_overlap(world):
     assert world.owner_violations() == ['two-owners', 'two-services']
 
 
-def test_split_of_a_pair_excuses_two_owners_for_a_limited_time(world):
+def test_split_brain_is_tolerated_for_limited_time(world):
     world.oracles.allow_split_brain()
     world.run(3, '=n1', '=n2')
     repaired = world.time
@@ -65,7 +65,7 @@ def test_split_of_a_pair_excuses_two_owners_for_a_limited_time(world):
     assert world.owner_violations(repaired) == ['two-owners']
 
 
-def test_healthy_while_the_client_is_unanswered(world):
+def test_detects_healthy_status_during_outage(world):
     world.run(1.2, '=n1')
     assert world.status_violations() == []
     world.run(0.1, '=n1')
@@ -75,12 +75,12 @@ def test_healthy_while_the_client_is_unanswered(world):
     assert world.status_violations() == ['healthy-unanswered']
 
 
-def test_reply_right_after_the_query_excuses_the_status(world):
+def test_tolerates_recovery_during_status_query(world):
     world.run(2)
     assert world.status_violations('n1') == []
 
 
-def test_healthy_while_exposed(world):
+def test_detects_healthy_status_while_degraded(world):
     with world.oracles.exposed('a repaired fault', 1):
         pass
     with world.oracles.exposed('a fault', 3):
@@ -90,7 +90,7 @@ def test_healthy_while_exposed(world):
         assert world.status_violations('n1') == ['healthy-exposed']
 
 
-def test_needless_takeover(world):
+def test_detects_false_failover(world):
     world.oracles.check_undisturbed('n1')
     assert not world.oracles.violations
     world.run(0.1, 'n2', '=n2')
@@ -98,7 +98,7 @@ def test_needless_takeover(world):
     assert list(world.oracles.violations) == ['needless-outage']
 
 
-def test_plans_are_reproducible_and_use_every_fault():
+def test_plans_are_reproducible_and_use_all_faults():
     def plans():
         return [Plan(seed, RIGS[rig_name(seed)]) for seed in range(500)]
     assert list(map(str, plans())) == list(map(str, plans()))

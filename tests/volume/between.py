@@ -17,13 +17,13 @@ import time
 import types
 import zlib
 
-from drbd import JUST_CREATED, Refused, Resource, compare
+from drbd import JUST_CREATED, CommandFailed, Resource, compare_uuids
 
 BLOCK = 65536
 CLONE_NEWNET = 0x40000000
 
 
-def socket_within(namespace):
+def socket_in_namespace(namespace):
     """In the network namespace of that name."""
     if not namespace:
         return socket.socket()
@@ -37,12 +37,12 @@ def socket_within(namespace):
             libc.setns(own.fileno(), CLONE_NEWNET)
 
 
-def place_of(address):
+def parse_address(address):
     host, _, port = address.removeprefix('ipv4:').rpartition(':')
     return host, int(port)
 
 
-class Wire:
+class PeerConnection:
     """One connection, with a thread for what goes."""
 
     def __init__(self, connection):
@@ -76,7 +76,7 @@ class Wire:
         return done.wait(limit)
 
 
-class Between(Resource):
+class SiteResource(Resource):
     def __init__(self, kernel, node, name):
         super().__init__(kernel, node, name)
         self.wire, self.seeks, self.severed = None, False, False
@@ -86,7 +86,7 @@ class Between(Resource):
 
     # ---- the connection ----
     def place(self, far):
-        return ('127.0.0.1', self.node.ports[far]) if self.node.ports else place_of(self.there if far else self.here)
+        return ('127.0.0.1', self.node.ports[far]) if self.node.ports else parse_address(self.there if far else self.here)
 
     def try_connect(self):
         if not self.seeks:
@@ -98,7 +98,7 @@ class Between(Resource):
         return self.node.resources.get(self.name) is self and not self.severed
 
     def accept(self, here):
-        with socket_within(self.node.netns) as listener:
+        with socket_in_namespace(self.node.netns) as listener:
             listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             while self.is_up():
                 try:  # who had the port before is about to leave it
@@ -110,16 +110,16 @@ class Between(Resource):
             listener.settimeout(0.1)
             while self.is_up():
                 with contextlib.suppress(OSError):
-                    threading.Thread(target=self.meet_far, args=(listener.accept()[0], False), daemon=True).start()
+                    threading.Thread(target=self.handshake, args=(listener.accept()[0], False), daemon=True).start()
 
     def call(self, there):
         while self.is_up():
             if self.link == 'Connecting':
                 with contextlib.suppress(OSError):
-                    connection = socket_within(self.node.netns)
+                    connection = socket_in_namespace(self.node.netns)
                     connection.settimeout(3)
                     connection.connect(there)
-                    self.meet_far(connection, True)
+                    self.handshake(connection, True)
             time.sleep(0.5)
 
     def checksums(self):
@@ -127,9 +127,9 @@ class Between(Resource):
             left = self.disk.usable()
             return [zlib.crc32(f.read(min(BLOCK, left - at))) for at in range(0, left, BLOCK)]
 
-    def meet_far(self, connection, opened):
+    def handshake(self, connection, opened):
         connection.settimeout(3)
-        wire = Wire(connection)
+        wire = PeerConnection(connection)
         with self.kernel.lock:
             if self.link != 'Connecting' or not self.disk or self.severed:
                 wire.close()
@@ -159,10 +159,10 @@ class Between(Resource):
             other = self.other
             if not other or not self.disk:
                 return 1000
-            way = compare(self.disk, other, self.role == 'Primary', other.role == 'Primary')
-            whole = [state != 'Inconsistent' for state in (self.state, other.state)]
-            if abs(way) < 100 and whole[0] != whole[1]:
-                way = 2 if whole[0] else -2
+            way = compare_uuids(self.disk, other, self.role == 'Primary', other.role == 'Primary')
+            consistent = [state != 'Inconsistent' for state in (self.state, other.state)]
+            if abs(way) < 100 and consistent[0] != consistent[1]:
+                way = 2 if consistent[0] else -2
             if way == 100 and self.discard != other.discard:
                 way = -1 if self.discard else 1
             target = self.role if way < 0 else other.role if 0 < way < 100 else ''
@@ -328,7 +328,7 @@ class Between(Resource):
         self.push()
         wire = self.wire
         if wire and not self.kernel.unlocked(lambda: wire.settle(5)):
-            raise Refused(1, 'dd: the other site does not answer')
+            raise CommandFailed(1, 'dd: the other site does not answer')
 
     def attach(self, disk):
         self.disk, self.size = disk, disk.usable()
@@ -339,10 +339,10 @@ class Between(Resource):
         if self.role == 'Primary':
             return
         if self.other and self.other.role == 'Primary':
-            raise Refused(11, f'{self.minor}: State change failed: (-1) Multiple primaries not allowed by config')
+            raise CommandFailed(11, f'{self.minor}: State change failed: (-1) Multiple primaries not allowed by config')
         forced = force and self.state != 'UpToDate'
         if not forced and self.state != 'UpToDate':
-            raise Refused(17, f'{self.minor}: State change failed: (-2) Need access to UpToDate data')
+            raise CommandFailed(17, f'{self.minor}: State change failed: (-2) Need access to UpToDate data')
         if forced or (not self.other and not self.disk.bitmap):
             self.disk.new_uuid()
         self.state, self.role = 'UpToDate', 'Primary'
@@ -355,7 +355,7 @@ class Between(Resource):
 
     def demote(self):
         if self.opened:
-            raise Refused(11, f'{self.minor}: State change failed: (-12) Device is held open by someone')
+            raise CommandFailed(11, f'{self.minor}: State change failed: (-12) Device is held open by someone')
         self.push()
         self.role = 'Secondary'
         self.tell()

@@ -7,14 +7,14 @@ import threading
 import time
 
 JUST_CREATED = 4
-ORDER = ['Diskless', 'Attaching', 'Failed', 'Negotiating', 'Inconsistent', 'Outdated', 'DUnknown', 'Consistent', 'UpToDate']
+DISK_STATE_ORDER = ['Diskless', 'Attaching', 'Failed', 'Negotiating', 'Inconsistent', 'Outdated', 'DUnknown', 'Consistent', 'UpToDate']
 
 
-def fresh_uuid():
+def random_uuid():
     return random.getrandbits(62) << 2 | 0x10
 
 
-class Refused(Exception):
+class CommandFailed(Exception):
     """A command that fails: exit status, and what it says."""
 
     def __init__(self, status, text):
@@ -40,7 +40,7 @@ class Metadata:
             self.bitmap = self.current
         else:
             self.history = [self.current, self.history[0]]
-        self.current = fresh_uuid()
+        self.current = random_uuid()
 
     def numbers(self):
         return {'current': self.current, 'bitmap': self.bitmap, 'history': self.history, 'crashed': self.crashed}
@@ -50,7 +50,7 @@ class Metadata:
         return (self.size // 512 - -(-self.size // 512 // (1 << 18)) * 8 - 72) * 512
 
 
-class Upper(Metadata):
+class UpperMetadata(Metadata):
     """Those of the resource between sites. They are on a replicated volume, and copied with it."""
     lower = top = None
 
@@ -68,17 +68,17 @@ class Volume(Metadata):
             f.truncate(size)
 
     def upper(self, top, size):
-        found = self.uppers.setdefault(size, Upper(self.path, size))
+        found = self.uppers.setdefault(size, UpperMetadata(self.path, size))
         found.lower, found.top = self, top
         return found
 
-    def take_uppers(self, other):
+    def copy_upper_metadata(self, other):
         self.uppers = {size: copy.copy(upper) for size, upper in other.uppers.items()}
         for upper in self.uppers.values():
             upper.path, upper.lower = self.path, self
 
 
-def compare(a, b, a_primary, b_primary):
+def compare_uuids(a, b, a_primary, b_primary):
     """Who overwrites whom: above 0: `a` is the source; 2: all of it; 100: a split; 1000: unrelated."""
     if a.current == b.current == JUST_CREATED:
         return 0
@@ -163,15 +163,15 @@ class Resource:
         if was and self.role == 'Primary' and self.state == 'UpToDate' and not old and not self.disk.peer_old:
             self.frozen = self.new_uuid_due = True
             self.tell()
-            threading.Thread(target=self.ask_about_peer, daemon=True).start()
+            threading.Thread(target=self.run_fence_peer_handler, daemon=True).start()
         self.tell()
 
-    def hear_late_word(self):
+    def receive_late_peer_state(self):
         """What the other copy said of itself when they met comes only now. It gets no writes from here any more."""
         self.other_state = 'Inconsistent'
         self.tell()
 
-    def ask_about_peer(self):
+    def run_fence_peer_handler(self):
         status = self.node.helper('fence-peer', self.name)
         with self.kernel.lock:
             if status == 4 and self.frozen and not self.other:
@@ -213,10 +213,10 @@ class Resource:
                 r.resync, r.other_state = 'Established', o.state
                 r.tell()
             return
-        way = compare(self.disk, other.disk, self.role == 'Primary', other.role == 'Primary')
-        whole = [ORDER.index(r.state) > ORDER.index('Inconsistent') for r in (self, other)]
-        if abs(way) < 100 and whole[0] != whole[1]:
-            way = 1 if whole[0] else -1
+        way = compare_uuids(self.disk, other.disk, self.role == 'Primary', other.role == 'Primary')
+        consistent = [DISK_STATE_ORDER.index(r.state) > DISK_STATE_ORDER.index('Inconsistent') for r in (self, other)]
+        if abs(way) < 100 and consistent[0] != consistent[1]:
+            way = 1 if consistent[0] else -1
         source, target = (self, other) if way > 0 else (other, self)
         if way in (100, 1000) or way and target.role == 'Primary':
             for r in (self, other):
@@ -292,17 +292,17 @@ class Resource:
         if self.role == 'Primary':
             return
         if self.other and self.other.role == 'Primary':
-            raise Refused(11, f'{self.minor}: State change failed: (-1) Multiple primaries not allowed by config')
+            raise CommandFailed(11, f'{self.minor}: State change failed: (-1) Multiple primaries not allowed by config')
         good = self.state == 'UpToDate' or self.other and self.other.state == 'UpToDate'
         alone = not self.other and self.disk and not self.disk.peer_old
         if alone and self.state in ('UpToDate', 'Consistent') and not force:
             status = self.kernel.unlocked(lambda: self.node.helper('fence-peer', self.name))
             if status != 4:
                 text = '(-2) Need access to UpToDate data' if self.state == 'Consistent' else '(-7) Refusing to be Primary while peer is not outdated'
-                raise Refused(17 if self.state == 'Consistent' else 11, f'{self.minor}: State change failed: {text}')
+                raise CommandFailed(17 if self.state == 'Consistent' else 11, f'{self.minor}: State change failed: {text}')
             self.disk.peer_old = good = True
         if not good and not (force and self.disk):
-            raise Refused(17, f'{self.minor}: State change failed: (-2) Need access to UpToDate data')
+            raise CommandFailed(17, f'{self.minor}: State change failed: (-2) Need access to UpToDate data')
         if self.disk and self.state != 'UpToDate':
             if force and self.state != 'Consistent':
                 self.disk.new_uuid()
@@ -319,7 +319,7 @@ class Resource:
         if self.role == 'Secondary':
             return
         if self.opened:
-            raise Refused(11, f'{self.minor}: State change failed: (-12) Device is held open by someone')
+            raise CommandFailed(11, f'{self.minor}: State change failed: (-12) Device is held open by someone')
         if self.other and self.resync == 'Established':
             self.kernel.replicate(self)
         self.role = 'Secondary'

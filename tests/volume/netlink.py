@@ -46,33 +46,33 @@ def address(data):
     raise ValueError('no address')
 
 
-def words(command, data, nine):
+def to_drbdsetup_args(command, data, nine):
     """What drbdsetup would be told."""
     if struct.unpack_from('=I', data)[0] != 0xffffffff:
         raise ValueError('a device, where a connection is meant')
     parts = attributes(data[8:])
     context, options = attributes(parts[2]), attributes(parts[5])
-    told = [COMMANDS[command], text(context.pop(2))]
-    told += [str(number(context.pop(6)))] if nine else [address(context.pop(3)), address(context.pop(4))]
+    args = [COMMANDS[command], text(context.pop(2))]
+    args += [str(number(context.pop(6)))] if nine else [address(context.pop(3)), address(context.pop(4))]
     for kind, value in options.items():
         if kind in TEXTS:
-            told.append(f'--{TEXTS[kind]}={text(value)}')
+            args.append(f'--{TEXTS[kind]}={text(value)}')
         elif kind == 6:
-            told.append(f'--protocol={" ABC"[number(value)]}')
+            args.append(f'--protocol={" ABC"[number(value)]}')
         elif kind == 25 and not nine and value == b'\1':
-            told.append('--discard-my-data')
+            args.append('--discard-my-data')
         else:
-            told.append(f'--{NUMBERS[kind]}={number(value)}')
+            args.append(f'--{NUMBERS[kind]}={number(value)}')
     if context or set(parts) != {2, 5}:
         raise ValueError('more than DRBD knows')
-    return told
+    return args
 
 
 def message(kind, data):
     return struct.pack('=IHHII', 16 + len(data), kind, 0, 0, 0) + data
 
 
-def answer(data, run, nine):
+def handle_request(data, run, nine):
     """`run`: does a command; its exit status, and what it says."""
     length, kind, flags = struct.unpack_from('=IHH', data)
     command = data[16]
@@ -82,10 +82,10 @@ def answer(data, run, nine):
         known = command == 3 and text(attributes(data[20:])[2]) == 'drbd'
         return message(CONTROL, b'\1\2\0\0' + struct.pack('=HHHxx', 6, 1, DRBD)) if known else message(ERROR, struct.pack('=i', -2) + data[:16])
     try:
-        status, said = run(words(command, data[20:], nine))
+        status, output = run(to_drbdsetup_args(command, data[20:], nine))
     except (ValueError, KeyError, IndexError, struct.error) as e:
-        status, said = 10, f'({INVALID}) {e}'
-    code = re.search(r'\((\d+)\)', said)
+        status, output = 10, f'({INVALID}) {e}'
+    code = re.search(r'\((\d+)\)', output)
     return message(DRBD, data[16:20] + struct.pack('=Ii', 0xffffffff, GOOD if status == 0 else int(code[1]) if code else INVALID))
 
 
@@ -94,7 +94,7 @@ def serve(path, run, nine):
     def attend(connection):
         with connection, contextlib.suppress(OSError):
             while data := connection.recv(65536):
-                connection.send(answer(data, run, nine))
+                connection.send(handle_request(data, run, nine))
 
     def accept():
         with contextlib.suppress(OSError):

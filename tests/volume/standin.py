@@ -18,15 +18,15 @@ import time
 
 import loop_device
 import netlink
-from between import Between
-from drbd import JUST_CREATED, Refused, Resource, Volume, fresh_uuid
+from between import SiteResource
+from drbd import JUST_CREATED, CommandFailed, Resource, Volume, random_uuid
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TOOLS = ['drbdsetup', 'drbdsetup-84', 'drbdmeta', 'dmsetup', 'dd', 'lvs', 'lvcreate', 'lvchange', 'lvextend', 'lvremove', 'lvmconfig', 'vgs']
 EXTENT = 4 << 20
 
 
-def reads(node, argv, *names):
+def lvm_reads_device(node, argv, *names):
     """LVM reads a device that passes both filters; one that the command names takes the place of that in its files. A device passes
     unless a name of it is rejected and none is accepted; for each name the first pattern that fits counts."""
     given = dict(re.findall(r'(\w*filter)=(\[.*?"\])', argv[argv.index('--config') + 1]))
@@ -38,9 +38,9 @@ def reads(node, argv, *names):
     return True
 
 
-def reads_what_hangs(node, argv):
-    return (node.disk_hangs and reads(node, argv, '/dev/sdx') or
-            any(r.frozen and reads(node, argv, f'/dev/drbd{r.minor}', f'/dev/block/147:{r.minor}') for r in node.resources.values()))
+def lvm_would_hang(node, argv):
+    return (node.disk_hangs and lvm_reads_device(node, argv, '/dev/sdx') or
+            any(r.frozen and lvm_reads_device(node, argv, f'/dev/drbd{r.minor}', f'/dev/block/147:{r.minor}') for r in node.resources.values()))
 
 
 class Node:
@@ -81,7 +81,7 @@ class Node:
         for wanted, connection in list(self.listeners):
             if wanted in (None, name):
                 try:
-                    say(connection, 1, line + '\n')
+                    send_output(connection, 1, line + '\n')
                 except OSError:
                     self.listeners.remove((wanted, connection))
 
@@ -100,7 +100,7 @@ class Node:
         for r in self.resources.values():
             if name in (r.name, r.minor):
                 return r
-        raise Refused(10, f'{name}: Failure: (158) Unknown resource')
+        raise CommandFailed(10, f'{name}: Failure: (158) Unknown resource')
 
     def power_off(self):
         """And on again: what is on its disks stays."""
@@ -123,12 +123,12 @@ class Node:
             subprocess.run(['losetup', '-d', loop], check=False)
 
 
-def say(connection, where, text):
+def send_output(connection, where, text):
     data = text.encode()
     connection.sendall(struct.pack('<BH', where, len(data)) + data)
 
 
-class Standin:
+class FakeStorage:
     """All nodes, and the links between them."""
 
     def __init__(self, folder, names, version='8.4.11', build='build', loops=True, netns=None):
@@ -218,7 +218,7 @@ class Standin:
                 if top['loop']:
                     subprocess.run(['blockdev', '--flushbufs', top['loop']], check=False)
             subprocess.run(['cp', '--sparse=always', source.disk.path, target.disk.path], check=False)
-            target.disk.take_uppers(source.disk)
+            target.disk.copy_upper_metadata(source.disk)
 
     # ---- requests ----
     def serve(self, connection):
@@ -236,9 +236,9 @@ class Standin:
                 self.events(node, argv, connection)
                 return
             if tool in ('lvs', 'vgs'):
-                say(connection, 2, '  WARNING: what LVM says besides is no answer.\n')
+                send_output(connection, 2, '  WARNING: what LVM says besides is no answer.\n')
             status, text = self.run(node, tool, argv)
-            say(connection, 2 if status else 1, text + '\n' if text else '')
+            send_output(connection, 2 if status else 1, text + '\n' if text else '')
             connection.sendall(bytes([0, status]))
         connection.close()
 
@@ -246,7 +246,7 @@ class Standin:
         node.count += 1
         node.log.append((tool, *argv))
         how = node.trouble[0] if node.trouble and node.trouble[1] == node.count else ''
-        if how == 'hang' or tool == node.hangs or tool in ('lvs', 'vgs') and reads_what_hangs(node, argv):
+        if how == 'hang' or tool == node.hangs or tool in ('lvs', 'vgs') and lvm_would_hang(node, argv):
             node.hung += 1
             self.closed.wait()
             return 20, f'{tool}: the test has ended'
@@ -257,7 +257,7 @@ class Standin:
         try:
             with self.lock:
                 text = getattr(self, tool)(node, argv) or ''
-        except Refused as e:
+        except CommandFailed as e:
             return e.status, str(e)
         if how == 'late':
             time.sleep(0.5)
@@ -268,8 +268,8 @@ class Standin:
         with self.lock:
             for r in node.resources.values():
                 for key, fields in r.objects().items() if name in (None, r.name) else ():
-                    say(connection, 1, f'exists {key} ' + ' '.join(f'{k}:{v}' for k, v in fields) + '\n')
-            say(connection, 1, 'exists -\n')
+                    send_output(connection, 1, f'exists {key} ' + ' '.join(f'{k}:{v}' for k, v in fields) + '\n')
+            send_output(connection, 1, 'exists -\n')
             if '--now' not in argv:
                 node.listeners.append((name, connection))
                 return
@@ -282,20 +282,20 @@ class Standin:
 
     def drbdsetup(self, node, argv, secretly=False):
         if self.secret(argv) and not secretly:
-            raise Refused(10, 'every user can read the secret of this link')
+            raise CommandFailed(10, 'every user can read the secret of this link')
         what, options = argv[0], [a for a in argv[1:] if a.startswith('--')]
         words = [a for a in argv[1:] if not a.startswith('--')]
         force = '--force' in options
         if what == 'new-resource':
             if words[0] not in node.resources:
-                node.resources[words[0]] = (Between if words[0].endswith('-site') else Resource)(self, node, words[0])
+                node.resources[words[0]] = (SiteResource if words[0].endswith('-site') else Resource)(self, node, words[0])
             r = node.resources[words[0]]
         elif what == 'down' and words[0] not in node.resources:
             return None
         elif what in ('disconnect', 'net-options') and not self.nine:
             r = next((r for r in node.resources.values() if (r.here, r.there) == tuple(words)), None)
             if not r:
-                raise Refused(10, '??: Failure: (126) UnknownConnection')
+                raise CommandFailed(10, '??: Failure: (126) UnknownConnection')
         else:
             r = node.resource(words[0])
         return getattr(self, what.replace('-', '_'))(r, words[1:], force, options)
@@ -324,12 +324,12 @@ class Standin:
 
     def new_path(self, r, words, *_):
         if r.here:
-            raise Refused(10, f'{r.name}: Failure: (165) There is already a path')
+            raise CommandFailed(10, f'{r.name}: Failure: (165) There is already a path')
         r.here, r.there = words[1:]
 
     def del_path(self, r, words, *_):
         if [r.here, r.there] != words[1:] or r.link != 'StandAlone':
-            raise Refused(10, f'{r.name}: Failure: (126) UnknownConnection')
+            raise CommandFailed(10, f'{r.name}: Failure: (126) UnknownConnection')
         r.here = r.there = None
 
     def show(self, r, *_):
@@ -345,14 +345,14 @@ class Standin:
     def attach(self, r, words, *_):
         disk = self.volume(r.node, words[0])
         if not disk.formatted:
-            raise Refused(10, f'{r.minor}: Failure: (119) No valid meta-data signature found.')
+            raise CommandFailed(10, f'{r.minor}: Failure: (119) No valid meta-data signature found.')
         if r.disk:
-            raise Refused(10, f'{r.minor}: Failure: (124) Device is attached to a disk (use detach first)')
+            raise CommandFailed(10, f'{r.minor}: Failure: (124) Device is attached to a disk (use detach first)')
         r.attach(disk)
 
     def connect(self, r, words, _, options):
         if r.link != 'StandAlone':
-            raise Refused(10, f'{r.name}: Failure: (125) Device has a net-config (use disconnect first)')
+            raise CommandFailed(10, f'{r.name}: Failure: (125) Device has a net-config (use disconnect first)')
         if not self.nine:
             (r.here, r.there), r.secret = words, self.secret(options)
             r.tell()
@@ -394,24 +394,24 @@ class Standin:
             r.disk.new_uuid()
             return
         if not r.other or r.disk.current != JUST_CREATED or r.other.disk.current != JUST_CREATED:
-            raise Refused(10, f'{r.minor}: Failure: (151) can not do that while connected')
-        uuid = fresh_uuid()
+            raise CommandFailed(10, f'{r.minor}: Failure: (151) can not do that while connected')
+        uuid = random_uuid()
         for x in (r, r.other):
             x.disk.current, x.state = uuid, 'UpToDate'
         for x in (r, r.other):
             x.in_sync(x.other)
         if self.stale_state:
-            r.hear_late_word()
+            r.receive_late_peer_state()
 
     def invalidate_remote(self, r, *_):
         if self.nine or r.resync != 'Established':
-            raise Refused(11, f'{r.minor}: State change failed: (-15) Need a connection to start verify or resync')
+            raise CommandFailed(11, f'{r.minor}: State change failed: (-15) Need a connection to start verify or resync')
         threading.Thread(target=r.resynchronize, args=(r, r.other), daemon=True).start()
 
     def resize(self, r, *_):
         if 'Primary' not in (r.role, r.other and r.other.role):
-            raise Refused(10, f'{r.minor}: Failure: (130) Only possible if one side is primary')
-        if isinstance(r, Between):
+            raise CommandFailed(10, f'{r.minor}: Failure: (130) Only possible if one side is primary')
+        if isinstance(r, SiteResource):
             r.resize()
             return
         sides = [x for x in (r, r.other) if x and x.disk]
@@ -424,7 +424,7 @@ class Standin:
 
     def get_gi(self, r, *_):
         if not r.disk:
-            raise Refused(1, 'Device has no disk')
+            raise CommandFailed(1, 'Device has no disk')
         return ':'.join(f'{u:016X}' for u in (r.disk.current, r.disk.bitmap, *r.disk.history)) + ':1:1:0:0:0:0:0'
 
     def drbdmeta(self, node, argv):
@@ -434,7 +434,7 @@ class Standin:
             disk.formatted = True
             disk.format()
         elif not disk.formatted:
-            raise Refused(1 if what == 'read-dev-uuid' else 255, '')
+            raise CommandFailed(1 if what == 'read-dev-uuid' else 255, '')
         elif what == 'write-dev-uuid':
             disk.mark = int(rest[0], 16)
         elif what == 'read-dev-uuid':
@@ -449,9 +449,9 @@ class Standin:
         if words['if'] == words['of']:
             r.settle()
             return
-        snapshot = Standin.volume(node, words['if'])
+        snapshot = FakeStorage.volume(node, words['if'])
         subprocess.run(['cp', '--sparse=always', snapshot.path, r.disk.path], check=True)
-        r.disk.take_uppers(snapshot)
+        r.disk.copy_upper_metadata(snapshot)
 
     # ---- LVM ----
     @staticmethod
@@ -461,7 +461,7 @@ class Standin:
         if top and top['lower'] and top['lower'].disk:
             return top['lower'].disk.upper(path.removeprefix('mapper/'), top['size'])
         if path not in node.volumes:
-            raise Refused(5, f'  Failed to find logical volume "{path}"')
+            raise CommandFailed(5, f'  Failed to find logical volume "{path}"')
         return node.volumes[path]
 
     @staticmethod
@@ -480,7 +480,7 @@ class Standin:
     def lvs(self, node, argv):
         words, options = self.options(argv)
         if node.group_fails or words[0].partition('/')[0] != 'vg0':
-            raise Refused(5, f'  Cannot process volume group {words[0]}')
+            raise CommandFailed(5, f'  Cannot process volume group {words[0]}')
         if 'data_percent' in options['--options']:
             return f'  {64 << 20} {node.pool_percent:.2f}'
         key, _, value = options['--select'].partition('=')
@@ -511,20 +511,20 @@ class Standin:
             size = -(-int((options.get('--size') or options['--virtualsize']).rstrip('b')) // EXTENT) * EXTENT
             tags, of = {options['--addtag']}, None
             if '--size' in options and size > node.free:
-                raise Refused(5, f'  Volume group "{words[0]}" has insufficient free space ({node.free // EXTENT} extents): {size // EXTENT} required.')
+                raise CommandFailed(5, f'  Volume group "{words[0]}" has insufficient free space ({node.free // EXTENT} extents): {size // EXTENT} required.')
             if options.get('--thinpool', 'pool') not in node.pools:
-                raise Refused(5, f'  Thin pool {options["--thinpool"]} not found.')
+                raise CommandFailed(5, f'  Thin pool {options["--thinpool"]} not found.')
         if path in node.volumes:
-            raise Refused(5, f'  Logical Volume "{options["--name"]}" already exists in volume group "{os.path.dirname(path)}"')
+            raise CommandFailed(5, f'  Logical Volume "{options["--name"]}" already exists in volume group "{os.path.dirname(path)}"')
         if words[0].partition('/')[0] != 'vg0':
-            raise Refused(5, f'  Volume group "{words[0]}" not found')
+            raise CommandFailed(5, f'  Volume group "{words[0]}" not found')
         made = node.volumes[path] = Volume(f'{node.folder}/{path}', size, tags, of)
         if of:
             for r in node.resources.values():
                 if r.disk is origin and r.other and r.resync == 'Established':
                     self.replicate(r if r.role == 'Primary' else r.other)
             subprocess.run(['cp', '--sparse=always', origin.path, made.path], check=True)
-            made.take_uppers(origin)
+            made.copy_upper_metadata(origin)
 
     def lvchange(self, node, argv):
         words, options = self.options(argv)
@@ -540,9 +540,9 @@ class Standin:
 
     def lvremove(self, node, argv):
         if node.group_fails:
-            raise Refused(5, '  Cannot process volume group vg0')
+            raise CommandFailed(5, '  Cannot process volume group vg0')
         if argv[1] in node.opened:
-            raise Refused(5, f'  Logical volume {argv[1]} in use.')
+            raise CommandFailed(5, f'  Logical volume {argv[1]} in use.')
         words, _ = self.options(argv)
         os.unlink(self.volume(node, words[0]).path)
         del node.volumes[words[0]]
@@ -554,10 +554,10 @@ class Standin:
             return self.create_top(node, words[0], argv[argv.index('--table') + 1])
         top = node.tops.get(words[-1] if what == 'info' else words[0])
         if not top:
-            raise Refused(1, f'Device {words[0]} not found\nCommand failed.')
+            raise CommandFailed(1, f'Device {words[0]} not found\nCommand failed.')
         if what == 'remove':
             if self.users(top['loop']) or any(r.disk and getattr(r.disk, 'top', None) == words[0] for r in node.resources.values()):
-                raise Refused(1, f'device-mapper: remove ioctl on {words[0]}  failed: Device or resource busy\nCommand failed.')
+                raise CommandFailed(1, f'device-mapper: remove ioctl on {words[0]}  failed: Device or resource busy\nCommand failed.')
             self.close_lower(top)
             node.remove_top(words[0])
         elif what == 'info':
@@ -584,9 +584,9 @@ class Standin:
     def create_top(self, node, name, table):
         lower = node.resource(table.split()[3].removeprefix('/dev/drbd'))
         if name in node.tops:
-            raise Refused(1, f'device-mapper: create ioctl on {name} failed: Device or resource busy\nCommand failed.')
+            raise CommandFailed(1, f'device-mapper: create ioctl on {name} failed: Device or resource busy\nCommand failed.')
         if lower.role != 'Primary' or int(table.split()[1]) * 512 > lower.size:
-            raise Refused(1, f'device-mapper: reload ioctl on {name} failed: Wrong medium type\nCommand failed.')
+            raise CommandFailed(1, f'device-mapper: reload ioctl on {name} failed: Wrong medium type\nCommand failed.')
         loop, size = None, int(table.split()[1]) * 512
         if self.loops and lower.disk and '+' not in name:  # else only DRBD uses it
             loop = loop_device.attach(lower.disk.path, '--sizelimit', str(size))

@@ -10,9 +10,9 @@ import time
 
 import pytest
 
-from volume_rig import (CHECK, CLEARANCE, DISCARD, GO_ON, HOLD, IN_USE, KEEP, KEPT, LET_GO,
-                        MAKE_SNAPSHOT, NONE, OLD, ORDER, PARTIAL, PATIENCE, PURGED, REMOVE_SNAPSHOT,
-                        SIZE, SPLIT, UNKNOWN, WHOLE, Clearance, Lab, Order, wait)
+from volume_rig import (CHECK, DIRECTIVE, DISCARD, RESUME_WRITES, HOLD, IN_USE, KEEP, KEPT, RELEASE,
+                        MAKE_SNAPSHOT, NONE, STALE, ORDER, INCONSISTENT, TIMEOUT, PURGED, REMOVE_SNAPSHOT,
+                        SIZE, SPLIT, UNKNOWN, CONSISTENT, Directive, Lab, Order, wait)
 
 pytestmark = pytest.mark.root  # the volumes are loop devices
 
@@ -58,7 +58,7 @@ def test_switchover(lab):
     a, b = lab.up()
     assert a.run('find')[0] == 7, 'nobody uses it yet'
     a.start()
-    assert a.is_whole_use() and a.run('look')[0] == 0, 'it is not whole in use'
+    assert a.is_device_available() and a.run('look')[0] == 0, 'it is not whole in use'
     a.wait(promoted=1)
     b.wait(there=1)
     lab.write(a, b'precious')
@@ -83,7 +83,7 @@ def test_settings_arrive_one_by_one(lab):
         for i, volume in enumerate(volumes):
             b.configure(volume=volume, index=i, n=2)
             time.sleep(0.2)
-    assert b.is_(copy=WHOLE, in_sync=1) and ('drbdsetup', 'down', 'hf-7') not in b.node.log, \
+    assert b.is_(copy=CONSISTENT, in_sync=1) and ('drbdsetup', 'down', 'hf-7') not in b.node.log, \
         'it was taken down'
     b.configure(volume=8)
     wait('it to be taken down', lambda: 'hf-7' not in b.node.resources)
@@ -107,7 +107,7 @@ def test_link_loss(lab):
     b.allow(link=1)
     a.allow(link=1)
     a.wait(in_sync=1)
-    b.wait(copy=WHOLE, in_sync=1)
+    b.wait(copy=CONSISTENT, in_sync=1)
     assert ('helper', 'before-resync-target', f'minor-{b.resource().minor}') in b.node.log, \
         'the kernel asked nobody'
     a.stop()
@@ -129,20 +129,20 @@ def test_former_replica_returns(lab):
         b.configure(wanted=kept)
         if kept == KEPT:
             wait('it to be taken down', lambda: not b.resource())
-            b.wait(copy=OLD)
+            b.wait(copy=STALE)
             a.wait(connected=0, frozen=0)  # it has left in good order
         lab.write(a, b'newer %d' % moved)
         b.reports.clear()
         b.configure(moved=moved)
         wait('it to begin anew', lambda before=before: b.hear() and formatted() > before)
-        b.wait(copy=WHOLE, in_sync=1)
+        b.wait(copy=CONSISTENT, in_sync=1)
         copies = [r.copy for r in b.reports]  # the first may be from before that
-        assert UNKNOWN in copies and WHOLE not in copies[copies.index(UNKNOWN):copies.index(PARTIAL)], \
+        assert UNKNOWN in copies and CONSISTENT not in copies[copies.index(UNKNOWN):copies.index(INCONSISTENT)], \
             f'it was taken for whole: {copies}'
         b.configure(moved=moved)
         b.end(kill=True)
         b.watch(moved=moved)
-        b.wait(copy=WHOLE, in_sync=1)
+        b.wait(copy=CONSISTENT, in_sync=1)
         assert formatted() == before + 1, 'it began more than once'
     a.stop()
     b.start()
@@ -157,7 +157,7 @@ def test_address_change(lab):
     a.allow(link=1, go_on=1)
     a.configure(link=1)
     b.configure(link=1)
-    wait('it to go by the new link', lambda: a.is_(in_sync=1, frozen=0) and b.is_(copy=WHOLE, in_sync=1) and
+    wait('it to go by the new link', lambda: a.is_(in_sync=1, frozen=0) and b.is_(copy=CONSISTENT, in_sync=1) and
          all(x.resource().here == f'ipv4:10.1.0.{x.name[1:]}:7507' for x in (a, b)))
     with open(f'{a.folder}/7.volume', encoding='ascii') as note:
         assert '\nlink=2\n' in note.read(), 'the next agent will not know the link'
@@ -169,7 +169,7 @@ def test_address_change(lab):
     wait('the old link to be cut', lambda: a.resource().link == 'StandAlone')
     a.allow(link=1, go_on=1)
     b.configure(link=2)
-    wait('it to go by the newest link', lambda: a.is_(in_sync=1, frozen=0) and b.is_(copy=WHOLE, in_sync=1))
+    wait('it to go by the newest link', lambda: a.is_(in_sync=1, frozen=0) and b.is_(copy=CONSISTENT, in_sync=1))
     before = len(a.node.log)
     a.configure(link=2)
     time.sleep(0.3)
@@ -180,7 +180,7 @@ def test_address_change(lab):
     a.wait(frozen=0, connected=0)
 
 
-def test_outdated_clearance(lab):
+def test_outdated_directive_is_ignored(lab):
     """A clearance for an older report is void."""
     a, _ = lab.up()
     a.start()
@@ -189,7 +189,7 @@ def test_outdated_clearance(lab):
     a.allowed = {}
     lab.standin.cut('n1', 'n2')
     a.wait(frozen=1)
-    a.socket.send(bytes(Clearance(kind=CLEARANCE, id=7, number=99, change=old, go_on=1, link=1)))
+    a.socket.send(bytes(Directive(kind=DIRECTIVE, id=7, number=99, change=old, go_on=1, link=1)))
     time.sleep(0.3)
     assert a.resource().frozen, 'an old clearance let writes go on'
 
@@ -274,7 +274,7 @@ def test_foreign_disk(lab, thin, stops):
     lab.standin.cut('n1', 'n2')
     if stops:
         a.wait(frozen=1)
-        assert a.order(LET_GO)[0], 'it is not let go'
+        assert a.order(RELEASE)[0], 'it is not let go'
     a.wait(connected=0, frozen=0)
     assert not a.report.problem, f'what was ended is told as a problem: {a.report.problem}'
 
@@ -307,7 +307,7 @@ def test_unkillable_command(lab):
 
 
 @pytest.mark.parametrize('version, stale', [(DRBD_8, False), (DRBD_8, True), (DRBD_9, False)])
-def test_stale_state(lab, stale):
+def test_stale_peer_state_forces_resync(lab, stale):
     """Rule U11c: two empty copies are declared complete, and then one hears that the other one is not. Else nothing is copied."""
     lab.standin.stale_state = stale
     a, b = lab.up()
@@ -317,22 +317,22 @@ def test_stale_state(lab, stale):
 
 
 @drbd_8_only
-def test_stale_start(lab):
+def test_stale_peer_is_resynced_before_promotion(lab):
     """Rule U11c: nobody begins to write while DRBD would keep the writes from a copy that takes itself for complete."""
     a, b = lab.up()
     a.end()
     lab.standin.resync_s = 1000
-    lab.standin.locked(a.resource().hear_late_word)()
+    lab.standin.locked(a.resource().receive_late_peer_state)()
     a.start()
     commands = [words[1] for words in a.node.log]
     assert 'invalidate-remote' in commands[:commands.index('primary')], 'it is promoted first'
-    b.wait(copy=PARTIAL)
+    b.wait(copy=INCONSISTENT)
 
 
 @drbd_8_only
 @pytest.mark.parametrize('resync, then', [('Established', 'back'), ('Established', 'away'),
                                           ('Established', 'stopped'), ('StartingSyncS', 'back')])
-def test_stale_writes(lab, resync, then):
+def test_stale_peer_state_loses_no_write(lab, resync, then):
     """Rule U11c: the late word comes while the volume is in use, and the link is lost before any step can run. No write is forgotten."""
     a, b = lab.up()
     a.start()
@@ -340,7 +340,7 @@ def test_stale_writes(lab, resync, then):
     with open(f'{a.folder}/7.lock', 'w', encoding='ascii') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # as a step that takes its time
         a.resource().resync = resync  # StartingSyncS: a start has ordered it, and it has not begun
-        lab.standin.locked(a.resource().hear_late_word)()
+        lab.standin.locked(a.resource().receive_late_peer_state)()
         a.resource().marked = a.resource().left = 4
         lab.write(a, b'alone')
         a.wait(in_sync=0)
@@ -362,7 +362,7 @@ def test_stale_writes(lab, resync, then):
         lab.standin.mend('n1', 'n2')
         a.watch()
     a.wait(in_sync=1)
-    b.wait(copy=WHOLE, in_sync=1)
+    b.wait(copy=CONSISTENT, in_sync=1)
     a.stop()
     b.start()
     assert lab.read(b, 5) == b'alone', f'{then}: an acknowledged write is lost'
@@ -387,7 +387,7 @@ def test_takeover(lab):
     b.allow(link=1)
     a.allowed = {'link': 1}
     a.watch()
-    a.wait(copy=WHOLE, in_sync=1)
+    a.wait(copy=CONSISTENT, in_sync=1)
     b.stop()
     a.start()
     assert lab.read(a, 3) == b'two', 'the wrong copy was overwritten'
@@ -413,7 +413,7 @@ def test_takeover_runs_minimal_commands(lab):
     assert '--noudevsync' in commands[-1], 'it waits for udev'
 
 
-def test_both_restart(lab):
+def test_standalone_writes_reported_after_restart(lab):
     """Who went on alone and lost its power says so as soon as it has its copy: else the older one would be taken for as good."""
     a, b = lab.up()
     a.start()
@@ -428,12 +428,12 @@ def test_both_restart(lab):
     a.node.power_off()
     a.allowed, a.reports = {}, []
     a.watch()
-    a.wait(copy=WHOLE, ahead=1)
-    assert not [r for r in a.reports if r.copy == WHOLE and not r.ahead], \
+    a.wait(copy=CONSISTENT, ahead=1)
+    assert not [r for r in a.reports if r.copy == CONSISTENT and not r.ahead], \
         'it said first that nothing was written alone'
 
 
-def test_cut_off_owner(lab):
+def test_isolated_owner_releases_its_device(lab):
     """An owner that is frozen gives up its device with whoever waits in it, and becomes a copy like any other."""
     a, b = lab.up()
     a.start()
@@ -450,9 +450,9 @@ def test_cut_off_owner(lab):
     b.wait(promoted=1)
     b.allow(link=1)
     lab.standin.mend('n1', 'n2')
-    a.wait(copy=WHOLE)
+    a.wait(copy=CONSISTENT)
     a.allow(link=1)
-    a.wait(copy=WHOLE, in_sync=1)
+    a.wait(copy=CONSISTENT, in_sync=1)
 
 
 def test_resize(lab):
@@ -470,19 +470,19 @@ def test_resize(lab):
     a.allow(link=1, go_on=1)
     b.allowed = {'link': 1}
     b.watch(size=2 * SIZE, thin=False)
-    b.wait(copy=WHOLE, in_sync=1)
+    b.wait(copy=CONSISTENT, in_sync=1)
 
 
-def test_both_lost(lab):
+def test_recreated_replicas_are_not_in_sync(lab):
     """Two copies that are made anew are only complete if nobody ever used the volume."""
     lab.allowed = {'link': 1, 'fresh': 0}
     for agent in lab.agents.values():
         agent.allowed = lab.allowed
         agent.watch()
     for agent in lab.agents.values():
-        agent.wait(copy=PARTIAL, connected=1)
+        agent.wait(copy=INCONSISTENT, connected=1)
     time.sleep(0.3)
-    assert all(a.is_(copy=PARTIAL) for a in lab.agents.values()), \
+    assert all(a.is_(copy=INCONSISTENT) for a in lab.agents.values()), \
         'an empty volume took the place of a lost one'
 
 
@@ -495,12 +495,12 @@ def test_snapshots(lab):
     def snapshot_within_one_hold():
         began = time.monotonic()
         assert a.order(HOLD) == (True, ''), 'writes are not held'
-        assert not a.order(GO_ON, volume=8)[0], 'the command for another volume succeeded'
+        assert not a.order(RESUME_WRITES, volume=8)[0], 'the command for another volume succeeded'
         for agent in (a, b):
             assert agent.order(MAKE_SNAPSHOT, 'monday') == (True, ''), \
                 f'{agent.name} has no snapshot'
         suspended = a.node.tops['holdfast-db']['suspended']
-        if a.order(GO_ON) == (True, ''):
+        if a.order(RESUME_WRITES) == (True, ''):
             assert suspended, 'writes resumed during the hold'
             return True
         # A hold expires after 2 s (HOLD_MS), which a loaded machine can exceed.
@@ -514,14 +514,14 @@ def test_snapshots(lab):
     assert b.order(REMOVE_SNAPSHOT, 'monday') == (True, ''), 'it cannot be removed'
     assert a.order(HOLD)[0], 'writes are not held again'
     wait('the end of the hold', lambda: not a.node.tops['holdfast-db']['suspended'])
-    assert not a.order(GO_ON)[0], 'the hold was over, and nobody says so'
+    assert not a.order(RESUME_WRITES)[0], 'the hold was over, and nobody says so'
     assert a.order(HOLD)[0], 'writes are not held again'
     os.rename(f'{a.node.folder}/mapper/holdfast-db', f'{a.node.folder}/moved')
-    assert 'moved meanwhile' in a.order(GO_ON)[1], 'it is not said that it was stopped'
+    assert 'moved meanwhile' in a.order(RESUME_WRITES)[1], 'it is not said that it was stopped'
     top = a.node.tops.pop('holdfast-db')
-    said = a.order(HOLD)[1]
+    message = a.order(HOLD)[1]
     a.node.tops['holdfast-db'] = top
-    assert 'moved meanwhile' in said, f'it is not said why writes cannot be held: {said}'
+    assert 'moved meanwhile' in message, f'it is not said why writes cannot be held: {message}'
     os.rename(f'{a.node.folder}/moved', f'{a.node.folder}/mapper/holdfast-db')
     a.node.tops['holdfast-db']['suspended'] = True
     with open(f'{a.folder}/7.hold', 'w', encoding='ascii'):  # who held them was killed
@@ -530,7 +530,7 @@ def test_snapshots(lab):
     a.stop()
     for agent in (a, b):
         agent.configure(wanted=KEPT)
-        agent.wait(copy=OLD)
+        agent.wait(copy=STALE)
         agent.configure(wanted=PURGED)
         agent.wait(copy=NONE)
         assert not agent.node.volumes, 'it says that it was removed'
@@ -551,21 +551,21 @@ def test_snapshot_rollback(lab):
         'it does not know its snapshots'
     for agent in (a, b):
         agent.pair(serves=0, back=b'monday')
-    a.start_without()
+    a.start_without_device()
     wait('it to begin', lambda: a.hear() and any(c[0] == 'lvchange' and 'vg0/hf-7.monday' in c for c in a.node.log))
     a.end(kill=True)
     a.watch()
     a.wait_pair(back=1)
-    assert a.is_whole_use() and a.run('look')[0] == 0, 'what uses it would find no device'
+    assert a.is_device_available() and a.run('look')[0] == 0, 'what uses it would find no device'
     a.stop()
     a.wait_pair(back=0)
-    b.start_without()
+    b.start_without_device()
     b.wait_pair(back=1)
     for agent in (a, b):
         agent.pair(serves=1, back=b'')
     assert lab.read(b, 8) == b'old data', f'it has other data: {lab.read(b, 8)}'
     b.wait_pair(back=0)
-    assert b.is_whole_use() and ('dmsetup', 'remove', 'holdfast-db') not in b.node.log, \
+    assert b.is_device_available() and ('dmsetup', 'remove', 'holdfast-db') not in b.node.log, \
         'it was taken away again'
     b.stop()
     a.start()
@@ -591,14 +591,14 @@ def test_split_brain(lab):
         agent.wait(copy=SPLIT)
     assert b.order(DISCARD, 'lost-today')[0], 'it cannot be healed'
     assert a.order(KEEP)[0], 'it cannot be healed'
-    b.wait(copy=WHOLE, in_sync=1)
+    b.wait(copy=CONSISTENT, in_sync=1)
     assert 'vg0/hf-7.lost-today' in b.node.volumes, 'what was overwritten is not kept'
     a.stop()
     b.start()
     assert lab.read(b, 4) == b'mine', 'the wrong copy was kept'
 
 
-def test_killed_watch(lab):
+def test_new_watch_process_adopts_state(lab):
     """The next process finds what the last one left, frozen or not."""
     a, _ = lab.up()
     a.start()
@@ -607,7 +607,7 @@ def test_killed_watch(lab):
     lab.standin.cut('n1', 'n2')
     a.allowed = {'link': 1}
     a.watch()
-    a.wait(promoted=1, frozen=1, copy=WHOLE)
+    a.wait(promoted=1, frozen=1, copy=CONSISTENT)
     a.allow(link=1, go_on=1)
     a.wait(frozen=0)
 
@@ -628,7 +628,7 @@ def test_site_switch(sites):
             agent.pair(uuid=UUID, serves=0, link=1)
         a.wait_pair(up=1, serves=1, connected=1, in_sync=1, whole=1, ahead=0)
         c.wait_pair(up=1, serves=0, connected=1, in_sync=1, whole=1, ahead=0)
-    assert not c.is_whole_use() and c.run('look')[0] == 0, 'the copy can be used'
+    assert not c.is_device_available() and c.run('look')[0] == 0, 'the copy can be used'
     a.lab.write(a, b'two')
     a.stop()
     a.wait_pair(up=0)
@@ -641,7 +641,7 @@ def test_site_switch(sites):
     for agent in (a, b):  # the volume is given to the other site
         agent.pair(serves=0)
     b.wait_pair(serves=0, in_sync=1, ahead=0)
-    assert not b.is_whole_use(), 'both can be used'
+    assert not b.is_device_available(), 'both can be used'
     for agent in (c, d):
         agent.pair(serves=1)
     d.wait_pair(serves=1, in_sync=1)
@@ -650,13 +650,13 @@ def test_site_switch(sites):
         agent.pair(uuid=b'', link=0, serves=1)
     for agent in (b, d):
         agent.wait_pair(up=0)
-        wait('both to have it', agent.is_whole_use)
+        wait('both to have it', agent.is_device_available)
         assert agent.lab.read(agent, 5) == b'three' and 'holdfast-+7' not in agent.node.tops, \
             'the pair is not gone'
 
 
 @pytest.mark.slow
-def test_next_pair(sites):
+def test_new_pairing_replaces_previous_one(sites):
     """A pair follows another one of the same volume at once, under who uses it: nothing of the last one counts."""
     a, b, c, d = sites
     a.start()
@@ -673,7 +673,7 @@ def test_next_pair(sites):
 
 
 @pytest.mark.slow
-def test_frozen_source(sites):
+def test_new_owner_takes_over_site_replication(sites):
     """An owner that is cut off from the other node, and not from the other site, is followed there by the new one."""
     a, b, c, d = sites
     for agent in (a, b):
@@ -697,9 +697,9 @@ def test_frozen_source(sites):
     c.wait_pair(in_sync=1, split=0)
     b.allow(link=1)
     a.lab.standin.mend('n1', 'n2')
-    a.wait(copy=WHOLE)
+    a.wait(copy=CONSISTENT)
     a.allow(link=1)
-    a.wait(copy=WHOLE, in_sync=1)
+    a.wait(copy=CONSISTENT, in_sync=1)
     b.pair(serves=0)
     b.wait_pair(serves=0, in_sync=1)
     c.pair(serves=1)
@@ -736,7 +736,7 @@ def test_site_lost_during_resync(sites):
     for agent in (c, d):
         agent.pair(serves=1)
     c.wait_pair(serves=1)
-    assert c.is_whole_use() and c.lab.read(c, 3) == b'one', 'the last whole state is not back'
+    assert c.is_device_available() and c.lab.read(c, 3) == b'one', 'the last whole state is not back'
 
 
 @pytest.mark.slow
@@ -787,11 +787,11 @@ def test_command_hangs_on_other_site(sites, how):
         else:
             stop = subprocess.Popen(a.command('stop', 'id=7', 'name=db', f'folder={a.folder}'))
         wait(f'the {how} to end the wait', lambda between=between: a.hear() and not between.frozen)
-        assert a.is_whole_use(), 'a stop beside a program that still works'
+        assert a.is_device_available(), 'a stop beside a program that still works'
     if how == 'pause':
         a.wait_pair(serves=1, frozen=0)
     else:
-        assert stop.wait(PATIENCE) == 0 and not a.is_used(), 'it is not stopped'
+        assert stop.wait(TIMEOUT) == 0 and not a.is_used(), 'it is not stopped'
 
 
 @pytest.mark.slow
@@ -843,7 +843,7 @@ def test_other_site_lost(sites):
         agent.wanted |= {'serves': 0, 'link': 0}
         agent.watch()
     for agent in (a, b):
-        agent.wait(copy=WHOLE, in_sync=1)
+        agent.wait(copy=CONSISTENT, in_sync=1)
     a.start()
     a.wait_pair(up=1, serves=0, ahead=0)
     a.pair(link=1)
@@ -918,7 +918,7 @@ def test_command_faults(lab, how):
         a.node.trouble = (how, a.node.count + k)
         started = a.run_until_hung('start')
         hit = a.node.count >= a.node.trouble[1]
-        assert started[0] != 0 or a.is_whole_use(), \
+        assert started[0] != 0 or a.is_device_available(), \
             f'{how} {k}: started, it says: {started}'
         a.node.trouble = None
         a.stop('urgent=true')
@@ -955,7 +955,7 @@ def test_interrupted_stop(lab):
         if again:
             a.wait(promoted=1)
             time.sleep(6)  # longer than it takes to be noticed
-            assert a.is_whole_use(), 'what was started again is given up'
+            assert a.is_device_available(), 'what was started again is given up'
             a.end()
             a.stop()
     wait('the rest of its stop', lambda: a.hear() and not a.is_used())

@@ -15,15 +15,15 @@ import tempfile
 import time
 
 from harness import BUILD
-from standin import Standin
+from standin import FakeStorage
 
 PROGRAM = f'{BUILD}/bin/holdfast-volume'
-PATIENCE = 60
+TIMEOUT = 60
 SIZE = 8 << 20
-SETTINGS, CLEARANCE, ORDER, PAIR, REPORT, SNAPSHOT, DONE, PAIR_REPORT = range(8)
+SETTINGS, DIRECTIVE, ORDER, PAIR, REPORT, SNAPSHOT, DONE, PAIR_REPORT = range(8)
 IN_USE, KEPT, PURGED = range(3)
-UNKNOWN, NONE, WHOLE, OLD, PARTIAL, FAILED, SPLIT = range(7)
-HOLD, MAKE_SNAPSHOT, GO_ON, REMOVE_SNAPSHOT, DISCARD, KEEP, LET_GO, FIT, MOUNT, CHECK = range(10)
+UNKNOWN, NONE, CONSISTENT, STALE, INCONSISTENT, FAILED, SPLIT = range(7)
+HOLD, MAKE_SNAPSHOT, RESUME_WRITES, REMOVE_SNAPSHOT, DISCARD, KEEP, RELEASE, FIT, MOUNT, CHECK = range(10)
 
 
 # ---- include/volume.h ----
@@ -39,7 +39,7 @@ def text(n):
 Side = struct('Side', ('name', text(32)), ('address', ctypes.c_uint8 * 128))
 Settings = struct('Settings', 'kind:b', 'index:b', 'n:b', 'wanted:b', 'id:i', 'bytes:q', ('name', text(32)), ('group', text(64)),
                   ('pool', text(64)), ('copy', Side * 2), ('secret', text(64)), 'moved:q', 'first:b', 'link:b')
-Clearance = struct('Clearance', 'kind:b', 'id:i', 'number:i', 'change:i', 'go_on:b', 'link:b', 'leaves:b', 'fresh:b')
+Directive = struct('Clearance', 'kind:b', 'id:i', 'number:i', 'change:i', 'go_on:b', 'link:b', 'leaves:b', 'fresh:b')
 Report = struct('Report', 'kind:b', 'copy:b', 'id:i', 'change:i', 'clearance:i', 'promoted:b', 'there:b', 'frozen:b', 'ahead:b', 'connected:b',
                 'in_sync:b', 'percent:b', 'behind_bytes:q', 'left_us:q', 'bytes:q', 'pool_bytes:q', 'pool_free:q', ('problem', text(160)))
 Pair = struct('Pair', 'kind:b', 'serves:b', 'id:i', ('uuid', text(37)), 'first:b', 'link:b', 'sync:b', 'wait:b', 'discard:b',
@@ -56,7 +56,7 @@ class Failure(AssertionError):
 
 
 def wait(what, fact):
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + TIMEOUT
     while not (result := fact()):
         if time.monotonic() > end:
             raise Failure(f'timed out waiting for {what}')
@@ -80,13 +80,13 @@ class Agent:
     def command(self, *args):
         return ['unshare', '-m', 'sh', '-c', f'{self.node.mounts()} exec "$@"', 'sh', PROGRAM, *args]
 
-    def run(self, action, *words, limit=PATIENCE):
+    def run(self, action, *words, limit=TIMEOUT):
         """Exit status and what it says; a status of None: it was killed after the limit."""
         args = self.command(action, 'id=7', 'name=db', f'folder={self.folder}', *words)
         with subprocess.Popen(args, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True) as p:
             try:
-                said, _ = p.communicate(timeout=limit)
-                return p.returncode, said.strip()
+                output, _ = p.communicate(timeout=limit)
+                return p.returncode, output.strip()
             except subprocess.TimeoutExpired:
                 p.kill()
                 return None, 'killed'
@@ -103,18 +103,18 @@ class Agent:
                 p.kill()
 
     def start(self, *words):
-        status, said = self.run('start', *words)
-        assert status == 0, f'{self.name}: start: {status}, {said}'
+        status, output = self.run('start', *words)
+        assert status == 0, f'{self.name}: start: {status}, {output}'
         assert self.is_used(), f'{self.name}: started, and not in use'
 
-    def start_without(self):
+    def start_without_device(self):
         """Its device is not to be used."""
-        status, said = self.run('start')
-        assert status == 0 and not self.is_whole_use(), f'{self.name}: start: {status}, {said}'
+        status, output = self.run('start')
+        assert status == 0 and not self.is_device_available(), f'{self.name}: start: {status}, {output}'
 
     def stop(self, *words):
-        status, said = self.run('stop', *words)
-        assert status == 0, f'{self.name}: stop: {status}, {said}'
+        status, output = self.run('stop', *words)
+        assert status == 0, f'{self.name}: stop: {status}, {output}'
         assert not self.is_used(), f'{self.name}: stopped, and still in use'
 
     def resource(self):
@@ -124,7 +124,7 @@ class Agent:
         r = self.resource()
         return bool(r and r.role == 'Primary' or 'holdfast-db' in self.node.tops)
 
-    def is_whole_use(self):
+    def is_device_available(self):
         r = self.resource()
         return bool(r and r.role == 'Primary' and 'holdfast-db' in self.node.tops and
                     os.path.islink(f'{self.node.folder}/holdfast/volume/db'))
@@ -225,7 +225,7 @@ class Agent:
     def answer(self):
         if self.allowed and self.report:
             self.clearances += 1
-            self.socket.send(bytes(Clearance(kind=CLEARANCE, id=7, number=self.clearances, change=self.report.change, **self.allowed)))
+            self.socket.send(bytes(Directive(kind=DIRECTIVE, id=7, number=self.clearances, change=self.report.change, **self.allowed)))
 
     def order(self, what, name='', force=False, volume=7):
         self.orders += 1
@@ -253,7 +253,7 @@ class Agent:
 class Lab:
     def __init__(self, version):
         self.folder = tempfile.mkdtemp(prefix='hf-volume-', dir='/tmp')
-        self.standin = Standin(self.folder, ['n1', 'n2'], version, BUILD)
+        self.standin = FakeStorage(self.folder, ['n1', 'n2'], version, BUILD)
         self.agents = {}
         for name in ('n1', 'n2'):
             self.agents[name] = Agent(self, name)
@@ -274,7 +274,7 @@ class Lab:
             agent.allowed = self.allowed
             agent.watch(**settings)
         for agent in self.agents.values():
-            agent.wait(copy=WHOLE, connected=1, in_sync=1, frozen=0)
+            agent.wait(copy=CONSISTENT, connected=1, in_sync=1, frozen=0)
         return self.agents.values()
 
     def write(self, agent, data):

@@ -3,32 +3,32 @@
 import ipaddress
 import re
 
-from target import Settings, address_of, clean_name, is_text, seconds_text
+from target import Settings, parse_unicast_address, sanitize_name, is_valid_config_text, format_config_duration
 
-CLUSTER_FS_WHY = 'file systems that several nodes mount at once are not supported, nor what they need'
-TOOLS_WHY = 'this agent needs a running Pacemaker'
+CLUSTER_FS_REASON = 'file systems that several nodes mount at once are not supported, nor what they need'
+NEEDS_PACEMAKER_REASON = 'this agent needs a running Pacemaker'
 
 # Agents that do nothing without Pacemaker, by name.
-WITHOUT = {
+UNSUPPORTED_AGENTS = {
     **dict.fromkeys(('controld', 'o2cb', 'clvm', 'clvmd', 'cmirrord', 'lvmlockd', 'gfs2', 'EvmsSCC', 'Evmsd', 'dlm'),
-                    CLUSTER_FS_WHY),
+                    CLUSTER_FS_REASON),
     **dict.fromkeys((
         'galera', 'rabbitmq-cluster', 'rabbitmq-server-ha', 'azure-events', 'azure-events-az', 'azure-sap-zone', 'podman-etcd', 'ovndb-servers',
         'sg_persist', 'mpathpersist', 'NovaEvacuate', 'NovaCompute', 'SAPHana', 'SAPHanaController', 'SAPHanaTopology',
-        'SAPHanaFilesystem'), TOOLS_WHY),
+        'SAPHanaFilesystem'), NEEDS_PACEMAKER_REASON),
     **dict.fromkeys(('NodeUtilization', 'SysInfo', 'HealthCPU', 'HealthIOWait', 'HealthSMART', 'attribute', 'machine-info',
                      'storage-mon', 'ovsmonitor', 'openstack-info', 'lxd-info', 'diskd', 'ifspeed', 'Stateful-attribute'),
                     'this agent only sets attributes that Pacemaker uses. Use a monitor'),
     'ClusterMon': "Holdfast reports by itself. Use 'holdfast events', or notify of a group",
     'remote': 'remote nodes are not supported. Install Holdfast there too, and add it to nodes',
 }
-HARMLESS = ('ClusterMon',)  # nothing needs them
+HARMLESS_AGENTS = ('ClusterMon',)  # nothing needs them
 NETWORK_FS = {'nfs', 'nfs4', 'cifs', 'smb3', 'smbfs', 'glusterfs', 'ceph', 'lustre', 'tmpfs', 'none', 'bind', 'overlay', 'fuse'}
-UNITS = ('service', 'socket', 'mount', 'automount', 'swap', 'target', 'path', 'timer')
+UNIT_TYPES = ('service', 'socket', 'mount', 'automount', 'swap', 'target', 'path', 'timer')
 ROOT_ONLY = 'owner root, mode 0600'
 
 
-class Lost(Exception):
+class NotImportable(Exception):
     """Why a resource is not carried over. harmless: nothing that needs it misses it."""
 
     def __init__(self, why, harmless=False):
@@ -36,7 +36,7 @@ class Lost(Exception):
         self.harmless = harmless
 
 
-def seconds(text):
+def parse_duration(text):
     """A duration as Pacemaker writes it, in seconds; or None."""
     text = (text or '').strip()
     plain = re.fullmatch(r'(\d{1,12}(?:\.\d{1,9})?)\s*(us|usec|ms|msec|s|sec|m|min|h|hr|)', text, re.I | re.A)
@@ -48,7 +48,7 @@ def seconds(text):
     return sum(int(n or 0) * size for n, size in zip(iso.groups(), (86400, 3600, 60, 1))) if iso else None
 
 
-def is_secret(name):
+def is_secret_name(name):
     """As the configuration judges it (config/secret.c)."""
     name = name.lower()
     if name.endswith(('_file', '_script', '_path', '-file', '-script', '-path')):
@@ -57,20 +57,20 @@ def is_secret(name):
         'passw', 'passphrase', 'passcode', 'secret', 'community', 'token', 'apikey', 'credential'))
 
 
-def has_secret(value):
-    return bool(re.search(r'://[^/]*@', value)) or any(is_secret(name) for name in re.findall(r'([\w-]+)=.', value, re.A))
+def contains_secret(value):
+    return bool(re.search(r'://[^/]*@', value)) or any(is_secret_name(name) for name in re.findall(r'([\w-]+)=.', value, re.A))
 
 
-def put_parameters(made, owner, options, note):
+def convert_parameters(made, owner, options, note):
     """All options as parameters; secrets become files."""
     parameters, secrets = Settings(), Settings()
     for name in list(options):
         node = options[name]
         value = options.take(name)
-        if not re.fullmatch(r'[A-Za-z0-9_-]{1,63}', name) or not is_text(value, lines=True) or len(value) > 1023:
+        if not re.fullmatch(r'[A-Za-z0-9_-]{1,63}', name) or not is_valid_config_text(value, lines=True) or len(value) > 1023:
             note(node, 'neither its name nor its value may have control characters, or be that long', True)
-        elif is_secret(name) or has_secret(value):
-            path = f'/etc/holdfast/{clean_name(owner)}.{name}.secret'
+        elif is_secret_name(name) or contains_secret(value):
+            path = f'/etc/holdfast/{sanitize_name(owner)}.{name}.secret'
             secrets[name] = path
             note(node, f'secrets are not imported. Write the value into {path} on every node ({ROOT_ONLY})', False)
         else:
@@ -83,20 +83,20 @@ def put_parameters(made, owner, options, note):
 
 # ---- by agent ----
 
-def prefix_of(mask):
+def parse_prefix_length(mask):
     try:
         return ipaddress.ip_network(f'0.0.0.0/{mask}').prefixlen if '.' in mask else int(mask)
     except ValueError:
         return None
 
 
-def make_address(made, options, note):
+def convert_ipaddr_to_fip(made, options, note):
     text = options.peek('ip') or options.peek('ipv6addr') or ''
     address, _, prefix = text.partition('/')
     nic = options.peek('nic', '').partition(':')[0]
     prefix = prefix or options.peek('cidr_netmask') or options.peek('netmask') or ''
-    length = prefix_of(prefix) if prefix else None
-    if not address_of(address) or nic == 'lo' or (prefix and length is None) or options.peek('clusterip_hash'):
+    length = parse_prefix_length(prefix) if prefix else None
+    if not parse_unicast_address(address) or nic == 'lo' or (prefix and length is None) or options.peek('clusterip_hash'):
         return False
     made['type'] = 'fip'
     made['address'] = address + (f'/{length}' if prefix else '')
@@ -107,10 +107,10 @@ def make_address(made, options, note):
     return True
 
 
-def make_disk(made, options, note):
+def convert_filesystem_to_disk(made, options, note):
     device, fstype = options.peek('device', '').strip(), options.peek('fstype', '').strip().lower()
     if fstype in ('gfs2', 'gfs', 'ocfs2'):
-        raise Lost(CLUSTER_FS_WHY)
+        raise NotImportable(CLUSTER_FS_REASON)
     tag = re.fullmatch(r'-([LU])\s*(\S+)', device)
     if tag:
         device = f'{"LABEL" if tag.group(1) == "L" else "UUID"}={tag.group(2)}'
@@ -131,38 +131,38 @@ def make_disk(made, options, note):
     return True
 
 
-def source_address_of(made, resources):
+def find_fip_for_ipsrcaddr(made, resources):
     """The floating IP among `resources` whose key `source` can replace this IPsrcaddr, or None."""
     parameters = made.get('parameters', {})
     if (made.get('agent') != 'heartbeat:IPsrcaddr' or parameters.get('table', '') not in ('', 'main')
             or parameters.get('destination', '') not in ('', '0.0.0.0/0', '::/0')):
         return None
-    address = address_of(parameters.get('ipaddress'))
+    address = parse_unicast_address(parameters.get('ipaddress'))
     return next((r for r in resources if r['type'] == 'fip'
-                 and address_of(r['address'].partition('/')[0]) == address), None)
+                 and parse_unicast_address(r['address'].partition('/')[0]) == address), None)
 
 
-OF_OURS = {'IPaddr2': make_address, 'IPaddr': make_address, 'IPv6addr': make_address, 'Filesystem': make_disk}
+NATIVE_CONVERTERS = {'IPaddr2': convert_ipaddr_to_fip, 'IPaddr': convert_ipaddr_to_fip, 'IPv6addr': convert_ipaddr_to_fip, 'Filesystem': convert_filesystem_to_disk}
 
 
-def make_ocf(made, provider, agent, options, note):
-    if agent in WITHOUT:
-        raise Lost(WITHOUT[agent], agent in HARMLESS or 'only sets attributes' in WITHOUT[agent])
-    if provider == 'heartbeat' and agent in OF_OURS and OF_OURS[agent](made, options, note):
+def convert_ocf_resource(made, provider, agent, options, note):
+    if agent in UNSUPPORTED_AGENTS:
+        raise NotImportable(UNSUPPORTED_AGENTS[agent], agent in HARMLESS_AGENTS or 'only sets attributes' in UNSUPPORTED_AGENTS[agent])
+    if provider == 'heartbeat' and agent in NATIVE_CONVERTERS and NATIVE_CONVERTERS[agent](made, options, note):
         return
     if not re.fullmatch(r'[A-Za-z0-9_.-]+', provider or '') or not re.fullmatch(r'[A-Za-z0-9_.-]+', agent or ''):
-        raise Lost('there can be no such agent')
+        raise NotImportable('there can be no such agent')
     made['type'], made['agent'] = 'ocf', f'{provider}:{agent}'
-    put_parameters(made, made['name'], options, note)
+    convert_parameters(made, made['name'], options, note)
 
 
-def make_unit(made, name):
-    if not re.search(rf'\.({"|".join(UNITS)})$', name):
+def convert_systemd_resource(made, name):
+    if not re.search(rf'\.({"|".join(UNIT_TYPES)})$', name):
         name += '.service'
     made['type'], made['unit'] = 'systemd', name
 
 
-def make_script(made, name, options, note):
+def convert_lsb_resource(made, name, options, note):
     path = name if name.startswith('/') else f'/etc/init.d/{name}'
     made['type'], made['start'], made['stop'] = 'exec', [path, 'start'], [path, 'stop']
 
@@ -174,37 +174,37 @@ REFUSED_CLASSES = {
 }
 
 
-def make_resource(name, kind, provider, agent, options, note):
+def convert_primitive(name, kind, provider, agent, options, note):
     """The resource without limits and dependencies; raises Lost."""
     made = Settings(type='', name=name)
     if kind == 'ocf':
-        make_ocf(made, provider, agent, options, note)
+        convert_ocf_resource(made, provider, agent, options, note)
     elif kind == 'systemd':
-        make_unit(made, agent)
+        convert_systemd_resource(made, agent)
     elif kind == 'service':
-        make_unit(made, agent)
+        convert_systemd_resource(made, agent)
         note(None, 'taken for a unit of systemd', False)
     elif kind == 'lsb':
-        make_script(made, agent, options, note)
+        convert_lsb_resource(made, agent, options, note)
         note(None, 'if systemd has a unit of this name, use type "systemd" instead: it notices when the service fails', False)
     else:
-        raise Lost(REFUSED_CLASSES.get(kind, f'resources of class "{kind}" are not supported'))
+        raise NotImportable(REFUSED_CLASSES.get(kind, f'resources of class "{kind}" are not supported'))
     return made
 
 
-def make_drbd(name, options):
+def convert_promotable_drbd(name, options):
     """One that Pacemaker promotes."""
     resource = options.take('drbd_resource')
     if not re.fullmatch(r'[A-Za-z0-9_.-]+', resource or ''):
-        raise Lost('the name of the DRBD resource is missing (drbd_resource)')
+        raise NotImportable('the name of the DRBD resource is missing (drbd_resource)')
     options.take('drbdconf')
     return Settings(type='exec', name=name, start=['/usr/sbin/drbdadm', 'primary', resource],
                     stop=['/usr/sbin/drbdadm', 'secondary', resource], start_retries=20)  # until it has noticed that the other node is gone
 
 
 # Limits of ours, by type: start from, stop from, up to.
-LIMITS = {'fip': (2, 1, 3600), 'exec': (1, 1, 86400), 'systemd': (1, 1, 86400), 'ocf': (1, 1, 86400), 'disk': (5, 5, 86400)}
-CHECKED = {
+TIMEOUT_LIMITS = {'fip': (2, 1, 3600), 'exec': (1, 1, 86400), 'systemd': (1, 1, 86400), 'ocf': (1, 1, 86400), 'disk': (5, 5, 86400)}
+MONITOR_OP_REASONS = {
     'ocf': 'the resource agent is asked as often as it advises. For another interval use a monitor of type "script"',
     'fip': 'Holdfast watches the address by itself',
     'disk': 'Holdfast watches the file system by itself',
@@ -213,14 +213,14 @@ CHECKED = {
 }
 
 
-def put_operations(made, operations, default, fenced, note):
+def convert_operation_timeouts(made, operations, default, fenced, note):
     """Time limits of start and stop. All other operations are listed."""
-    low_start, low_stop, high = LIMITS[made['type']]
+    low_start, low_stop, high = TIMEOUT_LIMITS[made['type']]
     for name, low in (('start', low_start), ('stop', low_stop)):
         own = operations.get(name)
-        limit = seconds(own.get('timeout') if own else None) or default
+        limit = parse_duration(own.get('timeout') if own else None) or default
         if limit:
-            made[f'{name}_timeout'] = seconds_text(min(max(limit, low), high))
+            made[f'{name}_timeout'] = format_config_duration(min(max(limit, low), high))
     for operation in operations.values():
         name, fail = operation.get('name'), operation.get('on-fail') or operation.get('on_fail')
         if name == 'stop' and fail == 'fence':
@@ -231,17 +231,17 @@ def put_operations(made, operations, default, fenced, note):
         made['on_stop_failure'] = 'reboot'
 
 
-def put_roles(made, operations):
+def convert_promotable_operations(made, operations):
     """Of one that is promoted: a promotion has the time of a start, a demotion that of a stop."""
     made['everywhere'] = True
     intervals = []
     for operation in operations.values():
-        name, limit = operation.get('name'), seconds(operation.get('timeout'))
+        name, limit = operation.get('name'), parse_duration(operation.get('timeout'))
         operation.used = operation.used or name in ('monitor', 'promote', 'demote', 'notify')
-        if name == 'monitor' and seconds(operation.get('interval')):
-            intervals.append(seconds(operation.get('interval')))
+        if name == 'monitor' and parse_duration(operation.get('interval')):
+            intervals.append(parse_duration(operation.get('interval')))
         like = {'promote': 'start', 'demote': 'stop'}.get(name)
-        if like and limit and limit > (seconds(made.get(f'{like}_timeout')) or 60):
-            made[f'{like}_timeout'] = seconds_text(min(limit, LIMITS['ocf'][2]))
+        if like and limit and limit > (parse_duration(made.get(f'{like}_timeout')) or 60):
+            made[f'{like}_timeout'] = format_config_duration(min(limit, TIMEOUT_LIMITS['ocf'][2]))
     if intervals:
-        made['monitor_interval'] = seconds_text(min(max(min(intervals), 1), 3600))
+        made['monitor_interval'] = format_config_duration(min(max(min(intervals), 1), 3600))

@@ -17,22 +17,22 @@ import here
 import listen
 from clusterpro import Clusterpro
 from keepalived import Keepalived
-from owners import Owners, length
+from owners import OwnershipTracker, format_duration
 from pacemaker import Pacemaker
-from repair import check, settle
-from target import List, Refused, Said, plain
+from repair import run_config_check, validate_and_repair
+from target import ImportReport, ImportRejected, Commented, mask_control_chars
 
-CALM, FOUND, DENIED = 0, 1, 77
-OCF = '/usr/lib/ocf/resource.d'
-CHECK_TIME = 60  # seconds at most
+EXIT_NO_FINDINGS, EXIT_FINDINGS, EXIT_DENIED = 0, 1, 77
+OCF_AGENT_DIR = '/usr/lib/ocf/resource.d'
+CHECK_TIMEOUT_S = 60  # seconds at most
 CHECK_USER = 'keepalived_script'  # who runs the checks of keepalived, if there is such a user
 
 
-def bare(value):
-    return value.value if isinstance(value, Said) else value
+def unwrap_value(value):
+    return value.value if isinstance(value, Commented) else value
 
 
-def stamp(at):
+def monotonic_to_datetime(at):
     """Wall time of a monotonic one."""
     return datetime.datetime.fromtimestamp(at - time.monotonic() + time.time()).astimezone()
 
@@ -48,7 +48,7 @@ def keepalived_version():
     return found and tuple(map(int, found.groups()))
 
 
-class Checks:
+class HealthCheckAudit:
     """Of the old cluster: which can never have worked here."""
 
     def __init__(self, source, config, run):
@@ -59,77 +59,77 @@ class Checks:
         default = next((line.value('script_user') for root in getattr(source, 'roots', []) for line in root.all('global_defs')
                         if line.value('script_user')), CHECK_USER)
         for monitor in config.get('monitors', []):
-            if monitor['type'] == 'script' and here.name() in monitor.get('nodes', [here.name()]):
-                self.look(monitor['name'], monitor['command'], monitor.get('user', default))
+            if monitor['type'] == 'script' and here.local_host_name() in monitor.get('nodes', [here.local_host_name()]):
+                self.audit_script_check(monitor['name'], monitor['command'], monitor.get('user', default))
         for resource in (resource for group in config['groups'] for resource in group['resources'] if resource['type'] == 'ocf'):
-            path = os.path.join(OCF, *bare(resource['agent']).split(':')[-2:])
-            self.add(resource['name'], path, self.obstacle(path))
+            path = os.path.join(OCF_AGENT_DIR, *unwrap_value(resource['agent']).split(':')[-2:])
+            self.add_finding(resource['name'], path, self.find_program_problem(path))
 
-    def add(self, name, program, problem):
-        self.found.append({'name': bare(name), 'program': program, 'problem': problem})
+    def add_finding(self, name, program, problem):
+        self.found.append({'name': unwrap_value(name), 'program': program, 'problem': problem})
 
-    def more(self, problems):
+    def merge_problems(self, problems):
         """What Pacemaker itself knows of them."""
         for name, problem in problems.items():
             known = next((one for one in self.found if one['name'] == name), None)
             if known:
                 known['problem'] = known['problem'] or problem
             else:
-                self.add(name, None, problem)
+                self.add_finding(name, None, problem)
 
     @staticmethod
-    def obstacle(program):
+    def find_program_problem(program):
         if not os.path.exists(program):
             return f'{program} does not exist'
         return None if os.path.isfile(program) and os.access(program, os.X_OK) else f'{program} is not executable'
 
-    def look(self, name, words, user):
+    def audit_script_check(self, name, words, user):
         program = next((word for word in (words[2].split() if words[:2] == ['/bin/sh', '-c'] else words) if word != '/usr/bin/env'), '')
-        problem = self.obstacle(program) if program.startswith('/') else None
+        problem = self.find_program_problem(program) if program.startswith('/') else None
         if self.no_links and words[0].startswith('/') and os.path.realpath(os.path.dirname(words[0])) != os.path.dirname(words[0]):
             problem = problem or f'this version of keepalived ignores it, because a folder of {words[0]} is a symbolic link'
-        self.add(name, program, problem or (self.try_once(words, user) if self.run else None))
+        self.add_finding(name, program, problem or (self.run_check_once(words, user) if self.run else None))
 
     @staticmethod
-    def try_once(words, user):
+    def run_check_once(words, user):
         """As keepalived does it."""
         try:
-            who = pwd.getpwnam(user)
-            rights = {'user': who.pw_uid, 'group': who.pw_gid, 'extra_groups': []}
+            account = pwd.getpwnam(user)
+            credentials = {'user': account.pw_uid, 'group': account.pw_gid, 'extra_groups': []}
         except KeyError:
-            rights = {}
+            credentials = {}
         try:
             status = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, cwd='/',
-                                    timeout=CHECK_TIME, check=False, start_new_session=True, **rights).returncode
+                                    timeout=CHECK_TIMEOUT_S, check=False, start_new_session=True, **credentials).returncode
         except subprocess.TimeoutExpired:
-            return f'it did not end within {CHECK_TIME} s'
+            return f'it did not end within {CHECK_TIMEOUT_S} s'
         except OSError as error:
             return f'it cannot be run: {error.strerror}'
         return f'it failed now, with exit status {status}' if status else None
 
 
-class Beside:
+class Observer:
     def __init__(self, files, in_json, run_checks):
-        self.in_json, notes = in_json, List()
-        loaded = [(path, command.load(path)) for path in files] or command.find_own()
+        self.in_json, notes = in_json, ImportReport()
+        loaded = [(path, command.read_input_file(path)) for path in files] or command.load_local_cluster_config()
         try:
-            source = command.find_source(loaded, notes, True)
+            source = command.select_converter(loaded, notes, True)
             config = source.convert()
-        except Refused as error:
-            raise command.Failed(command.ERRORS, error.file or loaded[0][0], plain(error.text), error.line) from None
+        except ImportRejected as error:
+            raise command.Failed(command.EXIT_ERRORS, error.file or loaded[0][0], mask_control_chars(error.text), error.line) from None
         addresses = [resource for group in config['groups'] for resource in group['resources'] if resource['type'] == 'fip']
         if not addresses and not (isinstance(source, Pacemaker) and config['groups']):
-            raise command.Failed(command.ERRORS, loaded[0][0], 'this cluster has no floating IP, so there is nothing to follow')
-        self.names = {address: bare(node['name']) for node in config.get('nodes', []) for address in bare(node.get('links', []))}
-        self.owners = [Owners(address, self.teller_of(address)) for address in
-                       dict.fromkeys(bare(one['address']).partition('/')[0] for one in addresses)]
-        interfaces = {bare(one['address']).partition('/')[0]: bare(one.get('interface')) for one in addresses}
-        self.checks = Checks(source, config, run_checks)
-        self.groups = crmmon.Groups(source, self.teller) if isinstance(source, Pacemaker) else None
+            raise command.Failed(command.EXIT_ERRORS, loaded[0][0], 'this cluster has no floating IP, so there is nothing to follow')
+        self.names = {address: unwrap_value(node['name']) for node in config.get('nodes', []) for address in unwrap_value(node.get('links', []))}
+        self.owners = [OwnershipTracker(address, self.make_address_printer(address)) for address in
+                       dict.fromkeys(unwrap_value(one['address']).partition('/')[0] for one in addresses)]
+        interfaces = {unwrap_value(one['address']).partition('/')[0]: unwrap_value(one.get('interface')) for one in addresses}
+        self.checks = HealthCheckAudit(source, config, run_checks)
+        self.groups = crmmon.PacemakerTracker(source, self.make_event_printer) if isinstance(source, Pacemaker) else None
         self.followed = self.groups.followed if self.groups else []
         self.tool = os.path.join(os.path.dirname(os.path.abspath(sys.argv[0])), 'holdfast-tool')
-        self.config = settle(self.tool, source, config)[0].text()
-        budget = (check(self.tool, self.config) or {}).get('budget', {}) if len(config['nodes']) > 1 else {}
+        self.config = validate_and_repair(self.tool, source, config)[0].text()
+        budget = (run_config_check(self.tool, self.config) or {}).get('budget', {}) if len(config['nodes']) > 1 else {}
         self.expected = [{'group': group['name'], 'typical': group['outage']['typical_us'] / 1e6, 'worst': group['outage']['worst_us'] / 1e6}
                          for group in budget.get('groups', [])]
         self.lost, self.to_check = notes.count(True), notes.count(False)
@@ -137,24 +137,24 @@ class Beside:
         try:
             self.listener = listen.Listener(self.owners, interfaces)
         except PermissionError:
-            raise command.Failed(DENIED, 'this node', 'only root can see who has an address') from None
+            raise command.Failed(EXIT_DENIED, 'this node', 'only root can see who has an address') from None
 
     # ---- as it happens ----
 
-    def teller(self, what):
+    def make_event_printer(self, what):
         def say(at, text):
             if not self.in_json:
-                print(f'{stamp(at):%Y-%m-%d %H:%M:%S.%f}'[:-3], f'{what}: {text}', flush=True)
+                print(f'{monotonic_to_datetime(at):%Y-%m-%d %H:%M:%S.%f}'[:-3], f'{what}: {text}', flush=True)
         return say
 
-    def teller_of(self, address):
-        say = self.teller(address)
-        return lambda at, text, *machines: say(at, text.format(*map(self.name, machines)))
+    def make_address_printer(self, address):
+        say = self.make_event_printer(address)
+        return lambda at, text, *machines: say(at, text.format(*map(self.machine_name, machines)))
 
-    def name(self, machine):
+    def machine_name(self, machine):
         """Of a node, if it is known; else its address."""
         if machine is None or machine == listen.HERE:
-            return machine and here.name()
+            return machine and here.local_host_name()
         if isinstance(machine, str):  # of Pacemaker
             return machine
         mac = ':'.join(f'{byte:02x}' for byte in machine)
@@ -172,16 +172,16 @@ class Beside:
             signal.signal(number, stop)
         self.began = self.listener.began
         if not self.in_json:
-            print(f'following {self.kind} on {here.name()}{f" for {length(seconds)}" if seconds else ""}. To end: Ctrl-C', flush=True)
+            print(f'following {self.kind} on {here.local_host_name()}{f" for {format_duration(seconds)}" if seconds else ""}. To end: Ctrl-C', flush=True)
             for address in self.listener.unseen:
                 print(f'{address}: not followed, because this node has no other address on that interface')
-        self.listener.greet(self.names)
+        self.listener.probe_node_addresses(self.names)
         if self.groups:
             self.groups.poll.start()
         while not self.stopped and (seconds is None or time.monotonic() - self.began < seconds):
-            self.listener.step()
+            self.listener.process_events()
             if self.groups:
-                self.groups.step()
+                self.groups.process_events()
         self.ended = time.monotonic()
         for one in self.owners:
             one.finish(self.ended)
@@ -189,25 +189,25 @@ class Beside:
         self.foreseen = []
         if self.groups:
             self.groups.finish(self.ended)
-            self.checks.more(self.groups.problems())
-            self.foreseen = foresight.foresee(self.tool, self.config, self.followed, self.groups.names)
+            self.checks.merge_problems(self.groups.problems())
+            self.foreseen = foresight.predict_holdfast_outcomes(self.tool, self.config, self.followed, self.groups.names)
         self.checks = self.checks.found
 
     # ---- at the end ----
 
     def as_json(self):
         def when(at):
-            return stamp(at).isoformat(timespec='milliseconds')
+            return monotonic_to_datetime(at).isoformat(timespec='milliseconds')
 
         def nobody(change, **more):
             at, seconds, before, after = change
-            return {'since': when(at), 'seconds': round(seconds, 3), 'before': self.name(before), 'after': self.name(after), **more}
+            return {'since': when(at), 'seconds': round(seconds, 3), 'before': self.machine_name(before), 'after': self.machine_name(after), **more}
 
         def two(found):
             at, seconds, *machines = found
-            return {'since': when(at), 'seconds': round(seconds, 3), 'nodes': [self.name(machine) for machine in machines]}
+            return {'since': when(at), 'seconds': round(seconds, 3), 'nodes': [self.machine_name(machine) for machine in machines]}
         return json.dumps({
-            'schema': 1, 'cluster': self.kind, 'node': here.name(), 'since': when(self.began), 'seconds': round(self.ended - self.began, 3),
+            'schema': 1, 'cluster': self.kind, 'node': here.local_host_name(), 'since': when(self.began), 'seconds': round(self.ended - self.began, 3),
             'addresses': [{
                 'address': one.address, 'followed': one.address not in self.listener.unseen,
                 'nobody': [nobody(change) for change in one.changes], 'two': [two(found) for found in one.both]} for one in self.owners],
@@ -219,41 +219,41 @@ class Beside:
             'checks': self.checks, 'holdfast': self.expected, 'config': self.config, 'not_imported': self.lost, 'to_check': self.to_check
         }, indent=2, ensure_ascii=False)
 
-    def report(self):
+    def print_report(self):
         print(f'\nThe configuration that Holdfast would use (settings not imported: {self.lost}, settings to check: {self.to_check}. '
               'To list them: holdfast import):\n')
         print(self.config)
-        print(f'Seen from {here.name()} in {length(self.ended - self.began)}:')
+        print(f'Seen from {here.local_host_name()} in {format_duration(self.ended - self.began)}:')
         for one in self.owners + [group.owners for group in self.followed]:
             moved = [seconds for _, seconds, before, after in one.changes if before and after and before != after]
             away = [seconds for _, seconds, before, after in one.changes if not before or not after or before == after]
-            found = [told(moved, 'failover{s}, without an owner for {longest}'), told(away, '{times} without an owner, for {longest}'),
-                     told([seconds for _, seconds, *_ in one.both], '{times} with two owners, for {longest}')]
-            calm = 'not followed' if one.address in self.listener.unseen else 'always one owner' if one.owner else 'did not run'
-            print(f'  {one.address}: {"; ".join(filter(None, found)) or calm}')
+            found = [format_count_and_longest(moved, 'failover{s}, without an owner for {longest}'), format_count_and_longest(away, '{times} without an owner, for {longest}'),
+                     format_count_and_longest([seconds for _, seconds, *_ in one.both], '{times} with two owners, for {longest}')]
+            uneventful = 'not followed' if one.address in self.listener.unseen else 'always one owner' if one.owner else 'did not run'
+            print(f'  {one.address}: {"; ".join(filter(None, found)) or uneventful}')
         for one in self.checks:
             if one['problem']:
                 print(f'  check {one["name"]} does not work: {one["problem"]}')
         if self.expected:
             print('With Holdfast, if a node fails:')
         for group in self.expected:
-            print(f'  {group["group"]}: without service for {length(group["typical"])}, at most {length(group["worst"])}')
-        told_by = [(change[0], one.name, text) for one, texts in zip(self.followed, self.foreseen)
+            print(f'  {group["group"]}: without service for {format_duration(group["typical"])}, at most {format_duration(group["worst"])}')
+        predictions = [(change[0], one.name, text) for one, texts in zip(self.followed, self.foreseen)
                    for change, text in zip(one.owners.changes, texts) if text]
-        if told_by:
+        if predictions:
             print('What Holdfast would have done:')
-        for at, name, text in sorted(told_by):
-            print(f'  {stamp(at):%Y-%m-%d %H:%M:%S} group {name}: {text}')
+        for at, name, text in sorted(predictions):
+            print(f'  {monotonic_to_datetime(at):%Y-%m-%d %H:%M:%S} group {name}: {text}')
 
-    def status(self):
-        return FOUND if any(one.changes or one.both for one in self.owners + [group.owners for group in self.followed]) or any(one['problem'] for one in self.checks) else CALM
+    def exit_status(self):
+        return EXIT_FINDINGS if any(one.changes or one.both for one in self.owners + [group.owners for group in self.followed]) or any(one['problem'] for one in self.checks) else EXIT_NO_FINDINGS
 
 
-def told(found, text):
+def format_count_and_longest(found, text):
     """How often, and how long at most."""
     many = len(found) > 1
     return found and f'{len(found)} ' + text.format(s='s' if many else '', times='times' if many else 'time',
-                                                    longest=('up to ' if many else '') + length(max(found)))
+                                                    longest=('up to ' if many else '') + format_duration(max(found)))
 
 
 def main(argv):
@@ -270,16 +270,16 @@ def main(argv):
         elif option == '--':
             break
         else:
-            return command.USAGE
+            return command.EXIT_USAGE
     sys.stdout.reconfigure(encoding='utf-8', errors='replace')
     sys.stderr.reconfigure(encoding='utf-8', errors='replace')
     try:
-        beside = Beside(argv, in_json, run_checks)
+        beside = Observer(argv, in_json, run_checks)
     except command.Failed as error:
-        return command.tell(error, in_json)
+        return command.report_fatal_error(error, in_json)
     beside.follow(seconds)
     if in_json:
         print(beside.as_json())
     else:
-        beside.report()
-    return beside.status()
+        beside.print_report()
+    return beside.exit_status()

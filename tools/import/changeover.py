@@ -13,63 +13,63 @@ import time
 import command
 import here
 import listen
-from oldcluster import Keepalived, Pacemaker, Stopped, bare, by_hand
-from owners import Owners, length
-from repair import settle
-from target import UNTIL, List, Refused, Said, plain
+from oldcluster import Keepalived, Pacemaker, CutoverAborted, unwrap_value, format_manual_cutover_steps
+from owners import OwnershipTracker, format_duration
+from repair import validate_and_repair
+from target import UNTIL_CUTOVER, ImportReport, ImportRejected, Commented, mask_control_chars
 
-DONE, NOT_DONE, DENIED = 0, 1, 77
-PATIENCE = 60  # seconds for what either cluster starts or stops
-LOCK = '/run/holdfast-changeover.lock'  # one at a time, also what goes on after its command was killed
+EXIT_DONE, EXIT_NOT_DONE, EXIT_DENIED = 0, 1, 77
+TIMEOUT_S = 60  # seconds for what either cluster starts or stops
+LOCK_FILE = '/run/holdfast-changeover.lock'  # one at a time, also what goes on after its command was killed
 
 
-class Holdfast:
+class HoldfastCli:
     """By its own command."""
 
     def __init__(self, socket):
-        folder = os.path.dirname(os.path.abspath(sys.argv[0]))
-        program = next((path for path in (f'{folder}/holdfast', f'{folder}/../../bin/holdfast') if os.path.exists(path)), 'holdfast')
+        directory = os.path.dirname(os.path.abspath(sys.argv[0]))
+        program = next((path for path in (f'{directory}/holdfast', f'{directory}/../../bin/holdfast') if os.path.exists(path)), 'holdfast')
         self.command = [program, '--socket', socket]
 
     def run(self, *words):
         return subprocess.run([*self.command, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
 
     def groups(self):
-        said = self.run('status', '--json')
+        result = self.run('status', '--json')
         try:
-            return {group['name']: group for group in json.loads(said.stdout)['groups']}
+            return {group['name']: group for group in json.loads(result.stdout)['groups']}
         except (ValueError, KeyError):
-            raise Stopped(said.stderr.strip().removeprefix('holdfast: ') or 'holdfastd does not answer') from None
+            raise CutoverAborted(result.stderr.strip().removeprefix('holdfast: ') or 'holdfastd does not answer') from None
 
-    def order(self, *words):
+    def run_group_command(self, *words):
         """Of groups, and waits for its end."""
-        said = self.run('group', *words, '--wait', f'--timeout={PATIENCE}')
-        if said.returncode:
-            raise Stopped(f"'holdfast group {' '.join(words)}' failed: {(said.stderr.strip() or said.stdout.strip()).splitlines()[-1:]}")
+        result = self.run('group', *words, '--wait', f'--timeout={TIMEOUT_S}')
+        if result.returncode:
+            raise CutoverAborted(f"'holdfast group {' '.join(words)}' failed: {(result.stderr.strip() or result.stdout.strip()).splitlines()[-1:]}")
 
-    def script(self, node, name):
+    def run_remote_script(self, node, name):
         """Its exit status on another node."""
-        said = self.run('--host', node, 'script', 'run', name, '--json')
+        result = self.run('--host', node, 'script', 'run', name, '--json')
         try:
-            return json.loads(said.stdout)['exit_code']
+            return json.loads(result.stdout)['exit_code']
         except (ValueError, KeyError):
-            raise Stopped(f'node {node} does not run the script {name}: {said.stderr.strip()}. To put it there, on that node: '
+            raise CutoverAborted(f'node {node} does not run the script {name}: {result.stderr.strip()}. To put it there, on that node: '
                           'install -D -t /etc/holdfast/scripts /usr/share/holdfast/import/scripts/*') from None
 
 
-class Measure(threading.Thread):
+class OutageMeter(threading.Thread):
     """Who has the addresses meanwhile."""
 
     def __init__(self, addresses):
         super().__init__(daemon=True)
-        self.owners = [Owners(address, lambda *_: None) for address in addresses]
+        self.owners = [OwnershipTracker(address, lambda *_: None) for address in addresses]
         self.listener, self.ended = listen.Listener(self.owners, {}), False
 
     def run(self):
         while not self.ended:
-            self.listener.step()
+            self.listener.process_events()
 
-    def end(self):
+    def stop_and_report(self):
         self.ended = True
         self.join()
         now = time.monotonic()
@@ -82,102 +82,102 @@ class Measure(threading.Thread):
 
 class Changeover:
     def __init__(self, socket, names, lock):
-        notes = List()  # what Pacemaker leaves alone for our sake is imported as it was before
-        loaded = [(path, re.sub(rb'<nvpair [^>]*name="maintenance"[^>]*/>', b'', data)) for path, data in command.find_own()]
+        notes = ImportReport()  # what Pacemaker leaves alone for our sake is imported as it was before
+        loaded = [(path, re.sub(rb'<nvpair [^>]*name="maintenance"[^>]*/>', b'', data)) for path, data in command.load_local_cluster_config()]
         try:
-            source = command.find_source(loaded, notes, True)
+            source = command.select_converter(loaded, notes, True)
             config = source.convert()
-        except Refused as error:
-            raise command.Failed(command.ERRORS, error.file or loaded[0][0], plain(error.text), error.line) from None
-        settle(os.path.join(os.path.dirname(os.path.abspath(sys.argv[0])), 'holdfast-tool'), source, config)
-        self.holdfast, kinds = Holdfast(socket), {'Keepalived': Keepalived, 'Pacemaker': Pacemaker}
-        groups = {bare(group['name']): group for group in config['groups']}
+        except ImportRejected as error:
+            raise command.Failed(command.EXIT_ERRORS, error.file or loaded[0][0], mask_control_chars(error.text), error.line) from None
+        validate_and_repair(os.path.join(os.path.dirname(os.path.abspath(sys.argv[0])), 'holdfast-tool'), source, config)
+        self.holdfast, kinds = HoldfastCli(socket), {'Keepalived': Keepalived, 'Pacemaker': Pacemaker}
+        groups = {unwrap_value(group['name']): group for group in config['groups']}
         if type(source).__name__ not in kinds:
-            raise Stopped(by_hand({name: group for name, group in groups.items() if not self.is_held(group)} or groups))
+            raise CutoverAborted(format_manual_cutover_steps({name: group for name, group in groups.items() if not self.is_autostart_blocked(group)} or groups))
         unknown = [name for name in names if name not in groups]
         if unknown:
-            raise Stopped(f'the old cluster has no group {unknown[0]}. It has: {", ".join(groups)}')
+            raise CutoverAborted(f'the old cluster has no group {unknown[0]}. It has: {", ".join(groups)}')
         known = self.holdfast.groups()
         missing = [name for name in names or groups if name not in known]
         if missing:
-            raise Stopped(f'Holdfast has no group {missing[0]}. First import this cluster: holdfast import --stopped')
+            raise CutoverAborted(f'Holdfast has no group {missing[0]}. First import this cluster: holdfast import --stopped')
         # what lacks something starts only if it is named
-        self.groups = {name: group for name, group in groups.items() if (name in names if names else not self.is_held(group))}
+        self.groups = {name: group for name, group in groups.items() if (name in names if names else not self.is_autostart_blocked(group))}
         if not self.groups:
-            raise Stopped('something is missing in every group, so name those that are meant')
+            raise CutoverAborted('something is missing in every group, so name those that are meant')
         self.old = kinds[type(source).__name__](self.holdfast, source, self.groups, len(self.groups) < len(groups), lock)
-        self.addresses = list(dict.fromkeys(bare(resource['address']).partition('/')[0] for group in self.groups.values()
+        self.addresses = list(dict.fromkeys(unwrap_value(resource['address']).partition('/')[0] for group in self.groups.values()
                                             for resource in group['resources'] if resource['type'] == 'fip'))
 
     @staticmethod
-    def is_held(group):
+    def is_autostart_blocked(group):
         held = group.get('autostart')
-        return isinstance(held, Said) and held.comment != UNTIL
+        return isinstance(held, Commented) and held.comment != UNTIL_CUTOVER
 
-    def state(self):
+    def locate_groups(self):
         """{group: (who has it, node)}"""
         known, state = self.holdfast.groups(), {}
         for name in self.groups:
             ours = known[name]['current']
-            theirs = self.old.node_of(name, ours)
+            theirs = self.old.locate_group(name, ours)
             state[name] = (('both' if theirs else 'holdfast') if ours else 'old' if theirs else 'nobody'), ours or theirs
         return state
 
-    def tell(self, state):
+    def print_group_locations(self, state):
         words = {'both': f'Holdfast and {self.old.title} have it', 'holdfast': 'Holdfast has it', 'old': f'{self.old.title} has it',
                  'nobody': 'it does not run'}
-        for name, (who, node) in state.items():
-            print(f'group {name}: {words[who]}{f" on {node}" if node else ""}', flush=True)
+        for name, (manager, node) in state.items():
+            print(f'group {name}: {words[manager]}{f" on {node}" if node else ""}', flush=True)
 
     def run(self, back, dry_run, yes, in_json):
-        state, found, wanted = self.state(), [], 'old' if back else 'holdfast'
+        state, found, wanted = self.locate_groups(), [], 'old' if back else 'holdfast'
         if not in_json:
-            self.tell(state)
-        if all(who == wanted for who, _ in state.values()) and self.old.is_settled(back):
-            return self.report(state, found, wanted, in_json, back)
-        steps = self.old.plan(back, state)
+            self.print_group_locations(state)
+        if all(manager == wanted for manager, _ in state.values()) and self.old.is_cutover_complete(back):
+            return self.print_result(state, found, wanted, in_json, back)
+        steps = self.old.describe_steps(back, state)
         if not in_json:
             print('\n'.join(['What will be done:', *(f'  {step}' for step in steps)]), flush=True)
         if dry_run:
-            return self.report(state, found, wanted, in_json, back, steps)
-        self.confirm(yes)
-        measure = Measure(self.addresses)
-        measure.start()
+            return self.print_result(state, found, wanted, in_json, back, steps)
+        self.ask_confirmation(yes)
+        meter = OutageMeter(self.addresses)
+        meter.start()
         try:
-            (self.old.give_back if back else self.old.take)(state)
+            (self.old.roll_back_cutover if back else self.old.cut_over)(state)
             time.sleep(1)  # what follows shows by now
         finally:
-            found = measure.end()
-        return self.report(self.state(), found, wanted, in_json, back)
+            found = meter.stop_and_report()
+        return self.print_result(self.locate_groups(), found, wanted, in_json, back)
 
     @staticmethod
-    def confirm(yes):
+    def ask_confirmation(yes):
         if not yes and not sys.stdin.isatty():
-            raise command.Failed(command.USAGE, 'holdfast', "this was not confirmed. To do it without a terminal: --yes")
+            raise command.Failed(command.EXIT_USAGE, 'holdfast', "this was not confirmed. To do it without a terminal: --yes")
         if not yes:
             print('Go on? [y/N] ', end='', file=sys.stderr, flush=True)
             if sys.stdin.readline()[:1] not in ('y', 'Y'):
-                raise Stopped('nothing was changed')
+                raise CutoverAborted('nothing was changed')
 
-    def report(self, state, found, wanted, in_json, back, steps=None):
-        done = all(who == wanted for who, _ in state.values())
+    def print_result(self, state, found, wanted, in_json, back, steps=None):
+        done = all(manager == wanted for manager, _ in state.values())
         if in_json:
             print(json.dumps({
                 'schema': 1, 'cluster': self.old.title, 'done': done, 'steps': steps or [],
-                'groups': [{'group': name, 'by': who, 'node': node} for name, (who, node) in state.items()],
+                'groups': [{'group': name, 'by': manager, 'node': node} for name, (manager, node) in state.items()],
                 'addresses': found}, indent=2, ensure_ascii=False))
-            return DONE if done or steps else NOT_DONE
+            return EXIT_DONE if done or steps else EXIT_NOT_DONE
         if steps:
-            return DONE
+            return EXIT_DONE
         for one in found:
             print(f'{one["address"]}: ' + ('not measured, because this node has no other address there' if not one['measured'] else
-                                           f'without an owner for {length(one["nobody"])}' if one['nobody'] else 'always had an owner')
-                  + (f', with two for {length(one["two"])}' if one['two'] else ''))
+                                           f'without an owner for {format_duration(one["nobody"])}' if one['nobody'] else 'always had an owner')
+                  + (f', with two for {format_duration(one["two"])}' if one['two'] else ''))
         if found:
-            self.tell(state)
+            self.print_group_locations(state)
         if done:
-            print(self.old.farewell(back))
-        return DONE if done else NOT_DONE
+            print(self.old.closing_message(back))
+        return EXIT_DONE if done else EXIT_NOT_DONE
 
 
 def main(argv):
@@ -192,15 +192,15 @@ def main(argv):
         else:
             options.add(option)
     if os.geteuid():
-        return command.tell(command.Failed(DENIED, here.name(), 'only root can change over'), '--json' in options)
+        return command.report_fatal_error(command.Failed(EXIT_DENIED, here.local_host_name(), 'only root can change over'), '--json' in options)
     try:
-        lock = os.open(LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+        lock = os.open(LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         fcntl.flock(lock, fcntl.LOCK_EX)
         return Changeover(socket, argv, lock).run('--back' in options, '--dry-run' in options, '--yes' in options, '--json' in options)
     except command.Failed as error:
-        return command.tell(error, '--json' in options)
-    except Stopped as error:
+        return command.report_fatal_error(error, '--json' in options)
+    except CutoverAborted as error:
         if '--json' in options:
             print(json.dumps({'schema': 1, 'error': {'name': 'NotChangedOver', 'message': str(error)}}, indent=2))
         print(f'holdfast: {error}', file=sys.stderr)
-        return NOT_DONE
+        return EXIT_NOT_DONE

@@ -3,22 +3,22 @@
 import datetime
 import re
 
-from agents import CHECKED, Lost, make_drbd, make_resource, put_operations, put_roles, seconds
-from constraints import Constraints, Everywhere, Unit
-from rules import INFINITY, SCORE, add_scores, score_of
-from target import NAME_MAX, RESOURCES_MAX, Names, Refused, address_of, is_text
+from agents import MONITOR_OP_REASONS, NotImportable, convert_promotable_drbd, convert_primitive, convert_operation_timeouts, convert_promotable_operations, parse_duration
+from constraints import Constraints, Clone, Unit
+from rules import INFINITY, SCORE, add_scores, parse_score
+from target import NAME_MAX, RESOURCES_MAX, NameMapper, ImportRejected, parse_unicast_address, is_valid_config_text
 
 ROLES = {'Stopped', 'Started', 'Master', 'Slave', 'Promoted', 'Unpromoted'}
-KINDS = {'Optional', 'Mandatory', 'Serialize'}
+ORDER_KINDS = {'Optional', 'Mandatory', 'Serialize'}
 GONE_IN_4 = {'master', 'rkt', 'lifetime'}  # elements that schema 4.0 does not have
-SEVERAL_WHY = 'only a single OCF agent can be promoted, and on one node at a time'
-UNIQUE_WHY = 'clones that differ from each other (globally-unique) are not supported'
-ON = ('on', 'true', 'yes', 'y', '1')
+MULTI_PROMOTED_REASON = 'only a single OCF agent can be promoted, and on one node at a time'
+UNIQUE_CLONE_REASON = 'clones that differ from each other (globally-unique) are not supported'
+TRUE_VALUES = ('on', 'true', 'yes', 'y', '1')
 NOT_MANAGED = 'Pacemaker did not manage it, and leaves it running'
-LEFT = 'what Pacemaker does not manage keeps running when Pacemaker stops. End this before the move, and import again'
+UNMANAGED_HINT = 'what Pacemaker does not manage keeps running when Pacemaker stops. End this before the move, and import again'
 CONTAINERS = {'cib', 'configuration', 'resources', 'constraints', 'crm_config', 'cluster_property_set', 'nodes', 'alerts', 'acls',
               'rsc_defaults', 'op_defaults', 'tags'}
-RESOURCES = ('primitive', 'group', 'clone', 'master', 'bundle')
+RESOURCE_TAGS = ('primitive', 'group', 'clone', 'master', 'bundle')
 
 
 class Options(dict):
@@ -39,39 +39,39 @@ class Cib(Constraints):
         cib = root if root.tag == 'cib' else next(root.within('cib'), None)
         self.conf = cib.find('configuration') if cib else None
         if not self.conf:
-            raise Refused(root.line, 'there is no <configuration> in this CIB')
+            raise ImportRejected(root.line, 'there is no <configuration> in this CIB')
         self.status = cib.find('status')
         schema = re.search(r'-(\d+)', cib.get('validate-with', ''), re.A)
         self.strict = cib.get('validate-with') != 'none'
         self.schema = int(schema.group(1)) if schema else 0
-        self.by_id = {node.get('id'): node for node in self.conf.within(*RESOURCES, 'template', 'instance_attributes',
+        self.by_id = {node.get('id'): node for node in self.conf.within(*RESOURCE_TAGS, 'template', 'instance_attributes',
                       'meta_attributes', 'operations', 'nvpair', 'resource_set', 'rule', 'tag')}
-        self.names, self.of, self.units, self.devices = Names(), {}, [], []
+        self.names, self.of, self.units, self.devices = NameMapper(), {}, [], []
         self.followed = set()
         self.watched = {}  # attributes that a ping or a link decides: name -> keys of a monitor
         self.together, self.apart, self.orders, self.count = [], [], [], 0
-        self.check()
-        self.properties = self.options(self.conf.find('crm_config'), 'cluster_property_set')
+        self.validate_cib()
+        self.properties = self.read_nvpair_sets(self.conf.find('crm_config'), 'cluster_property_set')
         for new in [name for name in self.properties if name.startswith('fencing-')]:  # as Pacemaker 3.1 calls them
             self.properties.setdefault('stonith-' + new[8:], self.properties.pop(new))
-        self.defaults = self.options(self.conf, 'rsc_defaults', inner='meta_attributes')
-        self.op_timeout = seconds(self.options(self.conf, 'op_defaults', inner='meta_attributes').take('timeout'))
+        self.defaults = self.read_nvpair_sets(self.conf, 'rsc_defaults', inner='meta_attributes')
+        self.op_timeout = parse_duration(self.read_nvpair_sets(self.conf, 'op_defaults', inner='meta_attributes').take('timeout'))
         if self.schema >= 4:
-            self.remark(self.conf, 'an upgrade to Pacemaker 3 drops resources of upstart, nagios and rkt without a word, and starts what needs them '
+            self.report_to_check(self.conf, 'an upgrade to Pacemaker 3 drops resources of upstart, nagios and rkt without a word, and starts what needs them '
                         'alone. To see whether it did, import a CIB from before, too: /var/lib/pacemaker/cib/cib-*.raw')
         self.read_nodes()
         for node in self.children('resources'):
-            self.take_resource(node)
+            self.read_resource(node)
         self.read_status()
         for node in self.children('constraints'):
-            self.take_constraint(node)
+            self.read_constraint(node)
         for attribute, (_, node) in self.watched.items():
             if attribute not in self.followed:
-                self.lost(node, 'no constraint makes use of it. To move a group when a connection fails: a monitor with gate = true')
+                self.report_not_imported(node, 'no constraint makes use of it. To move a group when a connection fails: a monitor with gate = true')
 
     # ---- the list ----
 
-    def path(self, node):
+    def element_path(self, node):
         if node.tag in CONTAINERS:
             return node.tag
         parts = []
@@ -84,63 +84,63 @@ class Cib(Constraints):
                 parts.append(node.tag)
             else:
                 parts.append(f'{node.tag}@{node.get("id") or node.get("name") or ""}')
-            if node.tag in RESOURCES or node.tag.startswith('rsc_'):
+            if node.tag in RESOURCE_TAGS or node.tag.startswith('rsc_'):
                 break
             node = node.parent
         return '/'.join(reversed(parts))
 
-    def note(self, node, text, lost):
+    def add_report_entry(self, node, text, lost):
         node.used = True
-        self.notes.add(self.file, node.line, self.path(node), text, lost)
+        self.notes.add(self.file, node.line, self.element_path(node), text, lost)
 
-    def lost(self, node, text):
-        self.note(node, text, True)
+    def report_not_imported(self, node, text):
+        self.add_report_entry(node, text, True)
 
-    def remark(self, node, text):
-        self.note(node, text, False)
+    def report_to_check(self, node, text):
+        self.add_report_entry(node, text, False)
 
     # ---- reading ----
 
-    def check(self):
+    def validate_cib(self):
         """What Pacemaker itself refuses."""
         for node in self.conf.within('primitive', 'master', 'rkt', 'lifetime', 'date_spec', 'rule', 'resource_set', 'rsc_location',
                                      'rsc_colocation', 'rsc_order'):
-            said = None
+            problem = None
             for name in ('score', 'role', 'rsc-role', 'with-rsc-role', 'kind'):
                 value = node.get(name)
                 if value is not None and (not SCORE.fullmatch(value) if name == 'score' else value not in
-                                          (KINDS if name == 'kind' else ROLES)):
-                    said = f'{name} = "{value[:40]}" is not valid'
+                                          (ORDER_KINDS if name == 'kind' else ROLES)):
+                    problem = f'{name} = "{value[:40]}" is not valid'
             if node.tag == 'primitive' and not node.get('template') and not (node.get('class') and node.get('type')):
-                said = 'class or type is missing'
+                problem = 'class or type is missing'
             if self.schema >= 4 and (node.tag in GONE_IN_4 or node.get('class') in ('nagios', 'upstart') or node.get('moon')):
                 what = f'class {node.get("class")}' if node.tag == 'primitive' else 'moon' if node.get('moon') else f'<{node.tag}>'
-                said = f'{what} does not exist in {self.conf.parent.get("validate-with")}'
-            if said and self.strict:
-                raise Refused(node.line, f'{self.path(node)}: {said}. Pacemaker refuses this file, too: crm_verify -x FILE')
+                problem = f'{what} does not exist in {self.conf.parent.get("validate-with")}'
+            if problem and self.strict:
+                raise ImportRejected(node.line, f'{self.element_path(node)}: {problem}. Pacemaker refuses this file, too: crm_verify -x FILE')
 
     def children(self, tag):
         node = self.conf.find(tag)
         return node.children if node else []
 
-    def refer(self, node):
+    def resolve_id_ref(self, node):
         """What id-ref means."""
         return self.by_id.get(node.get('id-ref'), node) if node.get('id-ref') else node
 
-    def options(self, node, tag, inner=None):
+    def read_nvpair_sets(self, node, tag, inner=None):
         """The nvpairs of all sets with this tag. Sets that count by rule are listed."""
         sets = node.all(tag) if node else []
         if inner:
             sets = [child for outer in sets for child in outer.all(inner)]
         found = Options()
-        for one in sorted(map(self.refer, sets), key=lambda s: -score_of(s.get('score'))):
+        for one in sorted(map(self.resolve_id_ref, sets), key=lambda s: -parse_score(s.get('score'))):
             one.used = True
             if one.all('rule'):
-                self.lost(one, 'settings that a rule switches on and off are not supported')
+                self.report_not_imported(one, 'settings that a rule switches on and off are not supported')
                 for child in one.within():
                     child.used = True
                 continue
-            for pair in map(self.refer, one.all('nvpair')):
+            for pair in map(self.resolve_id_ref, one.all('nvpair')):
                 found.setdefault(pair.get('name') or '', pair)
         return found
 
@@ -150,196 +150,196 @@ class Cib(Constraints):
             node.used = True
             name = node.get('uname') or node.get('id')
             if node.get('type') in ('remote', 'ping') or not name:
-                self.lost(node, 'remote nodes are not supported. Install Holdfast there too, and add it to nodes')
+                self.report_not_imported(node, 'remote nodes are not supported. Install Holdfast there too, and add it to nodes')
                 continue
-            own = self.options(node, 'instance_attributes')
+            own = self.read_nvpair_sets(node, 'instance_attributes')
             self.nodes.append(name)
             self.attributes[name] = {pair: own.peek(pair) for pair in own}
             self.attributes[name].update({'#uname': name, '#id': node.get('id'), '#kind': 'cluster'})
-            if own.take('standby', 'false').lower() in ON:
-                self.lost(own['standby'], f'the node is on standby, which is a command here: holdfast server stop {name}')
-            if own.take('maintenance', 'false').lower() in ON:
-                self.lost(own['maintenance'], f'{LEFT}. What runs on this node starts by command only')
+            if own.take('standby', 'false').lower() in TRUE_VALUES:
+                self.report_not_imported(own['standby'], f'the node is on standby, which is a command here: holdfast server stop {name}')
+            if own.take('maintenance', 'false').lower() in TRUE_VALUES:
+                self.report_not_imported(own['maintenance'], f'{UNMANAGED_HINT}. What runs on this node starts by command only')
         if not self.nodes:
-            raise Refused(self.conf.line, 'there are no nodes in this CIB')
+            raise ImportRejected(self.conf.line, 'there are no nodes in this CIB')
 
-    def settings(self, node, tag):
+    def read_resource_nvpairs(self, node, tag):
         """Of a resource, with those of its template behind."""
-        found = self.options(node, tag)
+        found = self.read_nvpair_sets(node, tag)
         template = self.by_id.get(node.get('template'))
         if template:
             template.used = True
-            for name, pair in self.options(template, tag).items():
+            for name, pair in self.read_nvpair_sets(template, tag).items():
                 found.setdefault(name, pair)
         return found
 
-    def operations(self, node):
+    def read_operations(self, node):
         found = {}
         for owner in (node, self.by_id.get(node.get('template'))):
             for one in owner.all('operations') if owner else []:
                 one.used = True
-                for operation in self.refer(one).all('op'):
+                for operation in self.resolve_id_ref(one).all('op'):
                     key = operation.get('name'), operation.get('interval', '0')
                     found.setdefault(key[0] if key[0] in ('start', 'stop') else key, operation)
         return found
 
     # ---- resources ----
 
-    def take_resource(self, node):
+    def read_resource(self, node):
         node.used = True
         if node.tag == 'template':
             return
         name = node.get('id') or ''
         if node.tag in ('clone', 'master'):
-            self.take_clone(node, name)
+            self.read_clone(node, name)
             return
         unit = Unit(name, node)
         if node.tag == 'bundle':
             unit.missing = 'bundles of containers are not supported. Use type "ocf" with agent heartbeat:podman'
-            self.lost(node, unit.missing)
+            self.report_not_imported(node, unit.missing)
             for child in node.within('primitive'):
                 self.of[child.get('id')] = unit
-            self.swallow(node)
+            self.mark_subtree_used(node)
         elif node.tag == 'group':
             self.fill(unit, node, node.all('primitive'))
         elif node.tag == 'primitive':
-            if self.take_special(node, name):
+            if self.read_fence_or_ping_resource(node, name):
                 return
             self.fill(unit, node, [node])
         else:
-            self.lost(node, 'there is no such kind of resource')
+            self.report_not_imported(node, 'there is no such kind of resource')
             return
-        self.add(unit)
+        self.add_unit(unit)
 
-    def add(self, unit):
+    def add_unit(self, unit):
         self.count += len(unit.resources)
         if self.count > 4 * RESOURCES_MAX:
-            raise Refused(unit.node.line, f'there are more than {RESOURCES_MAX} resources')
+            raise ImportRejected(unit.node.line, f'there are more than {RESOURCES_MAX} resources')
         self.of[unit.id] = unit
         self.units.append(unit)
 
-    def swallow(self, node):
+    def mark_subtree_used(self, node):
         for child in node.within():
             child.used = True
 
-    def take_special(self, node, name):
+    def read_fence_or_ping_resource(self, node, name):
         """Fencing devices, and what only sets an attribute that a monitor of ours replaces."""
-        kind, agent = self.what(node)
+        kind, agent = self.get_class_and_type(node)
         if kind == 'stonith':
             self.devices.append(node)
             self.of[name] = None
         elif agent in ('ping', 'pingd', 'ethmonitor'):
-            options = self.settings(node, 'instance_attributes')
+            options = self.read_resource_nvpairs(node, 'instance_attributes')
             if agent == 'ethmonitor':
                 interface = options.take('interface', '')
                 keys = {'type': 'link', 'interface': interface}
                 attribute = options.take('name') or f'ethmonitor-{interface}'
             else:
                 hosts = re.split(r'[\s,]+', options.take('host_list', '').strip())
-                keys = {'type': 'ping', 'addresses': [host for host in map(address_of, hosts) if host][:16]}
+                keys = {'type': 'ping', 'addresses': [host for host in map(parse_unicast_address, hosts) if host][:16]}
                 attribute = options.take('name') or 'pingd'
-                if not all(map(address_of, hosts)) and any(hosts):
-                    self.remark(options['host_list'], 'host names are not supported, so only its IP addresses are asked')
+                if not all(map(parse_unicast_address, hosts)) and any(hosts):
+                    self.report_to_check(options['host_list'], 'host names are not supported, so only its IP addresses are asked')
             self.watched[attribute] = keys, node
             self.of[name] = None
-            for operation in self.operations(node).values():
+            for operation in self.read_operations(node).values():
                 operation.used = True
         else:
             return False
         return True
 
-    def what(self, node):
+    def get_class_and_type(self, node):
         template = self.by_id.get(node.get('template'))
         return [node.get(key) or (template.get(key) if template else None) for key in ('class', 'type')]
 
     def fill(self, unit, node, members, around=None):
         """The resources of a unit, as far as they can be carried over. around: options of the clone."""
-        own = self.settings(node, 'meta_attributes') if node.tag == 'group' else Options()
+        own = self.read_resource_nvpairs(node, 'meta_attributes') if node.tag == 'group' else Options()
         own.update({name: pair for name, pair in (around or {}).items() if name not in own})
         unit.chained = own.take('ordered', 'true').lower() not in ('false', 'no', 'off', '0')
         for member in members:
             member.used = True
             self.of[member.get('id')] = unit
-            meta = self.settings(member, 'meta_attributes')
-            made = self.make(unit, member, meta)
+            meta = self.read_resource_nvpairs(member, 'meta_attributes')
+            made = self.convert_member(unit, member, meta)
             if made:
                 unit.resources.append(made)
-            self.take_meta(unit, member, made, meta, own)
-        self.take_rest(own)
+            self.read_meta_attributes(unit, member, made, meta, own)
+        self.accept_default_meta(own)
 
-    def make(self, unit, member, meta):
+    def convert_member(self, unit, member, meta):
         template = self.by_id.get(member.get('template')) or member
         kind, provider, agent = (member.get(key) or template.get(key) for key in ('class', 'provider', 'type'))
-        options = self.settings(member, 'instance_attributes')
-        name = of_node(member.get('id') or '', unit.at) if unit.at else member.get('id') or ''
+        options = self.read_resource_nvpairs(member, 'instance_attributes')
+        name = clone_instance_name(member.get('id') or '', unit.at) if unit.at else member.get('id') or ''
 
         def note(node, text, lost):
-            self.note(node or member, text, lost)
+            self.add_report_entry(node or member, text, lost)
         try:
             if unit.id in self.promotable and not unit.roles:
-                made = make_drbd(self.names.get(name), options)
-                self.remark(member, 'DRBD has to run on both nodes before: systemctl enable drbd. A handler "fence-peer" that calls '
+                made = convert_promotable_drbd(self.names.get(name), options)
+                self.report_to_check(member, 'DRBD has to run on both nodes before: systemctl enable drbd. A handler "fence-peer" that calls '
                             'crm-fence-peer needs Pacemaker. Replace it: DRBD OF YOUR OWN in holdfast-from-pacemaker(7)')
             else:
-                made = make_resource(self.names.get(name), kind, provider, agent, options, note)
+                made = convert_primitive(self.names.get(name), kind, provider, agent, options, note)
             if unit.roles and made['type'] != 'ocf':
-                raise Lost(SEVERAL_WHY)
-        except Lost as error:
+                raise NotImportable(MULTI_PROMOTED_REASON)
+        except NotImportable as error:
             if not error.harmless:
                 unit.missing = unit.missing or str(error)
-            self.lost(member, str(error))
-            self.swallow(member)
+            self.report_not_imported(member, str(error))
+            self.mark_subtree_used(member)
             return None
         made.at = member
         if made['name'] != name and not unit.at:
-            self.remark(member, f'renamed to {made["name"]}, because names can have at most 31 of the characters A-Z a-z 0-9 _ - .')
+            self.report_to_check(member, f'renamed to {made["name"]}, because names can have at most 31 of the characters A-Z a-z 0-9 _ - .')
         for option in options.values():
             if not option.used:
-                self.lost(option, f'resources of type {made["type"]} have no such setting')
-        operations = self.operations(member)
-        put_operations(made, operations, self.op_timeout, self.fenced(), note)
+                self.report_not_imported(option, f'resources of type {made["type"]} have no such setting')
+        operations = self.read_operations(member)
+        convert_operation_timeouts(made, operations, self.op_timeout, self.is_fencing_enabled(), note)
         if unit.roles:
-            put_roles(made, operations)
+            convert_promotable_operations(made, operations)
         for operation in operations.values():
             if operation.get('name') == 'monitor' and not operation.used:
-                self.lost(operation, CHECKED[made['type']])
+                self.report_not_imported(operation, MONITOR_OP_REASONS[made['type']])
             elif operation.get('name') not in ('start', 'stop', 'monitor') and not operation.used:
-                self.lost(operation, 'there is no such operation')
+                self.report_not_imported(operation, 'there is no such operation')
             operation.used = True
-            self.swallow(operation)
+            self.mark_subtree_used(operation)
         return made
 
-    def fenced(self):
+    def is_fencing_enabled(self):
         return self.properties.peek('stonith-enabled', 'true').lower() in ('true', 'yes', 'on', '1')
 
-    def take_meta(self, unit, member, made, meta, own):
+    def read_meta_attributes(self, unit, member, made, meta, own):
         def get(name, default=None):
             value = meta.take(name, own.take(name, default))
             return self.defaults.take(name, default) if value is default else value
         fallback = self.properties.take('default-resource-stickiness', '0')
-        unit.stickiness = add_scores(unit.stickiness, score_of(get('resource-stickiness', fallback)))
-        priority = score_of(get('priority'))
+        unit.stickiness = add_scores(unit.stickiness, parse_score(get('resource-stickiness', fallback)))
+        priority = parse_score(get('priority'))
         if priority:
-            self.lost(next(o['priority'] for o in (meta, own, self.defaults) if 'priority' in o), 'groups have no priorities')
+            self.report_not_imported(next(o['priority'] for o in (meta, own, self.defaults) if 'priority' in o), 'groups have no priorities')
         unit.priority = max(unit.priority, priority)
         limit = get('migration-threshold', 'INFINITY')
-        unit.limit = min(unit.limit, (score_of(limit, INFINITY) if not limit.startswith('-') else 0) or INFINITY)
+        unit.limit = min(unit.limit, (parse_score(limit, INFINITY) if not limit.startswith('-') else 0) or INFINITY)
         if limit.startswith('-'):
-            self.lost((meta if 'migration-threshold' in meta else self.defaults)['migration-threshold'],
+            self.report_not_imported((meta if 'migration-threshold' in meta else self.defaults)['migration-threshold'],
                       'a limit below 0 has no effect, as in Pacemaker 3')
         if 10 < unit.limit < INFINITY:
-            self.lost(next(o['migration-threshold'] for o in (meta, own, self.defaults) if 'migration-threshold' in o),
+            self.report_not_imported(next(o['migration-threshold'] for o in (meta, own, self.defaults) if 'migration-threshold' in o),
                       'a resource that fails is restarted once, then its group moves. For more restarts: start_retries')
         elif made and 1 < unit.limit < INFINITY:
             made['start_retries'] = max(unit.limit - 1, made.get('start_retries') or 0)
         if get('target-role', 'Started').lower() in ('stopped', 'slave', 'unpromoted'):
             unit.stopped = 'it was stopped (target-role)'
-        if get('maintenance', 'false').lower() in ON or get('is-managed', 'true').lower() in ('false', 'no', 'off', '0'):
+        if get('maintenance', 'false').lower() in TRUE_VALUES or get('is-managed', 'true').lower() in ('false', 'no', 'off', '0'):
             unit.stopped = unit.stopped or NOT_MANAGED
-            self.remark(unit.node, f'{LEFT}. Its group starts by command only')
-        self.take_rest(meta)
+            self.report_to_check(unit.node, f'{UNMANAGED_HINT}. Its group starts by command only')
+        self.accept_default_meta(meta)
 
-    def take_rest(self, meta):
+    def accept_default_meta(self, meta):
         same = {'allow-migrate': 'false', 'multiple-active': 'stop_start', 'is-managed': 'true', 'maintenance': 'false', 'collocated': 'true',
                 'interleave': None, 'notify': None, 'ordered': None, 'failure-timeout': '0', 'critical': 'true',
                 'globally-unique': 'false', 'clone-node-max': '1', 'master-max': '1', 'promoted-max': '1', 'master-node-max': '1',
@@ -352,99 +352,99 @@ class Cib(Constraints):
 
     # ---- clones ----
 
-    def take_clone(self, node, name):
+    def read_clone(self, node, name):
         inner = next(iter(node.all('primitive', 'group')), None)
-        meta = self.settings(node, 'meta_attributes')
-        self.take_rest(meta)
+        meta = self.read_resource_nvpairs(node, 'meta_attributes')
+        self.accept_default_meta(meta)
         if inner is None:
-            self.lost(node, 'there is nothing in it')
+            self.report_not_imported(node, 'there is nothing in it')
             return
         inner.used = True
-        if inner.tag == 'primitive' and self.take_special(inner, inner.get('id')):
+        if inner.tag == 'primitive' and self.read_fence_or_ping_resource(inner, inner.get('id')):
             self.of[name] = None
             return
         members = [inner] if inner.tag == 'primitive' else inner.all('primitive')
         true = ('true', 'yes', 'on', '1')
         promotable = node.tag == 'master' or meta.peek('promotable', 'false').lower() in true
         unit = Unit(name, node)
-        if promotable and len(members) == 1 and self.what(members[0])[1] == 'drbd':
+        if promotable and len(members) == 1 and self.get_class_and_type(members[0])[1] == 'drbd':
             self.promotable = self.promotable | {name}
             self.fill(unit, node, members, meta)
-        elif promotable and inner.tag == 'primitive' and self.what(inner)[0] == 'ocf' and has_one_promoted(meta):
-            self.promote(unit, node, inner, meta)
+        elif promotable and inner.tag == 'primitive' and self.get_class_and_type(inner)[0] == 'ocf' and has_one_promoted(meta):
+            self.read_promotable_clone(unit, node, inner, meta)
         elif meta.peek('clone-max') == '1' and not promotable:
             self.fill(unit, inner, members, meta)
         elif promotable or meta.peek('globally-unique', 'false').lower() in true:
-            unit.missing = SEVERAL_WHY if promotable else UNIQUE_WHY
-            self.lost(node, unit.missing)
-            self.swallow(node)
+            unit.missing = MULTI_PROMOTED_REASON if promotable else UNIQUE_CLONE_REASON
+            self.report_not_imported(node, unit.missing)
+            self.mark_subtree_used(node)
         else:
-            self.copy(node, name, inner, members, meta)
+            self.read_anonymous_clone(node, name, inner, members, meta)
             return
         for one in [inner, *members]:
             self.of[one.get('id')] = unit
-        self.add(unit)
+        self.add_unit(unit)
 
-    def promote(self, unit, node, inner, meta):
+    def read_promotable_clone(self, unit, node, inner, meta):
         """It runs on all nodes of its group, which is where Pacemaker promotes it."""
         self.promotable = self.promotable | {unit.id}
         unit.roles = True
         self.fill(unit, node, [inner], meta)
         if unit.missing:
             return
-        self.remark(node, 'what its agent has noted in Pacemaker, such as whose data are old, is not imported. Change over while all copies '
+        self.report_to_check(node, 'what its agent has noted in Pacemaker, such as whose data are old, is not imported. Change over while all copies '
                     'are up to date: see RESOURCES WITH ROLES in holdfast-from-pacemaker(7)')
         limit = meta.peek('clone-max', '')
         if re.fullmatch(r'\d{1,3}', limit, re.A) and int(limit) < len(self.nodes):
-            self.remark(meta['clone-max'], 'it runs on all nodes of its group. Leave only those in nodes that have its data')
+            self.report_to_check(meta['clone-max'], 'it runs on all nodes of its group. Leave only those in nodes that have its data')
 
-    def copy(self, node, name, inner, members, meta):
+    def read_anonymous_clone(self, node, name, inner, members, meta):
         """A group for each node, which stays there. What systemd can start at boot is left to it."""
-        clone = Everywhere(name, node)
+        clone = Clone(name, node)
         limit = meta.peek('clone-max', '')
         clone.nodes = self.nodes[:int(limit) if re.fullmatch(r'\d{1,3}', limit, re.A) else None]
         if len(clone.nodes) < len(self.nodes):
-            self.remark(meta['clone-max'], f'imported for these nodes alone: {", ".join(clone.nodes) or "none"}')
+            self.report_to_check(meta['clone-max'], f'imported for these nodes alone: {", ".join(clone.nodes) or "none"}')
         for one in [node, inner, *members]:
             self.of[one.get('id')] = clone
-        units = [member for member in members if self.what(member)[0] in ('systemd', 'service')]
+        units = [member for member in members if self.get_class_and_type(member)[0] in ('systemd', 'service')]
         for member in units:
-            unit = make_resource('x', 'systemd', None, self.what(member)[1], Options(), None)['unit']
-            self.lost(member, f'systemd starts it on every node as well: systemctl enable --now {unit}')
+            unit = convert_primitive('x', 'systemd', None, self.get_class_and_type(member)[1], Options(), None)['unit']
+            self.report_not_imported(member, f'systemd starts it on every node as well: systemctl enable --now {unit}')
             clone.gates.append({'type': 'systemd', 'unit': unit})
-            self.swallow(member)
+            self.mark_subtree_used(member)
         others = [member for member in members if member not in units]
         for at in clone.nodes if others else []:
-            unit = Unit(of_node(name, at), inner, at)
+            unit = Unit(clone_instance_name(name, at), inner, at)
             unit.scores = {other: -INFINITY for other in self.nodes if other != at}
             self.fill(unit, inner, others, meta)
             for one in [inner, *others]:
                 self.of[one.get('id')] = clone
             if any(made['type'] in ('disk', 'fip') for made in unit.resources):
                 clone.down = 'one disk or address on several nodes at once is not supported'
-                self.lost(node, clone.down)
+                self.report_not_imported(node, clone.down)
                 return
             if unit.missing:
                 clone.down = unit.missing
             clone.units[at] = unit
-            self.add(unit)
+            self.add_unit(unit)
             self.of[unit.id] = clone
         for made in next(iter(clone.units.values())).resources if clone.units else []:
-            gate = self.gate(made)
+            gate = self.make_instance_monitor(made)
             if gate:
                 clone.gates.append(gate)
             else:
                 clone.down = clone.down or f'no monitor can tell whether {clone.id} runs'
         if others and not clone.down:
-            self.remark(node, 'imported as a group for each node. A new node needs one, too')
+            self.report_to_check(node, 'imported as a group for each node. A new node needs one, too')
 
-    def gate(self, made):
+    def make_instance_monitor(self, made):
         """A monitor that is healthy where a copy of this resource runs."""
         if made['type'] != 'ocf' or 'secrets' in made:
             return None
         provider, _, agent = made['agent'].partition(':')
         values = [f'OCF_RESKEY_{key}={value}' for key, value in made.get('parameters', {}).items()]
-        if len(values) > 50 or not all(map(is_text, values)):
+        if len(values) > 50 or not all(map(is_valid_config_text, values)):
             return None
         return {'type': 'script', 'command': ['/usr/bin/env', 'OCF_ROOT=/usr/lib/ocf', f'OCF_RESOURCE_INSTANCE={made["name"]}',
                                               *values, f'/usr/lib/ocf/resource.d/{provider}/{agent}', 'monitor']}
@@ -470,36 +470,36 @@ class Cib(Constraints):
                 failed = re.match(r'fail-count-([^#]+)', key)
                 unit = self.of.get(failed.group(1).partition(':')[0]) if failed else None
                 if isinstance(unit, Unit):
-                    unit.failed_on[name] = add_scores(unit.failed_on.get(name, 0), score_of(value))
+                    unit.failed_on[name] = add_scores(unit.failed_on.get(name, 0), parse_score(value))
                 elif key in ('standby', 'maintenance', 'shutdown') and value.lower() not in ('off', 'false', 'no', '0', ''):
                     self.usable.discard(name)
                 elif not failed:
                     self.attributes[name].setdefault(key, value)
             for resource in state.within('lrm_resource'):
                 unit = self.of.get((resource.get('id') or '').partition(':')[0])
-                if isinstance(unit, Unit) and runs(resource, unit.id in self.promotable):
+                if isinstance(unit, Unit) and is_active_by_history(resource, unit.id in self.promotable):
                     unit.runs_on.add(name)
-                    if self.attributes[name].get('maintenance', '').lower() in ON:
+                    if self.attributes[name].get('maintenance', '').lower() in TRUE_VALUES:
                         unit.stopped = unit.stopped or NOT_MANAGED
-        for name, why, text in (('stop-all-resources', 'all resources were stopped (stop-all-resources)', 'all groups start by command only'),
-                                ('maintenance-mode', NOT_MANAGED, f'{LEFT}. All groups start by command only')):
-            if self.properties.peek(name, 'false').lower() in ON:
-                self.remark(self.properties[name], text)
+        for name, reason, text in (('stop-all-resources', 'all resources were stopped (stop-all-resources)', 'all groups start by command only'),
+                                ('maintenance-mode', NOT_MANAGED, f'{UNMANAGED_HINT}. All groups start by command only')):
+            if self.properties.peek(name, 'false').lower() in TRUE_VALUES:
+                self.report_to_check(self.properties[name], text)
                 for unit in self.units:
-                    unit.stopped = unit.stopped or why
+                    unit.stopped = unit.stopped or reason
 
 
 def has_one_promoted(meta):
-    return meta.peek('globally-unique', 'false').lower() not in ON and all(
+    return meta.peek('globally-unique', 'false').lower() not in TRUE_VALUES and all(
         meta.peek(name, '1') == '1' for name in ('promoted-max', 'master-max', 'clone-node-max'))
 
 
-def of_node(name, node):
+def clone_instance_name(name, node):
     """Name of the copy there: the end must not be cut off."""
     return f'{name[:max(NAME_MAX - 1 - len(node), 8)]}-{node}'
 
 
-def runs(resource, promoted):
+def is_active_by_history(resource, promoted):
     """By its history: whether it runs on this node; of a promoted one, whether it is promoted there."""
     state = False
     for operation in sorted(resource.all('lrm_rsc_op'), key=lambda o: int(o.get('call-id') or 0) if re.fullmatch(

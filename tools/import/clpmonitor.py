@@ -2,21 +2,21 @@
 """Monitors of CLUSTERPRO X: what each type looks at, and the steps that all have."""
 import re
 
-from clptree import NOBODY, NOT, NUMBER, SECONDS
-from target import Settings, address_of, is_text
+from clptree import EMPTY_ITEM, NOT, NUMBER, SECONDS
+from target import Settings, parse_unicast_address, is_valid_config_text
 
 ADDRESSES_MAX = 16
-MIRRORED = 'mirrored disks are not supported in this version'
-ONLY_TCP = 'this type is not supported. To check that the port accepts connections, use type "tcp"'
-NO_MONITOR = {
+MIRROR_DISK_REASON = 'mirrored disks are not supported in this version'
+USE_TCP_REASON = 'this type is not supported. To check that the port accepts connections, use type "tcp"'
+UNSUPPORTED_MONITORS = {
     'pidw': 'the process of a start script cannot be monitored. Use type "pid" with the PID file of the program, or type "process" with '
             'its name',
     'volmgrw': 'this type is not supported. Use type "script" with a program',
-    **dict.fromkeys(('mdw', 'mdnw', 'hdw', 'hdnw'), MIRRORED),
+    **dict.fromkeys(('mdw', 'mdnw', 'hdw', 'hdnw'), MIRROR_DISK_REASON),
     'arpw': 'the floating IP itself announces its address. See refresh',
-    **dict.fromkeys(('ftpw', 'smtpw', 'pop3w', 'imap4w'), ONLY_TCP)}
-NO_MONITOR_ELSE = 'this type is not supported. Use type "script" with a program, or type "tcp" for a port'
-MONITOR_ROWS = [('polling/interval', 'interval', SECONDS, 1, 86400), ('polling/timeout', 'timeout', SECONDS, 1, 86400),
+    **dict.fromkeys(('ftpw', 'smtpw', 'pop3w', 'imap4w'), USE_TCP_REASON)}
+UNSUPPORTED_MONITOR_REASON = 'this type is not supported. Use type "script" with a program, or type "tcp" for a port'
+MONITOR_SETTINGS = [('polling/interval', 'interval', SECONDS, 1, 86400), ('polling/timeout', 'timeout', SECONDS, 1, 86400),
                 ('polling/reconfirmation', 'retries', NUMBER, 0, 100), ('firstmonwait', 'first_wait', SECONDS, 0, 86400),
                 ('emergency/timeout/notreconfirmation/use', 'retry_on_timeout', NOT, 0, 1),
                 ('emergency/timeout/notrecovery/use', 'recover_on_timeout', NOT, 0, 1)]
@@ -24,198 +24,198 @@ MONITOR_ROWS = [('polling/interval', 'interval', SECONDS, 1, 86400), ('polling/t
 
 # ---- by type: the keys, or the reason why it is not carried over ----
 
-def put_fipw(source, out, node):
+def convert_fip_monitor(source, out, node):
     for place in ('target', 'relation/name'):
         found = source.find_resource(node.peek(place))
         if found and found.tag == 'fip':
-            out['resource'] = source.name('resource', found.name)
-            out['check_link'] = source.number(node, 'parameters/monmii', 1, 0) == 1
+            out['resource'] = source.map_name('resource', found.name)
+            out['check_link'] = source.read_number(node, 'parameters/monmii', 1, 0) == 1
             return None
     return 'the floating IP (target) is not imported'
 
 
-def put_ipw(source, out, node):
-    entries = (node.find('parameters') or NOBODY).all('list')
-    if not any(address_of(entry.peek('ip')) for entry in entries):
+def convert_ping_monitor(source, out, node):
+    entries = (node.find('parameters') or EMPTY_ITEM).all('list')
+    if not any(parse_unicast_address(entry.peek('ip')) for entry in entries):
         return 'no address is given'
     out['addresses'] = []
     for entry in entries:
         address = entry.get('ip')
         entry.used = True
         if len(out['addresses']) == ADDRESSES_MAX:
-            source.drop(entry, '', f'a monitor can have at most {ADDRESSES_MAX} addresses')
-        elif not address_of(address):
-            source.drop(entry, '', 'not an IP address. Host names are not supported')
+            source.report_dropped(entry, '', f'a monitor can have at most {ADDRESSES_MAX} addresses')
+        elif not parse_unicast_address(address):
+            source.report_dropped(entry, '', 'not an IP address. Host names are not supported')
         else:
             out['addresses'].append(address)
     return None
 
 
-def put_miiw(_source, out, node):
+def convert_link_monitor(_source, out, node):
     name = node.peek('parameters/object')
-    if not name or not re.fullmatch(r'[^/: ]{1,15}', name) or name in ('.', '..') or not is_text(name):
+    if not name or not re.fullmatch(r'[^/: ]{1,15}', name) or name in ('.', '..') or not is_valid_config_text(name):
         return 'no interface is given'
     out['interface'] = node.get('parameters/object')
     return None
 
 
-def put_genw(source, out, node):
+def convert_script_monitor(source, out, node):
     normal = node.get('parameters/normalval')
     node.get('parameters/default')  # the path says it too
-    source.put_command(out, 'command', node, 'parameters/path', 'monitor.s', node.name, 'genw.sh')
-    if not source.number(node, 'parameters/sync', 1, 1):
-        source.note(node, 'parameters/sync', 'the program must end after each check. For a program that keeps running, use a monitor of type '
+    source.convert_command(out, 'command', node, 'parameters/path', 'monitor.s', node.name, 'genw.sh')
+    if not source.read_number(node, 'parameters/sync', 1, 1):
+        source.add_report_entry(node, 'parameters/sync', 'the program must end after each check. For a program that keeps running, use a monitor of type '
                     '"process"')
     if normal and normal != '0':
-        source.drop(node, 'parameters/normalval', 'only exit code 0 means healthy')
+        source.report_dropped(node, 'parameters/normalval', 'only exit code 0 means healthy')
     return None
 
 
-def put_psw(source, out, node):
+def convert_process_monitor(source, out, node):
     name = node.peek('parameters/processname')
-    if not name or not is_text(name):
+    if not name or not is_valid_config_text(name):
         return 'no process is given'
     if re.search(r'[ *?]', name):
         return 'arguments and patterns are not supported. Give only the name of the program'
     if not name.startswith('/') and (len(name.encode()) > 15 or '/' in name):
         return 'for a name of more than 15 bytes, give the full path of the program'
     out['process'] = node.get('parameters/processname')
-    source.put_rows(out, node, [('parameters/processnum', 'minimum', NUMBER, 1, 100000)])
+    source.convert_numeric_settings(out, node, [('parameters/processnum', 'minimum', NUMBER, 1, 100000)])
     return None
 
 
-def put_userw(source, out, node):
+def convert_userspace_monitor(source, out, node):
     out['#watchdog'] = '#watchdog = "/dev/watchdog"; # resets the node when this check hangs'
     if node.get('parameters/method'):
-        source.note(node, 'parameters/method', 'this monitor uses no watchdog unless you enable the line watchdog in the result')
+        source.add_report_entry(node, 'parameters/method', 'this monitor uses no watchdog unless you enable the line watchdog in the result')
     return None
 
 
-def put_diskw(source, out, node):
+def convert_disk_monitor(source, out, node):
     path = node.peek('parameters/object')
-    if not path or not path.startswith('/') or not is_text(path):
+    if not path or not path.startswith('/') or not is_valid_config_text(path):
         return 'no path of a device or file is given'
     method = (node.get('parameters/method') or '').lower()
     out['path'] = node.get('parameters/object')
     out['method'] = 'write' if method.startswith('write') else 'read'
     if method and not method.startswith(('write', 'read')):
-        source.note(node, 'parameters/method', 'imported as a read check')
+        source.add_report_entry(node, 'parameters/method', 'imported as a read check')
     return None
 
 
-def put_httpw(source, out, node):
+def convert_http_monitor(source, out, node):
     https, uri, host = (node.peek(f'parameters/{name}') for name in ('https', 'requesturi', 'servername'))
     if https and https != '0':
         return 'https is not supported. Use type "script" with a program'
     host = '127.0.0.1' if not host or host.lower() == 'localhost' else host
-    if not address_of(host):
+    if not parse_unicast_address(host):
         return 'host names are not supported. Give the IP address'
     if uri and re.search(r'[^!-~]|[#"\\]', uri):
         return 'some characters of the path must be written as %XX'
     for name in ('requesturi', 'servername', 'https'):
         node.get(f'parameters/{name}')
-    port = source.number(node, 'parameters/port', 65535, 80) or 80
+    port = source.read_number(node, 'parameters/port', 65535, 80) or 80
     out['url'] = f'http://{f"[{host}]" if ":" in host else host}:{port}{"" if (uri or "").startswith("/") else "/"}{uri or ""}'
-    if source.number(node, 'parameters/requesttype', 1, 1) == 0:
-        source.note(node, 'parameters/requesttype', 'Holdfast sends GET, not HEAD')
+    if source.read_number(node, 'parameters/requesttype', 1, 1) == 0:
+        source.add_report_entry(node, 'parameters/requesttype', 'Holdfast sends GET, not HEAD')
     return None
 
 
 # Name in CLUSTERPRO: ours, whether it checks only while its target is active unless told otherwise, and its keys.
-TYPES = {'fipw': ('fip', True, put_fipw), 'ipw': ('ping', False, put_ipw), 'miiw': ('link', False, put_miiw), 'genw': ('script', False, put_genw),
-         'psw': ('process', False, put_psw), 'userw': ('userspace', False, put_userw), 'diskw': ('disk', False, put_diskw),
-         'httpw': ('http', True, put_httpw)}
+MONITOR_TYPES = {'fipw': ('fip', True, convert_fip_monitor), 'ipw': ('ping', False, convert_ping_monitor), 'miiw': ('link', False, convert_link_monitor), 'genw': ('script', False, convert_script_monitor),
+         'psw': ('process', False, convert_process_monitor), 'userw': ('userspace', False, convert_userspace_monitor), 'diskw': ('disk', False, convert_disk_monitor),
+         'httpw': ('http', True, convert_http_monitor)}
 
 
 # ---- what all have ----
 
-def put_target(source, out, node, active):
+def convert_monitor_target(source, out, node, active):
     target = node.get('target')
-    active = source.number(node, 'polling/timing', 1, int(active))
+    active = source.read_number(node, 'polling/timing', 1, int(active))
     if active and (source.find_resource(target) or source.find_group(target)):
-        out['target'] = source.name('resource' if source.find_resource(target) else 'group', target)
+        out['target'] = source.map_name('resource' if source.find_resource(target) else 'group', target)
         return
     out['timing'] = 'always'
     if active and target:
-        source.drop(node, 'target', 'the resource itself is not imported, so the monitor always checks')
+        source.report_dropped(node, 'target', 'the resource itself is not imported, so the monitor always checks')
 
 
-def put_nodes(source, out, node):
+def convert_monitor_nodes(source, out, node):
     found = []
-    for servers in (node.find('polling') or NOBODY).all('servers'):
+    for servers in (node.find('polling') or EMPTY_ITEM).all('servers'):
         name = servers.get('name')
         servers.used = True
         if name and source.root.named('server', name):
-            found.append(source.name('server', name))
+            found.append(source.map_name('server', name))
         else:
-            source.drop(servers, '', 'this server is not in the file')
+            source.report_dropped(servers, '', 'this server is not in the file')
     if found:
         out['nodes'] = found
 
 
-def put_recovery(source, out, node):
+def convert_recovery_target(source, out, node):
     """Returns what is recovered: "rsc", "grp", "cls", or None for nothing."""
     kind, name = node.get('relation/type'), node.get('relation/name')
     if kind == 'cls':
         out['recovery'] = 'server'
         return kind
     if (kind == 'grp' and source.find_group(name)) or (kind == 'rsc' and source.find_resource(name)):
-        out['recovery'] = source.name('group' if kind == 'grp' else 'resource', name)
+        out['recovery'] = source.map_name('group' if kind == 'grp' else 'resource', name)
         return kind
     out['recovery'] = 'none'
     if kind or name:
-        source.drop(node, 'relation/name' if name else 'relation/type', 'the recovery target is not imported, so errors are only reported')
+        source.report_dropped(node, 'relation/name' if name else 'relation/type', 'the recovery target is not imported, so errors are only reported')
     return None
 
 
-def put_steps(source, out, node, recovers):
+def convert_recovery_steps(source, out, node, recovers):
     recovered = recovers in ('rsc', 'grp')
     action = node.get('emergency/action')
     # Thresholds that CLUSTERPRO has without being told.
-    out['restarts'] = source.number(node, 'emergency/threshold/restart', 100, 3 if recovered else 0)
-    out['failovers'] = source.number(node, 'emergency/threshold/fo', 100, int(recovered))
-    if source.number(node, 'emergency/threshold/script', 100, 0):
-        source.drop(node, 'emergency/threshold/script', 'a script is not a recovery step of its own. Use before_restart')
+    out['restarts'] = source.read_number(node, 'emergency/threshold/restart', 100, 3 if recovered else 0)
+    out['failovers'] = source.read_number(node, 'emergency/threshold/fo', 100, int(recovered))
+    if source.read_number(node, 'emergency/threshold/script', 100, 0):
+        source.report_dropped(node, 'emergency/threshold/script', 'a script is not a recovery step of its own. Use before_restart')
     if action and not recovers:
-        source.drop(node, 'emergency/action', 'without restarts and failovers, the first error would cause this action')
+        source.report_dropped(node, 'emergency/action', 'without restarts and failovers, the first error would cause this action')
     elif (action == '2' and not recovered) or (action == '16' and recovers != 'rsc'):
-        source.drop(node, 'emergency/action', 'the recovery target has nothing to stop')
+        source.report_dropped(node, 'emergency/action', 'the recovery target has nothing to stop')
     else:
-        source.put_final(out, node, 'emergency/action', 'final_action')
+        source.convert_final_action(out, node, 'emergency/action', 'final_action')
     if source.monitors_alone:
         out['final_action_on_last_node'] = True
-    before = node.find('emergency/preaction') or NOBODY
+    before = node.find('emergency/preaction') or EMPTY_ITEM
     before.get('path')
     before.get('default')  # the path says it too
-    said = False
+    reported = False
     for path, key in (('userestart', 'before_restart'), ('usefailover', 'before_failover'), ('use', 'before_final')):
-        if source.number(before, path, 1, 0):
-            source.put_command(out, key, before, 'path', 'monitor.s', node.name, 'preaction.sh', said)
-            said = True
-    if said:
-        source.put_rows(out, before, [('timeout', 'script_timeout', SECONDS, 1, 86400)])
+        if source.read_number(before, path, 1, 0):
+            source.convert_command(out, key, before, 'path', 'monitor.s', node.name, 'preaction.sh', reported)
+            reported = True
+    if reported:
+        source.convert_numeric_settings(out, before, [('timeout', 'script_timeout', SECONDS, 1, 86400)])
 
 
-def make_monitors(source, nodes, most):
+def convert_monitors(source, nodes, most):
     made = []
     for node in nodes:
         if node.tag == 'types':
             continue
-        kind, active, put = TYPES.get(node.tag, (None, None, None))
+        kind, active, put = MONITOR_TYPES.get(node.tag, (None, None, None))
         own = Settings()
         node.why = ('the name is missing' if node.name is None else 'too many monitors for Holdfast' if len(made) == most else
-                    put(source, own, node) if put else NO_MONITOR.get(node.tag, NO_MONITOR_ELSE))
+                    put(source, own, node) if put else UNSUPPORTED_MONITORS.get(node.tag, UNSUPPORTED_MONITOR_REASON))
         if node.why:
             continue
         node.used = node.carried = True
         out = Settings(at=node)
-        source.put_name(out, node, node.name, 'monitor')
+        source.convert_name(out, node, node.name, 'monitor')
         out['type'] = kind
-        source.put_comment(out, node)
-        put_target(source, out, node, active)
-        source.put_rows(out, node, MONITOR_ROWS)
-        put_nodes(source, out, node)
+        source.convert_comment(out, node)
+        convert_monitor_target(source, out, node, active)
+        source.convert_numeric_settings(out, node, MONITOR_SETTINGS)
+        convert_monitor_nodes(source, out, node)
         out.update(own)
-        put_steps(source, out, node, put_recovery(source, out, node))
+        convert_recovery_steps(source, out, node, convert_recovery_target(source, out, node))
         made.append(out)
     return made

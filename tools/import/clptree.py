@@ -3,28 +3,28 @@
 import re
 
 import xmltree
-from target import Refused
+from target import ImportRejected
 
 FILE_MAX, NODES_MAX, TEXT_MAX, TAG_MAX, NAME_MAX = 4 << 20, 100000, 4095, 64, 255
 # What becomes of a number.
 SECONDS, NUMBER, BOOL, NOT, AUTO = (lambda v: f'{v}s'), (lambda v: v), (lambda v: v == 1), (lambda v: v != 1), (lambda v: 'auto' if v else 'manual')
 
-ONLY = 'only CLUSTERPRO needs this setting'
-EVENTS = 'events are in the journal of each node. See holdfast-events(7)'
-HALTS = "shutdowns are not monitored. If one hangs, use 'holdfast fence off'"
-LOG = 'the output of programs is in the log of holdfastd'
-OWN_NODE = 'scripts run only on the node of the group'
-LAN = 'only heartbeats over LAN are supported'
-FORCED_STOP = ('configure fencing by hand (FENCING in holdfast.conf(5)). For a BMC use agent fence_holdfast_ipmi, for a script '
+CLUSTERPRO_ONLY_REASON = 'only CLUSTERPRO needs this setting'
+EVENTS_REASON = 'events are in the journal of each node. See holdfast-events(7)'
+SHUTDOWN_REASON = "shutdowns are not monitored. If one hangs, use 'holdfast fence off'"
+LOG_REASON = 'the output of programs is in the log of holdfastd'
+LOCAL_SCRIPT_REASON = 'scripts run only on the node of the group'
+LAN_ONLY_REASON = 'only heartbeats over LAN are supported'
+FORCED_STOP_REASON = ('configure fencing by hand (FENCING in holdfast.conf(5)). For a BMC use agent fence_holdfast_ipmi, for a script '
                'fence_holdfast_script, for other devices the package fence-agents. Write passwords into files that secrets names, never '
                'into the configuration')
 # The first that fits counts. A path fits all that is below it; "*" is any one tag.
 REASONS = [(path.split('/'), why) for path, why in (
-    ('all', ONLY),
-    ('trekking', ONLY),
+    ('all', CLUSTERPRO_ONLY_REASON),
+    ('trekking', CLUSTERPRO_ONLY_REASON),
     ('webmgr', 'Holdfast has no web manager. Use the command holdfast(8)'),
-    ('webalert', EVENTS),
-    ('cluster/messages', EVENTS),
+    ('webalert', EVENTS_REASON),
+    ('cluster/messages', EVENTS_REASON),
     ('cluster/mail', 'mails are sent by holdfast-notify(7)'),
     ('cluster/snmp', "SNMP is not supported. Use 'holdfast events'"),
     ('cluster/cialert', "chassis signals are not supported. Use 'holdfast events'"),
@@ -34,18 +34,18 @@ REASONS = [(path.split('/'), why) for path, why in (
     ('cluster/rsctimeout', 'a start or stop that hangs fails after its timeout. See on_start_failure and on_stop_failure'),
     ('cluster/survive', 'final_action_on_last_node sets this for starts and stops together'),
     ('cluster/toratio', "this is not a setting. Use 'holdfast toratio set'"),
-    ('cluster/haltp', HALTS),
-    ('haltp', HALTS),
-    ('cluster/forcestop', FORCED_STOP),
-    ('forcestop', FORCED_STOP),
+    ('cluster/haltp', SHUTDOWN_REASON),
+    ('haltp', SHUTDOWN_REASON),
+    ('cluster/forcestop', FORCED_STOP_REASON),
+    ('forcestop', FORCED_STOP_REASON),
     ('cluster', 'the cluster has no such setting'),
     ('pm', 'systemd restarts holdfastd if it fails'),
     ('networkpartition/disknp', "a quorum disk does the same. Use 'holdfast disk init', and see QUORUM DISK in holdfast.conf(5)"),
     ('networkpartition', 'a majority of nodes decides, or an arbiter for two nodes. See arbiter, and VOTES AND WITNESSES in '
                          'holdfast.conf(5)'),
     ('heartbeat/diskhb', "the partition can be a quorum disk. Use 'holdfast disk init', and see QUORUM DISK in holdfast.conf(5)"),
-    ('heartbeat/bmchb', LAN),
-    ('heartbeat/comhb', LAN),
+    ('heartbeat/bmchb', LAN_ONLY_REASON),
+    ('heartbeat/comhb', LAN_ONLY_REASON),
     ('heartbeat/witnesshb', 'the witness must be a node. Add it to nodes with witness = true'),
     ('heartbeat', 'heartbeats have no such setting'),
     ('server/device', 'only the addresses of heartbeats are needed'),
@@ -57,16 +57,16 @@ REASONS = [(path.split('/'), why) for path, why in (
     ('resource/*/server', 'a resource has the same settings on every node'),
     ('resource/*/act', 'resources of this type have no such setting for a start'),
     ('resource/*/deact', 'resources of this type have no such setting for a stop'),
-    ('resource/*/parameters/userlog', LOG),
-    ('resource/*/parameters/logrotate', LOG),
-    ('resource/exec/parameters/act/postrunothers', OWN_NODE),
-    ('resource/exec/parameters/deact/prerunothers', OWN_NODE),
-    ('resource/exec/parameters/timeout', OWN_NODE),
+    ('resource/*/parameters/userlog', LOG_REASON),
+    ('resource/*/parameters/logrotate', LOG_REASON),
+    ('resource/exec/parameters/act/postrunothers', LOCAL_SCRIPT_REASON),
+    ('resource/exec/parameters/deact/prerunothers', LOCAL_SCRIPT_REASON),
+    ('resource/exec/parameters/timeout', LOCAL_SCRIPT_REASON),
     ('resource/fip/parameters', 'Holdfast finds duplicate addresses with ARP or neighbour discovery. See check and refresh'),
     ('resource', 'resources of this type have no such setting'),
     ('monitor/*/server', 'a monitor has the same settings on every node. Write one monitor for each node'),
-    ('monitor/*/parameters/userlog', LOG),
-    ('monitor/*/parameters/logrotate', LOG),
+    ('monitor/*/parameters/userlog', LOG_REASON),
+    ('monitor/*/parameters/logrotate', LOG_REASON),
     ('monitor/*/emergency/dumpcollect', 'dumps are not supported'),
     ('monitor/*/emergency', 'recovery has no such step or setting'),
     ('monitor/userw/parameters', 'the checks of this monitor are fixed'),
@@ -106,7 +106,7 @@ class Item:
             found.used = True
         return found.text if found else None
 
-    def above(self):
+    def self_and_ancestors(self):
         """It and those around it, but for the root."""
         at = self
         while at.parent:
@@ -114,38 +114,38 @@ class Item:
             at = at.parent
 
     def path(self):
-        parts = [f'{at.tag}@{at.name}' if at.name is not None else at.tag for at in self.above()]
+        parts = [f'{at.tag}@{at.name}' if at.name is not None else at.tag for at in self.self_and_ancestors()]
         return '/'.join(reversed(parts)) or self.tag
 
     def reason(self):
-        tags = [at.tag for at in self.above()][::-1]
-        why = next((at.why for at in self.above() if at.why), None)
+        tags = [at.tag for at in self.self_and_ancestors()][::-1]
+        why = next((at.why for at in self.self_and_ancestors() if at.why), None)
         if why or SECRET.search(self.tag):
             return why or 'passwords are not imported and not shown. Enter them by hand'
         return next((why for path, why in REASONS if len(path) <= len(tags) and all(a in ('*', b) for a, b in zip(path, tags))),
                     'there is no such setting')
 
 
-def parse(data):
+def parse_clp_conf(data):
     count = 0
 
     def check(node):
         nonlocal count
         if node.parent is None and node.tag != 'root':
-            raise Refused(node.line, 'the outermost element is not <root>')
+            raise ImportRejected(node.line, 'the outermost element is not <root>')
         if node.text:
             if len(node.text.encode()) > TEXT_MAX:
-                raise Refused(node.line, f'the text of element <{node.tag}> is longer than {TEXT_MAX} bytes')
+                raise ImportRejected(node.line, f'the text of element <{node.tag}> is longer than {TEXT_MAX} bytes')
             return
         count += 1 + len(node.attrs) - bool(node.attrs.keys() & {'name', 'id'})
         if count > NODES_MAX:
-            raise Refused(node.line, f'there are more than {NODES_MAX} elements')
+            raise ImportRejected(node.line, f'there are more than {NODES_MAX} elements')
         for name in [node.tag, *node.attrs]:
             if len(name.encode()) > TAG_MAX:
-                raise Refused(node.line, f'the name {name[:40]}... of an element is longer than {TAG_MAX} bytes')
+                raise ImportRejected(node.line, f'the name {name[:40]}... of an element is longer than {TAG_MAX} bytes')
         for name, value in node.attrs.items():
             if len(value.encode()) > NAME_MAX:
-                raise Refused(node.line, f'attribute {name[:40]} is longer than {NAME_MAX} bytes')
+                raise ImportRejected(node.line, f'attribute {name[:40]} is longer than {NAME_MAX} bytes')
 
     def make(node, parent):
         label = next((key for key in node.attrs if key in ('name', 'id')), None)
@@ -153,13 +153,13 @@ def parse(data):
         item.children = [Item('@' + key, None, value, node.line, item) for key, value in node.attrs.items() if key != label]
         item.children += [make(child, item) for child in node.children]
         return item
-    return make(xmltree.parse(data, FILE_MAX, check), None)
+    return make(xmltree.parse_xml(data, FILE_MAX, check), None)
 
 
-NOBODY = Item('', None, None, 0, None)  # in the place of an element that is missing
+EMPTY_ITEM = Item('', None, None, 0, None)  # in the place of an element that is missing
 
 
-def every(item):
+def walk_tree(item):
     yield item
     for child in item.children:
-        yield from every(child)
+        yield from walk_tree(child)

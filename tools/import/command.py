@@ -13,16 +13,16 @@ import keepalived
 import keepalivedconf
 import pacemaker
 import xmltree
-from repair import hold, settle
-from target import UNTIL, List, Refused, plain
+from repair import disable_group_autostart, validate_and_repair
+from target import UNTIL_CUTOVER, ImportReport, ImportRejected, mask_control_chars
 
-DONE, HAND, ERRORS, USAGE, NO_INPUT, CANNOT_CREATE = 0, 1, 2, 64, 66, 73
-WHAT = 'What can be imported: a CIB of Pacemaker (cibadmin --query), keepalived.conf of all nodes, clp.conf of CLUSTERPRO X'
+EXIT_DONE, EXIT_NEEDS_EDITING, EXIT_ERRORS, EXIT_USAGE, EXIT_NO_INPUT, EXIT_CANNOT_CREATE = 0, 1, 2, 64, 66, 73
+SUPPORTED_FORMATS_HINT = 'What can be imported: a CIB of Pacemaker (cibadmin --query), keepalived.conf of all nodes, clp.conf of CLUSTERPRO X'
 COROSYNC = '/etc/corosync/corosync.conf'
 # Where a node has its cluster's configuration.
-OWN = ['/etc/keepalived/keepalived.conf', '/var/lib/pacemaker/cib/cib.xml', '/opt/nec/clusterpro/etc/clp.conf']
+LOCAL_CONFIG_PATHS = ['/etc/keepalived/keepalived.conf', '/var/lib/pacemaker/cib/cib.xml', '/opt/nec/clusterpro/etc/clp.conf']
 # What others are, by a word that only they have.
-OTHERS = [('primitive ', "a configuration in the words of crmsh, which cannot be imported. Use the output of 'cibadmin --query'"),
+UNSUPPORTED_FORMATS = [('primitive ', "a configuration in the words of crmsh, which cannot be imported. Use the output of 'cibadmin --query'"),
           ('accept_split_brain_risk', 'a configuration of Holdfast. To use it: holdfast config apply FILE'),
           ('detection_time', 'a configuration of Holdfast. To use it: holdfast config apply FILE')]
 
@@ -38,15 +38,15 @@ class Failed(Exception):
         return f'{self.file}:{f"{self.line}:" if self.line is not None else ""} error: {self.text}'
 
 
-def load(path):
+def read_input_file(path):
     try:
         with open(path, 'rb') as file:
             return file.read(xmltree.FILE_MAX + 1)
     except OSError as error:
-        raise Failed(NO_INPUT, path, f'cannot read this file: {error.strerror}') from None
+        raise Failed(EXIT_NO_INPUT, path, f'cannot read this file: {error.strerror}') from None
 
 
-def kind_of(data):
+def detect_file_format(data):
     head = data.replace(b'\0', b'')
     if b'<cib' in head:
         return 'pacemaker'
@@ -57,43 +57,43 @@ def kind_of(data):
     return 'clusterpro' if b'<root' in head else None
 
 
-def from_pacemaker(files, kinds, notes, own):
+def make_pacemaker_converter(files, kinds, notes, own):
     path, data = files[kinds.index('pacemaker')]
-    beside = [file for file, kind in zip(files, kinds) if kind == 'corosync']
-    for near in [] if beside else [os.path.join(os.path.dirname(path), 'corosync.conf')] + ([COROSYNC] if own else []):
+    corosync_files = [file for file, kind in zip(files, kinds) if kind == 'corosync']
+    for near in [] if corosync_files else [os.path.join(os.path.dirname(path), 'corosync.conf')] + ([COROSYNC] if own else []):
         if os.path.exists(near):
-            beside.append((near, load(near)))
+            corosync_files.append((near, read_input_file(near)))
     blocks = None
-    if beside:
+    if corosync_files:
         try:
-            blocks = beside[0][0], corosync.parse(beside[0][1].decode('utf-8', 'replace'))
-        except Refused as error:
-            raise Failed(ERRORS, beside[0][0], error.text, error.line) from None
-    return pacemaker.Pacemaker(path, xmltree.parse(data), notes, blocks, here if own else None)
+            blocks = corosync_files[0][0], corosync.parse_corosync_conf(corosync_files[0][1].decode('utf-8', 'replace'))
+        except ImportRejected as error:
+            raise Failed(EXIT_ERRORS, corosync_files[0][0], error.text, error.line) from None
+    return pacemaker.Pacemaker(path, xmltree.parse_xml(data), notes, blocks, here if own else None)
 
 
-def find_source(files, notes, own):
+def select_converter(files, notes, own):
     """What converts these files: has convert(), lost() and head."""
-    kinds = [kind_of(data) for _, data in files]
+    kinds = [detect_file_format(data) for _, data in files]
     if 'pacemaker' in kinds:
         if kinds.count('pacemaker') > 1 or set(kinds) > {'pacemaker', 'corosync'}:
-            raise Failed(USAGE, files[-1][0], 'give one CIB, and corosync.conf')
-        return from_pacemaker(files, kinds, notes, own)
+            raise Failed(EXIT_USAGE, files[-1][0], 'give one CIB, and corosync.conf')
+        return make_pacemaker_converter(files, kinds, notes, own)
     if set(kinds) == {'keepalived'}:
-        read = [(path, node, root) for path, data in files for node, root in keepalivedconf.parse(path, data)]
+        read = [(path, node, root) for path, data in files for node, root in keepalivedconf.parse_keepalived_conf(path, data)]
         return keepalived.Keepalived(read, notes, here if own and len(read) == 1 else None)
     path, data = files[0]
     if kinds[0] == 'clusterpro' and len(files) == 1:
-        return clusterpro.Clusterpro(path, clptree.parse(data), notes)
+        return clusterpro.Clusterpro(path, clptree.parse_clp_conf(data), notes)
     if set(kinds) == {'corosync'}:
-        raise Failed(ERRORS, path, "this is the configuration of Corosync alone. Give the CIB of Pacemaker too: cibadmin --query >cib.xml")
-    for word, text in OTHERS:
+        raise Failed(EXIT_ERRORS, path, "this is the configuration of Corosync alone. Give the CIB of Pacemaker too: cibadmin --query >cib.xml")
+    for word, text in UNSUPPORTED_FORMATS:
         if word.encode() in data:
-            raise Failed(ERRORS, path, f'this is {text}')
-    raise Failed(ERRORS, path, f'it is not known what this is. {WHAT}')
+            raise Failed(EXIT_ERRORS, path, f'this is {text}')
+    raise Failed(EXIT_ERRORS, path, f'it is not known what this is. {SUPPORTED_FORMATS_HINT}')
 
 
-def write(path, text):
+def write_output(path, text):
     """To a new file: one that exists may be somebody's work."""
     try:
         if path is None:
@@ -103,10 +103,10 @@ def write(path, text):
         with open(path, 'x', encoding='utf-8') as file:
             file.write(text)
     except OSError as error:
-        raise Failed(CANNOT_CREATE, path or 'standard output', f'cannot write this file: {error.strerror}') from None
+        raise Failed(EXIT_CANNOT_CREATE, path or 'standard output', f'cannot write this file: {error.strerror}') from None
 
 
-def report(notes, problems, judged, name):
+def print_import_report(notes, problems, judged, name):
     """Everything that a person has to know, on standard error."""
     found, words = notes.sorted()
     for note in found:
@@ -120,7 +120,7 @@ def report(notes, problems, judged, name):
         print("the result was not checked, because holdfast-tool cannot be run. Use 'holdfast config check'", file=sys.stderr)
 
 
-def as_json(notes, writer, problems):
+def format_json_result(notes, writer, problems):
     found, _ = notes.sorted()
     return json.dumps({
         'schema': 1, 'config': writer.text(), 'not_imported': notes.count(True), 'to_check': notes.count(False),
@@ -128,46 +128,46 @@ def as_json(notes, writer, problems):
         'problems': [{'line': line, 'severity': kind, 'text': text} for line, kind, text in problems]}, indent=2, ensure_ascii=False) + '\n'
 
 
-def find_own():
+def load_local_cluster_config():
     """The cluster that this node has."""
-    files = [path for path in OWN if os.path.exists(path)]
+    files = [path for path in LOCAL_CONFIG_PATHS if os.path.exists(path)]
     if len(files) > 1:
-        raise Failed(USAGE, 'this node', f'there are several clusters here. Name the file that is meant: {", ".join(files)}')
+        raise Failed(EXIT_USAGE, 'this node', f'there are several clusters here. Name the file that is meant: {", ".join(files)}')
     if not files:
-        raise Failed(NO_INPUT, 'this node', f'there is no cluster here that this user can see ({", ".join(OWN)}). Name a file. {WHAT}')
-    running = here.running_cib() if 'pacemaker' in files[0] else None
-    return [(files[0], running or load(files[0]))]
+        raise Failed(EXIT_NO_INPUT, 'this node', f'there is no cluster here that this user can see ({", ".join(LOCAL_CONFIG_PATHS)}). Name a file. {SUPPORTED_FORMATS_HINT}')
+    running = here.query_running_cib() if 'pacemaker' in files[0] else None
+    return [(files[0], running or read_input_file(files[0]))]
 
 
-def run(files, output, in_json, stopped):
-    own, notes = not files, List()
-    loaded = find_own() if own else [(path, load(path)) for path in files]
+def run_import(files, output, in_json, stopped):
+    own, notes = not files, ImportReport()
+    loaded = load_local_cluster_config() if own else [(path, read_input_file(path)) for path in files]
     files = [path for path, _ in loaded]
     try:
-        source = find_source(loaded, notes, own)
+        source = select_converter(loaded, notes, own)
         config = source.convert()
         if not config.get('nodes'):
-            raise Failed(ERRORS, files[0], 'there are no nodes in this file')
+            raise Failed(EXIT_ERRORS, files[0], 'there are no nodes in this file')
         for group in config['groups'] if stopped else []:
-            hold(group, UNTIL)
-    except Refused as error:
-        raise Failed(ERRORS, error.file or files[0], plain(error.text), error.line) from None
+            disable_group_autostart(group, UNTIL_CUTOVER)
+    except ImportRejected as error:
+        raise Failed(EXIT_ERRORS, error.file or files[0], mask_control_chars(error.text), error.line) from None
     tool = os.path.join(os.path.dirname(os.path.abspath(sys.argv[0])), 'holdfast-tool')
-    writer, problems = settle(tool, source, config)
-    judged, problems = problems is not None, problems or []
+    writer, problems = validate_and_repair(tool, source, config)
+    validated, problems = problems is not None, problems or []
     problems = sorted(problems + [(line, 'to do', text) for line, text in writer.todo], key=lambda problem: problem[0])
     if output:
-        write(output, writer.text())
+        write_output(output, writer.text())
     if in_json:
-        write(None, as_json(notes, writer, problems))
+        write_output(None, format_json_result(notes, writer, problems))
     else:
         if not output:
-            write(None, writer.text())
-        report(notes, problems, judged, output or 'the result')
-    return DONE if judged and all(kind == 'warning' for _, kind, _ in problems) else HAND
+            write_output(None, writer.text())
+        print_import_report(notes, problems, validated, output or 'the result')
+    return EXIT_DONE if validated and all(kind == 'warning' for _, kind, _ in problems) else EXIT_NEEDS_EDITING
 
 
-def tell(error, in_json):
+def report_fatal_error(error, in_json):
     if in_json:
         sys.stdout.write(json.dumps({'schema': 1, 'error': {'name': 'NotImported', 'message': error.words()}}, indent=2) + '\n')
     print(error.words(), file=sys.stderr)
@@ -188,10 +188,10 @@ def main(argv):
         elif option == '--':
             break
         else:
-            return USAGE
+            return EXIT_USAGE
     sys.stdout.reconfigure(encoding='utf-8', errors='replace')
     sys.stderr.reconfigure(encoding='utf-8', errors='replace')
     try:
-        return run(argv, output, in_json, stopped)
+        return run_import(argv, output, in_json, stopped)
     except Failed as error:
-        return tell(error, in_json)
+        return report_fatal_error(error, in_json)

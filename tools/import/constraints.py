@@ -2,12 +2,12 @@
 """Constraints of Pacemaker: where a resource may run, with what, after what."""
 import re
 
-from rules import INFINITY, add_scores, judge, name_pattern, score_of
-from target import Refused
+from rules import INFINITY, add_scores, evaluate_rule, compile_name_pattern, parse_score
+from target import ImportRejected
 
 PAIRS_MAX = 10000
 # Constraints that nobody wrote, by how their names begin.
-LEFT_BEHIND = {
+GENERATED_CONSTRAINTS = {
     'cli-ban-': 'a command to move or ban a resource has left this (pcs resource clear)',
     'cli-prefer-': 'a command to move a resource has left this (pcs resource clear)',
     'drbd-fence-by-handler-': 'DRBD has set this while the data of another node is old, and removes it after the resync',
@@ -27,48 +27,48 @@ class Unit:
         self.stickiness, self.priority, self.limit, self.gates = 0, 0, INFINITY, []
 
 
-class Everywhere:
+class Clone:
     """A clone. nodes: where it may run; units: its copies by node; gates: monitors that see whether it runs."""
 
     def __init__(self, name, node):
         self.id, self.node, self.nodes, self.units, self.gates, self.down = name, node, [], {}, [], None
 
 
-def hold(item, why):
+def block_autostart(item, why):
     """It must not start alone; nor any copy of it."""
     item.down = item.down or why
-    for unit in item.units.values() if isinstance(item, Everywhere) else []:
+    for unit in item.units.values() if isinstance(item, Clone) else []:
         unit.down = unit.down or why
 
 
 class Constraints:
     """The part of a CIB that reads them."""
 
-    def take_constraint(self, node):
+    def read_constraint(self, node):
         node.used = True
-        kind = {'rsc_location': self.take_location, 'rsc_colocation': self.take_colocation, 'rsc_order': self.take_order}.get(node.tag)
+        kind = {'rsc_location': self.read_location_constraint, 'rsc_colocation': self.read_colocation_constraint, 'rsc_order': self.read_order_constraint}.get(node.tag)
         if kind is None:
-            self.lost(node, 'tickets are not supported. Two sites: see site in holdfast.conf(5)' if node.tag == 'rsc_ticket'
+            self.report_not_imported(node, 'tickets are not supported. Two sites: see site in holdfast.conf(5)' if node.tag == 'rsc_ticket'
                       else 'there is no such constraint')
-        elif self.lives(node):
+        elif self.is_within_lifetime(node):
             kind(node)
             if len(self.together) + len(self.apart) + len(self.orders) > PAIRS_MAX:
-                raise Refused(node.line, 'there are too many constraints')
+                raise ImportRejected(node.line, 'there are too many constraints')
         for child in node.within('lifetime', 'rule', 'expression', 'date_expression', 'date_spec', 'duration', 'resource_set',
                                  'resource_ref'):
             child.used = True
 
-    def lives(self, node):
+    def is_within_lifetime(self, node):
         """Whether its lifetime has not ended."""
         for rule in [rule for life in node.all('lifetime') for rule in life.all('rule')]:
-            found = judge(rule, {}, self.now)
+            found = evaluate_rule(rule, {}, self.now)
             if found.holds is False:
-                self.lost(node, 'its lifetime has ended or not begun')
+                self.report_not_imported(node, 'its lifetime has ended or not begun')
                 return False
-            self.remark(node, 'it counts for some time only, but is imported without an end. Remove it later')
+            self.report_to_check(node, 'it counts for some time only, but is imported without an end. Remove it later')
         return True
 
-    def refs(self, node, name):
+    def resolve_resource_refs(self, node, name):
         """What a constraint means by this attribute: ids of resources."""
         text = node.get(name)
         tag = self.by_id.get(text)
@@ -79,64 +79,64 @@ class Constraints:
             if key in self.of:
                 found.append(self.of[key])
             else:
-                self.lost(node, f'there is no resource "{(one or "")[:60]}"')
+                self.report_not_imported(node, f'there is no resource "{(one or "")[:60]}"')
         return [one for one in found if one is not None]  # fencing devices and the like need no constraint
 
     def sets(self, node):
         """Each set as a list of resources, and whether its order counts."""
         found = []
-        for one in map(self.refer, node.all('resource_set')):
-            members = [member for ref in one.all('resource_ref') for member in self.refs(ref, 'id')]
+        for one in map(self.resolve_id_ref, node.all('resource_set')):
+            members = [member for ref in one.all('resource_ref') for member in self.resolve_resource_refs(ref, 'id')]
             found.append((members, one.get('sequential', 'true').lower() not in ('false', 'no', 'off', '0'), one))
         if sum(len(members) for members, _, _ in found) ** 2 > PAIRS_MAX:
-            raise Refused(node.line, f'{self.path(node)}: it has too many resources')
+            raise ImportRejected(node.line, f'{self.element_path(node)}: it has too many resources')
         return found
 
-    def targets(self, node):
+    def resolve_location_targets(self, node):
         if node.all('resource_set'):
             return [member for members, _, _ in self.sets(node) for member in members]
         if node.get('rsc-pattern'):
-            return self.matching(node, node.get('rsc-pattern'))
-        return self.refs(node, 'rsc')
+            return self.match_resource_pattern(node, node.get('rsc-pattern'))
+        return self.resolve_resource_refs(node, 'rsc')
 
-    def matching(self, node, pattern):
+    def match_resource_pattern(self, node, pattern):
         """What a pattern means: resources, groups and clones, but not their members."""
         other = pattern.startswith('!')
         found = [self.of[one.get('id')] for one in self.children('resources') if self.of.get(one.get('id'))]
         try:
-            match = name_pattern(pattern[other:])
+            match = compile_name_pattern(pattern[other:])
         except re.error:
-            self.lost(node, 'this pattern of names is not supported, so what it may mean starts by command only')
+            self.report_not_imported(node, 'this pattern of names is not supported, so what it may mean starts by command only')
             for target in found:
-                hold(target, 'a constraint that may concern it is not imported')
+                block_autostart(target, 'a constraint that may concern it is not imported')
             return []
         return [self.of[one.get('id')] for one in self.children('resources')
                 if self.of.get(one.get('id')) and bool(match(one.get('id'))) != other]
 
-    def take_location(self, node):
-        targets = self.targets(node)
-        left = next((why for begin, why in LEFT_BEHIND.items() if (node.get('id') or '').startswith(begin)), None)
+    def read_location_constraint(self, node):
+        targets = self.resolve_location_targets(node)
+        left = next((why for begin, why in GENERATED_CONSTRAINTS.items() if (node.get('id') or '').startswith(begin)), None)
         if left:
-            self.remark(node, f'{left}. Imported as it is now, so remove it first if it is not needed')
+            self.report_to_check(node, f'{left}. Imported as it is now, so remove it first if it is not needed')
         if node.get('role') in ('Slave', 'Unpromoted', 'Stopped'):
-            self.lost(node, 'this role does not exist here')
+            self.report_not_imported(node, 'this role does not exist here')
             return
         if {node.get('role'), *(rule.get('role') for rule in node.all('rule'))} & {'Master', 'Promoted'} and any(
                 getattr(target, 'roles', False) for target in targets):
-            self.remark(node, 'imported for the whole group: where it must not be promoted, it does not run either')
+            self.report_to_check(node, 'imported for the whole group: where it must not be promoted, it does not run either')
         for rule in node.all('rule'):
-            self.take_rule(node, self.refer(rule), targets)
+            self.read_location_rule(node, self.resolve_id_ref(rule), targets)
         if node.get('node') is not None:
             name = node.get('node')
             if name not in self.nodes:
-                self.lost(node, f'there is no node "{name[:60]}"')
+                self.report_not_imported(node, f'there is no node "{name[:60]}"')
                 return
-            self.prefer(targets, {name: score_of(node.get('score'))}, node)
+            self.prefer(targets, {name: parse_score(node.get('score'))}, node)
 
     def prefer(self, targets, scores, node):
         for target in targets:
             for name, score in scores.items():
-                if isinstance(target, Everywhere):
+                if isinstance(target, Clone):
                     if score == -INFINITY and name in target.nodes:
                         target.nodes.remove(name)
                         self.units = [unit for unit in self.units if unit is not target.units.get(name)]
@@ -145,89 +145,89 @@ class Constraints:
                 else:
                     target.scores[name] = add_scores(target.scores.get(name, 0), score)
 
-    def take_rule(self, node, rule, targets):
-        score, named = score_of(rule.get('score')), rule.get('score-attribute')
+    def read_location_rule(self, node, rule, targets):
+        score, named = parse_score(rule.get('score')), rule.get('score-attribute')
         watched = {e.get('attribute') for e in rule.within('expression')} | {named}
         watched &= set(self.watched)
         if watched:
-            self.take_gate(node, score, named, targets, watched)
+            self.convert_connectivity_rule(node, score, named, targets, watched)
             return
         scores, attributes = {}, set()
         for name in self.nodes:
-            found = judge(rule, self.attributes[name], self.now)
+            found = evaluate_rule(rule, self.attributes[name], self.now)
             attributes |= found.attributes
             if found.holds is None:
                 if score == -INFINITY:
-                    self.lost(node, 'a ban that comes and goes with the time is not supported, so the group needs a command to start')
+                    self.report_not_imported(node, 'a ban that comes and goes with the time is not supported, so the group needs a command to start')
                     for target in targets:
                         target.down = target.down or 'it must not run at all times'
                 else:
-                    self.lost(node, 'preferences that come and go with the time are not supported')
+                    self.report_not_imported(node, 'preferences that come and go with the time are not supported')
                 return
             if found.holds:
-                scores[name] = score_of(self.attributes[name].get(named)) if named else score
+                scores[name] = parse_score(self.attributes[name].get(named)) if named else score
         if attributes | ({named} if named else set()):
-            self.remark(node, f'imported as the nodes that it means now: {", ".join(sorted(scores)) or "none"}. Holdfast has no '
+            self.report_to_check(node, f'imported as the nodes that it means now: {", ".join(sorted(scores)) or "none"}. Holdfast has no '
                         'attributes of nodes')
         self.prefer(targets, scores, node)
 
-    def take_gate(self, node, score, named, targets, watched):
+    def convert_connectivity_rule(self, node, score, named, targets, watched):
         """Where a ping or a link fails, the group does not run; with a finite score it runs rather elsewhere."""
         self.followed |= watched
         for target in targets:
-            if isinstance(target, Everywhere):
-                self.lost(node, 'a clone is not stopped by this: only what needs the connection moves')
+            if isinstance(target, Clone):
+                self.report_not_imported(node, 'a clone is not stopped by this: only what needs the connection moves')
                 continue
             for attribute in sorted(watched):
                 keys, _ = self.watched[attribute]
                 if not keys.get('addresses') and not keys.get('interface'):
-                    self.lost(node, f'nothing is known of what sets "{attribute}"')
+                    self.report_not_imported(node, f'nothing is known of what sets "{attribute}"')
                 else:
                     target.gates.append(dict(keys, gate=True if score == -INFINITY and not named else 'prefer'))
 
-    def follows_roles(self, node):
-        return any(getattr(other, 'roles', False) for other in self.refs(node, 'with-rsc'))
+    def is_colocated_with_promotable(self, node):
+        return any(getattr(other, 'roles', False) for other in self.resolve_resource_refs(node, 'with-rsc'))
 
-    def take_colocation(self, node):
-        score = score_of(node.get('score'))
+    def read_colocation_constraint(self, node):
+        score = parse_score(node.get('score'))
         if node.get('node-attribute', '#uname') != '#uname':
-            self.lost(node, 'resources can only be tied to the same node, not to another attribute')
-            for target in self.refs(node, 'rsc') if node.get('rsc') and abs(score) == INFINITY else []:
-                hold(target, 'a constraint that concerns it is not imported')
+            self.report_not_imported(node, 'resources can only be tied to the same node, not to another attribute')
+            for target in self.resolve_resource_refs(node, 'rsc') if node.get('rsc') and abs(score) == INFINITY else []:
+                block_autostart(target, 'a constraint that concerns it is not imported')
             return
         if {node.get('rsc-role'), node.get('with-rsc-role')} & {'Slave', 'Unpromoted', 'Stopped'}:
-            self.lost(node, 'this role does not exist here')
-            for target in self.refs(node, 'rsc') if node.get('rsc') and score > 0 and self.follows_roles(node) else []:
-                hold(target, 'it belongs beside a copy that is not promoted')
+            self.report_not_imported(node, 'this role does not exist here')
+            for target in self.resolve_resource_refs(node, 'rsc') if node.get('rsc') and score > 0 and self.is_colocated_with_promotable(node) else []:
+                block_autostart(target, 'it belongs beside a copy that is not promoted')
             return
-        pairs = [(a, b) for a in self.refs(node, 'rsc') for b in self.refs(node, 'with-rsc')] if node.get('rsc') else []
+        pairs = [(a, b) for a in self.resolve_resource_refs(node, 'rsc') for b in self.resolve_resource_refs(node, 'with-rsc')] if node.get('rsc') else []
         before = []
         for members, sequential, one in self.sets(node):
-            if score_of(one.get('score'), score) < 0:
+            if parse_score(one.get('score'), score) < 0:
                 pairs += [(b, a) for i, a in enumerate(members) for b in members[i + 1:]]
             elif sequential:
                 pairs += list(zip(members[1:], members))
             pairs += [(a, b) for a in before for b in members]
             before = members
         if score == 0:
-            self.lost(node, 'its score is 0, so it has no effect')
+            self.report_not_imported(node, 'its score is 0, so it has no effect')
             return
         for a, b in pairs:
             if a is not b and 0 < score < INFINITY and getattr(b, 'roles', False):
-                self.remark(node, f'{a.id} is always where {b.id} is promoted, as if the score were INFINITY')
+                self.report_to_check(node, f'{a.id} is always where {b.id} is promoted, as if the score were INFINITY')
                 self.together.append((a, b, INFINITY, node))
             elif a is not b:
                 (self.together if score > 0 else self.apart).append((a, b, score, node))
 
-    def take_order(self, node):
-        kind = node.get('kind') or ('Optional' if score_of(node.get('score'), INFINITY) == 0 else 'Mandatory')
+    def read_order_constraint(self, node):
+        kind = node.get('kind') or ('Optional' if parse_score(node.get('score'), INFINITY) == 0 else 'Mandatory')
         if node.get('first-action') in ('stop', 'demote') or node.get('then-action') in ('stop', 'demote'):
-            self.lost(node, 'only starts can wait for each other')
+            self.report_not_imported(node, 'only starts can wait for each other')
             return
         if kind == 'Serialize':
-            self.lost(node, 'starts that only exclude each other are not supported')
+            self.report_not_imported(node, 'starts that only exclude each other are not supported')
             return
-        pairs = [(a, b) for a in self.refs(node, 'first') for b in self.refs(node, 'then')] if node.get('first') else []
+        pairs = [(a, b) for a in self.resolve_resource_refs(node, 'first') for b in self.resolve_resource_refs(node, 'then')] if node.get('first') else []
         before = []
         for members, sequential, _ in self.sets(node):
             if sequential:

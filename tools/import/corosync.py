@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """corosync.conf: blocks of `key: value`."""
-from target import Refused
+from target import ImportRejected
 
 DEPTH_MAX = 8
 
@@ -22,7 +22,7 @@ class Block:
         return next(iter(self.all(name)), Block(name, self.line))
 
 
-def parse(text):
+def parse_corosync_conf(text):
     stack = [Block('', 1)]
     for number, line in enumerate(text.splitlines(), 1):
         line = line.strip()
@@ -30,19 +30,19 @@ def parse(text):
             continue
         if line.endswith('{'):
             if len(stack) > DEPTH_MAX:
-                raise Refused(number, f'blocks are nested more than {DEPTH_MAX} deep')
+                raise ImportRejected(number, f'blocks are nested more than {DEPTH_MAX} deep')
             block = Block(line[:-1].strip(), number)
             stack[-1].blocks.append(block)
             stack.append(block)
         elif line == '}':
             if len(stack) == 1:
-                raise Refused(number, 'this } closes nothing')
+                raise ImportRejected(number, 'this } closes nothing')
             stack.pop()
         else:
             key, colon, value = line.partition(':')
             if not colon:
-                raise Refused(number, f'"{line[:40]}" is not a setting of corosync.conf')
+                raise ImportRejected(number, f'"{line[:40]}" is not a setting of corosync.conf')
             stack[-1].values[key.strip()] = value.strip(), number
     if len(stack) > 1:
-        raise Refused(stack[-1].line, f'the block "{stack[-1].name[:40]}" is not closed: }} is missing')
+        raise ImportRejected(stack[-1].line, f'the block "{stack[-1].name[:40]}" is not closed: }} is missing')
     return stack[0]

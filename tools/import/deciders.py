@@ -3,39 +3,39 @@
 so the result never accepts one. What nobody can know here gets a value with which no group starts, and a line that says so."""
 import ipaddress
 
-from target import Said, Settings
+from target import Commented, Settings
 
-PLACES = ('192.0.2.0/24', '198.51.100.0/24', '203.0.113.0/24')  # for documentation: nobody answers there
+DOCUMENTATION_NETWORKS = ('192.0.2.0/24', '198.51.100.0/24', '203.0.113.0/24')  # for documentation: nobody answers there
 
 
-class Addresses:
+class PlaceholderAddresses:
     """Ones that nobody has, in the place of those that are not known. `text`: all that the source says."""
 
     def __init__(self, text):
-        free = [place for place in PLACES if place.rpartition('.')[0] + '.' not in text] or [PLACES[0]]
+        free = [place for place in DOCUMENTATION_NETWORKS if place.rpartition('.')[0] + '.' not in text] or [DOCUMENTATION_NETWORKS[0]]
         self.hosts = ipaddress.ip_network(free[0])
 
     def links(self, number, name, like=('',)):
         """`like`: the addresses of another node."""
         made = [f'2001:db8:ffff:{i}::{number + 1}' if ':' in one else str(self.hosts[1 + number + 32 * i]) for i, one in enumerate(like[:7])]
-        return Said(made, f'the address of {name} for heartbeats', todo=True)
+        return Commented(made, f'the address of {name} for heartbeats', todo=True)
 
     def arbiter(self):
-        return Said([str(self.hosts[254])], 'an address outside both nodes that always answers, mostly the gateway', todo=True)
+        return Commented([str(self.hosts[254])], 'an address outside both nodes that always answers, mostly the gateway', todo=True)
 
 
-def has_programs(groups, count):
+def has_movable_services(groups, count):
     """Whether something else than addresses can run on several nodes."""
     return any(len(group.get('nodes', range(count))) > 1 and any(resource['type'] != 'fip' for resource in group.get('resources', []))
                for group in groups)
 
 
-def protect(config, two, disk='DEVICE'):
+def add_split_brain_protection(config, two, disk='DEVICE'):
     """Programs must not run twice: a watchdog resets a node that hangs, and of two nodes a disk decides."""
-    config['agent'] = Settings(watchdog=Settings(device=Said('/dev/watchdog', 'each node needs one. Without hardware for it load softdog')))
+    config['agent'] = Settings(watchdog=Settings(device=Commented('/dev/watchdog', 'each node needs one. Without hardware for it load softdog')))
     if two:
         detection = config['cluster'].get('detection_time', '0ms')
         more = {'timeout': detection} if int(detection[:-2]) > 5000 else {}
-        config['quorum_disk'] = Settings(device='/dev/holdfast/quorum', **more, id=Said(
+        config['quorum_disk'] = Settings(device='/dev/holdfast/quorum', **more, id=Commented(
             '0' * 16, f"what 'holdfast disk init {disk}' prints. Or, without a shared disk: fencing, a third node, or an arbiter: "
             'holdfast-two-nodes(7)', todo=True))

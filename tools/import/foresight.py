@@ -3,12 +3,12 @@
 import json
 import subprocess
 
-from owners import length
+from owners import format_duration
 
-QUESTIONS_MAX = 16  # different ones; each takes a moment of the processor
+SIMULATIONS_MAX = 16  # different ones; each takes a moment of the processor
 
 
-def status_of(groups, names, before, up):
+def make_simulated_status(groups, names, before, up):
     """As the agent would tell it; enough for `holdfast-tool simulate`."""
     def row(group):
         node = before[group.name] and names.get(before[group.name])
@@ -19,7 +19,7 @@ def status_of(groups, names, before, up):
             'groups': [row(group) for group in groups]}
 
 
-def simulate(tool, state, question):
+def run_simulator(tool, state, question):
     """{group: (node or None, seconds or None)}; empty if the configuration is not complete enough."""
     try:
         done = subprocess.run([tool, 'simulate', 'json', question], input=json.dumps(state), capture_output=True, text=True, timeout=30, check=False)
@@ -29,7 +29,7 @@ def simulate(tool, state, question):
         return {}
 
 
-def words(group, found, last):
+def describe_prediction(group, found, last):
     if not found:
         return None
     node, seconds = found
@@ -37,12 +37,12 @@ def words(group, found, last):
         return 'it would stop until an administrator acts'
     programs = any(made['type'] != 'fip' for made in group.made['resources'])
     return f'it would {"stay" if node == last and not seconds else "run"} on {node}' + (
-        f' after {length(seconds)}{" and the time that its programs take" if programs else ""}' if seconds else '')
+        f' after {format_duration(seconds)}{" and the time that its programs take" if programs else ""}' if seconds else '')
 
 
-def foresee(tool, config, followed, names):
+def predict_holdfast_outcomes(tool, config, followed, names):
     """Text for each change of each group, or None: [[text of a change] of a group]"""
-    known, texts = {}, []
+    results, texts = {}, []
     for group in followed:
         texts.append([])
         for change, reason in zip(group.owners.changes, group.reasons):
@@ -51,12 +51,12 @@ def foresee(tool, config, followed, names):
                 text = f'it would start again on {names.get(change[2])} first'
             elif reason and reason.ask and reason.before:
                 kind, _, what = reason.ask.partition('=')
-                question = reason.ask if kind == 'move' else f'{kind}={names.get(what)}'
+                event = reason.ask if kind == 'move' else f'{kind}={names.get(what)}'
                 placed, up = reason.before
-                key = json.dumps([question, placed, up])
-                if key not in known and len(known) < QUESTIONS_MAX:
-                    state = {'config': config, 'status': status_of(followed, names, placed, [names.get(node) for node in up])}
-                    known[key] = simulate(tool, state, question)
-                text = words(group, known.get(key, {}).get(group.name), names.get(change[2]))
+                key = json.dumps([event, placed, up])
+                if key not in results and len(results) < SIMULATIONS_MAX:
+                    state = {'config': config, 'status': make_simulated_status(followed, names, placed, [names.get(node) for node in up])}
+                    results[key] = run_simulator(tool, state, event)
+                text = describe_prediction(group, results.get(key, {}).get(group.name), names.get(change[2]))
             texts[-1].append(text)
     return texts

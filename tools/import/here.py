@@ -4,10 +4,10 @@ import ipaddress
 import socket
 import subprocess
 
-from target import address_of
+from target import parse_unicast_address
 
 
-def running_cib():
+def query_running_cib():
     """What Pacemaker says while it runs, also of where each resource is: its file does not have that. None: it does not run."""
     try:
         done = subprocess.run(['/usr/sbin/cibadmin', '--query'], stdin=subprocess.DEVNULL, capture_output=True, timeout=20, check=False)
@@ -16,22 +16,22 @@ def running_cib():
     return done.stdout if done.returncode == 0 and b'<cib' in done.stdout else None
 
 
-def name():
+def local_host_name():
     return socket.gethostname()
 
 
-def address(name):
+def lookup_in_hosts_file(name):
     """Of a node, from /etc/hosts; or None."""
     try:
         with open('/etc/hosts', encoding='utf-8', errors='replace') as file:
             lines = [line.partition('#')[0].split() for line in file]
     except OSError:
         return None
-    return next((words[0] for words in lines if name in words[1:] and address_of(words[0]) and not
+    return next((words[0] for words in lines if name in words[1:] and parse_unicast_address(words[0]) and not
                  ipaddress.ip_address(words[0]).is_loopback), None)
 
 
-def gateway():
+def default_gateway():
     """Of the default route; or None."""
     try:
         with open('/proc/net/route', encoding='ascii') as file:

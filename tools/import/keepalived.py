@@ -4,13 +4,13 @@ import os
 import re
 import shlex
 
-from deciders import Addresses
-from target import (GROUPS_MAX, NODES_MAX, RESOURCES_MAX, Names, Refused, Said, Settings, address_of, clean_name, command_words,
-                    is_text, seconds_text)
+from deciders import PlaceholderAddresses
+from target import (GROUPS_MAX, NODES_MAX, RESOURCES_MAX, NameMapper, ImportRejected, Commented, Settings, parse_unicast_address, sanitize_name, split_command_line,
+                    is_valid_config_text, format_config_duration)
 
 TWO_MASTERS = 'keepalived itself can have two masters now, so correct that first'
 MASTER, BACKUP, FAULT = 'online', 'standby', 'unavailable'
-CHECKS = 'track_script', 'track_interface', 'track_process'
+TRACK_KEYWORDS = 'track_script', 'track_interface', 'track_process'
 
 NO_FILE = 'there is no such file. Copy the whole folder /etc/keepalived of the node, and give the keepalived.conf in it'
 
@@ -38,14 +38,14 @@ REASONS = {
     'vrrp_sync_group': 'groups have no such setting', 'vrrp_instance': 'groups have no such setting',
 }
 # Needs no word: Holdfast does the same, or it has no effect.
-QUIET = {'global_defs': {'router_id', 'script_user', 'enable_script_security', 'use_symlink_paths', 'vrrp_version', 'notification_email',
+IGNORED_KEYWORDS = {'global_defs': {'router_id', 'script_user', 'enable_script_security', 'use_symlink_paths', 'vrrp_version', 'notification_email',
                          'notification_email_from', 'smtp_server', 'smtp_connect_timeout', 'enable_traps', 'vrrp_skip_check_adv_addr'},
          'vrrp_instance': {'virtual_router_id', 'nopreempt', 'mcast_src_ip', 'unicast_src_ip', 'unicast_peer', 'dont_track_primary',
                            'accept', 'version', 'debug', 'native_ipv6', 'garp_master_delay', 'garp_master_refresh', 'garp_master_repeat'},
          'vrrp_sync_group': {'sync_group_tracking_weight', 'global_tracking'}}
 
 
-def whole(text, low, high, default):
+def parse_clamped_int(text, low, high, default):
     return min(max(int(text), low), high) if re.fullmatch(r'-?\d{1,9}', text or '', re.A) else default
 
 
@@ -57,20 +57,20 @@ class Instance:
         self.id = line.value('virtual_router_id', '')
         self.interface = line.value('interface', '')
         self.version = line.value('version', version)
-        self.priority = whole(line.value('priority'), 1, 255, 100)
+        self.priority = parse_clamped_int(line.value('priority'), 1, 255, 100)
         self.state = line.value('state', 'BACKUP')
         self.unicast = line.first('unicast_peer')
-        self.addresses = [self.address(one) for block in line.all('virtual_ipaddress') for one in block.block or []]
-        self.more = [self.address(one) for block in line.all('virtual_ipaddress_excluded') for one in block.block or []]
+        self.addresses = [self.parse_virtual_address(one) for block in line.all('virtual_ipaddress') for one in block.block or []]
+        self.more = [self.parse_virtual_address(one) for block in line.all('virtual_ipaddress_excluded') for one in block.block or []]
         for block in line.all('virtual_ipaddress', 'virtual_ipaddress_excluded'):
             block.used = True
 
-    def address(self, line):
+    def parse_virtual_address(self, line):
         """(address, prefix, interface, line)."""
         text, _, prefix = line.words[0].partition('/')
-        address = address_of(text)
+        address = parse_unicast_address(text)
         if not address:
-            raise Refused(line.number, f'"{text[:60]}" is not an address that a node can have', line.file)
+            raise ImportRejected(line.number, f'"{text[:60]}" is not an address that a node can have', line.file)
         words = dict(zip(line.words[1:], line.words[2:]))
         line.used = True
         return address, prefix or ('128' if ':' in address else '32'), words.get('dev', self.interface), line
@@ -88,20 +88,20 @@ class Keepalived:
     def __init__(self, files, notes, here=None):
         """`files`: [(file, name of the node or None, root)]."""
         self.notes, self.here, self.roots = notes, here, [root for _, _, root in files]
-        self.names, self.monitor_names, self.monitors, self.put = Names(), Names(), [], []
-        self.free = Addresses(' '.join(' '.join(line.words) for root in self.roots for line in every(root)))
+        self.names, self.monitor_names, self.monitors, self.put = NameMapper(), NameMapper(), [], []
+        self.free = PlaceholderAddresses(' '.join(' '.join(line.words) for root in self.roots for line in walk_lines(root)))
         if len(files) > NODES_MAX:
-            raise Refused(1, f'there are more than {NODES_MAX} nodes')
+            raise ImportRejected(1, f'there are more than {NODES_MAX} nodes')
         self.files = [file for file, _, _ in files]
-        self.nodes = self.name_nodes(files)
+        self.nodes = self.choose_node_names(files)
         self.instances = [self.read_instances(root) for root in self.roots]
         missing = next((line for root in self.roots for line in root.all('include')), None)
         if not all(self.instances) and missing:
-            raise Refused(missing.number, f'include {missing.rest()[:60]}: {NO_FILE}', missing.file)
+            raise ImportRejected(missing.number, f'include {missing.rest()[:60]}: {NO_FILE}', missing.file)
         if not any(self.instances):
-            raise Refused(1, 'there is no vrrp_instance, so no address moves between nodes', self.files[0])
+            raise ImportRejected(1, 'there is no vrrp_instance, so no address moves between nodes', self.files[0])
 
-    def note(self, line, text, lost):
+    def add_report_entry(self, line, text, lost):
         line.used = True
         parts, at = [], line
         while at and at.words:
@@ -109,39 +109,39 @@ class Keepalived:
             at = at.parent
         self.notes.add(line.file, line.number, '/'.join(reversed(parts)), text, lost)
 
-    def lost(self, settings, text):
-        self.note(settings.at or self.instances[0][0].line, text, True)
+    def report_not_imported(self, settings, text):
+        self.add_report_entry(settings.at or self.instances[0][0].line, text, True)
 
     # ---- nodes ----
 
-    def name_nodes(self, files):
+    def choose_node_names(self, files):
         ids = [next((line.value('router_id') for line in root.all('global_defs') if line.value('router_id')), None) for root in self.roots]
         paths = [os.path.abspath(file) for file in self.files]
         bases = [os.path.splitext(os.path.basename(path))[0] for path in paths]
-        folders = [os.path.basename(os.path.dirname(path)) for path in paths]
-        for i, names in enumerate(([name for _, name, _ in files], [self.here.name()] if self.here else [None], ids, bases, folders)):
+        directories = [os.path.basename(os.path.dirname(path)) for path in paths]
+        for i, names in enumerate(([name for _, name, _ in files], [self.here.local_host_name()] if self.here else [None], ids, bases, directories)):
             self.certain = i < 2
-            if all(names) and len(set(map(clean_name, names))) == len(files):
-                return [clean_name(name) for name in names]
+            if all(names) and len(set(map(sanitize_name, names))) == len(files):
+                return [sanitize_name(name) for name in names]
         return [f'node{i + 1}' for i in range(len(files))]
 
-    def links(self, i):
+    def infer_node_address(self, i):
         """Addresses of a node, as far as unicast tells them."""
         for instance in self.instances[i]:
             own = instance.line.value('unicast_src_ip') or instance.line.value('mcast_src_ip')
-            if address_of(own):
-                return address_of(own)
+            if parse_unicast_address(own):
+                return parse_unicast_address(own)
         peers = [{line.words[0] for one in instances if one.unicast for line in one.unicast.block or []} for instances in self.instances]
         others = [peers[k] for k in range(len(peers)) if k != i]
         found = sorted(set.intersection(*others) - peers[i]) if others else []
-        return address_of(found[0]) if len(found) == 1 else None
+        return parse_unicast_address(found[0]) if len(found) == 1 else None
 
     def make_nodes(self):
         made = []
         for i, name in enumerate(self.nodes):
-            node = Settings(name=name if self.certain else Said(name, 'must be its host name'))
+            node = Settings(name=name if self.certain else Commented(name, 'must be its host name'))
             if len(self.nodes) > 1:
-                known = self.links(i)
+                known = self.infer_node_address(i)
                 node['links'] = [known] if known else self.free.links(i, name)
             made.append(node)
         return made
@@ -154,13 +154,13 @@ class Keepalived:
         for line in root.all('vrrp_instance'):
             line.used = True
             if len(found) == RESOURCES_MAX:
-                raise Refused(line.number, f'there are more than {RESOURCES_MAX} instances', line.file)
+                raise ImportRejected(line.number, f'there are more than {RESOURCES_MAX} instances', line.file)
             if not line.block:
-                raise Refused(line.number, 'this instance is empty', line.file)
+                raise ImportRejected(line.number, 'this instance is empty', line.file)
             found.append(Instance(line, version))
         return found
 
-    def match(self):
+    def match_instances(self):
         """Instances that are one: [{node: Instance}]. Refuses what has two masters today."""
         found = {}
         for i, instances in enumerate(self.instances):
@@ -173,10 +173,10 @@ class Keepalived:
             first = next(iter(one.values()))
             for other in one.values():
                 self.compare(first, other)
-        self.find_twice(found.values())
+        self.reject_duplicate_addresses(found.values())
         return list(found.values())
 
-    def find_twice(self, found):
+    def reject_duplicate_addresses(self, found):
         """An address that another node has by another virtual_router_id."""
         owners = {}
         for one in found:
@@ -185,24 +185,24 @@ class Keepalived:
                     place = address, interface if address.startswith('fe80:') else None
                     at, owner, other = owners.setdefault(place, (i, one, instance))
                     if owner is not one and at != i:
-                        raise Refused(instance.line.number, f'vrrp_instance {instance.name[:40]}: it has the address {address}, as in '
+                        raise ImportRejected(instance.line.number, f'vrrp_instance {instance.name[:40]}: it has the address {address}, as in '
                                       f'{other.line.file}:{other.line.number}, but another virtual_router_id. {TWO_MASTERS}', instance.line.file)
 
     def compare(self, a, b):
         where = f'as in {a.line.file}:{a.line.number}'
         if {one[0] for one in a.addresses} != {one[0] for one in b.addresses}:
             mine, its = ({one[0] for one in x.addresses} for x in (b, a))
-            raise Refused(b.line.number, f'vrrp_instance {b.name[:40]}: its addresses are not the same {where} (only in one of them: '
+            raise ImportRejected(b.line.number, f'vrrp_instance {b.name[:40]}: its addresses are not the same {where} (only in one of them: '
                           f'{", ".join(sorted(mine ^ its)[:5])}). {TWO_MASTERS}', b.line.file)
         if a.version != b.version:
-            raise Refused(b.line.number, f'vrrp_instance {b.name[:40]}: its VRRP version is not the same {where}. {TWO_MASTERS}', b.line.file)
+            raise ImportRejected(b.line.number, f'vrrp_instance {b.name[:40]}: its VRRP version is not the same {where}. {TWO_MASTERS}', b.line.file)
         if bool(a.unicast) != bool(b.unicast):
-            raise Refused(b.line.number, f'vrrp_instance {b.name[:40]}: one has unicast_peer, the other uses multicast, {where}. {TWO_MASTERS}',
+            raise ImportRejected(b.line.number, f'vrrp_instance {b.name[:40]}: one has unicast_peer, the other uses multicast, {where}. {TWO_MASTERS}',
                           b.line.file)
 
     # ---- groups ----
 
-    def sync_groups(self):
+    def read_sync_groups(self):
         """{name of an instance: (name of its group, line)}, by node; the first node that has it counts."""
         found = {}
         for root in self.roots:
@@ -218,50 +218,50 @@ class Keepalived:
         return found
 
     def convert(self):
-        sync, groups = self.sync_groups(), {}
-        for one in self.match():
+        sync, groups = self.read_sync_groups(), {}
+        for one in self.match_instances():
             instance = next(iter(one.values()))
             name, line = sync.get(instance.name, (instance.name, None))
             groups.setdefault(name or f'vrrp{instance.id}', (line, []))[1].append(one)
         made = [self.make_group(name, line, members) for name, (line, members) in groups.items()]
         if len(made) > GROUPS_MAX or sum(len(group['resources']) for group in made) > RESOURCES_MAX:
-            raise Refused(1, f'there are more than {GROUPS_MAX} groups or {RESOURCES_MAX} addresses')
+            raise ImportRejected(1, f'there are more than {GROUPS_MAX} groups or {RESOURCES_MAX} addresses')
         cluster = Settings(name='keepalived')
         if len(self.nodes) == 2:
-            gateway = self.here.gateway() if self.here else None
+            gateway = self.here.default_gateway() if self.here else None
             cluster['arbiter'] = [gateway] if gateway else self.free.arbiter()
         if len(self.nodes) == 1:
-            self.note(self.instances[0][0].line, 'this file is of one node. Give the files of all nodes together, or add the others later: '
+            self.add_report_entry(self.instances[0][0].line, 'this file is of one node. Give the files of all nodes together, or add the others later: '
                       'holdfast node add', False)
-        self.list_rest()
+        self.report_unused_settings()
         return Settings(cluster=cluster, nodes=self.make_nodes(), groups=made, monitors=self.monitors)
 
     def make_group(self, name, sync, members):
         first = members[0]
-        healthy = {i: self.healthy(i, instance) for i, instance in first.items()}
+        healthy = {i: self.healthy_priority(i, instance) for i, instance in first.items()}
         order = sorted(first, key=lambda i: (-healthy[i], first[i].state != 'MASTER', i))
         best = first[order[0]]
         group = Settings(name=self.names.get(name), at=best.line)
         group['nodes'] = [self.nodes[i] for i in order]
-        stays = best.line.first('nopreempt')
-        if stays and best.state == 'MASTER':
-            self.note(stays, 'it has no effect with state MASTER, so the group returns to this node (failback = "auto")', False)
-        if len(order) > 1 and not (stays and best.state != 'MASTER'):
+        nopreempt = best.line.first('nopreempt')
+        if nopreempt and best.state == 'MASTER':
+            self.add_report_entry(nopreempt, 'it has no effect with state MASTER, so the group returns to this node (failback = "auto")', False)
+        if len(order) > 1 and not (nopreempt and best.state != 'MASTER'):
             group['failback'] = 'auto'
-        notify = self.notify([sync] if sync else [], best, members)
+        notify = self.convert_notify_scripts([sync] if sync else [], best, members)
         if notify:
             group['notify'] = notify
-        group['resources'] = [fip for one in members for fip in self.make_addresses(one)]
+        group['resources'] = [fip for one in members for fip in self.convert_virtual_addresses(one)]
         for one in members:
-            self.put_checks(group, one, sync, healthy)
+            self.convert_tracked_checks(group, one, sync, healthy)
         return group
 
-    def healthy(self, i, instance):
+    def healthy_priority(self, i, instance):
         """Its priority while all checks are good: they may add to it."""
-        weights = [self.find_check(i, line, block.key)[2] for key in CHECKS for block in instance.line.all(key) for line in block.block or []]
+        weights = [self.resolve_tracked_check(i, line, block.key)[2] for key in TRACK_KEYWORDS for block in instance.line.all(key) for line in block.block or []]
         return min(254, instance.priority + sum(weight for weight in weights if weight > 0)) if instance.priority < 255 else 255
 
-    def make_addresses(self, one):
+    def convert_virtual_addresses(self, one):
         """Floating IPs of an instance, with its routes at the first of their family."""
         made, best = [], next(iter(one.values()))
         count = len(best.addresses) + len(best.more)
@@ -272,55 +272,55 @@ class Keepalived:
             if interface and len(devices) == 1:
                 fip['interface'] = interface
             elif len(devices) > 1:
-                self.note(line, f'the interface has another name on each node ({", ".join(sorted(devices))}): give them one alternative name, '
+                self.add_report_entry(line, f'the interface has another name on each node ({", ".join(sorted(devices))}): give them one alternative name, '
                           'ip link property add altname, and set interface', False)
             for word in line.words[1:]:
                 if word in ('label', 'scope', 'peer', 'home', 'preferred_lft', 'track_group'):
-                    self.note(line, f'{word} does not exist here', True)
+                    self.add_report_entry(line, f'{word} does not exist here', True)
             made.append(fip)
         for key, ours in (('virtual_routes', 'routes'), ('virtual_rules', 'rules')):
             block = best.line.first(key)
             for line in block.block or [] if block else []:
-                text = route_text(line.words, ours)
+                text = convert_route_or_rule(line.words, ours)
                 fip = next((fip for fip in made if text and (':' in fip['address']) == (':' in text)), None)
                 if fip:
                     fip[ours] = fip.get(ours, []) + [text]
                     line.used = True
                 else:
-                    self.note(line, 'no floating IP can have it. See ROUTES OF FLOATING IPS in holdfast.conf(5)', True)
+                    self.add_report_entry(line, 'no floating IP can have it. See ROUTES OF FLOATING IPS in holdfast.conf(5)', True)
         return made
 
     # ---- checks and programs ----
 
-    def put_checks(self, group, one, sync, healthy):
+    def convert_tracked_checks(self, group, one, sync, healthy):
         """A check runs where an instance tracks it."""
         weighted = not sync or any(block.all('sync_group_tracking_weight') for root in self.roots for block in root.all('vrrp_sync_group')
                                    if block.words == sync.words)
         found = {}
         for i, instance in one.items():
             own = [block for block in self.roots[i].all('vrrp_sync_group') if sync and block.words == sync.words]
-            for block in [block for owner in [instance.line, *own] for key in CHECKS for block in owner.all(key)]:
+            for block in [block for owner in [instance.line, *own] for key in TRACK_KEYWORDS for block in owner.all(key)]:
                 block.used = True
                 for line in block.block or []:
                     line.used = True
-                    made, definition, weight = self.find_check(i, line, block.key)
+                    made, definition, weight = self.resolve_tracked_check(i, line, block.key)
                     if made:
                         key = block.key, line.key, repr(sorted(made.items())), weight != 0
                         found.setdefault(key, (line, made, weight, definition, instance, []))[5].append(i)
         for (kind, name, _, _), (line, made, weight, definition, instance, nodes) in found.items():
             if weight and instance.priority == 255:
-                self.note(line, 'it has no effect, because the priority of the instance is 255', True)
+                self.add_report_entry(line, 'it has no effect, because the priority of the instance is 255', True)
             elif weight and len(healthy) > 1 and not any(
                     healthy[i] >= healthy[k] > healthy[i] - abs(weight) for i in nodes for k in healthy if k != i):
-                self.note(line, f'it has no effect: with its weight of {weight} the order of the nodes stays the same', True)
+                self.add_report_entry(line, f'it has no effect: with its weight of {weight} the order of the nodes stays the same', True)
             elif weight and not weighted:
-                self.note(line, 'it has no effect, because a weight does not count in a sync group', True)
+                self.add_report_entry(line, 'it has no effect, because a weight does not count in a sync group', True)
             else:
-                self.put_check(group, name if kind != 'track_interface' else f'link-{name}', made, weight, nodes, line)
+                self.add_check_monitor(group, name if kind != 'track_interface' else f'link-{name}', made, weight, nodes, line)
                 if made.get('command'):
-                    self.say_script(definition.first('script'))
+                    self.warn_about_check_script(definition.first('script'))
 
-    def put_check(self, group, name, made, weight, nodes, line):
+    def add_check_monitor(self, group, name, made, weight, nodes, line):
         own = [self.nodes[i] for i in sorted(set(nodes))]
         key = made, group['name'], own, bool(weight)
         if key in self.put:  # all instances of a sync group have its checks
@@ -336,7 +336,7 @@ class Keepalived:
         monitor.update(target=group['name'], gate='prefer' if weight else True)
         self.monitors.append(monitor)
 
-    def find_check(self, i, line, kind):
+    def resolve_tracked_check(self, i, line, kind):
         """(settings of a monitor, the block that defines it, its weight)."""
         definition = None
         if kind == 'track_interface':
@@ -345,92 +345,92 @@ class Keepalived:
             tag = 'vrrp_script' if kind == 'track_script' else 'vrrp_track_process'
             definition = next((one for one in self.roots[i].all(tag) if one.words[1:2] == [line.key]), None)
             if not definition:
-                self.note(line, f'there is no {tag} "{line.key[:60]}"', True)
+                self.add_report_entry(line, f'there is no {tag} "{line.key[:60]}"', True)
                 return None, None, 0
             definition.used = True
-            made = self.script(definition) if kind == 'track_script' else self.process(definition)
+            made = self.convert_vrrp_script(definition) if kind == 'track_script' else self.convert_track_process(definition)
         words = dict(zip(line.words[1:], line.words[2:]))
         if 'reverse' in line.words:
-            self.note(line, 'a check that must fail (reverse) is not supported. Use a program that does the opposite', True)
+            self.add_report_entry(line, 'a check that must fail (reverse) is not supported. Use a program that does the opposite', True)
             return None, None, 0
-        return made, definition, whole(words.get('weight', definition.value('weight') if definition else None), -254, 254, 0)
+        return made, definition, parse_clamped_int(words.get('weight', definition.value('weight') if definition else None), -254, 254, 0)
 
-    def pace(self, definition, made):
+    def convert_check_timing(self, definition, made):
         interval = definition.value('interval', '1')
         seconds = float(interval) if re.fullmatch(r'\d{1,6}(\.\d{1,6})?', interval, re.A) else 1.0
-        made['interval'] = seconds_text(min(max(seconds, 0.1), 86400))
+        made['interval'] = format_config_duration(min(max(seconds, 0.1), 86400))
         limit = definition.value('timeout', '')
-        made['timeout'] = seconds_text(min(max(float(limit), 0.1), 86400)) if re.fullmatch(r'\d{1,6}(\.\d{1,6})?', limit, re.A) else made['interval']
-        fall, rise = (whole(definition.value(word), 1, 100, 1) for word in ('fall', 'rise'))
+        made['timeout'] = format_config_duration(min(max(float(limit), 0.1), 86400)) if re.fullmatch(r'\d{1,6}(\.\d{1,6})?', limit, re.A) else made['interval']
+        fall, rise = (parse_clamped_int(definition.value(word), 1, 100, 1) for word in ('fall', 'rise'))
         if fall > 1:
             made['retries'] = fall - 1
         if rise > 1:
             made['rise'] = rise
         return made
 
-    def script(self, definition):
+    def convert_vrrp_script(self, definition):
         line = definition.first('script')
         text = line.rest() if line else ''
-        if not is_text(text) or not text.strip():
-            self.note(definition, 'it names no program', True)
+        if not is_valid_config_text(text) or not text.strip():
+            self.add_report_entry(definition, 'it names no program', True)
             return None
-        words, _ = command_words(text)
+        words, _ = split_command_line(text)
         if not words[0].startswith('/'):
             words = ['/usr/bin/env', *words]
         made = Settings(type='script', command=words)
         user = definition.value('user')
         if user and user != 'root':
             made['user'] = user
-        return self.pace(definition, made)
+        return self.convert_check_timing(definition, made)
 
-    def say_script(self, line):
+    def warn_about_check_script(self, line):
         text = line.rest()
         said = 'run it once on each node before you use the result: a check that fails moves the group'
         if re.match(r'/(bin|sbin|lib)/', text):
             said += '. Newer versions of keepalived ignore it, because its path has a symbolic link. Here it counts'
         elif 'pidof' in text:
             said += '. With keepalived 2.2 pidof always fails. Here it counts'
-        self.note(line, said, False)
+        self.add_report_entry(line, said, False)
 
-    def process(self, definition):
+    def convert_track_process(self, definition):
         line = definition.first('process')
         if not line or len(line.words) != 2 or (len(line.words[1]) > 15 and not line.words[1].startswith('/')):
-            self.note(line or definition, 'for a name of more than 15 bytes, give the full path of the program, without arguments', True)
+            self.add_report_entry(line or definition, 'for a name of more than 15 bytes, give the full path of the program, without arguments', True)
             return None
         made = Settings(type='process', process=line.words[1], interval='1s', timeout='1s')
         if definition.value('quorum'):
-            made['minimum'] = whole(definition.value('quorum'), 1, 100000, 1)
+            made['minimum'] = parse_clamped_int(definition.value('quorum'), 1, 100000, 1)
         return made
 
-    def notify(self, sync, best, members):
+    def convert_notify_scripts(self, sync, best, members):
         """One program for all roles."""
         cases, lines = {}, []
         name = 'GROUP' if sync else 'INSTANCE'
         for block in sync + [one[next(iter(one))].line for one in members]:
             for key, role in (('notify_master', MASTER), ('notify_backup', BACKUP), ('notify_fault', FAULT)):
                 line = block.first(key)
-                if line and is_text(line.rest()):
-                    cases.setdefault(role, []).append(program(line))
+                if line and is_valid_config_text(line.rest()):
+                    cases.setdefault(role, []).append(notify_command_text(line))
                     lines.append(line)
             line = block.first('notify')
-            if line and is_text(line.rest()):
+            if line and is_valid_config_text(line.rest()):
                 lines.append(line)
                 what = re.sub(r'[^A-Za-z0-9_.-]', '_', block.words[1] if len(block.words) > 1 else '')
                 for role, word in ((MASTER, 'MASTER'), (BACKUP, 'BACKUP'), (FAULT, 'FAULT')):
-                    cases.setdefault(role, []).append(f'{program(line)} {name} {what} {word} {best.priority}')
+                    cases.setdefault(role, []).append(f'{notify_command_text(line)} {name} {what} {word} {best.priority}')
         if not cases:
             return None
         for line in lines:
-            self.note(line, 'imported as notify of the group, which runs on every node. Nothing waits for it. If it starts a service, '
+            self.add_report_entry(line, 'imported as notify of the group, which runs on every node. Nothing waits for it. If it starts a service, '
                       'make that a resource of the group instead', False)
         text = ' '.join(f'{role}) {"; ".join(commands)} ;;' for role, commands in cases.items())
         return ['/bin/sh', '-c', f'case $HOLDFAST_TO in {text} esac']
 
     # ---- what nobody used ----
 
-    def list_rest(self):
+    def report_unused_settings(self):
         stack = [line for root in self.roots for line in root.block][::-1]
-        said = {alike(line) for root in self.roots for line in every(root) if line.used}
+        said = {line_identity(line) for root in self.roots for line in walk_lines(root) if line.used}
         while stack:
             line = stack.pop()
             top = line
@@ -441,23 +441,23 @@ class Keepalived:
             elif not line.used and line.key == 'global_defs':
                 line.used = True
                 stack += (line.block or [])[::-1]
-            elif not line.used and line.key not in QUIET.get(top.key, ()):
+            elif not line.used and line.key not in IGNORED_KEYWORDS.get(top.key, ()):
                 around = line
                 while around.parent and around.parent.words and around.key not in REASONS:
                     around = around.parent
-                what = alike(line)
+                what = line_identity(line)
                 if what not in said:  # once for all nodes
-                    self.note(line, REASONS.get(around.key, 'there is no such setting'), True)
+                    self.add_report_entry(line, REASONS.get(around.key, 'there is no such setting'), True)
                 said.add(what)
 
 
-def program(line):
+def notify_command_text(line):
     """What a line of notify runs: a second word is the user."""
     user = line.words[2] if len(line.words) > 2 else 'root'
     return line.words[1] if user == 'root' else f'runuser -u {shlex.quote(user)} -- {line.words[1]}'
 
 
-def every(root):
+def walk_lines(root):
     stack = list(root.block or [])
     while stack:
         line = stack.pop()
@@ -465,12 +465,12 @@ def every(root):
         stack += line.block or []
 
 
-def alike(line):
+def line_identity(line):
     """What is the same in the files of two nodes."""
-    return tuple(line.words), tuple(line.parent.words), tuple(tuple(one.words) for one in every(line)) if line.block else ()
+    return tuple(line.words), tuple(line.parent.words), tuple(tuple(one.words) for one in walk_lines(line)) if line.block else ()
 
 
-def route_text(words, kind):
+def convert_route_or_rule(words, kind):
     """As holdfast.conf(5) has it; None if a word has no counterpart."""
     words = [{'gw': 'via'}.get(word, word) for word in words if kind == 'rules' or word != 'to']
     if kind == 'routes' and words[:1] == ['src'] and len(words) > 2:

@@ -4,9 +4,9 @@ import glob
 import os
 import re
 
-from target import Refused
+from target import ImportRejected
 
-HOME = '/etc/keepalived/'
+KEEPALIVED_DIR = '/etc/keepalived/'
 DEPTH_MAX, LINES_MAX, FILES_MAX, LINE_MAX, REPEATS_MAX = 16, 100000, 64, 4096, 1024
 WORD = re.compile(r'''"((?:[^"\\]|\\.)*)"|'([^']*)'|([{}])(?=\s|$)|((?:[^\s"'{}]|[{}](?!\s|$))+|["'])''')
 
@@ -54,7 +54,7 @@ def strip_comment(line):
     return line
 
 
-def sequence(text, form):
+def expand_seq_directive(text, form):
     """Definitions for each turn of ~SEQ(name, [first, [step,]] last). ValueError: it is none."""
     name, *words = (word.strip() for word in text.split(','))
     *before, last = (int(word, 16 if 'x' in word.lower() else 10) for word in words)
@@ -63,7 +63,7 @@ def sequence(text, form):
     return [{name: format(n, form)} for n in range(first, last + (1 if step > 0 else -1), step)[:REPEATS_MAX + 1]]
 
 
-def listed(text):
+def expand_lst_directive(text):
     """The same of ~LST(name, value...) and ~LST({name, name}, {value, value}...)."""
     rows = re.findall(r'\{([^{}]*)\}', text) if text.lstrip().startswith('{') else text.split(',')
     names, *rows = ([word.strip() for word in row.split(',')] for row in rows)
@@ -73,7 +73,7 @@ def listed(text):
 class Reader:
     def __init__(self, node=None):
         self.node, self.nodes, self.home = node, [], None
-        self.definitions = {'_PWD': HOME.rstrip('/'), '_HASH': '#', '_BANG': '!'}
+        self.definitions = {'_PWD': KEEPALIVED_DIR.rstrip('/'), '_HASH': '#', '_BANG': '!'}
         self.lines = self.files = 0
         self.root = Line([], '', 1, None)
         self.root.block = []
@@ -86,23 +86,23 @@ class Reader:
         for number, line in enumerate(text.splitlines(), 1):
             self.lines += 1
             if self.lines > LINES_MAX or len(line) + len(pending) > LINE_MAX:
-                raise Refused(number, f'there are more than {LINES_MAX} lines, or a line has more than {LINE_MAX} characters', file)
+                raise ImportRejected(number, f'there are more than {LINES_MAX} lines, or a line has more than {LINE_MAX} characters', file)
             line = strip_comment(line).rstrip()
             begin = begin if pending else number
             if line.endswith('\\'):  # a definition keeps its lines
                 pending += line[:-1] + ('\n' if re.match(r'\s*(@\S+\s+)?\$\w+\s*=', pending + line, re.A) else ' ')
                 continue
-            self.take(file, begin, (pending + line).strip())
+            self.parse_line(file, begin, (pending + line).strip())
             pending = ''
         if len(self.stack) > depth:
             open_one = self.stack[-1]
-            raise Refused(open_one.number, f'the block "{" ".join(open_one.words)[:60]}" is not closed: }} is missing', file)
+            raise ImportRejected(open_one.number, f'the block "{" ".join(open_one.words)[:60]}" is not closed: }} is missing', file)
 
-    def take(self, file, number, text, depth=0):
+    def parse_line(self, file, number, text, depth=0):
         """`depth`: of definitions and repeats that this line has come out of."""
         self.lines += depth > 0
         if depth > DEPTH_MAX or self.lines > LINES_MAX:
-            raise Refused(number, f'definitions use each other more than {DEPTH_MAX} deep, or make more than {LINES_MAX} lines', file)
+            raise ImportRejected(number, f'definitions use each other more than {DEPTH_MAX} deep, or make more than {LINES_MAX} lines', file)
         condition = re.match(r'@(\^?)([^\s]+)\s*', text)
         if condition:
             name = condition.group(2)
@@ -117,85 +117,85 @@ class Reader:
             return
         repeated = re.match(r'~(SEQx?|LST)\(([^)]*)\)\s*(.*)', text)
         if repeated:
-            self.repeat(file, number, *repeated.groups(), depth)
+            self.expand_repetition(file, number, *repeated.groups(), depth)
             return
-        full = self.expand(file, number, text)
+        full = self.expand_definitions(file, number, text)
         if '\n' in full or full != text and full.startswith(('@', '~')):
             for line in full.split('\n'):
-                self.take(file, number, line.strip(), depth + 1)
+                self.parse_line(file, number, line.strip(), depth + 1)
         elif re.match(r'include\w?\s', full):
-            self.include(file, number, full.split(None, 1)[1].strip('"'))
+            self.read_included_files(file, number, full.split(None, 1)[1].strip('"'))
         else:
-            self.take_words(file, number, full)
+            self.parse_line_words(file, number, full)
 
-    def expand(self, file, number, text):
+    def expand_definitions(self, file, number, text):
         """Not within a definition of several lines: these may define something for those that follow."""
         for _ in range(4):
             text = re.sub(r'\$\{(\w+)\}|\$(\w+)', lambda m: self.definitions.get(m.group(1) or m.group(2), m.group()), text, flags=re.A)
             if len(text) > LINE_MAX:
-                raise Refused(number, 'with its definitions this line is too long', file)
+                raise ImportRejected(number, 'with its definitions this line is too long', file)
             if '\n' in text:
                 break
         return text
 
-    def repeat(self, file, number, kind, values, text, depth):
-        values = self.expand(file, number, values)
+    def expand_repetition(self, file, number, kind, values, text, depth):
+        values = self.expand_definitions(file, number, values)
         try:
-            turns = listed(values) if kind == 'LST' else sequence(values, 'x' if kind == 'SEQx' else 'd')
+            iterations = expand_lst_directive(values) if kind == 'LST' else expand_seq_directive(values, 'x' if kind == 'SEQx' else 'd')
         except (ValueError, OverflowError):
-            turns = []
-        if not 0 < len(turns) <= REPEATS_MAX:
-            raise Refused(number, f'~{kind} needs a name and what makes 1 to {REPEATS_MAX} values', file)
-        for turn in turns:
-            self.definitions.update(turn)
-            self.take(file, number, text, depth + 1)
+            iterations = []
+        if not 0 < len(iterations) <= REPEATS_MAX:
+            raise ImportRejected(number, f'~{kind} needs a name and what makes 1 to {REPEATS_MAX} values', file)
+        for iteration in iterations:
+            self.definitions.update(iteration)
+            self.parse_line(file, number, text, depth + 1)
 
-    def include(self, file, number, pattern):
+    def read_included_files(self, file, number, pattern):
         """Relative to this file. What the node has in /etc/keepalived is beside the copy of its file, not in that of this machine."""
-        if pattern.startswith(HOME):
-            pattern = os.path.join(os.path.abspath(self.home), pattern[len(HOME):])
+        if pattern.startswith(KEEPALIVED_DIR):
+            pattern = os.path.join(os.path.abspath(self.home), pattern[len(KEEPALIVED_DIR):])
         paths = sorted(path for path in glob.glob(os.path.join(os.path.dirname(file), pattern)) if os.path.isfile(path))
         if not paths:
             self.stack[-1].block.append(Line(['include', pattern], file, number, self.stack[-1]))
         for path in paths:
             if self.files == FILES_MAX or os.path.getsize(path) > 1 << 20:
-                raise Refused(number, f'more than {FILES_MAX} files are included, or a large one', file)
+                raise ImportRejected(number, f'more than {FILES_MAX} files are included, or a large one', file)
             with open(path, encoding='utf-8-sig', errors='replace') as more:
                 self.read(path, more.read())
 
-    def take_words(self, file, number, text):
+    def parse_line_words(self, file, number, text):
         words = []
         for quoted, single, brace, plain in (match.groups() for match in WORD.finditer(text)):
             if brace == '{':
-                self.open(file, number, words)
+                self.open_block(file, number, words)
                 words = []
             elif brace:
-                self.add(file, number, words)
+                self.add_line(file, number, words)
                 words = []
                 if len(self.stack) == 1:
-                    raise Refused(number, 'this } closes nothing', file)
+                    raise ImportRejected(number, 'this } closes nothing', file)
                 self.stack.pop()
             else:
                 words.append(plain if plain is not None else quoted if quoted is not None else single)
-        self.add(file, number, words)
+        self.add_line(file, number, words)
 
-    def add(self, file, number, words):
+    def add_line(self, file, number, words):
         if words:
             self.stack[-1].block.append(Line(words, file, number, self.stack[-1]))
 
-    def open(self, file, number, words):
+    def open_block(self, file, number, words):
         """The block of these words, or of the line before."""
         block = self.stack[-1].block
         if words or not block or block[-1].block is not None:
-            self.add(file, number, words or ['{'])
+            self.add_line(file, number, words or ['{'])
         line = block[-1]
         line.block = []
         if len(self.stack) == DEPTH_MAX:
-            raise Refused(number, f'blocks are nested more than {DEPTH_MAX} deep', file)
+            raise ImportRejected(number, f'blocks are nested more than {DEPTH_MAX} deep', file)
         self.stack.append(line)
 
 
-def parse(file, data):
+def parse_keepalived_conf(file, data):
     """[(name of the node or None, root)]: several if lines are for single nodes."""
     text = data.decode('utf-8-sig', 'replace')
     reader = Reader()

@@ -10,11 +10,11 @@ import socket
 import struct
 import time
 
-ASK = 0.05         # seconds between two questions to who has an address
-ASK_ALL = 1        # between two to everybody, who may have it too
-ASK_PATIENCE = 60  # so long everybody is asked as often if nobody has it
-SILENT = 4         # questions without an answer: the address is not there any more
-LOAD_MAX = 200     # questions a second, for all addresses
+PROBE_INTERVAL_S = 0.05         # seconds between two questions to who has an address
+BROADCAST_INTERVAL_S = 1        # between two to everybody, who may have it too
+FAST_BROADCAST_S = 60  # so long everybody is asked as often if nobody has it
+MISSED_PROBES_MAX = 4         # questions without an answer: the address is not there any more
+PROBES_PER_SECOND_MAX = 200     # questions a second, for all addresses
 MACHINES_MAX = 8   # that have one address: each is asked again and again, and a stranger can make up any number
 
 ETH_P_ARP, ARPHRD_ETHER, ICMPV6_FILTER = 0x806, 1, 1
@@ -25,7 +25,7 @@ LOWER_UP = 0x10000
 HERE = 'here'
 
 
-def receive(sock):
+def receive_timestamped(sock):
     """(data, when the kernel had it by time.monotonic()) of all that has come."""
     with contextlib.suppress(OSError):  # nothing more, or the interface went down
         while True:
@@ -38,37 +38,37 @@ def receive(sock):
             yield data, at
 
 
-class Kernel:
+class NetlinkMonitor:
     """Addresses and links of this node, as they change."""
 
     def __init__(self):
         self.down, self.links = set(), set()  # indexes of interfaces; of those that were asked for
-        self.load()
+        self.load_addresses()
 
-    def load(self):
+    def load_addresses(self):
         """With a new socket: changes that wait in an old one are older than what is read now."""
         self.sock = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE)
         self.sock.bind((0, LINK | IPV4 | IPV6))
         self.addresses = {}  # (address, index of its interface): length of its prefix
         self.sock.sendall(struct.pack('=IHHIIBBBBI', 24, GETADDR, 0x301, 1, 0, 0, 0, 0, 0, 0))
         try:
-            while self.take(self.sock.recv(65536)):
+            while self.process_input(self.sock.recv(65536)):
                 pass
         except OSError as error:
             if error.errno != errno.ENOBUFS:
                 raise
             self.sock.close()
-            self.load()
+            self.load_addresses()
             return
         self.sock.setblocking(False)
         for index in list(self.links):
-            self.ask_link(index)
+            self.request_link_state(index)
 
-    def ask_link(self, index):
+    def request_link_state(self, index):
         self.links.add(index)
         self.sock.sendall(struct.pack('=IHHIIBBHiII', 32, GETLINK, 1, 2, 0, 0, 0, 0, index, 0, 0))
 
-    def take(self, data):
+    def process_input(self, data):
         """False at the end of a list."""
         while len(data) >= 16:
             size, kind = struct.unpack_from('=IH', data)
@@ -79,10 +79,10 @@ class Kernel:
                 index, flags = struct.unpack_from('=iI', body, 4)
                 (self.down.discard if flags & LOWER_UP else self.down.add)(index)
             elif kind in (NEWADDR, DELADDR):
-                self.take_address(kind, body)
+                self.apply_address_message(kind, body)
         return True
 
-    def take_address(self, kind, body):
+    def apply_address_message(self, kind, body):
         _, prefix, _, _, index = struct.unpack_from('=BBBBI', body)
         found, at = {}, 8
         while at + 4 <= len(body):
@@ -95,20 +95,20 @@ class Kernel:
         else:
             self.addresses.pop(key, None)
 
-    def changes(self):
+    def read_changes(self):
         """Takes them one by one: an address may come and go at once."""
         try:
             while True:
-                self.take(self.sock.recv(65536))
+                self.process_input(self.sock.recv(65536))
                 yield
         except BlockingIOError:
             pass
         except OSError:  # there were too many
             self.sock.close()
-            self.load()
+            self.load_addresses()
             yield
 
-    def interface_of(self, address):
+    def find_interface_for(self, address):
         """Whose network it is in."""
         address = ipaddress.ip_address(address)
         for (own, index), prefix in self.addresses.items():
@@ -117,7 +117,7 @@ class Kernel:
         return None
 
 
-class Arp:
+class ArpProber:
     """IPv4 on one interface."""
 
     def __init__(self, name):
@@ -125,23 +125,23 @@ class Arp:
         self.sock.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
         self.sock.bind((name, ETH_P_ARP))
         self.name, self.mac = name, self.sock.getsockname()[4]
-        self.speaks = self.sock.getsockname()[3] == ARPHRD_ETHER
+        self.is_ethernet = self.sock.getsockname()[3] == ARPHRD_ETHER
 
-    def ask(self, address, own, to=None):
+    def send_probe(self, address, own, to=None):
         """Who has this address? All, or one machine."""
-        if self.speaks and own:
+        if self.is_ethernet and own:
             packet = struct.pack('!HHBBH6s4s6s4s', 1, 0x800, 6, 4, 1, self.mac, socket.inet_aton(own), bytes(6), socket.inet_aton(address))
             with contextlib.suppress(OSError):  # the interface may be down
                 self.sock.sendto(packet, (self.name, ETH_P_ARP, 0, 0, to or b'\xff' * 6))
 
-    def heard(self):
+    def read_claims(self):
         """(address, MAC address of who says that he has it, time)"""
-        for data, at in receive(self.sock):
+        for data, at in receive_timestamped(self.sock):
             if data[:6] == b'\0\1\x08\0\6\4' and len(data) >= 28 and data[8:14] != self.mac:
                 yield socket.inet_ntoa(data[14:18]), data[8:14], at
 
 
-class Neighbours:
+class NdpProber:
     """IPv6 on one interface. Questions go to the group of the address, which few machines hear."""
 
     def __init__(self, name):
@@ -154,133 +154,133 @@ class Neighbours:
         with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, 0) as link:
             link.bind((name, 0))
             self.mac = link.getsockname()[4]
-            self.speaks = link.getsockname()[3] == ARPHRD_ETHER
+            self.is_ethernet = link.getsockname()[3] == ARPHRD_ETHER
 
-    def ask(self, address, _own, _to=None):
+    def send_probe(self, address, _own, _to=None):
         target = socket.inet_pton(socket.AF_INET6, address)
         group = socket.inet_ntop(socket.AF_INET6, bytes.fromhex('ff0200000000000000000001ff') + target[13:])
         with contextlib.suppress(OSError):
             self.sock.sendto(struct.pack('!BBHI16sBB6s', 135, 0, 0, 0, target, 1, 1, self.mac), (group, 0, 0, self.index))
 
-    def heard(self):
-        for data, at in receive(self.sock):
+    def read_claims(self):
+        for data, at in receive_timestamped(self.sock):
             if len(data) >= 32 and data[0] == 136 and data[24:26] == b'\2\1' and data[26:32] != self.mac:
                 yield socket.inet_ntop(socket.AF_INET6, data[8:24]), data[26:32], at
 
 
-class Watched:
+class WatchedAddress:
     """One address: whom to ask, and who has not answered."""
 
     def __init__(self, owners, index, ear, now):
         self.owners, self.index, self.ear = owners, index, ear
         self.asked = {}  # machine: questions since it was heard last
-        self.asked_all, self.began = 0, now
-        self.own, self.here, self.dark = None, False, False  # from which address to ask; whether this node has it; cannot be seen
+        self.last_broadcast, self.began = 0, now
+        self.own, self.here, self.unobservable = None, False, False  # from which address to ask; whether this node has it; cannot be seen
 
-    def ask(self, now):
+    def send_probe(self, now):
         for machine in self.asked:
-            self.ear.ask(self.owners.address, self.own, machine)
+            self.ear.send_probe(self.owners.address, self.own, machine)
             self.asked[machine] += 1
         here, free = HERE in self.owners.runs, now - (self.owners.free or self.began)
-        if now - self.asked_all >= ASK_ALL or not self.asked and not here and free < ASK_PATIENCE:
-            self.ear.ask(self.owners.address, self.own)
-            self.asked_all = now
+        if now - self.last_broadcast >= BROADCAST_INTERVAL_S or not self.asked and not here and free < FAST_BROADCAST_S:
+            self.ear.send_probe(self.owners.address, self.own)
+            self.last_broadcast = now
 
 
 class Listener:
     def __init__(self, owners, interfaces):
         """`interfaces`: names by address, as far as they are known."""
-        self.kernel, self.ears, self.watched, self.unseen = Kernel(), {}, {}, []
+        self.kernel, self.probers, self.watched, self.unseen = NetlinkMonitor(), {}, {}, []
         self.floating = {one.address for one in owners}
         self.stations = {}  # addresses of machines that are no floating IPs, by MAC address
         self.next = self.began = time.monotonic()
         for one in owners:
             name = interfaces.get(one.address)
             try:
-                index = socket.if_nametoindex(name) if name else self.kernel.interface_of(one.address)
+                index = socket.if_nametoindex(name) if name else self.kernel.find_interface_for(one.address)
             except OSError:
                 index = None
-            ear = index and self.ear(index, ':' in one.address)
-            if ear and ear.speaks and self.own_address(index, one.address):
-                self.watched[one.address] = Watched(one, index, ear, self.next)
+            prober = index and self.get_prober(index, ':' in one.address)
+            if prober and prober.is_ethernet and self.pick_source_address(index, one.address):
+                self.watched[one.address] = WatchedAddress(one, index, prober, self.next)
             else:
                 self.unseen.append(one.address)
-        self.pause = max(ASK, len(self.watched) / LOAD_MAX)
-        self.look_here(self.began)
+        self.pause = max(PROBE_INTERVAL_S, len(self.watched) / PROBES_PER_SECOND_MAX)
+        self.update_local_ownership(self.began)
 
-    def ear(self, index, six):
-        if (index, six) not in self.ears:
-            self.ears[index, six] = (Neighbours if six else Arp)(socket.if_indextoname(index))
-            self.kernel.ask_link(index)
-        return self.ears[index, six]
+    def get_prober(self, index, six):
+        if (index, six) not in self.probers:
+            self.probers[index, six] = (NdpProber if six else ArpProber)(socket.if_indextoname(index))
+            self.kernel.request_link_state(index)
+        return self.probers[index, six]
 
-    def greet(self, addresses):
+    def probe_node_addresses(self, addresses):
         """Asks for other machines once: then they can be called by their names."""
         for address in addresses:
-            for (index, six), ear in self.ears.items():
-                if six == (':' in address) and self.kernel.interface_of(address) == index:
-                    ear.ask(address, self.own_address(index, address))
+            for (index, six), prober in self.probers.items():
+                if six == (':' in address) and self.kernel.find_interface_for(address) == index:
+                    prober.send_probe(address, self.pick_source_address(index, address))
 
-    def own_address(self, index, address):
+    def pick_source_address(self, index, address):
         """From which this node asks for `address`: in the same network if it has one there, never a floating IP."""
         mine = [(ipaddress.ip_address(address) not in ipaddress.ip_interface(f'{own}/{prefix}').network, own)
                 for (own, where), prefix in self.kernel.addresses.items()
                 if where == index and own not in self.floating and (':' in own) == (':' in address)]
         return min(mine)[1] if mine else None
 
-    def look_here(self, at):
+    def update_local_ownership(self, at):
         """After a change."""
         for address, one in self.watched.items():
-            one.own = self.own_address(one.index, address)
+            one.own = self.pick_source_address(one.index, address)
             dark = one.index in self.kernel.down or not one.own
-            if dark != one.dark:
-                one.dark, one.asked, one.began = dark, {}, at
-                one.owners.lost_sight(at)
+            if dark != one.unobservable:
+                one.unobservable, one.asked, one.began = dark, {}, at
+                one.owners.reset_observation(at)
                 one.owners.say(at, 'not seen, because this node has no link to its network' if dark else 'this node has its link again')
             one.here = (address, one.index) in self.kernel.addresses and not dark
             if one.here:
-                one.owners.heard(HERE, at)
+                one.owners.record_seen(HERE, at)
             elif HERE in one.owners.runs:
-                one.owners.gone(HERE)
+                one.owners.record_gone(HERE)
 
-    def take(self, ear):
-        for address, mac, at in ear.heard():
+    def process_input(self, ear):
+        for address, mac, at in ear.read_claims():
             one = self.watched.get(address)
-            if one and one.ear is ear and not one.dark:
+            if one and one.ear is ear and not one.unobservable:
                 if mac in one.asked or len(one.asked) < MACHINES_MAX:
                     one.asked[mac] = 0
-                    one.owners.heard(mac, at)
+                    one.owners.record_seen(mac, at)
             elif address not in self.floating and address[:4] not in ('0.0.', 'fe80') and len(self.stations) < 4096:
                 self.stations.setdefault(mac, address)
 
-    def judge(self, now):
+    def expire_silent_owners(self, now):
         for one in self.watched.values():
-            for machine in [machine for machine, asked in one.asked.items() if asked >= SILENT]:
+            for machine in [machine for machine, asked in one.asked.items() if asked >= MISSED_PROBES_MAX]:
                 del one.asked[machine]
-                one.owners.gone(machine)
-            if not one.owners.runs and one.owners.free is None and not one.dark and now - one.began > 1:
+                one.owners.record_gone(machine)
+            if not one.owners.runs and one.owners.free is None and not one.unobservable and now - one.began > 1:
                 one.owners.nobody(one.began)
 
-    def step(self):
+    def process_events(self):
         """Waits for what happens next, for a twentieth of a second at most."""
-        socks = {self.kernel.sock: None, **{ear.sock: ear for ear in self.ears.values()}}
+        socks = {self.kernel.sock: None, **{prober.sock: prober for prober in self.probers.values()}}
         ready = select.select(list(socks), [], [], max(0, self.next - time.monotonic()))[0]
         now = time.monotonic()
-        for _ in self.kernel.changes():
-            self.look_here(now)
+        for _ in self.kernel.read_changes():
+            self.update_local_ownership(now)
         for one in self.watched.values():
             if one.here:
-                one.owners.heard(HERE, now)
+                one.owners.record_seen(HERE, now)
         for sock in ready:
             if socks[sock]:
-                self.take(socks[sock])
+                self.process_input(socks[sock])
         if now >= self.next:
-            self.judge(now)
+            self.expire_silent_owners(now)
             for one in self.watched.values():
-                if not one.dark:
-                    one.ask(now)
+                if not one.unobservable:
+                    one.send_probe(now)
             self.next = time.monotonic() + self.pause
 
     def close(self):
-        for sock in [self.kernel.sock, *(ear.sock for ear in self.ears.values())]:
+        for sock in [self.kernel.sock, *(prober.sock for prober in self.probers.values())]:
             sock.close()

@@ -11,23 +11,23 @@ import time
 
 import here
 import listen
-from owners import length
-from target import Said, clean_name
+from owners import format_duration
+from target import Commented, sanitize_name
 
-PATIENCE = 60
-OCF = '/usr/lib/ocf'
+TIMEOUT_S = 60
+OCF_ROOT_DIR = '/usr/lib/ocf'
 VRRP, OUTGOING, ALL_PACKETS, ATTACH_FILTER = 112, 4, 3, 26
 
 
-class Stopped(Exception):
+class CutoverAborted(Exception):
     """It does not go on. What runs keeps running."""
 
 
-def bare(value):
-    return value.value if isinstance(value, Said) else value
+def unwrap_value(value):
+    return value.value if isinstance(value, Commented) else value
 
 
-def in_order(groups):
+def sort_groups_by_dependency(groups):
     """Names of groups, each after those that it waits for."""
     done = []
     while len(done) < len(groups):
@@ -36,9 +36,9 @@ def in_order(groups):
     return done
 
 
-def by_hand(groups):
+def format_manual_cutover_steps(groups):
     """Of CLUSTERPRO X, which could not be tried: only what its documents say, and nothing runs twice."""
-    names = in_order(groups)
+    names = sort_groups_by_dependency(groups)
 
     def order(verb, wanted):
         return ' && '.join(f'holdfast group {verb} {name} --wait' for name in wanted)
@@ -54,11 +54,11 @@ def by_hand(groups):
         '  3. On every node: systemctl enable clusterpro. Then on one of them: clpcl -s -a'))
 
 
-def run(*words):
+def run_command(*words):
     return subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
 
 
-class Adverts:
+class VrrpAdvertSniffer:
     """Which virtual routers this node is the master of, by what it sends."""
 
     def __init__(self):
@@ -89,44 +89,44 @@ class Keepalived:
 
     def __init__(self, holdfast, source, groups, partly, _lock):
         if partly:
-            raise Stopped('keepalived gives up all groups at once. Name none')
-        self.holdfast, self.groups, self.here = holdfast, groups, clean_name(here.name())
+            raise CutoverAborted('keepalived gives up all groups at once. Name none')
+        self.holdfast, self.groups, self.here = holdfast, groups, sanitize_name(here.local_host_name())
         self.instances = source.instances[0]
         self.addresses = {address for one in self.instances for address, *_ in one.addresses + one.more}
         nodes = {node for name, group in holdfast.groups().items() if name in groups for node in group['servers']}
         if self.here not in nodes:
-            raise Stopped(f'{self.here} is no node of these groups. Run this on {" or ".join(sorted(nodes))}')
+            raise CutoverAborted(f'{self.here} is no node of these groups. Run this on {" or ".join(sorted(nodes))}')
         self.others = sorted(nodes - {self.here})
-        self.look()
+        self.probe_keepalived_nodes()
 
-    def look(self):
+    def probe_keepalived_nodes(self):
         """Where it runs."""
-        said = {node: self.holdfast.script(node, 'keepalived-look') for node in self.others}
-        said[self.here] = self.unit('is-active')
-        unknown = [node for node, status in said.items() if status not in (0, 3, 4)]  # as systemctl ends: 3 it does not run, 4 it is not there
+        exit_codes = {node: self.holdfast.run_remote_script(node, 'keepalived-look') for node in self.others}
+        exit_codes[self.here] = self.run_systemctl('is-active')
+        unknown = [node for node, status in exit_codes.items() if status not in (0, 3, 4)]  # as systemctl ends: 3 it does not run, 4 it is not there
         if unknown:
-            raise Stopped(f'it is not known whether keepalived runs on {unknown[0]}: systemctl ended with {said[unknown[0]]}')
-        self.runs, self.runs_here = [node for node in self.others if said[node] == 0], said[self.here] == 0
+            raise CutoverAborted(f'it is not known whether keepalived runs on {unknown[0]}: systemctl ended with {exit_codes[unknown[0]]}')
+        self.runs, self.runs_here = [node for node in self.others if exit_codes[node] == 0], exit_codes[self.here] == 0
 
     @staticmethod
-    def unit(*verbs):
-        return run('systemctl', '--quiet', *verbs, 'keepalived').returncode
+    def run_systemctl(*verbs):
+        return run_command('systemctl', '--quiet', *verbs, 'keepalived').returncode
 
-    def present(self):
-        kernel = listen.Kernel()
+    def local_virtual_addresses(self):
+        kernel = listen.NetlinkMonitor()
         kernel.sock.close()
         return {address for address, _ in kernel.addresses} & self.addresses
 
-    def node_of(self, name, _ours):
-        wanted = {bare(resource['address']).partition('/')[0] for resource in self.groups[name]['resources'] if resource['type'] == 'fip'}
-        if self.runs_here and (wanted <= self.present() or not self.runs):
+    def locate_group(self, name, _ours):
+        wanted = {unwrap_value(resource['address']).partition('/')[0] for resource in self.groups[name]['resources'] if resource['type'] == 'fip'}
+        if self.runs_here and (wanted <= self.local_virtual_addresses() or not self.runs):
             return self.here
         return self.runs[0] if len(self.runs) == 1 else 'another node' if self.runs else None
 
-    def is_settled(self, back):
+    def is_cutover_complete(self, back):
         return self.runs_here and self.runs == self.others if back else not self.runs_here and not self.runs
 
-    def takes(self):
+    def takeover_seconds(self):
         """Seconds until this keepalived has an address that is free."""
         return max((256 - one.priority) / 256 * (self.interval(one) if one.version == '3' else 1) for one in self.instances)
 
@@ -135,72 +135,72 @@ class Keepalived:
         text = instance.line.value('advert_int', '1')
         return float(text) if re.fullmatch(r'\d+(\.\d+)?', text) else 1
 
-    def plan(self, back, state):
+    def describe_steps(self, back, state):
         """What will be done, for people. Refuses what cannot be."""
-        if self.runs and not self.runs_here and (not back or any(who != 'holdfast' for who, _ in state.values())):
-            raise Stopped(f'keepalived runs on {self.runs[0]}, and not here. Run this there')
+        if self.runs and not self.runs_here and (not back or any(manager != 'holdfast' for manager, _ in state.values())):
+            raise CutoverAborted(f'keepalived runs on {self.runs[0]}, and not here. Run this there')
         if back:
-            away = [name for name, (who, node) in state.items() if who == 'holdfast' and node != self.here]
+            away = [name for name, (manager, node) in state.items() if manager == 'holdfast' and node != self.here]
             return [*(f'move group {name} to {self.here}' for name in away), f'start keepalived on {self.here}, and wait until it is master',
-                    f'stop the groups in Holdfast. Nobody has the addresses for about {length(self.takes() + 0.05)}',
+                    f'stop the groups in Holdfast. Nobody has the addresses for about {format_duration(self.takeover_seconds() + 0.05)}',
                     *(f'start keepalived on {node}' for node in self.others)]
-        missing = sorted(self.addresses - self.present()) if self.runs_here and self.runs else []
+        missing = sorted(self.addresses - self.local_virtual_addresses()) if self.runs_here and self.runs else []
         if missing and len(missing) == len(self.addresses):
-            raise Stopped(f'keepalived has {missing[0]} on another node. Run this there: then clients notice nothing')
+            raise CutoverAborted(f'keepalived has {missing[0]} on another node. Run this there: then clients notice nothing')
         return [*(f'stop keepalived on {node}, also for the next boot' for node in self.runs),
-                *([f'keepalived brings {", ".join(missing)} to {self.here}. Nobody has it for about {length(self.takes() + 0.05)}']
+                *([f'keepalived brings {", ".join(missing)} to {self.here}. Nobody has it for about {format_duration(self.takeover_seconds() + 0.05)}']
                   if missing else []),
                 f'start the groups in Holdfast on {self.here}, beside keepalived. Nobody is without them',
                 *([f'stop keepalived on {self.here}. Nobody has the addresses for about 50 ms'] if self.runs_here else [])]
 
-    def wait_present(self, seconds):
+    def wait_for_local_addresses(self, seconds):
         end = time.monotonic() + seconds
-        while self.present() != self.addresses and time.monotonic() < end:
+        while self.local_virtual_addresses() != self.addresses and time.monotonic() < end:
             time.sleep(0.02)
-        return self.present() == self.addresses
+        return self.local_virtual_addresses() == self.addresses
 
-    def tell(self, node, script):
-        if self.holdfast.script(node, script):
-            raise Stopped(f'the script {script} failed on {node}. Its journal says why')
+    def run_script_or_abort(self, node, script):
+        if self.holdfast.run_remote_script(node, script):
+            raise CutoverAborted(f'the script {script} failed on {node}. Its journal says why')
 
-    def take(self, state):
+    def cut_over(self, state):
         stopped = []
         for node in self.runs:
-            self.tell(node, 'keepalived-stop')
+            self.run_script_or_abort(node, 'keepalived-stop')
             stopped.append(node)
-        if self.runs_here and not self.wait_present(3 * self.takes() + 5):
+        if self.runs_here and not self.wait_for_local_addresses(3 * self.takeover_seconds() + 5):
             for node in stopped:
-                self.tell(node, 'keepalived-start')
-            raise Stopped('keepalived does not bring all addresses to this node, so it was started on the others again. Its log says why')
-        self.unit('disable')  # before Holdfast has a group: after a sudden reboot there must not be two
-        for name in in_order(self.groups):
+                self.run_script_or_abort(node, 'keepalived-start')
+            raise CutoverAborted('keepalived does not bring all addresses to this node, so it was started on the others again. Its log says why')
+        self.run_systemctl('disable')  # before Holdfast has a group: after a sudden reboot there must not be two
+        for name in sort_groups_by_dependency(self.groups):
             if state[name][0] in ('old', 'nobody'):
-                self.holdfast.order('start', name, *[self.here] if self.runs_here else [])
-        if self.unit('stop'):
-            raise Stopped(f'keepalived does not stop on {self.here}. To see why: systemctl status keepalived')
-        self.look()
+                self.holdfast.run_group_command('start', name, *[self.here] if self.runs_here else [])
+        if self.run_systemctl('stop'):
+            raise CutoverAborted(f'keepalived does not stop on {self.here}. To see why: systemctl status keepalived')
+        self.probe_keepalived_nodes()
 
-    def give_back(self, state):
-        adverts = Adverts()
-        for name, (who, node) in state.items():
-            if who == 'holdfast' and node != self.here:
-                self.holdfast.order('move', name, self.here)
+    def roll_back_cutover(self, state):
+        adverts = VrrpAdvertSniffer()
+        for name, (manager, node) in state.items():
+            if manager == 'holdfast' and node != self.here:
+                self.holdfast.run_group_command('move', name, self.here)
         wanted = {(6 if one.addresses and ':' in one.addresses[0][0] else 4, int(one.id)) for one in self.instances if one.id.isdigit()}
-        if self.unit('start') or not adverts.wait(wanted, 5 + 5 * max(map(self.interval, self.instances))):
+        if self.run_systemctl('start') or not adverts.wait(wanted, 5 + 5 * max(map(self.interval, self.instances))):
             if not self.runs_here:
-                self.unit('stop')
-            raise Stopped(f'keepalived does not become master on {self.here}, so Holdfast keeps the groups. Its log says why')
-        for name in reversed(in_order(self.groups)):
+                self.run_systemctl('stop')
+            raise CutoverAborted(f'keepalived does not become master on {self.here}, so Holdfast keeps the groups. Its log says why')
+        for name in reversed(sort_groups_by_dependency(self.groups)):
             if state[name][0] in ('holdfast', 'both'):
-                self.holdfast.order('stop', name)
-        self.unit('enable')  # not before: as above
+                self.holdfast.run_group_command('stop', name)
+        self.run_systemctl('enable')  # not before: as above
         for node in self.others:
-            self.tell(node, 'keepalived-start')
-        self.wait_present(3 * self.takes() + 5)
-        self.look()
+            self.run_script_or_abort(node, 'keepalived-start')
+        self.wait_for_local_addresses(3 * self.takeover_seconds() + 5)
+        self.probe_keepalived_nodes()
 
     @staticmethod
-    def farewell(back):
+    def closing_message(back):
         return ("To end Holdfast, on every node: systemctl disable --now holdfast. Do not only restart it: it would stop what it finds"
                 if back else 'keepalived is stopped and disabled on all nodes. To go back: holdfast changeover --back')
 
@@ -213,30 +213,30 @@ class Pacemaker:
         self.lock, self.holdfast, self.groups, self.ids, self.starters = lock, holdfast, groups, {}, {}
         self.multiple = set()  # tops that run on several nodes
         for group in source.groups:
-            name = bare(group.made['name'])
-            tops = [self.top(unit.node) for unit in group.units]
+            name = unwrap_value(group.made['name'])
+            tops = [self.top_level_resource(unit.node) for unit in group.units]
             if name in groups and any(unit.roles for unit in group.units):
-                raise Stopped(f'group {name} has a promoted resource, which is changed over by hand: see RESOURCES WITH ROLES in '
+                raise CutoverAborted(f'group {name} has a promoted resource, which is changed over by hand: see RESOURCES WITH ROLES in '
                               'holdfast-from-pacemaker(7). Name the other groups')
             if name in groups:
                 self.ids[name] = list(dict.fromkeys(top.get('id') for top in tops))
                 self.multiple |= {top.get('id') for top in tops if top.tag not in ('group', 'primitive')}
-                self.starters[name] = [self.starter(one) for top in tops for one in self.primitives(top)]
+                self.starters[name] = [self.make_start_command(one) for top in tops for one in self.primitives(top)]
         for group in source.groups:
-            name, ids = bare(group.made['name']), {self.top(unit.node).get('id') for unit in group.units}
+            name, ids = unwrap_value(group.made['name']), {self.top_level_resource(unit.node).get('id') for unit in group.units}
             shared = next((other for other in self.ids if other != name and ids & set(self.ids[other])), None)
             if shared and name not in groups:
-                raise Stopped(f'Pacemaker has {shared} and {name} as one clone. Name both')
-        self.settle()
+                raise CutoverAborted(f'Pacemaker has {shared} and {name} as one clone. Name both')
+        self.wait_until_idle()
 
     @staticmethod
-    def settle():
+    def wait_until_idle():
         """What is under way ends first; until then Pacemaker does not know what runs."""
-        if run('crm_resource', '--wait', f'--timeout={PATIENCE}s').returncode:
-            raise Stopped(f'Pacemaker does not answer, or is still busy after {PATIENCE} s')
+        if run_command('crm_resource', '--wait', f'--timeout={TIMEOUT_S}s').returncode:
+            raise CutoverAborted(f'Pacemaker does not answer, or is still busy after {TIMEOUT_S} s')
 
     @staticmethod
-    def top(node):
+    def top_level_resource(node):
         while node.parent is not None and node.parent.tag != 'resources':
             node = node.parent
         return node
@@ -245,7 +245,7 @@ class Pacemaker:
         return [node] if node.tag == 'primitive' else [one for child in node.children for one in self.primitives(child)]
 
     @staticmethod
-    def starter(node):
+    def make_start_command(node):
         """A line of sh that starts it on this node, whatever Pacemaker thinks of that. crm_resource does not start units, and takes half a
         second for the rest: so it is only asked for values that depend on rules, or lie elsewhere."""
         kind, agent, sets = node.get('class'), node.get('type'), node.all('instance_attributes')
@@ -255,64 +255,64 @@ class Pacemaker:
         if kind != 'ocf' or len(sets) > 1 or not all(
                 pair.tag == 'nvpair' and re.fullmatch(r'\w+', pair.get('name') or '') and not pair.get('value', 'lrm://').startswith('lrm://') for pair in pairs):
             return shlex.join(['crm_resource', '--resource', node.get('id'), '--force-start', '--force'])
-        known = {'OCF_ROOT': OCF, 'OCF_RA_VERSION_MAJOR': '1', 'OCF_RA_VERSION_MINOR': '1', 'OCF_RESOURCE_INSTANCE': node.get('id'),
-                 'OCF_RESOURCE_PROVIDER': node.get('provider'), 'OCF_RESOURCE_TYPE': agent, 'OCF_RESKEY_CRM_meta_timeout': f'{PATIENCE}000',
+        known = {'OCF_ROOT': OCF_ROOT_DIR, 'OCF_RA_VERSION_MAJOR': '1', 'OCF_RA_VERSION_MINOR': '1', 'OCF_RESOURCE_INSTANCE': node.get('id'),
+                 'OCF_RESOURCE_PROVIDER': node.get('provider'), 'OCF_RESOURCE_TYPE': agent, 'OCF_RESKEY_CRM_meta_timeout': f'{TIMEOUT_S}000',
                  **{f'OCF_RESKEY_{pair.get("name")}': pair.get('value') for pair in pairs}}
         return ' '.join([*(f'{name}={shlex.quote(value)}' for name, value in known.items()),
-                         shlex.join(['timeout', str(PATIENCE), f'{OCF}/resource.d/{node.get("provider")}/{agent}', 'start'])])
+                         shlex.join(['timeout', str(TIMEOUT_S), f'{OCF_ROOT_DIR}/resource.d/{node.get("provider")}/{agent}', 'start'])])
 
     @staticmethod
-    def resource(name, *words):
-        return run('crm_resource', '--resource', name, *words)
+    def run_crm_resource(name, *words):
+        return run_command('crm_resource', '--resource', name, *words)
 
-    def is_left_alone(self, name):
-        return all(self.resource(one, '--meta', '--get-parameter', 'maintenance').stdout.strip() == 'true' for one in self.ids[name])
+    def is_in_maintenance(self, name):
+        return all(self.run_crm_resource(one, '--meta', '--get-parameter', 'maintenance').stdout.strip() == 'true' for one in self.ids[name])
 
-    def find(self, name):
+    def locate_in_pacemaker(self, name):
         """Where it runs, as far as Pacemaker knows."""
-        found = [re.findall(r'is running on: (\S+)', self.resource(one, '--locate').stdout) for one in self.ids[name]]
-        return clean_name(found[0][0]) if all(found) else None
+        found = [re.findall(r'is running on: (\S+)', self.run_crm_resource(one, '--locate').stdout) for one in self.ids[name]]
+        return sanitize_name(found[0][0]) if all(found) else None
 
-    def node_of(self, name, ours):
-        return None if ours and self.is_left_alone(name) else self.find(name)
+    def locate_group(self, name, ours):
+        return None if ours and self.is_in_maintenance(name) else self.locate_in_pacemaker(name)
 
-    def is_settled(self, back):
-        return all(self.is_left_alone(name) != back for name in self.groups)
+    def is_cutover_complete(self, back):
+        return all(self.is_in_maintenance(name) != back for name in self.groups)
 
-    def plan(self, back, _state):
+    def describe_steps(self, back, _state):
         if back:
             return [f'group {name}: stop it in Holdfast, and start it here by the agents of Pacemaker. It is down for as long as both take'
-                    for name in reversed(in_order(self.groups))]
+                    for name in reversed(sort_groups_by_dependency(self.groups))]
         return [f'group {name}: Pacemaker leaves it alone, and Holdfast goes on with what runs. Nobody is without it'
-                for name in in_order(self.groups)]
+                for name in sort_groups_by_dependency(self.groups)]
 
-    def take(self, state):
-        for name in in_order(self.groups):
+    def cut_over(self, state):
+        for name in sort_groups_by_dependency(self.groups):
             if state[name][0] == 'holdfast':
                 continue
             for one in self.ids[name]:
-                if self.resource(one, '--meta', '--set-parameter', 'maintenance', '--parameter-value', 'true').returncode:
-                    raise Stopped(f'Pacemaker does not leave {one} alone: crm_resource failed')
+                if self.run_crm_resource(one, '--meta', '--set-parameter', 'maintenance', '--parameter-value', 'true').returncode:
+                    raise CutoverAborted(f'Pacemaker does not leave {one} alone: crm_resource failed')
             try:
-                self.settle()
-                node = self.find(name)
-                self.holdfast.order('start', name, *[node] if node else [])
-            except Stopped as error:
-                self.return_group(name)
-                raise Stopped(f'{error}. Pacemaker has group {name} again') from None
+                self.wait_until_idle()
+                node = self.locate_in_pacemaker(name)
+                self.holdfast.run_group_command('start', name, *[node] if node else [])
+            except CutoverAborted as error:
+                self.return_group_to_pacemaker(name)
+                raise CutoverAborted(f'{error}. Pacemaker has group {name} again') from None
 
-    def return_group(self, name):
+    def return_group_to_pacemaker(self, name):
         """Between the two nobody has it, so this goes on if who began it is killed. Pacemaker itself would need seconds to start it. So its
         agents do that here while it leaves the group alone, and then it forgets where that was, and looks. After one that fails none
         is started: a database without its file system would begin anew below the mount point."""
-        here, tops, current = clean_name(run('crm_node', '--name').stdout.strip()), self.ids[name], self.holdfast.groups()[name]['current']
+        here, tops, current = sanitize_name(run_command('crm_node', '--name').stdout.strip()), self.ids[name], self.holdfast.groups()[name]['current']
         quick = current and not self.multiple & set(tops)
         if quick and current != here:
-            quick = not self.holdfast.run('group', 'move', name, here, '--wait', f'--timeout={PATIENCE}').returncode
-        steps = [shlex.join([*self.holdfast.command, 'group', 'stop', name, '--wait', f'--timeout={PATIENCE}']),
+            quick = not self.holdfast.run('group', 'move', name, here, '--wait', f'--timeout={TIMEOUT_S}').returncode
+        steps = [shlex.join([*self.holdfast.command, 'group', 'stop', name, '--wait', f'--timeout={TIMEOUT_S}']),
                  *([' && '.join(self.starters[name]) + ' || :'] if quick else []),
                  *(shlex.join(['crm_resource', '--resource', one, '--refresh', '--force']) + ' || :' for one in tops),
-                 f'crm_resource --wait --timeout={PATIENCE}s || :',
+                 f'crm_resource --wait --timeout={TIMEOUT_S}s || :',
                  *(shlex.join(['crm_resource', '--resource', one, '--meta', '--delete-parameter', 'maintenance']) for one in tops)]
         script = os.memfd_create('changeover')  # no argument: there may be a password in it
         os.write(script, '\n'.join(steps).encode())
@@ -320,16 +320,16 @@ class Pacemaker:
                               stderr=subprocess.DEVNULL, start_new_session=True, pass_fds=[self.lock, script]) as chain:
             os.close(script)
             if chain.wait():
-                raise Stopped(f'group {name} did not go back to Pacemaker. To see what Holdfast has: holdfast group list {name}')
+                raise CutoverAborted(f'group {name} did not go back to Pacemaker. To see what Holdfast has: holdfast group list {name}')
 
-    def give_back(self, _state):
-        for name in reversed(in_order(self.groups)):
-            if self.is_left_alone(name) or self.holdfast.groups()[name]['current']:
-                self.return_group(name)
-        self.settle()
+    def roll_back_cutover(self, _state):
+        for name in reversed(sort_groups_by_dependency(self.groups)):
+            if self.is_in_maintenance(name) or self.holdfast.groups()[name]['current']:
+                self.return_group_to_pacemaker(name)
+        self.wait_until_idle()
 
     @staticmethod
-    def farewell(back):
+    def closing_message(back):
         return ("To end Holdfast, on every node: systemctl disable --now holdfast. Do not only restart it: it would stop what it finds"
                 if back else 'Pacemaker still runs, but leaves these groups alone. To go back: holdfast changeover --back. To end it for '
                 'good, on every node: systemctl disable --now pacemaker corosync')

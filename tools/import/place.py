@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Units of Pacemaker become groups of ours: what must be together, where it runs, what waits for what."""
-from constraints import Everywhere, Unit, hold
+from constraints import Clone, Unit, block_autostart
 from rules import INFINITY, add_scores
 from target import WAITS_MAX
 
@@ -25,14 +25,14 @@ class Group:
         return False
 
 
-def spread_down(cib):
+def propagate_autostart_block(cib):
     """What needs something that is missing must not start alone. Returns nothing; sets `down`."""
     for unit in cib.units:
         if unit.missing:
             unit.down = unit.down or 'some of its resources are not imported'
     for a, b, _, _ in cib.together:
-        if isinstance(a, Everywhere) and isinstance(b, Unit):
-            hold(a, f'it must run beside {b.id} only')
+        if isinstance(a, Clone) and isinstance(b, Unit):
+            block_autostart(a, f'it must run beside {b.id} only')
     again = True
     while again:
         again = False
@@ -43,55 +43,55 @@ def spread_down(cib):
             if not first.down or isinstance(first, Unit) and first.harmless:
                 continue
             if not then.down:
-                hold(then, f'it needs {first.id}, which is not imported as a whole')
+                block_autostart(then, f'it needs {first.id}, which is not imported as a whole')
                 again = True
 
 
-def tie_to_clones(cib):
+def convert_clone_constraints(cib):
     """What must be where a clone runs goes to its nodes, and its monitors say whether it does."""
     rest = []
     for a, b, score, node in cib.together:
-        if isinstance(a, Everywhere) and isinstance(b, Everywhere):
+        if isinstance(a, Clone) and isinstance(b, Clone):
             cib.prefer([a], {name: -INFINITY for name in cib.nodes if name not in b.nodes}, node)
-        elif isinstance(a, Everywhere):
-            cib.lost(node, f'{a.id} would run on all of its nodes, not only beside {b.id}')
-        elif isinstance(b, Everywhere) and score == INFINITY:
+        elif isinstance(a, Clone):
+            cib.report_not_imported(node, f'{a.id} would run on all of its nodes, not only beside {b.id}')
+        elif isinstance(b, Clone) and score == INFINITY:
             cib.prefer([a], {name: -INFINITY for name in cib.nodes if name not in b.nodes}, node)
             a.gates += [dict(gate, gate=True) for gate in b.gates]
-        elif isinstance(b, Everywhere):
-            cib.lost(node, f'{a.id} is not tied to {b.id}, because the score is not INFINITY')
+        elif isinstance(b, Clone):
+            cib.report_not_imported(node, f'{a.id} is not tied to {b.id}, because the score is not INFINITY')
         else:
             rest.append((a, b, score, node))
     cib.together = rest
     rest = []
     for first, then, mandatory, node in cib.orders:
-        if isinstance(first, Everywhere) and isinstance(then, Everywhere):
+        if isinstance(first, Clone) and isinstance(then, Clone):
             for name, unit in then.units.items():
                 if name in first.units:
                     rest.append((first.units[name], unit, mandatory, node))
                 elif mandatory:
                     unit.gates += [dict(gate, gate=True) for gate in first.gates if gate not in unit.gates]
-        elif isinstance(then, Everywhere):
+        elif isinstance(then, Clone):
             rest += [(first, unit, mandatory, node) for unit in then.units.values()]
             if not then.units:
-                cib.lost(node, f'systemd starts {then.id} at boot, and waits for nothing')
-        elif isinstance(first, Everywhere):
+                cib.report_not_imported(node, f'systemd starts {then.id} at boot, and waits for nothing')
+        elif isinstance(first, Clone):
             if mandatory and set(first.nodes) >= {name for name in cib.nodes if then.scores.get(name, 0) > -INFINITY}:
                 then.gates += [dict(gate, gate=True) for gate in first.gates if dict(gate, gate=True) not in then.gates]
             elif mandatory:
-                cib.lost(node, f'{then.id} can also run where {first.id} does not, and does not wait for it')
+                cib.report_not_imported(node, f'{then.id} can also run where {first.id} does not, and does not wait for it')
         else:
             rest.append((first, then, mandatory, node))
     cib.orders = rest
     for a, b, _, node in cib.apart[:]:
-        if isinstance(a, Everywhere) or isinstance(b, Everywhere):
+        if isinstance(a, Clone) or isinstance(b, Clone):
             cib.apart = [pair for pair in cib.apart if pair[3] is not node]
-            cib.lost(node, 'a clone cannot be kept apart from others. Set nodes of the group')
+            cib.report_not_imported(node, 'a clone cannot be kept apart from others. Set nodes of the group')
 
 
 # ---- what shares a node ----
 
-def components(items, pairs):
+def connected_components(items, pairs):
     """Sets of items that pairs connect, in the order of their first."""
     parent = {id(item): item for item in items}
 
@@ -107,14 +107,14 @@ def components(items, pairs):
     return list(found.values())
 
 
-def score_on(units, name):
+def total_node_score(units, name):
     total = 0
     for unit in units:
         total = add_scores(total, unit.scores.get(name, 0))
     return total
 
 
-class Place:
+class Placement:
     """Which node Pacemaker would choose now for units that are together, and in which order the others follow."""
 
     def __init__(self, cib, sets):
@@ -128,22 +128,22 @@ class Place:
             for side in {id(tie[0]): tie, id(tie[1]): tie}:
                 self.ties.setdefault(side, []).append(tie)
         for units in sorted(sets, key=lambda units: -max(unit.priority for unit in units)):
-            self.choose(units, set())
+            self.choose_node_order(units, set())
 
-    def allowed(self, units):
+    def eligible_nodes(self, units):
         def allows(name):
-            return score_on(units, name) > -INFINITY and (not self.opt_in or any(name in unit.scores for unit in units))
+            return total_node_score(units, name) > -INFINITY and (not self.opt_in or any(name in unit.scores for unit in units))
         return [name for name in self.cib.nodes if allows(name)]
 
-    def choose(self, units, above):
+    def choose_node_order(self, units, above):
         if id(units) in self.chosen or id(units) in above:
             return
         above = above | {id(units)}
         for a, b, _ in self.ties.get(id(units), []):
             if a is units and len(above) < 200:
-                self.choose(b, above)
-        nodes = self.allowed(units)
-        scores = {name: self.score(units, name) for name in nodes}
+                self.choose_node_order(b, above)
+        nodes = self.eligible_nodes(units)
+        scores = {name: self.effective_score(units, name) for name in nodes}
         running = {name for unit in units for name in unit.runs_on}
         position = {name: i for i, name in enumerate(self.cib.nodes)}
 
@@ -156,8 +156,8 @@ class Place:
         if usable:
             self.load[usable[0]] += sum(len(unit.resources) for unit in units)
 
-    def score(self, units, name):
-        total = score_on(units, name)
+    def effective_score(self, units, name):
+        total = total_node_score(units, name)
         for unit in units:
             if name in unit.runs_on:
                 total = add_scores(total, unit.stickiness)
@@ -167,22 +167,22 @@ class Place:
             if a is units and id(b) in self.chosen and self.chosen[id(b)][1][:1] == [name]:
                 total = add_scores(total, score)
             elif b is units and a is not units and id(a) not in self.chosen:
-                part = score / INFINITY * score_on(a, name)
+                part = score / INFINITY * total_node_score(a, name)
                 total = add_scores(total, int(part - 0.5 if part < 0 else part + 0.5)) if abs(part) < INFINITY else total
         return total
 
-    def goes_back(self, units):
+    def would_fail_back(self, units):
         """Whether it returns to a better node by itself."""
-        wishes = sorted((score_on(units, name) for name in self.allowed(units)), reverse=True)
-        sticks = 0
+        node_scores = sorted((total_node_score(units, name) for name in self.eligible_nodes(units)), reverse=True)
+        stickiness = 0
         for unit in units:
-            sticks = add_scores(sticks, unit.stickiness)
-        return len(wishes) > 1 and wishes[0] > add_scores(wishes[1], sticks)
+            stickiness = add_scores(stickiness, unit.stickiness)
+        return len(node_scores) > 1 and node_scores[0] > add_scores(node_scores[1], stickiness)
 
 
 # ---- what waits for what ----
 
-def order_groups(cib, groups):
+def resolve_group_ordering(cib, groups):
     """Waits between groups, and dependencies within them: [(unit, unit)]."""
     group_of = {id(unit): group for group in groups for unit in group.units}
     within = []
@@ -191,7 +191,7 @@ def order_groups(cib, groups):
         if score != INFINITY or ours is other:
             continue
         if other.waits_for(ours) or len(ours.after) == WAITS_MAX:
-            cib.lost(node, 'these groups cannot be tied to each other')
+            cib.report_not_imported(node, 'these groups cannot be tied to each other')
         elif other not in ours.after:
             ours.after.append(other)
             ours.same_node = True
@@ -199,18 +199,18 @@ def order_groups(cib, groups):
         ours, other = group_of[id(then)], group_of[id(first)]
         if ours is other:
             if then.roles and not first.roles:
-                cib.lost(node, f'{then.id} runs on all nodes, and cannot wait for what runs on one')
-                hold(then, f'it would not wait for {first.id}')
+                cib.report_not_imported(node, f'{then.id} runs on all nodes, and cannot wait for what runs on one')
+                block_autostart(then, f'it would not wait for {first.id}')
             elif mandatory:
                 within.append((first, then))
             else:
-                cib.lost(node, 'within a group an order is always mandatory. Use depends')
+                cib.report_not_imported(node, 'within a group an order is always mandatory. Use depends')
         elif other in ours.after:
             continue
         elif ours.same_node or (ours.after and not mandatory and not ours.optional):
-            cib.lost(node, f'{then.id} does not wait for {first.id}: a group can wait in one way only')
+            cib.report_not_imported(node, f'{then.id} does not wait for {first.id}: a group can wait in one way only')
         elif other.waits_for(ours) or len(ours.after) == WAITS_MAX:
-            cib.lost(node, 'these waits would form a circle, or be more than 8')
+            cib.report_not_imported(node, 'these waits would form a circle, or be more than 8')
         else:
             ours.after.append(other)
             ours.optional = not mandatory
@@ -219,21 +219,21 @@ def order_groups(cib, groups):
     return within
 
 
-def make_groups(cib):
+def form_groups_from_units(cib):
     """[Group], and the Place that says where each runs."""
-    spread_down(cib)
-    tie_to_clones(cib)
-    spread_down(cib)
-    firm = [(a, b) for a, b, score, _ in cib.together if score == INFINITY]
-    sets = components(cib.units, firm)
-    place = Place(cib, sets)
+    propagate_autostart_block(cib)
+    convert_clone_constraints(cib)
+    propagate_autostart_block(cib)
+    mandatory_pairs = [(a, b) for a, b, score, _ in cib.together if score == INFINITY]
+    sets = connected_components(cib.units, mandatory_pairs)
+    place = Placement(cib, sets)
     groups = []
     for units in sets:
-        if not place.allowed(units):
+        if not place.eligible_nodes(units):
             for unit in units:
-                cib.lost(unit.node, 'there is no node that may run it')
+                cib.report_not_imported(unit.node, 'there is no node that may run it')
                 unit.down, unit.resources = 'no node may run it', []
-    spread_down(cib)
+    propagate_autostart_block(cib)
     for units in sets:
         parts = {}
         for unit in units:

@@ -5,15 +5,15 @@ import re
 import subprocess
 import tempfile
 
-from target import UNTIL, Said, Writer
+from target import UNTIL_CUTOVER, Commented, ConfigWriter
 
-ROUNDS = 40
-REQUIRED = {'name', 'type', 'address', 'device', 'mount_point', 'unit', 'agent', 'start', 'stop', 'resource', 'addresses', 'interface',
+REPAIR_ROUNDS_MAX = 40
+REQUIRED_KEYS = {'name', 'type', 'address', 'device', 'mount_point', 'unit', 'agent', 'start', 'stop', 'resource', 'addresses', 'interface',
             'command', 'links', 'nodes', 'resources', 'groups', 'devices', 'id'}
-WAITS = ('start_after', 'start_after_same_node', 'start_wait', 'start_wait_timeout')
+START_ORDER_KEYS = ('start_after', 'start_after_same_node', 'start_wait', 'start_wait_timeout')
 
 
-def check(tool, text):
+def run_config_check(tool, text):
     """What `config check` tells of a configuration, by the file alone; None: the tool cannot be run."""
     try:
         with tempfile.TemporaryFile() as file:
@@ -26,36 +26,36 @@ def check(tool, text):
         return None
 
 
-def judge(tool, text):
+def list_config_problems(tool, text):
     """[(line, "error" or "warning", text)], or None."""
-    found = check(tool, text)
+    found = run_config_check(tool, text)
     return found and [(problem['line'], problem['severity'], problem['text']) for problem in found['problems']]
 
 
-def hold(group, why):
+def disable_group_autostart(group, why):
     """It does not start alone any more."""
     held = group.get('autostart')
-    if held is not False and (not isinstance(held, Said) or held.comment == UNTIL):
+    if held is not False and (not isinstance(held, Commented) or held.comment == UNTIL_CUTOVER):
         group.pop('autostart', None)
         resources = group.pop('resources', [])
-        group['autostart'] = Said(False, why)
+        group['autostart'] = Commented(False, why)
         group['resources'] = resources
 
 
 class Repair:
     def __init__(self, config, lost):
-        self.config, self.lost = config, lost  # lost(settings, text): puts it on the list
+        self.config, self.report_not_imported = config, lost  # lost(settings, text): puts it on the list
 
     def group_of(self, settings):
         return next((group for group in self.config.get('groups', []) if settings is group or any(
             settings is r or settings in [v for v in r.values() if isinstance(v, dict)] for r in group['resources'])), None)
 
-    def owner(self, settings):
+    def find_reported_object(self, settings):
         """What stands on the list: parameters belong to their resource."""
         group = self.group_of(settings)
         return settings if settings.at or not group else next((r for r in group['resources'] if settings in r.values()), group)
 
-    def drop_names(self, lists, name):
+    def remove_references(self, lists, name):
         for settings in lists:
             for key in ('depends', 'start_after', 'stop_after', 'groups'):
                 if name in settings.get(key, []):
@@ -67,82 +67,82 @@ class Repair:
     def drop_group(self, group):
         groups = self.config['groups']
         groups[:] = [other for other in groups if other is not group]
-        for other in self.drop_names(groups, group['name']):
+        for other in self.remove_references(groups, group['name']):
             if 'start_after' not in other:
                 other.pop('start_after_same_node', None)
-            hold(other, f'it waited for {group["name"]}, which is not imported')
-        for _ in self.drop_names(self.config.get('exclusions', []), group['name']):
+            disable_group_autostart(other, f'it waited for {group["name"]}, which is not imported')
+        for _ in self.remove_references(self.config.get('exclusions', []), group['name']):
             pass
         self.config['exclusions'] = [one for one in self.config.get('exclusions', []) if len(one.get('groups', [])) > 1]
         self.config['monitors'] = [one for one in self.config.get('monitors', []) if one.get('target') != group['name']]
 
-    def drop(self, settings, text):
+    def drop_object(self, settings, text):
         """Takes one object out. False: that cannot be."""
         group = self.group_of(settings)
         if group is settings:
-            self.lost(settings, text)
+            self.report_not_imported(settings, text)
             self.drop_group(group)
         elif group:
             resource = next(r for r in group['resources'] if r is settings or settings in r.values())
-            self.lost(resource, text)
+            self.report_not_imported(resource, text)
             group['resources'] = [other for other in group['resources'] if other is not resource]
-            for _ in self.drop_names(group['resources'], resource['name']):
+            for _ in self.remove_references(group['resources'], resource['name']):
                 pass
-            hold(group, f'{resource["name"]} is missing')
+            disable_group_autostart(group, f'{resource["name"]} is missing')
             if not group['resources']:
                 self.drop_group(group)
         else:
             for key in ('monitors', 'exclusions'):
                 if any(one is settings for one in self.config.get(key, [])):
-                    self.lost(settings, text)
+                    self.report_not_imported(settings, text)
                     for group in self.config['groups'] if settings.get('gate') else []:
                         if group['name'] == settings.get('target'):
-                            hold(group, f'its monitor {settings["name"]} is missing')
+                            disable_group_autostart(group, f'its monitor {settings["name"]} is missing')
                     self.config[key] = [one for one in self.config[key] if one is not settings]
                     return True
             return False
         return True
 
-    def mend(self, place, text):
+    def repair_setting(self, place, text):
         settings, key = place
         if settings is None or settings is self.config:
             return False
         group = self.group_of(settings)
         if group is settings and key is None and 'start_after' in settings and ('never start' in text or 'wait' in text):
-            for word in WAITS:
+            for word in START_ORDER_KEYS:
                 settings.pop(word, None)
-        elif key and key not in REQUIRED and not settings.get('gate'):
+        elif key and key not in REQUIRED_KEYS and not settings.get('gate'):
             settings.pop(key, None)
         else:
-            return self.drop(settings, text)
-        self.lost(self.owner(settings), text)
+            return self.drop_object(settings, text)
+        self.report_not_imported(self.find_reported_object(settings), text)
         if group:
-            hold(group, 'not all of its settings are imported')
+            disable_group_autostart(group, 'not all of its settings are imported')
         return True
 
 
-def note_agent_faults(source, writer, problems):
+def report_known_agent_faults(source, writer, problems):
     """Lists the known faults of resource agents, which `config check` reports, as settings to check."""
     for line, _, text in problems:
         fault = re.search(r'known fault of agent .*', text)
         if fault and 0 < line <= len(writer.places):
-            source.remark(writer.places[line - 1][0], fault.group())
+            source.report_to_check(writer.places[line - 1][0], fault.group())
 
 
-def settle(tool, source, config):
+def validate_and_repair(tool, source, config):
     """(Writer of the result, [(line, "error" or "warning", text)] that is left to people, or None if nobody could judge it)."""
-    repair = Repair(config, source.lost) if source.mends else None
-    for _ in range(ROUNDS):
-        writer = Writer(source.head, config)
-        problems = judge(tool, writer.text())
+    repair = Repair(config, source.report_not_imported) if source.mends else None
+    for _ in range(REPAIR_ROUNDS_MAX):
+        writer = ConfigWriter(source.head, config)
+        problems = list_config_problems(tool, writer.text())
         errors = [(line, text) for line, kind, text in problems or [] if kind == 'error']
-        mended, seen = False, set()
+        repaired, seen = False, set()
         for line, text in errors if repair else []:
             place = writer.places[line - 1] if 0 < line <= len(writer.places) else (None, None)
             if id(place[0]) not in seen:
                 seen.add(id(place[0]))
-                mended |= repair.mend(place, text)
-        if not mended:
+                repaired |= repair.repair_setting(place, text)
+        if not repaired:
             break
-    note_agent_faults(source, writer, problems or [])
+    report_known_agent_faults(source, writer, problems or [])
     return writer, problems

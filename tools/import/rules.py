@@ -3,14 +3,14 @@
 import datetime
 import re
 
-from target import Refused
+from target import ImportRejected
 
 INFINITY = 1000000
 SCORE = re.compile(r'[+-]?(\d{1,15}|INFINITY)', re.A)
-NEVER = None  # not known: depends on something that changes
+VARYING = None  # not known: depends on something that changes
 
 
-def score_of(text, default=0):
+def parse_score(text, default=0):
     if text is None or not SCORE.fullmatch(text.strip()):
         return default
     text = text.strip()
@@ -24,7 +24,7 @@ def add_scores(a, b):
     return max(-INFINITY, min(INFINITY, a + b))
 
 
-def name_pattern(text):
+def compile_name_pattern(text):
     """What compares names with it. One that may take long, or that Python reads differently, is a re.error."""
     if len(re.findall(r'[*+?{]', text)) > 3 or re.search(r'\)[*+?{]|\[[:.=]|\\\w', text):
         raise re.error('strange')
@@ -34,7 +34,7 @@ def name_pattern(text):
         raise re.error('too large') from None
 
 
-def moment(text):
+def parse_iso_datetime(text):
     """ISO 8601, as far as it is common; or None."""
     text = (text or '').strip().replace('Z', '+00:00')
     for form in (text, text[:19], text[:10]):
@@ -46,10 +46,10 @@ def moment(text):
     return None
 
 
-def date_holds(expression, now):
+def evaluate_date_expression(expression, now):
     """Whether a date lies ahead or behind for good, or is true until it ends: (holds, changes); NEVER: comes and goes."""
     operation = expression.get('operation', 'in_range')
-    start, end = moment(expression.get('start')), moment(expression.get('end'))
+    start, end = parse_iso_datetime(expression.get('start')), parse_iso_datetime(expression.get('end'))
     if operation == 'gt' and start:
         return start < now, start >= now
     if operation == 'lt' and end:
@@ -57,14 +57,14 @@ def date_holds(expression, now):
     if operation == 'in_range' and (start or end) and not expression.all('duration'):
         holds = (not start or start <= now) and (not end or now <= end)
         return holds, bool((start and start > now) or (end and end >= now))
-    return NEVER, True
+    return VARYING, True
 
 
 OPERATIONS = {'lt': lambda c: c < 0, 'gt': lambda c: c > 0, 'lte': lambda c: c <= 0, 'gte': lambda c: c >= 0,
               'eq': lambda c: c == 0, 'ne': lambda c: c != 0}
 
 
-def compare(left, right, kind):
+def compare_attribute_values(left, right, kind):
     if kind in ('integer', 'number', 'version') or (kind is None and re.fullmatch(r'-?\d+', right or '', re.A)):
         def numbers(text):
             return [int(n) for n in re.findall(r'-?\d{1,18}', text, re.A)] or [0]
@@ -72,7 +72,7 @@ def compare(left, right, kind):
     return (left > right) - (left < right)
 
 
-class Outcome:
+class RuleResult:
     """What a rule says of one node. holds: True, False, or None if that comes and goes. changes: a date will change it.
     attributes: of which it made use, but for the name of the node."""
 
@@ -80,7 +80,7 @@ class Outcome:
         self.holds, self.changes, self.attributes = True, False, set()
 
 
-def attribute_holds(expression, node, outcome):
+def evaluate_attribute_expression(expression, node, outcome):
     name, operation = expression.get('attribute', ''), expression.get('operation', '')
     value = node.get(name)
     if not name.startswith('#'):
@@ -88,28 +88,28 @@ def attribute_holds(expression, node, outcome):
     if operation in ('defined', 'not_defined'):
         return (value is not None) == (operation == 'defined')
     if operation not in OPERATIONS:
-        raise Refused(expression.line, f'"{operation[:40]}" is no operation of a rule')
+        raise ImportRejected(expression.line, f'"{operation[:40]}" is no operation of a rule')
     if value is None:
         return operation == 'ne'
-    return OPERATIONS[operation](compare(value, expression.get('value') or '', expression.get('type')))
+    return OPERATIONS[operation](compare_attribute_values(value, expression.get('value') or '', expression.get('type')))
 
 
-def judge(rule, node, now, outcome=None):
+def evaluate_rule(rule, node, now, outcome=None):
     """`node`: its attributes by name."""
-    outcome = outcome or Outcome()
+    outcome = outcome or RuleResult()
     found = []
     for part in rule.children:
         if part.tag == 'expression':
-            found.append(attribute_holds(part, node, outcome))
+            found.append(evaluate_attribute_expression(part, node, outcome))
         elif part.tag == 'date_expression':
-            holds, changes = date_holds(part, now)
+            holds, changes = evaluate_date_expression(part, now)
             outcome.changes |= changes
             found.append(holds)
         elif part.tag == 'rule':
-            found.append(judge(part, node, now, outcome).holds)
+            found.append(evaluate_rule(part, node, now, outcome).holds)
         else:
-            found.append(NEVER)
+            found.append(VARYING)
     either = rule.get('boolean-op', 'and').lower() == 'or'
     decisive = True if either else False
-    outcome.holds = decisive if decisive in found else NEVER if NEVER in found else not decisive
+    outcome.holds = decisive if decisive in found else VARYING if VARYING in found else not decisive
     return outcome

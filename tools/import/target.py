@@ -8,11 +8,11 @@ NAME_MAX = 31
 COMMENT_MAX = 127
 NODES_MAX, LINKS_MAX, GROUPS_MAX, RESOURCES_MAX, EXCLUSIONS_MAX, MONITORS_MAX = 32, 8, 128, 512, 32, 512
 WAITS_MAX = DEPENDS_MAX = 8
-UNTIL = "until 'holdfast changeover'"  # so long a group waits that the old cluster still has
+UNTIL_CUTOVER = "until 'holdfast changeover'"  # so long a group waits that the old cluster still has
 RENAMED = f'renamed to %s, because names can have at most {NAME_MAX} of the characters A-Z a-z 0-9 _ - .'
 
 
-class Refused(Exception):
+class ImportRejected(Exception):
     """The file as a whole cannot be imported."""
 
     def __init__(self, line, text, file=None):
@@ -28,25 +28,25 @@ class Settings(dict):
         self.at = at
 
 
-class Said:
+class Commented:
     """A value with a comment behind it. todo: it has to be replaced before the result can be used."""
 
     def __init__(self, value, comment, todo=False):
         self.value, self.comment, self.todo = value, comment, todo
 
 
-def plain(text):
+def mask_control_chars(text):
     """The files must not write to a terminal."""
     return ''.join('?' if c < ' ' or '\x7f' <= c < '\xa0' else c for c in text)
 
 
-def is_text(text, lines=False):
+def is_valid_config_text(text, lines=False):
     """Whether it may stand in a configuration."""
     return not any((c < ' ' or '\x7f' <= c < '\xa0' or '\ud800' <= c < '\ue000') and not (lines and c in '\n\t')
                    for c in text)
 
 
-class List:
+class ImportReport:
     """What was not carried over, or means something else: FILE:LINE: path: text."""
 
     def __init__(self):
@@ -54,7 +54,7 @@ class List:
 
     def add(self, file, line, path, text, lost, again=False):
         """The same once, if not `again`."""
-        note = file, line, plain(path), plain(text), lost
+        note = file, line, mask_control_chars(path), mask_control_chars(text), lost
         if again or note not in self.had:
             self.notes.append(note)
         self.had.add(note)
@@ -70,13 +70,13 @@ class List:
 
 # ---- values ----
 
-def clean_name(name):
+def sanitize_name(name):
     """As we have them: of other characters each byte becomes _."""
     name = re.sub(rb'[^A-Za-z0-9_.-]', b'_', name.encode('utf-8', 'replace')).decode('ascii')[:NAME_MAX] or 'unnamed'
     return '_' + name[1:] if name[0] in '-.' else name
 
 
-class Names:
+class NameMapper:
     """Names as we have them, each once: if two become one, the end tells which it is."""
 
     def __init__(self):
@@ -84,16 +84,16 @@ class Names:
 
     def get(self, name):
         if name not in self.of:
-            new, salt = clean_name(name), name
+            new, salt = sanitize_name(name), name
             while new in self.taken:
                 salt = hashlib.sha256(salt.encode('utf-8', 'replace')).hexdigest()
-                new = f'{clean_name(name)[:NAME_MAX - 5]}-{salt[:4]}'
+                new = f'{sanitize_name(name)[:NAME_MAX - 5]}-{salt[:4]}'
             self.taken.add(new)
             self.of[name] = new
         return self.of[name]
 
 
-def address_of(text):
+def parse_unicast_address(text):
     """An address that one machine can have, as everybody writes it; or None."""
     try:
         address = ipaddress.ip_address(text or '')
@@ -105,11 +105,11 @@ def address_of(text):
     return None if useless else str(address)
 
 
-def seconds_text(seconds):
+def format_config_duration(seconds):
     return f'{int(seconds)}s' if seconds == int(seconds) else f'{round(seconds * 1000)}ms'
 
 
-def command_words(text):
+def split_command_line(text):
     """A command line as a list of words, and whether a shell has to read it."""
     if re.search(r'["\'\\$`;|&<>*?(){}]', text):
         return ['/bin/sh', '-c', text], True
@@ -118,69 +118,69 @@ def command_words(text):
 
 # ---- the writer ----
 
-def quoted(text):
+def quote_config_string(text):
     return '"' + re.sub(r'["\\]', r'\\\g<0>', text).replace('\n', '\\n').replace('\t', '\\t') + '"'
 
 
-def value_text(value):
+def format_config_value(value):
     if isinstance(value, bool):
         return 'true' if value else 'false'
     if isinstance(value, int):
         return str(value)
     if isinstance(value, list):
-        return '[ ' + ', '.join(map(quoted, value)) + ' ]'
-    return quoted(value)
+        return '[ ' + ', '.join(map(quote_config_string, value)) + ' ]'
+    return quote_config_string(value)
 
 
-class Writer:
+class ConfigWriter:
     """Prints a tree, and remembers in which line each setting is: [(settings, key)], by line."""
 
     def __init__(self, head, config):
         self.lines, self.places, self.todo = [], [], []
         for line in head:
-            self.put(f'# {line}', None, None)
-        self.put('', None, None)
+            self.write_lines(f'# {line}', None, None)
+        self.write_lines('', None, None)
         for key, value in config.items():
             if key.startswith('#'):
-                self.put(value, config, key)
+                self.write_lines(value, config, key)
             elif value:
-                self.field(config, key, value, '')
+                self.write_setting(config, key, value, '')
             else:
                 continue
-            self.put('', config, key)
+            self.write_lines('', config, key)
         while self.lines and not self.lines[-1]:
             self.lines.pop()
 
-    def put(self, text, settings, key):
+    def write_lines(self, text, settings, key):
         for line in text.split('\n'):
             self.lines.append(line)
             self.places.append((settings, key))
 
-    def body(self, settings, tabs):
+    def write_section(self, settings, tabs):
         for key, value in settings.items():
             if key.startswith('#'):
-                self.put('\n'.join(tabs + line for line in value.split('\n')), settings, key)
+                self.write_lines('\n'.join(tabs + line for line in value.split('\n')), settings, key)
             else:
-                self.field(settings, key, value, tabs)
+                self.write_setting(settings, key, value, tabs)
 
-    def field(self, settings, key, value, tabs):
-        if isinstance(value, Said):
-            self.put(f'{tabs}{key} = {value_text(value.value)}; # {"to do: " if value.todo else ""}{value.comment}', settings, key)
+    def write_setting(self, settings, key, value, tabs):
+        if isinstance(value, Commented):
+            self.write_lines(f'{tabs}{key} = {format_config_value(value.value)}; # {"to do: " if value.todo else ""}{value.comment}', settings, key)
             if value.todo:
                 self.todo.append((len(self.lines), value.comment))
         elif isinstance(value, dict):
-            self.put(f'{tabs}{key} = {{', settings, key)
-            self.body(value, tabs + '\t')
-            self.put(f'{tabs}}};', settings, key)
+            self.write_lines(f'{tabs}{key} = {{', settings, key)
+            self.write_section(value, tabs + '\t')
+            self.write_lines(f'{tabs}}};', settings, key)
         elif isinstance(value, list) and value and isinstance(value[0], dict):
-            self.put(f'{tabs}{key} = (', settings, key)
+            self.write_lines(f'{tabs}{key} = (', settings, key)
             for i, item in enumerate(value):
-                self.put(f'{tabs}\t{{', item, None)
-                self.body(item, tabs + '\t\t')
-                self.put(f'{tabs}\t}}{"," if i + 1 < len(value) else ""}', item, None)
-            self.put(f'{tabs});', settings, key)
+                self.write_lines(f'{tabs}\t{{', item, None)
+                self.write_section(item, tabs + '\t\t')
+                self.write_lines(f'{tabs}\t}}{"," if i + 1 < len(value) else ""}', item, None)
+            self.write_lines(f'{tabs});', settings, key)
         else:
-            self.put(f'{tabs}{key} = {value_text(value)};', settings, key)
+            self.write_lines(f'{tabs}{key} = {format_config_value(value)};', settings, key)
 
     def text(self):
         return '\n'.join(self.lines) + '\n'

@@ -4,7 +4,7 @@ import codecs
 import re
 from xml.parsers import expat
 
-from target import Refused
+from target import ImportRejected
 
 FILE_MAX = 16 << 20
 DEPTH_MAX = 32
@@ -12,7 +12,7 @@ NODES_MAX = 200000
 TEXT_MAX = 65535
 # What Python has under another name: the variant of Shift_JIS that leaves ASCII alone and knows the characters
 # that Windows adds, and what is written where GB2312 is said.
-VARIANTS = {'shift_jis': 'cp932', 'shift-jis': 'cp932', 'sjis': 'cp932', 'gb2312': 'gbk', 'euc-jp': 'euc_jp'}
+ENCODING_ALIASES = {'shift_jis': 'cp932', 'shift-jis': 'cp932', 'sjis': 'cp932', 'gb2312': 'gbk', 'euc-jp': 'euc_jp'}
 ENCODINGS = {'ascii', 'iso8859-1', 'utf-16', 'utf-16-le', 'utf-16-be', 'cp932', 'gbk', 'euc_jp', 'cp1252', 'iso8859-15'}
 
 
@@ -47,7 +47,7 @@ class Node:
             stack += node.children[::-1]
 
 
-def decode(data):
+def decode_xml_bytes(data):
     """The text, by the encoding that its first line names."""
     wide = data[:2] in (b'\xfe\xff', b'\xff\xfe')
     named = re.match(rb'''<\?xml[^>]*?encoding\s*=\s*["']([^"'>]*)["'][^>]*\?>''', data[:256])
@@ -55,26 +55,26 @@ def decode(data):
     if name.lower() in ('utf-8', 'utf8'):
         name = 'utf-8'
     try:
-        codec = codecs.lookup(VARIANTS.get(name.lower(), name)).name
+        codec = codecs.lookup(ENCODING_ALIASES.get(name.lower(), name)).name
     except (LookupError, ValueError):
         codec = None
     if codec != 'utf-8' and codec not in ENCODINGS:
-        raise Refused(1, f'encoding "{name[:40]}" is not supported. Convert the file to UTF-8 with iconv(1), and correct '
+        raise ImportRejected(1, f'encoding "{name[:40]}" is not supported. Convert the file to UTF-8 with iconv(1), and correct '
                          'the encoding in its first line')
     try:
         return data.decode(codec)
     except UnicodeDecodeError as error:
         line = 1 + data.count(b'\n', 0, error.start)
         if codec == 'utf-8':
-            raise Refused(line, 'this is not XML: not well-formed (invalid token)') from None
-        raise Refused(line, f'the encoding is not {name}, as the first line says') from None
+            raise ImportRejected(line, 'this is not XML: not well-formed (invalid token)') from None
+        raise ImportRejected(line, f'the encoding is not {name}, as the first line says') from None
 
 
-def parse(data, file_max=FILE_MAX, check=None):
+def parse_xml(data, file_max=FILE_MAX, check=None):
     """The outermost element. `check` may refuse one by its limits: check(node)."""
     if len(data) > file_max:
-        raise Refused(0, f'the file is larger than {file_max} bytes')
-    text = re.sub(r'^\s*<\?xml[^>]*\?>', lambda m: '\n' * m.group().count('\n'), decode(data).lstrip('\ufeff'))
+        raise ImportRejected(0, f'the file is larger than {file_max} bytes')
+    text = re.sub(r'^\s*<\?xml[^>]*\?>', lambda m: '\n' * m.group().count('\n'), decode_xml_bytes(data).lstrip('\ufeff'))
     parser = expat.ParserCreate('utf-8')
     parser.buffer_text = True
     stack, root, count = [], [], 0
@@ -84,9 +84,9 @@ def parse(data, file_max=FILE_MAX, check=None):
         count += 1
         line = parser.CurrentLineNumber
         if len(stack) == DEPTH_MAX:
-            raise Refused(line, f'elements are nested more than {DEPTH_MAX} deep')
+            raise ImportRejected(line, f'elements are nested more than {DEPTH_MAX} deep')
         if count > NODES_MAX:
-            raise Refused(line, f'there are more than {NODES_MAX} elements')
+            raise ImportRejected(line, f'there are more than {NODES_MAX} elements')
         node = Node(tag, attrs, line, stack[-1] if stack else None)
         if check:
             check(node)
@@ -101,18 +101,18 @@ def parse(data, file_max=FILE_MAX, check=None):
         if more.strip():
             stack[-1].text += more
             if len(stack[-1].text) > TEXT_MAX:
-                raise Refused(parser.CurrentLineNumber, f'the text of element <{stack[-1].tag[:40]}> is longer than {TEXT_MAX} bytes')
+                raise ImportRejected(parser.CurrentLineNumber, f'the text of element <{stack[-1].tag[:40]}> is longer than {TEXT_MAX} bytes')
             if check:
                 check(stack[-1])
 
     def doctype(_name, _system, _public, internal):
         if internal:
-            raise Refused(parser.CurrentLineNumber, 'declarations in a document type (<!DOCTYPE ...>) are not allowed')
+            raise ImportRejected(parser.CurrentLineNumber, 'declarations in a document type (<!DOCTYPE ...>) are not allowed')
 
     parser.StartElementHandler, parser.EndElementHandler = begin, end
     parser.CharacterDataHandler, parser.StartDoctypeDeclHandler = characters, doctype
     try:
         parser.Parse(text.encode('utf-8', 'surrogatepass'), True)
     except expat.ExpatError as error:
-        raise Refused(error.lineno, f'this is not XML: {expat.ErrorString(error.code)}') from None
+        raise ImportRejected(error.lineno, f'this is not XML: {expat.ErrorString(error.code)}') from None
     return root[0]

@@ -34,7 +34,7 @@ def run(cost=None, **trials):
 
 STEPS = {'node-silent': 31, 'proof': 40, 'group-online': 42}
 SERVER = {'rate': 10000, 'p99_ms': 4, 'user_us': 20, 'kernel_us': 10, 'rss': 50, 'pss': 40}
-FOUND = {
+RESULTS = {
     'results/holdfast-kernel': run({'active': 5.4, 'standby': 2.5}, cut=[trial(54, back=36, steps=STEPS), trial(61, back=51, steps=STEPS)]),
     'results/keepalived-0.01': run({'active': 1.5, 'standby': 0.4}, cut=[trial(37, back=15), trial(57, 60, 374), {'error': 'none active'}]),
     'results/holdfast-default': run(cut=[trial(1240)]),
@@ -60,15 +60,15 @@ def publish(folder, path=''):
         return f.read()
 
 
-def test_publish(tmp_path):
-    folder = str(tmp_path)
-    os.makedirs(f'{folder}/bench/results', exist_ok=True)
-    for name, found in FOUND.items():
-        with open(f'{folder}/bench/{name}.json', 'w', encoding='utf-8') as f:
+def test_publish_generates_page_and_plots(tmp_path):
+    directory = str(tmp_path)
+    os.makedirs(f'{directory}/bench/results', exist_ok=True)
+    for name, found in RESULTS.items():
+        with open(f'{directory}/bench/{name}.json', 'w', encoding='utf-8') as f:
             json.dump(found, f)
-    with open(f'{folder}/benchmarks.md', 'w', encoding='utf-8') as f:
+    with open(f'{directory}/benchmarks.md', 'w', encoding='utf-8') as f:
         f.write(PAGE)
-    page = publish(folder)
+    page = publish(directory)
     heads = [line[3:] for line in page.split('\n') if line.startswith('## ')]
     assert len(heads) == 9 and heads[0] == 'The shortest outage' and heads[-2:] == ['The REST gateway', 'Written by a person'], \
         f'sections: {heads}'
@@ -81,16 +81,16 @@ def test_publish(tmp_path):
     assert ('| owner cut, beside keepalived of Debian 13: at most 0.2 | 0.25 | **not met** |' in page
             and '| owner without power, beside keepalived: at most 0.2 | 0.12 | met |' in page), \
         'a pair is judged wrongly'
-    plots = sorted(os.listdir(f'{folder}/benchmarks'))
+    plots = sorted(os.listdir(f'{directory}/benchmarks'))
     assert len(plots) == 8 and all(f'(benchmarks/{p})' in page for p in plots), f'plots: {plots}'
-    drawn = [open(f'{folder}/benchmarks/{p}', encoding='utf-8').read() for p in plots]
+    drawn = [open(f'{directory}/benchmarks/{p}', encoding='utf-8').read() for p in plots]
     for p in drawn:
         assert xml.dom.minidom.parseString(p).getElementsByTagName('title'), 'a plot has no title'
     assert 'unknown commit.\n' in page, 'a rival that is not installed has a version'
-    assert (publish(folder) == page and
-            drawn == [open(f'{folder}/benchmarks/{p}', encoding='utf-8').read() for p in plots]), \
+    assert (publish(directory) == page and
+            drawn == [open(f'{directory}/benchmarks/{p}', encoding='utf-8').read() for p in plots]), \
         'the same figures give another page'
-    with open(f'{folder}/keepalived', 'w', encoding='utf-8', opener=lambda p, flags: os.open(p, flags, 0o755)) as f:
+    with open(f'{directory}/keepalived', 'w', encoding='utf-8', opener=lambda p, flags: os.open(p, flags, 0o755)) as f:
         f.write('#!/bin/sh\necho "Keepalived v2.2.7 (01/16,2022)" >&2\n')
-    assert ', Keepalived v2.2.7.\n' in publish(folder, f'{folder}:/usr/bin:/bin'), \
+    assert ', Keepalived v2.2.7.\n' in publish(directory, f'{directory}:/usr/bin:/bin'), \
         'the version of the rival is missing'

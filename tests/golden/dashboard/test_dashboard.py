@@ -16,28 +16,28 @@ from harness import TOP
 PROMTOOL = shutil.which('promtool') or '/usr/local/lib/holdfast-test/promtool'
 MAY_BE_EMPTY = r'\[2m\]|^count\(.* == [013]\)$'  # in the sample no group fails over, and the cluster is unprotected
 MINUTES = 10
-LAPTOP = 1366  # pixels
+LAPTOP_WIDTH = 1366  # pixels
 
 # Pairs of nodes, each of them a job: (node, first minute, last minute, what differs from WELL then, or None if it is not read).
 NOW = 60
-WELL = {
+HEALTHY = {
     'holdfast_up{}': 1, 'holdfast_quorate{}': 1, 'holdfast_group_wanted{group="g"}': 1, 'holdfast_group_online{group="g"}': 1,
     'holdfast_group_failovers_total{group="g"}': 0,
     **{f'holdfast_verdict{{level="{level}"}}': 0 for level in ('degraded', 'unprotected', 'down')},
 }
-NO_AGENT = dict.fromkeys(WELL) | {'holdfast_up{}': 0}
+NO_AGENT = dict.fromkeys(HEALTHY) | {'holdfast_up{}': 0}
 UNSERVED = {'holdfast_group_online{group="g"}': 0}
-BLIND = {'holdfast_quorate{}': 0, 'holdfast_volume_copy{volume="v",server="b",state="unknown"}': 1}
-ONE = {'holdfast_group_failovers_total{group="g"}': 1}
-STORIES = {
+NO_QUORUM = {'holdfast_quorate{}': 0, 'holdfast_volume_copy{volume="v",server="b",state="unknown"}': 1}
+ONE_FAILOVER = {'holdfast_group_failovers_total{group="g"}': 1}
+SCENARIOS = {
     'recovered': [(n, 10, 20, {'holdfast_verdict{level="degraded"}': 1}) for n in 'ab'],
     'down': [(n, 50, NOW, UNSERVED | {'holdfast_verdict{level="down"}': 1}) for n in 'ab'],
     'silent': [(n, 30, NOW, None) for n in 'ab'],
     'no-agents': [(n, 30, NOW, NO_AGENT) for n in 'ab'],
-    'cut-off': [('a', 30, NOW, UNSERVED | BLIND)],
+    'cut-off': [('a', 30, NOW, UNSERVED | NO_QUORUM)],
     'passive-site': [(n, 0, NOW, UNSERVED | {'holdfast_group_service{group="g",service="elsewhere"}': 1}) for n in 'ab'],
-    'one-failover': [('a', 20, NOW, ONE), ('b', 21, NOW, ONE)],
-    'there-and-back': [('a', 10, 15, None), ('b', 10, 39, ONE), ('b', 40, 45, None), ('a', 40, NOW, ONE)],
+    'one-failover': [('a', 20, NOW, ONE_FAILOVER), ('b', 21, NOW, ONE_FAILOVER)],
+    'there-and-back': [('a', 10, 15, None), ('b', 10, 39, ONE_FAILOVER), ('b', 40, 45, None), ('a', 40, NOW, ONE_FAILOVER)],
 }
 
 
@@ -50,7 +50,7 @@ def overlap(a, b):
     return a['x'] < b['x'] + b['w'] and b['x'] < a['x'] + a['w'] and a['y'] < b['y'] + b['h'] and b['y'] < a['y'] + a['h']
 
 
-def find_wrong(board, questions):
+def find_dashboard_errors(board, questions):
     source = read('include/status_fields.h') + read('rest/metrics.c')
     metrics = set(re.findall(r'(?:METRIC|VALUE)\(\s*"(\w+)"', source))
     words = {w for row in re.findall(r'\.words = "([^"]*)"', source) for w in row.split('|')}
@@ -99,26 +99,26 @@ def find_misleading(board):
             yield f'"{p["title"]}" has its colours by thresholds, between which all states are one'
         if p['type'] == 'timeseries' and 'color' not in defaults and not p['fieldConfig']['overrides']:
             yield f'"{p["title"]}" does not say which colours its lines have'
-        if p['type'] == 'table' and table_width(p) > LAPTOP * p['gridPos']['w'] / 24 - 26:
+        if p['type'] == 'table' and table_width(p) > LAPTOP_WIDTH * p['gridPos']['w'] / 24 - 26:
             yield f'the last columns of "{p["title"]}" are out of sight on a laptop'
         if p['type'] == 'timeseries' and 'stacking' in defaults['custom'] and defaults.get('noValue') != '0':
             yield f'"{p["title"]}" stacks series with gaps'
 
 
-def story_series():
-    for (job, story), node in itertools.product(STORIES.items(), 'ab'):
-        minutes = [WELL | {'up{}': 1}] * (NOW + 1)
-        for who, first, last, what in story:
-            if who == node:
-                minutes[first:last + 1] = [{'up{}': 0} if what is None else WELL | what | {'up{}': 1}] * (last + 1 - first)
+def scenario_series():
+    for (job, scenario), node in itertools.product(SCENARIOS.items(), 'ab'):
+        minutes = [HEALTHY | {'up{}': 1}] * (NOW + 1)
+        for affected, first, last, what in scenario:
+            if affected == node:
+                minutes[first:last + 1] = [{'up{}': 0} if what is None else HEALTHY | what | {'up{}': 1}] * (last + 1 - first)
         for series in sorted({s for m in minutes for s in m}):
             yield {'series': series.replace('{', f'{{job="{job}",instance="{node}",'),
                    'values': ' '.join('stale' if m.get(series) is None else str(m[series]) for m in minutes)}
 
 
-def story_test(board):
+def scenario_rule_test(board):
     """A file for `promtool test rules`: what the panels say at the end of STORIES."""
-    asks = {(p['title'], t['refId']): t['expr'] for p in board['panels'] for t in p.get('targets', [])}
+    queries = {(p['title'], t['refId']): t['expr'] for p in board['panels'] for t in p.get('targets', [])}
     tests = []
 
     def expect(expr, job, samples):
@@ -127,12 +127,12 @@ def story_test(board):
 
     def expect_both(column, title, values, label=False):
         """The table of all clusters, and the tile of each one. What is not in `values` is 0; None is no answer."""
-        values = dict.fromkeys(STORIES, 0) | values
-        expect(asks['Clusters, worst first', column], '', {f'job="{job}"': v for job, v in values.items()})
+        values = dict.fromkeys(SCENARIOS, 0) | values
+        expect(queries['Clusters, worst first', column], '', {f'job="{job}"': v for job, v in values.items()})
         for job, v in values.items():
-            expect(asks[title, 'A'], job, {f'job="{job}"' if label else '': v})
+            expect(queries[title, 'A'], job, {f'job="{job}"' if label else '': v})
 
-    states = dict.fromkeys(STORIES, 0) | {'down': 3, 'silent': 4, 'no-agents': 4}
+    states = dict.fromkeys(SCENARIOS, 0) | {'down': 3, 'silent': 4, 'no-agents': 4}
     expect_both('A', 'State', states, label=True)
     for t in next(p for p in board['panels'] if p['title'] == 'Clusters by state')['targets']:
         expect(t['expr'], '', {'': sum(str(state) == t['legendFormat'] for state in states.values()) or None})
@@ -140,11 +140,11 @@ def story_test(board):
     expect_both('D', 'Failovers in the time shown', {'one-failover': 1, 'there-and-back': 2})
     for job, nodes, problem in (('recovered', '', ''), ('silent', 'ab', 'Prometheus cannot read its metrics'),
                                 ('no-agents', 'ab', 'holdfastd does not answer'), ('cut-off', 'a', 'it has no quorum')):
-        expect(f'group by (server, problem) ({asks["Problems now", "A"]})', job, {f'server="{n}",problem="{problem}"': 1 for n in nodes})
-    return json.dumps({'tests': [{'interval': '1m', 'input_series': list(story_series()), 'promql_expr_test': tests}]})
+        expect(f'group by (server, problem) ({queries["Problems now", "A"]})', job, {f'server="{n}",problem="{problem}"': 1 for n in nodes})
+    return json.dumps({'tests': [{'interval': '1m', 'input_series': list(scenario_series()), 'promql_expr_test': tests}]})
 
 
-def rule_test(questions):
+def sample_rule_test(questions):
     """A file for `promtool test rules`: one cluster of two nodes, which say the same."""
     used = {name for expr in questions for name in re.findall(r'holdfast_\w+', expr)}
     lines = ['rule_files: []', 'evaluation_interval: 15s', 'tests:', '  - interval: 15s', '    input_series:']
@@ -191,7 +191,7 @@ def promtool(tmp_path):
 
 def test_metrics_exist_and_panels_do_not_overlap(board, questions):
     assert questions
-    assert not list(find_wrong(board, questions))
+    assert not list(find_dashboard_errors(board, questions))
 
 
 def test_panels_do_not_mislead(board):
@@ -199,8 +199,8 @@ def test_panels_do_not_mislead(board):
 
 
 def test_queries_have_results_for_a_real_node(questions, promtool):
-    promtool(rule_test(questions))
+    promtool(sample_rule_test(questions))
 
 
 def test_panels_show_the_current_state(board, promtool):
-    promtool(story_test(board))
+    promtool(scenario_rule_test(board))
